@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 )
@@ -16,51 +15,50 @@ const untoldAfter = 2 * time.Second
 
 // askForProofs asks the leader for proofs while it sends none, until the node ends.
 func (n *Node) askForProofs() {
-	g := n.lookups
-	for ; n.ctx.Err() == nil; sleep(n.ctx, lookInterval) {
-		g.mu.Lock()
-		proved := g.newest.Clock
-		g.mu.Unlock()
-		id, _, leadership := n.raft.leader()
-		if id == "" || proved > 0 && g.clock()-proved < untoldAfter {
-			continue
+	for ; n.ctx.Err() == nil; sleep(n.ctx, tickInterval) {
+		if at := n.lookups.view.Load().provedAt(); n.raft.leaderID() != "" && (at == 0 || n.uptime()-at >= untoldAfter) {
+			err := n.askForProof()
+			n.logger.Debug("leader asked for a proof", "err", err)
 		}
-		ctx, cancel := context.WithTimeout(leadership, noLeaderAfter)
-		if now, err := n.askForProof(ctx); err == nil {
-			g.accept(proof{now, n.fsm.State().Index}, id)
-		} else {
-			n.logger.Debug("no proof from the leader", "err", err)
-		}
-		cancel()
 	}
 }
 
-// askForProof returns a reading. The tables have every entry that was committed before it.
-func (n *Node) askForProof(ctx context.Context) (reading, error) {
-	now, applied := n.lookups.read()
-	payload, _ := json.Marshal(applied) // cannot fail
+// askForProof reads the clock, has the leader compare the tables with its log, and makes an empty write. Then the tables have
+// every entry that was committed before the reading.
+func (n *Node) askForProof() error {
+	leader, _, leadership := n.raft.leader()
+	ctx, cancel := context.WithTimeout(leadership, leaderWait)
+	defer cancel()
+	said := n.lookups.statement()
+	payload, _ := json.Marshal(said.Applied) // cannot fail
 	wrong, err := n.peers.askLeader(ctx, askApplied, payload)
-	if err == nil && len(wrong) > 0 {
-		err = errors.Join(errWrongTables, n.discardAndRestart(string(wrong)))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = n.ReadIndex(ctx)
+	if len(wrong) > 0 {
+		return n.lookups.discardAndRestart(string(wrong))
 	}
-	return now, err
+	if err = n.Barrier(ctx); err == nil {
+		n.lookups.addProof(leader, said.Run, proof{said.Clock, n.fsm.State().Index})
+	}
+	return err
 }
 
-// serveApplied answers the question of a node of version 1.0 whether the newest entry in its tables fits the leader's log.
+// serveApplied answers askApplied. It returns the reason for which the asking node has to discard its tables, or "".
 func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) (reason string, err error) {
 	var applied position
 	if err := json.Unmarshal(payload, &applied); err != nil {
 		return "", fmt.Errorf("%w: malformed position", ErrRefused)
 	}
-	if err := n.ReadIndex(ctx); err != nil { // without it, this node might only believe that it leads
+	if err := n.Barrier(ctx); err != nil { // without it, this node might only believe that it leads
 		return "", err
 	}
 	leader := n.leader.Load()
 	if leader == nil {
 		return "", errNotLeader
 	}
-	return leader.compareApplied(ctx, from, applied)
+	if fits, err := n.raft.logHas(applied); fits || err != nil {
+		return "", err
+	}
+	return leader.rejectTables(ctx, from, applied.Index)
 }

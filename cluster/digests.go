@@ -10,22 +10,27 @@ import (
 	"postraft/fsm"
 )
 
-// compareTables compares the tables of all servers that answer. Nodes that have applied the same entries must have equal
+// repairTables compares the tables of all servers that answer. Nodes that have applied the same entries must have equal
 // tables. If they do not, memory, a disk or the program is faulty. A server whose tables differ from the majority's is told
 // to discard them.
-func (l *leader) compareTables(ctx context.Context) {
+func (l *leader) repairTables(ctx context.Context) {
 	found := map[string][]fsm.Checkpoint{} // nothing of a server that does not answer
 	for id, a := range askAll[[]fsm.Checkpoint](ctx, l.peers, l.peers.servers(), askCheckpoints, nil) {
 		found[id] = slices.Compact(a.value)
 	}
 	for id, index := range findWrongTables(found, l.raft.voters()) {
-		reason, err := l.rejectTables(ctx, id, index)
-		if err == nil {
-			err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)
-		}
-		if err != nil {
-			l.logger.Error("server keeps its wrong tables until the next check", "member", nameOf(id), "err", err)
-		}
+		l.replaceTables(ctx, id, index)
+	}
+}
+
+// replaceTables tells a server to discard its tables, which are wrong as of an index.
+func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
+	reason, err := l.rejectTables(ctx, id, index)
+	if err == nil {
+		err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)
+	}
+	if err != nil {
+		l.logger.Error("server keeps its wrong tables until the next check", "member", nameOf(id), "err", err)
 	}
 }
 

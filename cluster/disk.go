@@ -208,15 +208,15 @@ func (d *disk) err() error { return d.explain("disk fails", d.Disk.Health()) }
 
 // explain returns an error that begins with failure if h is not good.
 func (d *disk) explain(failure string, h store.Health) error {
-	failure += " on " + d.cfg.Name
 	switch {
 	case errors.Is(h.Failing, syscall.ENOSPC), errors.Is(h.Failing, syscall.EDQUOT):
-		return fmt.Errorf("%s: no room in %s since %s: make room, nothing needs a restart", failure, d.cfg.DataDir,
+		return fmt.Errorf("%s on %s: no room in %s since %s: make room, nothing needs a restart", failure, d.cfg.Name, d.cfg.DataDir,
 			h.Since.Format(time.TimeOnly))
 	case h.Failing != nil:
-		return fmt.Errorf("%s since %s: %w", failure, h.Since.Format(time.TimeOnly), h.Failing)
+		return fmt.Errorf("%s on %s since %s: %w", failure, d.cfg.Name, h.Since.Format(time.TimeOnly), h.Failing)
 	case h.Busy > stuckLeases*d.cfg.leaderLease():
-		return fmt.Errorf("%s: a write in %s takes %v so far", failure, d.cfg.DataDir, h.Busy.Round(100*time.Millisecond))
+		return fmt.Errorf("%s on %s: a write in %s takes %v so far", failure, d.cfg.Name, d.cfg.DataDir,
+			h.Busy.Round(100*time.Millisecond))
 	}
 	return nil
 }
@@ -252,4 +252,12 @@ func (d *disk) watch() {
 func repairAdvice(err error) error {
 	return fmt.Errorf("%w; to discard this node's data and get it from the cluster again, start it once with: postraft agent "+
 		"--reset", err)
+}
+
+// markLeft prevents that this node starts again with its old tables.
+func (d *disk) markLeft() {
+	if err := d.dir.write(leftMark, time.Now().UTC().Format(time.RFC3339)); err != nil {
+		d.logger.Error("do not start this node again with its old data: it is no longer a member, and the data cannot be marked",
+			"err", err)
+	}
 }

@@ -12,12 +12,12 @@
 // The leader tells each node again and again up to which entry its tables have to be (proof.go). So a node need not reach the
 // leader to know that its tables are current.
 //
-// ReadIndex returns once the node has applied every write that any node answered before the call. It costs an empty write.
+// Barrier returns once the node has applied every write that any node answered before the call. It costs an empty write.
 //
 // # Writes
 //
 // A node collects waiting writes into one command and sends it to the leader. Each node has one command under way at a time
-// (write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader, and the
+// (queue.go, write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader, and the
 // state machine uses the ID to apply it only once. The node answers when its own state machine has applied the entry.
 //
 // # Members

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/json"
 	"time"
 )
 
@@ -10,17 +9,16 @@ func (n *Node) Diverge() { n.lookups.setWrong() }
 
 // Suspend has this node hear from its leader that its clock stood still for d.
 func (n *Node) Suspend(d time.Duration) {
-	payload, _ := json.Marshal(notice{Now: time.Now().Add(d)})
-	n.lookups.takeNotice(n.raft.leaderID(), payload)
+	n.lookups.setLeaderTime(time.Now())
+	n.lookups.setLeaderTime(time.Now().Add(d))
 }
 
 // TellLater has this node hear a proof for another run of it, as after a quick restart.
 func (n *Node) TellLater() {
-	payload, _ := json.Marshal(notice{Now: time.Now(), Proof: proof{reading: reading{Run: n.lookups.run + 1, Clock: n.lookups.clock()}}})
-	n.lookups.takeNotice(n.raft.leaderID(), payload)
+	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, proof{Clock: n.uptime()})
 }
 
-// Forget has this node give no readings any more, as version 1.0 does, so that no leader proves anything to it.
+// Forget has this node make no statements any more, as version 1.0 does, so that no leader proves anything to it.
 func (n *Node) Forget() {
 	n.lookups.mu.Lock()
 	defer n.lookups.mu.Unlock()

@@ -389,7 +389,7 @@ func TestNode_WrongAnswersNothing(t *testing.T) {
 	for what, ask := range map[string]func() error{
 		"lookup":            func() error { _, _, err := n.Table("t").Lookup([]byte("k")); return err },
 		"consistent lookup": func() error { _, _, err := lookupConsistent(ctx, n, []byte("k")); return err },
-		"snapshot":          func() error { return n.ReadIndex(ctx) },
+		"snapshot":          func() error { return n.Barrier(ctx) },
 		"delete":            func() error { _, err := n.Table("t").Delete(ctx, []byte("other")); return err },
 		"put":               func() error { return n.TryPut("t", "k", "w", testkit.Patience) },
 	} {

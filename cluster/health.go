@@ -19,20 +19,21 @@ type serverHealth struct {
 	lastAnswer time.Time  // when it answered last; before its first answer, when the leader began to ask it
 	// healthySince is since when it has answered every time, been caught up and been able to write; zero if it is not healthy.
 	healthySince time.Time
+	beingAsked   bool // a request is under way
 	proving
 	wrongTables string // how its tables differ from the majority's, empty if they do not; it must not vote with them
 }
 
-// healthyFor returns how long the server has been healthy, 0 if it is not.
-func (s serverHealth) healthyFor() time.Duration {
-	if s.healthySince.IsZero() {
+// age returns the time since t, 0 if t is zero.
+func age(t time.Time) time.Duration {
+	if t.IsZero() {
 		return 0
 	}
-	return time.Since(s.healthySince)
+	return time.Since(t)
 }
 
 // isSteady reports whether the server has been healthy for so long that gossip must have found it.
-func (s serverHealth) isSteady() bool { return s.healthyFor() > 2*gossipSettles }
+func (s serverHealth) isSteady() bool { return age(s.healthySince) > 2*gossipSettles }
 
 // silentAfter is how long a server must not answer to count as silent.
 const silentAfter = 2 * time.Second
@@ -99,7 +100,7 @@ const faultAfter = 10 * time.Second
 // member, gossip hears it again for some seconds now and then.
 const gossipSettles = 20 * time.Second
 
-// A report is what the leader knows of the members. The other nodes ask it for its report (conflicts.go).
+// A report is what the leader knows of the members. The other nodes ask it for its report (survey.go).
 type report struct {
 	Faults    map[string]string `json:"faults,omitempty"`    // what is wrong with members, in words for an operator, by server id
 	Answering []string          `json:"answering,omitempty"` // ids of the servers that answer the leader
@@ -123,7 +124,11 @@ func (l *leader) publishFaults(found map[string]string) {
 	}
 	l.faultySince = since
 	answering := slices.DeleteFunc(l.peers.servers(), func(id string) bool { return !l.healthOf(id).answersNow() })
-	l.report.Store(&report{shown, answering, l.watchedFiles()})
+	var watched []WatchedFile
+	for _, id := range l.peers.servers() {
+		watched = append(watched, l.healthOf(id).status.Watched...)
+	}
+	l.report.Store(&report{shown, answering, watched})
 }
 
 // serverFaults returns what is wrong with the servers as of the latest round. It leaves out those that gossip calls failed,

@@ -37,7 +37,7 @@ func (n *Node) newMembers() (*gossip.Members, error) {
 			}
 			n.logger.Info(what, "member", nameOf(id), "id", id)
 		},
-		Conflict: func(id, address string) { n.conflicts.onSameID(id, address) },
+		Conflict: func(id, address string) { n.survey.setCopyAddress(id, address) },
 	})
 }
 

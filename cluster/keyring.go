@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/cluster/gossip"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 )
@@ -80,19 +81,21 @@ func (n *Node) Reload() error { return n.keys.reload() }
 // gossip keys and closes connections that are no longer trusted.
 type keys struct {
 	*trust.Identity
-	*Node
+	*nodeBase
+	members *gossip.Members // set when gossip exists, which needs the keys first
+	port    *peer.Port      // likewise
 
 	mu      sync.Mutex // held while the keys are changed
 	oldFile string     // the secrets in the file when a change could not be written to it, else empty
 }
 
 // newKeys reads the secrets and certificates.
-func newKeys(n *Node) (*keys, error) {
+func newKeys(n *nodeBase) (*keys, error) {
 	secrets, err := trust.ReadSecretFile(n.cfg.SecretFile)
 	if err != nil {
 		return nil, err
 	}
-	k := &keys{Node: n}
+	k := &keys{nodeBase: n}
 	// Lookups need no certificate. After an error the node accepts no other one, until Reload has worked.
 	k.Identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: secrets, Files: n.cfg.Certificates})
 	return k, nil

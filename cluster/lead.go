@@ -22,7 +22,10 @@ const leaderRound = 500 * time.Millisecond
 // membership, and compares the tables of all servers. Each leadership has a leader of its own, so that nothing remains of
 // an earlier one.
 type leader struct {
-	*Node
+	*nodeBase
+	raft        *raftNode
+	peers       *peers
+	lookups     *lookupGuard
 	term        uint64
 	faultySince map[string]time.Time // when each fault of the latest round was found first, by member id
 
@@ -49,7 +52,8 @@ func (n *Node) leadWhenElected() {
 
 // lead does the work of a leader. It returns when ctx has ended with the leadership.
 func (n *Node) lead(ctx context.Context) {
-	l := &leader{Node: n, term: n.raft.CurrentTerm(), health: map[string]*serverHealth{}}
+	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
+		health: map[string]*serverHealth{}}
 	if l.commitFirst(ctx) == nil {
 		n.leader.Store(l)
 		var work sync.WaitGroup
@@ -94,10 +98,10 @@ func (l *leader) run(ctx context.Context) {
 		l.changeMembership(ctx, found)
 		l.publishFaults(found)
 		if time.Since(compared) >= l.cfg.CheckEvery {
-			l.compareTables(ctx)
+			l.repairTables(ctx)
 			compared = time.Now()
 		}
-		if time.Since(began) >= slowDiskWindow && l.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
+		if time.Since(began) >= slowDiskWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
 			l.events.add(EventDiskSlow)
 			l.handOver(ctx, "own disk is slower than the lease")
 		} else if l.isUnreachable() {
@@ -132,7 +136,7 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]string) 
 	v := &clusterView{
 		self: l.id, servers: config.Configuration().Servers, alive: l.peers.members.Alive(),
 		voters: l.cfg.Voters, deadAfter: l.cfg.DeadAfter, stableFor: l.cfg.StableFor, state: l.healthOf,
-		tableSize: l.fsm.State().Size(),
+		tableSize: l.raft.fsm.State().Size(),
 	}
 	c := v.plan()
 	if c.kind == none {

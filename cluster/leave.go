@@ -108,7 +108,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		return fmt.Errorf("leave: %w: this is the only voter; stop the agent and remove its data directory to end the "+
 			"cluster", ErrRefused)
 	}
-	n.conflicts.leaving.Store(true)
+	n.survey.leaving.Store(true)
 	var err error
 	if n.raft.leads() {
 		err = n.peers.transferLeadership(ctx, "")
@@ -117,22 +117,14 @@ func (n *Node) Leave(ctx context.Context) error {
 		err = n.removeServer(ctx, n.id)
 	}
 	if err != nil {
-		n.conflicts.leaving.Store(false)
+		n.survey.leaving.Store(false)
 		return fmt.Errorf("leave: %w", err)
 	}
-	n.setLeft()
+	n.disk.markLeft()
 	if err := n.members.Leave(); err != nil {
 		n.logger.Warn("leaving not confirmed by gossip", "err", err)
 	}
 	n.logger.Info("left the cluster")
 	n.cancel(ErrClosed)
 	return nil
-}
-
-// setLeft prevents that this node starts again with its old tables.
-func (n *Node) setLeft() {
-	if err := n.disk.dir.write(leftMark, time.Now().UTC().Format(time.RFC3339)); err != nil {
-		n.logger.Error("do not start this node again with its old data: it is no longer a member, and the data cannot be marked",
-			"err", err)
-	}
 }

@@ -59,7 +59,7 @@ const transportName = "transport"
 type hclogSink struct{ to *slog.Logger }
 
 // Accept implements hclog.SinkAdapter. Raft warns of each election, and calls it an error that another node does not answer. This
-// package says both in words of its own (health.go, read.go). So it passes on only errors that this node has by itself.
+// package says both in words of its own (health.go, survey.go). So it passes on only errors that this node has by itself.
 func (s hclogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	at := slog.LevelDebug
 	namesPeer := slices.Contains(args, any("peer")) || slices.Contains(args, any("target"))

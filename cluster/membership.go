@@ -142,7 +142,7 @@ func (v *clusterView) nextVoter() (id, address string) {
 			continue
 		}
 		server := v.state(string(s.ID))
-		if server.healthyFor() < v.stableFor || !server.answersNow() || server.wrongTables != "" || server.status.Leaving {
+		if age(server.healthySince) < v.stableFor || !server.answersNow() || server.wrongTables != "" || server.status.Leaving {
 			continue
 		}
 		if id == "" || server.status.AppliedIndex > best {

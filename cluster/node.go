@@ -19,20 +19,20 @@ import (
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk      *disk                  // data directory, with raft's log and snapshots
-	keys      *keys                  // secrets and certificates
-	fsm       *fsm.FSM               // the replicated tables
-	port      *peer.Port             // TCP port for the other nodes
-	members   *gossip.Members        // the nodes that gossip knows
-	raft      *raftNode              // this node's server in the raft cluster
-	peers     *peers                 // sends requests to other nodes
-	batcher   *batcher               // sends this node's writes to the leader
-	lookups   *lookupGuard           // decides whether lookups may be answered
-	conflicts *conflictWatch         // finds other agents that must not run
-	pledging  sync.Mutex             // held by pledgeTo
-	leader    atomic.Pointer[leader] // nil while this node does not lead
-	tasks     sync.WaitGroup
-	done      chan struct{} // closed when the node has ended
+	disk     *disk                  // data directory, with raft's log and snapshots
+	keys     *keys                  // secrets and certificates
+	fsm      *fsm.FSM               // the replicated tables
+	port     *peer.Port             // TCP port for the other nodes
+	members  *gossip.Members        // the nodes that gossip knows
+	raft     *raftNode              // this node's server in the raft cluster
+	peers    *peers                 // sends requests to other nodes
+	queue    *writeQueue            // this node's writes, on their way to the leader
+	lookups  *lookupGuard           // decides whether lookups may be answered
+	survey   *survey                // finds conflicts with other agents
+	pledging sync.Mutex             // held by pledgeTo
+	leader   atomic.Pointer[leader] // nil while this node does not lead
+	tasks    sync.WaitGroup
+	done     chan struct{} // closed when the node has ended
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.
@@ -46,6 +46,9 @@ type nodeBase struct {
 	ctx      context.Context        // ends with the node; its cause is the reason
 	cancel   context.CancelCauseFunc
 }
+
+// uptime returns the node's own clock: the monotonic time since it was opened.
+func (p *nodeBase) uptime() time.Duration { return time.Since(p.openedAt) }
 
 // fail stops the node because of an error that it cannot recover from.
 func (p *nodeBase) fail(err error) {
@@ -83,11 +86,11 @@ func (n *Node) start() (err error) {
 	if n.disk, err = openDisk(n.nodeBase); err != nil {
 		return err
 	}
-	if n.keys, err = newKeys(n); err != nil {
+	if n.keys, err = newKeys(n.nodeBase); err != nil {
 		return err
 	}
 	n.newFSM()
-	if err := n.replay(); err != nil {
+	if err := n.disk.replay(n.fsm); err != nil {
 		return err
 	}
 	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.keys.Identity, Logger: n.logger,
@@ -105,12 +108,15 @@ func (n *Node) start() (err error) {
 	if err := n.members.Start(); err != nil {
 		return err
 	}
+	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
+	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){
-		n.batcher.run, n.raft.transport.forwardRequests, n.leadWhenElected, n.conflicts.run, n.disk.watch,
+		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch,
 		n.keys.watchCertificate, n.formCluster, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.members.Run(n.ctx) },
-		n.lookups.keepLooking, n.markReady, n.askForProofs,
+		func() { sender.run(n.ctx) },
+		n.lookups.tickUntilEnd, n.markReady, n.askForProofs,
 	} {
 		n.tasks.Go(task)
 	}
@@ -138,14 +144,30 @@ func (n *Node) newFSM() {
 // connectParts makes the parts of the node that use each other.
 func (n *Node) connectParts() {
 	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk}
-	n.peers = &peers{n}
-	n.raft.transport = newTransport(n.raft, n.peers)
-	n.batcher = &batcher{Node: n, wake: make(chan struct{}, 1)}
-	rand.Read(n.batcher.batchID.Session[:])
-	n.lookups = newLookupGuard(n, n.raft.lastApplied())
-	n.raft.leaderChanged = n.lookups.look
-	n.conflicts = &conflictWatch{Node: n}
-	n.conflicts.foreignMembers.Store(new([]string))
+	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
+	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
+	n.lookups = newLookupGuard(n.raft)
+	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
+	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
+	n.keys.members, n.keys.port = n.members, n.port
+}
+
+// markReady waits until a new node has caught up. It notes that in the data directory, and tells the other nodes.
+func (n *Node) markReady() {
+	if n.disk.dir.has(readyMark) {
+		return
+	}
+	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
+	if n.lookups.tables() != tablesUsable {
+		return
+	}
+	if err := n.disk.dir.setReady(); err != nil {
+		n.logger.Error("data directory not marked as ready", "err", err)
+	}
+	n.logger.Info("ready", "index", n.fsm.State().Index)
+	if n.ctx.Err() == nil {
+		n.members.Announce()
+	}
 }
 
 // Name returns the name of the node.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/gossip"
 	"postraft/cluster/peer"
 )
 
@@ -26,7 +27,13 @@ const (
 var errNotLeader = fmt.Errorf("%w: this node does not lead", peer.ErrNotDone)
 
 // peers knows the addresses of the other nodes, and sends them requests.
-type peers struct{ *Node }
+type peers struct {
+	id           string // of this node
+	raft         *raftNode
+	members      *gossip.Members
+	port         *peer.Port
+	serveRequest peer.Handler // answers the requests that this node sends to itself
+}
 
 // address returns the address of a member, "" if it is not known. Gossip's address is preferred, because the one in the
 // configuration may be outdated.
@@ -58,7 +65,7 @@ func (p *peers) servers(others ...string) []string {
 // stay the leader and commit nothing (hashicorp/raft issue 503).
 func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	address := p.address(string(id))
-	if err := p.disk.err(); err != nil || address == "" {
+	if err := p.raft.disk.err(); err != nil || address == "" {
 		return "", fmt.Errorf("no message to %s: %w", id, cmp.Or(err, ErrNoMember))
 	}
 	return raft.ServerAddress(address) + "#" + raft.ServerAddress(id), nil

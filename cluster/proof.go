@@ -12,87 +12,59 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file is how a node learns that its tables are current, without having to reach the leader.
+// This file is how a leader makes proofs (read.go). So a node learns that its tables are current without having to reach the leader.
 //
-//  1. The leader asks each server for its status, again and again. The answer has a reading of the server's clock.
-//  2. It then asks the voters once more. When a majority of them has answered in the leader's own term, no newer
-//     leader had been elected when the reading was taken. So the leader knows all that was committed until then.
-//  3. With its next request it tells the server so.
+//  1. The leader asks each server for its status, again and again. The answer has a statement: a reading of the server's clock.
+//  2. A majority of the voters answers later requests in the leader's own term. So no newer leader had been elected at the time
+//     of the reading, and the leader knows all that was committed until then.
+//  3. With its next request, the leader tells the server the reading and its commit index.
 //
-// Only the order of these events counts, so a proof that is late is still true. The clocks of two hosts are compared only to notice
-// that this one was suspended (takeNotice).
+// The leader treats itself like any other server. Only the order of these events counts, not how long they take.
 
-// A reading is a time on the clock of a node, which begins when the node is opened.
-type reading struct {
-	Run   uint64        // random number of that run of the node; 0 in the answer of a version that has no readings
-	Clock time.Duration // since the node was opened
-}
-
-// A proof says that no entry after Commit was committed when the node's clock was at the reading.
-type proof struct {
-	reading
-	Commit uint64
+// A statement is what a server says about itself, so that the leader can make a proof for it.
+type statement struct {
+	Run     uint64        // random number of this run of the node, whose clock began at 0; 0 means no statement
+	Clock   time.Duration // of the node
+	Applied position      // an entry in the node's tables, which the leader's log must have
 }
 
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
 	Now   time.Time // the leader's wall clock
-	Proof proof     // zero if there is none yet
+	Run   uint64    // of the statement for which Proof is; 0 if there is no proof
+	Proof proof
 }
 
-// takeNotice takes the notice of a leader.
-func (g *lookupGuard) takeNotice(from string, payload []byte) {
-	var n notice
-	if len(payload) == 0 || json.Unmarshal(payload, &n) != nil {
-		return
-	}
-	g.mu.Lock()
-	// The clock of a virtual machine stands still while the machine is suspended. Then the leader's clock is ahead afterwards. From
-	// its end to the first notice, for about a second, the node takes old tables for current. A leader whose clock was set forward
-	// only makes the nodes wait for the next proof.
-	ahead := time.Duration(n.Now.UnixNano()) - g.clock()
-	if g.ahead != 0 && ahead > g.ahead+time.Second {
-		v := g.view.Load().resumed(g.clock())
-		g.view.Store(&v)
-	}
-	g.ahead = max(g.ahead-100*time.Millisecond, ahead) // a clock that was set back is forgotten
-	g.mu.Unlock()
-	g.accept(n.Proof, from)
-}
-
-// accept takes a proof that comes from a leader, or none.
-func (g *lookupGuard) accept(p proof, from string) {
-	g.mu.Lock()
-	if p.Run == g.run && p.Clock > g.newest.Clock {
-		g.newest, g.toldBy = p, from
-		if g.waiting.Clock == 0 {
-			g.waiting = p
-		}
-	}
-	g.mu.Unlock()
-	g.look()
-}
-
-// read returns the reading of this node's clock, and the newest entry that a leader has to compare with its log.
-func (g *lookupGuard) read() (reading, position) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return reading{g.run, g.clock()}, g.toCompare
-}
-
-// A proving is how far the leader has come to prove to a server that its tables are current.
+// A proving is how far the leader has come with the next proof for a server.
 type proving struct {
-	confirmed time.Time // when the leader sent the latest request that the server has answered in the leader's term
-	latest    statement // in the latest answer
-	toProve   statement // an earlier one, for which the next proof will be; zero if there is none
-	busy      bool      // a request is under way
+	confirmed       time.Time // when the leader sent the latest request that the server has answered in the leader's term
+	toProve, latest heard     // toProve stays until it is proved; latest is next
 }
 
-// A statement is what a server has said about itself in an answer.
-type statement struct {
-	reading
-	applied  position  // see lookupGuard.toCompare
-	received time.Time // when the leader received the answer
+// A heard is a statement, and when the leader received it.
+type heard struct {
+	statement
+	at time.Time
+}
+
+// addAnswer takes the answer to a request that was sent at asked. inTerm says that the server is in the leader's term.
+func (p *proving) addAnswer(asked time.Time, answer heard, inTerm bool) {
+	if inTerm {
+		p.confirmed = asked
+	}
+	if p.latest = answer; p.toProve.Run != answer.Run {
+		p.toProve = answer
+	}
+}
+
+// takeConfirmed returns toProve and moves on, if a majority of the voters has confirmed the leader since. Else it returns no
+// statement.
+func (p *proving) takeConfirmed(voters []proving) (s statement) {
+	confirming := slices.DeleteFunc(slices.Clone(voters), func(v proving) bool { return !v.confirmed.After(p.toProve.at) })
+	if len(confirming) > len(voters)/2 {
+		s, p.toProve = p.toProve.statement, p.latest
+	}
+	return s
 }
 
 // statusPause is the time between two requests for the status of a server.
@@ -103,15 +75,15 @@ func (l *leader) askServers(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for ctx.Err() == nil {
-		for id, s := range l.idleServers() {
+		for id, s := range l.takeIdleServers() {
 			asking.Go(func() { l.askServer(ctx, id, s) })
 		}
 		sleep(ctx, statusPause)
 	}
 }
 
-// idleServers returns the servers that are not being asked, by id, and marks them as asked.
-func (l *leader) idleServers() map[string]*serverHealth {
+// takeIdleServers returns the servers that are not being asked, by id, and marks them as asked.
+func (l *leader) takeIdleServers() map[string]*serverHealth {
 	ids := l.peers.servers()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,8 +93,8 @@ func (l *leader) idleServers() map[string]*serverHealth {
 		if l.health[id] == nil {
 			l.health[id] = &serverHealth{lastAnswer: time.Now()}
 		}
-		if s := l.health[id]; !s.busy {
-			s.busy, idle[id] = true, s
+		if s := l.health[id]; !s.beingAsked {
+			s.beingAsked, idle[id] = true, s
 		}
 	}
 	return idle
@@ -131,73 +103,47 @@ func (l *leader) idleServers() map[string]*serverHealth {
 // askServer asks a server for its status, and sends it a proof if there is one.
 func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	commit := l.raft.CommitIndex()
-	payload, _ := json.Marshal(notice{time.Now(), l.prove(ctx, id, s)}) // cannot fail
+	payload, _ := json.Marshal(l.makeNotice(ctx, id, s)) // cannot fail
 	asked := time.Now()
 	var a answer[peerStatus]
 	a.err = l.peers.ask(ctx, id, l.peers.address(id), askStatus, payload, &a.value)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.busy = false
+	s.beingAsked = false
 	s.update(a, commit)
-	if a.err != nil {
-		s.toProve = statement{}
-		return
-	}
-	if a.value.Term == l.term {
-		s.confirmed = asked
-	}
-	s.latest = statement{a.value.Reading, a.value.Applied, time.Now()}
-	if s.toProve.Run != s.latest.Run {
-		s.toProve = s.latest
-	}
+	s.addAnswer(asked, heard{a.value.Statement, time.Now()}, a.value.Term == l.term) // after an error, the proving begins anew
 }
 
-// prove returns the proof that the leader can send to a server now, or none. If the tables of the server do not fit the leader's
-// log, the server is told to discard them.
-func (l *leader) prove(ctx context.Context, id string, s *serverHealth) proof {
-	voters, confirmed := l.raft.voters(), 0
-	l.mu.Lock()
-	said := s.toProve
-	for _, voter := range voters {
-		if v := l.health[voter]; v != nil && v.confirmed.After(said.received) {
-			confirmed++
-		}
+// makeNotice returns the next notice for a server. If the tables of the server do not fit the leader's log, the server gets no
+// proof, and is told to discard them.
+func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) notice {
+	var voters []proving
+	for _, voter := range l.raft.voters() {
+		voters = append(voters, l.healthOf(voter).proving)
 	}
+	l.mu.Lock()
+	said := s.takeConfirmed(voters)
 	l.mu.Unlock()
-	if said.Run == 0 || confirmed <= len(voters)/2 {
-		return proof{}
+	fits, err := l.raft.logHas(said.Applied)
+	if fits {
+		return notice{time.Now(), said.Run, proof{said.Clock, l.raft.CommitIndex()}}
 	}
-	wrong, err := l.compareApplied(ctx, id, said.applied)
-	if wrong != "" {
-		err = errors.Join(errWrongTables, l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(wrong), nil))
+	if err == nil {
+		l.replaceTables(ctx, id, said.Applied.Index)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.toProve = s.latest
-	if err != nil {
-		l.logger.Debug("nothing proved to a server", "member", nameOf(id), "err", err)
-		return proof{}
-	}
-	return proof{said.reading, l.raft.CommitIndex()}
+	return notice{Now: time.Now()}
 }
 
-// compareApplied compares the newest entry in the tables of a server with this leader's log. A leader's log contains every
-// committed entry, unless data directories were restored from backups. If the log lacks the entry, the tables of the server
-// are wrong, and compareApplied returns the reason for which it has to discard them.
+// logHas reports whether this leader's log has an entry that a server has applied. A leader's log has every committed entry, unless
+// data directories were restored from backups. If the log lacks the entry, the tables of the server are wrong.
 //
 // Raft does not always notice this. A restored voter can vote twice in the same term, so two different entries can have the
 // same index and term. Their checksums differ.
-func (l *leader) compareApplied(ctx context.Context, id string, applied position) (reason string, err error) {
-	entry, err := l.raft.readEntry(applied.Index)
-	missing := errors.Is(err, raft.ErrLogNotFound)
-	switch {
-	case applied.Index == 0, missing && applied.Index <= l.fsm.State().Index: // a snapshot has replaced the entry
-		return "", nil
-	case err != nil && !missing:
-		return "", err
-	case err == nil && entry.Term == applied.Term &&
-		(len(applied.Checksum) == 0 || slices.Equal(applied.Checksum, entry.Extensions)):
-		return "", nil
+func (r *raftNode) logHas(applied position) (bool, error) {
+	entry, err := r.readEntry(applied.Index)
+	if errors.Is(err, raft.ErrLogNotFound) {
+		return applied.Index <= r.fsm.State().Index, nil // a snapshot may have replaced the entry
 	}
-	return l.rejectTables(ctx, id, applied.Index)
+	sameSum := len(applied.Checksum) == 0 || slices.Equal(applied.Checksum, entry.Extensions)
+	return err == nil && entry.Term == applied.Term && sameSum, err
 }

@@ -14,7 +14,7 @@ import (
 
 // lookupConsistent looks up a key of the table t after every write that was answered before the call.
 func lookupConsistent(ctx context.Context, n *clustertest.Node, key []byte) (value []byte, found bool, err error) {
-	if err := n.ReadIndex(ctx); err != nil {
+	if err := n.Barrier(ctx); err != nil {
 		return nil, false, err
 	}
 	return n.Table("t").Lookup(key)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/store"
+	"postraft/fsm"
 )
 
 const replayBytes = 4 << 20 // so many bytes of entries are applied at once
@@ -17,28 +18,28 @@ const replayBytes = 4 << 20 // so many bytes of entries are applied at once
 //
 // Entries up to the watermark were applied before, so they are committed. Later entries may or may not be committed. Until
 // that is known, the keys that they change cannot be looked up.
-func (n *Node) replay() error {
-	restored, damaged, err := n.restoreNewest()
+func (d *disk) replay(tables *fsm.FSM) error {
+	restored, damaged, err := d.restoreNewest(tables)
 	if err != nil {
 		return err
 	}
-	first, _ := n.disk.Log.FirstIndex() // neither reads the disk
-	last, _ := n.disk.Log.LastIndex()
+	first, _ := d.Log.FirstIndex() // neither reads the disk
+	last, _ := d.Log.LastIndex()
 	if last > 0 && last < restored { // the node was killed after it had stored the leader's snapshot and before it deleted its log
-		if err := n.disk.Log.DeleteRange(first, last); err != nil {
-			return fmt.Errorf("delete the log in %s, which ends before the snapshot: %w", n.disk.dir, err)
+		if err := d.Log.DeleteRange(first, last); err != nil {
+			return fmt.Errorf("delete the log in %s, which ends before the snapshot: %w", d.dir, err)
 		}
 		last = 0
 	}
 	// The state machine does not see raft's own entries. So a snapshot can end after the last index that the state machine
 	// knows.
-	applied := max(n.fsm.State().Index, restored)
-	if mark := n.disk.Watermark.Index(); mark > max(last, applied) {
-		return fmt.Errorf("log in %s is %w: it ends at entry %d, and entry %d was applied before", n.disk.dir,
+	applied := max(tables.State().Index, restored)
+	if mark := d.Watermark.Index(); mark > max(last, applied) {
+		return fmt.Errorf("log in %s is %w: it ends at entry %d, and entry %d was applied before", d.dir,
 			store.ErrDamaged, max(last, applied), mark)
 	}
 	if last > applied && first > applied+1 {
-		return fmt.Errorf("log in %s is %w: it begins at entry %d, the newest readable snapshot ends at %d", n.disk.dir,
+		return fmt.Errorf("log in %s is %w: it begins at entry %d, the newest readable snapshot ends at %d", d.dir,
 			store.ErrDamaged, first, applied)
 	}
 	// An older snapshot and the log contain the same entries. Delete the damaged snapshots, so that raft does not send them to
@@ -48,54 +49,54 @@ func (n *Node) replay() error {
 			return fmt.Errorf("delete damaged snapshot: %w", err)
 		}
 	}
-	return n.applyLog(applied, last)
+	return d.applyLog(tables, applied, last)
 }
 
 // applyLog applies the committed entries of the log after applied. All entries in a snapshot are committed.
-func (n *Node) applyLog(applied, last uint64) error {
-	committed := max(applied, min(n.disk.Watermark.Index(), last))
+func (d *disk) applyLog(tables *fsm.FSM, applied, last uint64) error {
+	committed := max(applied, min(d.Watermark.Index(), last))
 	var batch []*raft.Log
 	size := 0
 	for index := applied + 1; index <= last; index++ {
 		log := new(raft.Log)
-		if err := n.disk.Log.GetLog(index, log); err != nil {
-			return fmt.Errorf("read entry %d of the log in %s: %w", index, n.disk.dir, err)
+		if err := d.Log.GetLog(index, log); err != nil {
+			return fmt.Errorf("read entry %d of the log in %s: %w", index, d.dir, err)
 		}
 		batch, size = append(batch, log), size+len(log.Data)
 		if index == committed || index < committed && size >= replayBytes {
-			n.fsm.ApplyBatch(batch)
-			if err := n.fsm.Err(); err != nil {
+			tables.ApplyBatch(batch)
+			if err := tables.Err(); err != nil {
 				return err
 			}
 			batch, size = nil, 0
 		}
 	}
-	n.fsm.SetUncommittedTail(batch)
-	n.logger.Info("own log replayed", "index", n.fsm.State().Index, "uncommitted", len(batch))
+	tables.SetUncommittedTail(batch)
+	d.logger.Info("own log replayed", "index", tables.State().Index, "uncommitted", len(batch))
 	return nil
 }
 
 // restoreNewest restores the newest snapshot that is not damaged. It returns the snapshot's index, 0 if there is none, and
 // the paths of the damaged ones.
-func (n *Node) restoreNewest() (index uint64, damaged []string, err error) {
-	snapshots, err := n.disk.Snapshots.List()
+func (d *disk) restoreNewest(tables *fsm.FSM) (index uint64, damaged []string, err error) {
+	snapshots, err := d.Snapshots.List()
 	if err != nil {
 		return 0, nil, fmt.Errorf("list snapshots: %w", err)
 	}
 	for _, meta := range snapshots {
-		_, snapshot, openErr := n.disk.Snapshots.Open(meta.ID)
+		_, snapshot, openErr := d.Snapshots.Open(meta.ID)
 		if err = openErr; err == nil {
-			err = n.fsm.Restore(snapshot)
+			err = tables.Restore(snapshot)
 		}
 		if err == nil {
 			return meta.Index, damaged, nil
 		}
-		path := filepath.Join(string(n.disk.dir), "snapshots", meta.ID)
+		path := filepath.Join(string(d.dir), "snapshots", meta.ID)
 		damaged = append(damaged, path)
 		err = fmt.Errorf("snapshot %s is %w: %w", path, store.ErrDamaged, err)
-		n.logger.Error("snapshot cannot be used", "err", err)
+		d.logger.Error("snapshot cannot be used", "err", err)
 	}
-	if first, _ := n.disk.Log.FirstIndex(); first == 1 { // the log has everything
+	if first, _ := d.Log.FirstIndex(); first == 1 { // the log has everything
 		err = nil
 	}
 	return 0, damaged, err

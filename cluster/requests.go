@@ -40,7 +40,10 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		reason, err := n.serveApplied(ctx, from, payload)
 		return []byte(reason), err
 	case askStatus:
-		n.lookups.takeNotice(from, payload)
+		if told := new(notice); json.Unmarshal(payload, told) == nil {
+			n.lookups.setLeaderTime(told.Now)
+			n.lookups.addProof(from, told.Run, told.Proof)
+		}
 		return json.Marshal(n.peerStatus(from))
 	case askPledge:
 		return nil, n.pledgeTo(from)
@@ -54,7 +57,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		if from != n.raft.leaderID() || from == n.id {
 			return nil, fmt.Errorf("%w: %s does not lead", ErrRefused, nameOf(from))
 		}
-		return nil, n.discardAndRestart(string(payload))
+		return nil, n.lookups.discardAndRestart(string(payload))
 	case askKeyring:
 		return n.keys.serve(from, payload)
 	case askQuestion:
@@ -135,23 +138,21 @@ type peerStatus struct {
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
-	Watched []WatchedFile `json:"watched,omitempty"` // of the node
-	Uptime  time.Duration `json:"uptime,omitempty"`
-	Term    uint64        `json:"term,omitempty"`
-	Reading reading       `json:"reading,omitzero"`
-	Applied position      `json:"applied,omitzero"` // see lookupGuard.toCompare
-	report                // only from a leader
+	Watched   []WatchedFile `json:"watched,omitempty"` // of the node
+	Uptime    time.Duration `json:"uptime,omitempty"`
+	Term      uint64        `json:"term,omitempty"`
+	Statement statement     `json:"statement,omitzero"`
+	report                  // only from a leader
 }
 
 // peerStatus returns the status of this node for the node from.
 func (n *Node) peerStatus(from string) peerStatus {
 	s := peerStatus{
-		Formed: n.raft.formed(), Leaving: n.conflicts.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
+		Formed: n.raft.formed(), Leaving: n.survey.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
 		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "",
-		LeaderSilent: n.conflicts.leaderSilent.Load(), Watched: n.cfg.WatchedFiles, Uptime: time.Since(n.openedAt),
-		Term: n.raft.CurrentTerm(),
+		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
+		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(),
 	}
-	s.Reading, s.Applied = n.lookups.read()
 	s.Unheard = slices.DeleteFunc(n.peers.servers(), func(id string) bool {
 		m, _ := n.members.Member(id)
 		return m.HeardFor() >= gossipSettles

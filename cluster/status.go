@@ -62,12 +62,12 @@ func (n *Node) Status() Status {
 		Name: n.cfg.Name, ID: n.id, Version: n.cfg.Version, Address: n.port.Address(), Gossip: n.members.Address(),
 		State: strings.ToLower(n.raft.State().String()), Leader: nameOf(n.raft.leaderID()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
-		Ready: true, Staleness: min(n.raft.sinceContact(), time.Since(n.openedAt)), Faults: n.report.Load().Faults,
+		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
 		Tables: state.Tables(), TableMemory: n.tableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.keys.CertificateEnd(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
-	if err := n.lookups.check(""); err != nil {
+	if err := n.CheckServing(""); err != nil {
 		s.Ready, s.NotReady = false, err.Error()
 	}
 	s.Behind = s.CommitIndex - s.AppliedIndex
@@ -127,11 +127,11 @@ func (n *Node) warnings(s *Status) []string {
 	if s.Disk != nil {
 		warn("%v", s.Disk)
 	}
-	if n.disk.discarded != "" && n.disk.discarded != AskedReason && time.Since(n.openedAt) < 24*time.Hour {
+	if n.disk.discarded != "" && n.disk.discarded != AskedReason && n.uptime() < 24*time.Hour {
 		warn("at %s this node discarded its data, to take all tables from the cluster again: %s",
 			n.openedAt.Format(time.DateTime), n.disk.discarded)
 	}
-	if w := n.conflicts.otherClusterWarning(); w != "" {
+	if w := n.survey.otherClusterWarning(); w != "" {
 		warn("%s", w)
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.Faults)) {
@@ -189,7 +189,10 @@ type Member struct {
 // Members lists the servers of the newest raft configuration and the members that gossip calls alive, sorted by name. It
 // asks each alive member for its applied index.
 func (n *Node) Members(ctx context.Context) ([]Member, error) {
-	alive := n.conflicts.ownMembers()
+	alive := n.members.Alive()
+	for _, id := range n.survey.foreignMembers() {
+		delete(alive, id)
+	}
 	toAsk := slices.Collect(maps.Keys(alive))
 	answers := askAll[peerStatus](ctx, n.peers, toAsk, askStatus, nil)
 	members := []Member{}

@@ -10,11 +10,3 @@ type WatchedFile struct {
 
 // WatchedFiles returns the watched files of all servers, as the leader has last reported them.
 func (n *Node) WatchedFiles() []WatchedFile { return n.report.Load().AllWatched }
-
-// watchedFiles returns the watched files of all servers, as these have told the leader.
-func (l *leader) watchedFiles() (all []WatchedFile) {
-	for _, id := range l.peers.servers() {
-		all = append(all, l.healthOf(id).status.Watched...)
-	}
-	return all
-}

@@ -101,7 +101,7 @@ func TestNode_WaitsOnce(t *testing.T) {
 	n.Put("t", "k", "v")
 }
 
-// TestNode_WaitsSeldom ensures that such a client waits for a tenth of the time at most if its node gets the leader's entries but
+// TestNode_WaitsSeldom ensures that such a client hardly waits if its node gets the leader's entries but
 // cannot reach the leader, and that its updates are made soon after the node can.
 func TestNode_WaitsSeldom(t *testing.T) {
 	t.Parallel()

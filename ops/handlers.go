@@ -77,7 +77,7 @@ func (s *Server) getTable(c *call) (any, error) {
 func (s *Server) importTable(c *call) (any, error) {
 	opts := c.importOptions()
 	ctx, entries := c.entries()
-	if err := cmp.Or(s.Sources.CheckWrite(c.table, opts.Force || opts.DryRun), c.node.ReadIndex(ctx)); err != nil {
+	if err := cmp.Or(s.Sources.CheckWrite(c.table, opts.Force || opts.DryRun), c.node.Barrier(ctx)); err != nil {
 		return nil, err
 	}
 	if c.Header.Get("Content-Type") != entriesType {

@@ -21,7 +21,7 @@ func (s *Server) waitNewest(c *call) (warning string, err error) {
 			break
 		}
 		attempt, cancel := context.WithTimeout(ctx, wait)
-		err := s.Node.ReadIndex(attempt)
+		err := s.Node.Barrier(attempt)
 		cancel()
 		if err == nil {
 			break

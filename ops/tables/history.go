@@ -101,7 +101,7 @@ func valueIn(t *fsm.Table, key []byte) []byte {
 // RestoreVersion replaces the content of a table with its content as of index. With dryRun, it only counts what would change. It
 // fails if there was no such table then.
 func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dryRun bool) (r ImportResult, err error) {
-	if err := n.ReadIndex(ctx); err != nil {
+	if err := n.Barrier(ctx); err != nil {
 		return r, fmt.Errorf("restore table %s: %w", table, err)
 	}
 	s, err := n.State()

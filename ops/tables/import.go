@@ -107,7 +107,7 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 		return result, fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
 	}
 	if opts.Digest != "" {
-		if err := n.ReadIndex(ctx); err != nil {
+		if err := n.Barrier(ctx); err != nil {
 			return result, err
 		}
 		if t, ok := n.FSM().State().Table(name); ok && t.Type == opts.Type && t.Digest().String() == opts.Digest {
@@ -149,7 +149,7 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 // used again. When it sends the whole table, it sets next to nil to free the memory.
 func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions, next **packed.Table,
 	allowDiff bool) (result ImportResult, err error) {
-	if err := n.ReadIndex(ctx); err != nil { // the comparison must see every write that was answered while the entries were read
+	if err := n.Barrier(ctx); err != nil { // the comparison must see every write that was answered while the entries were read
 		return result, err
 	}
 	table, exists := n.FSM().State().Table(name)

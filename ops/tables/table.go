@@ -116,7 +116,7 @@ func (t *Table) ChangeIf(ctx context.Context, key, value []byte, accept func(now
 		return err
 	}
 	for {
-		if err := t.node.ReadIndex(ctx); err != nil {
+		if err := t.node.Barrier(ctx); err != nil {
 			return err
 		}
 		table, ok := t.node.FSM().State().Table(t.name)

@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"postraft/cluster/peer"
+	"postraft/dict"
+)
+
+// TestView_Check ensures that lookups are answered from tables that had every entry a moment ago, or while no better ones will come.
+func TestView_Check(t *testing.T) {
+	// A story has a letter for each event. L: a second with a leader. a: a second alone. z: the process is stopped for three
+	// seconds. s: the node learns that it was suspended. p: a proof whose entries the tables have. o: such a proof, two seconds
+	// old. b: a proof for an entry that the tables lack. A: the tables get that entry.
+	for _, c := range []struct {
+		name   string
+		tables tablesState
+		story  string
+		want   error
+	}{
+		{"current", tablesUsable, "LpLLL", nil},
+		{"the proof has become old", tablesUsable, "LpLLLL", errBehind},
+		{"no proof since the start", tablesUsable, "LLLLLLL", errBehind},
+		{"proved entries are not applied", tablesUsable, "LbL", errBehind},
+		{"they are applied in time", tablesUsable, "LbLA", nil},
+		{"they are applied too late", tablesUsable, "LbLLLLA", errBehind},
+		{"a newer proof leaves the older one valid", tablesUsable, "LpLbL", nil},
+		{"the leader went while the tables were current", tablesUsable, "LpLaaaa", nil},
+		{"and comes back", tablesUsable, "LpLaaaaL", errBehind},
+		{"the leader went while the node was behind", tablesUsable, "LpLLLLLaaaa", errBehind},
+		{"and nobody was heard for long", tablesUsable, "LpLLLLLaaaaa", nil},
+		{"alone since a start", tablesUsable, "aaaa", errBehind},
+		{"alone for long since a start", tablesUsable, "aaaaa", nil},
+		{"stopped, before the next tick", tablesUsable, "Lpz", errBehind},
+		{"stopped, and no leader yet", tablesUsable, "LpLza", errBehind},
+		{"stopped, and a proof from before", tablesUsable, "LpLzLo", errBehind},
+		{"stopped, and a new proof", tablesUsable, "LpLzLp", nil},
+		{"suspended", tablesUsable, "LpLs", errBehind},
+		{"a new node alone", tablesIncomplete, "aaaaaaa", errNeverReady},
+		{"a new node that has caught up", tablesIncomplete, "LpL", nil},
+		{"wrong tables", tablesWrong, "LpL", errWrongTables},
+	} {
+		v, now := newView(c.tables, 4*time.Second), moment{}
+		for _, event := range c.story {
+			switch event {
+			case 'L', 'a':
+				for range time.Second / tickInterval {
+					now.clock, now.hearsLeader = now.clock+tickInterval, event == 'L'
+					v = v.afterTick(now)
+				}
+			case 'z':
+				now.clock += 3 * time.Second
+			case 's':
+				v = v.afterStandstill(now)
+			case 'p':
+				v = v.afterProof(proof{now.clock, now.applied})
+			case 'o':
+				v = v.afterProof(proof{now.clock - 2*time.Second, now.applied})
+			case 'b':
+				v = v.afterProof(proof{now.clock, now.applied + 1})
+			case 'A':
+				now.applied++
+			}
+		}
+		if err := v.check(now); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", c.name, err, c.want)
+		}
+	}
+}
+
+// TestWrite_States ensures that a caller is told that nothing has happened only if its write is certainly in no log.
+func TestWrite_States(t *testing.T) {
+	for _, c := range []struct {
+		err      error
+		repeated bool
+		state    writeState
+		told     error
+	}{
+		{nil, false, writeDone, nil},
+		{nil, true, writeDone, nil},
+		{errNotLeader, false, writeWaiting, ErrNoLeader},
+		{errNotLeader, true, writeSent, dict.ErrUnknownOutcome},
+		{peer.ErrRefused, false, writeRefused, ErrRefused},
+		{peer.ErrRefused, true, writeSent, dict.ErrUnknownOutcome},
+		{peer.ErrUnknown, false, writeSent, dict.ErrUnknownOutcome},
+		{context.DeadlineExceeded, false, writeSent, dict.ErrUnknownOutcome},
+	} {
+		o := outcome{state: stateAfter(c.err, c.repeated), cause: c.err}
+		if o.state != c.state || errors.Is(o.err(), dict.ErrRetry) == (c.err == nil) {
+			t.Errorf("%v, repeated %v: state %d and error %v, want state %d", c.err, c.repeated, o.state, o.err(), c.state)
+		}
+		for _, told := range []error{ErrNoLeader, ErrRefused, dict.ErrUnknownOutcome} {
+			if errors.Is(o.err(), told) != (told == c.told) {
+				t.Errorf("%v, repeated %v: the caller gets %q, want only %q", c.err, c.repeated, o.err(), c.told)
+			}
+		}
+	}
+}
+
+// TestClaim_Conflicts ensures that the right one of two agents stops.
+func TestClaim_Conflicts(t *testing.T) {
+	server := claim{id: "a/1", uptime: 2, formed: true, servers: []string{"a/1", "b/1"}}
+	replaced := claim{id: "a/1", uptime: 2, formed: true, servers: []string{"a/2", "b/1"}}
+	newcomer := claim{id: "a/1", uptime: 2}
+	leader := func(servers ...string) claim {
+		return claim{id: servers[0], formed: true, leads: true, servers: servers}
+	}
+	for name, c := range map[string]struct {
+		own   ownClaim
+		other claim
+		want  error
+	}{
+		"its leader":                    {ownClaim{claim: server}, leader("b/1", "a/1"), nil},
+		"removed":                       {ownClaim{claim: server}, leader("b/1"), errRemoved},
+		"removed before it was ready":   {ownClaim{claim: server, isNew: true}, leader("b/1"), errAdmissionLost},
+		"removed because it leaves":     {ownClaim{claim: server, leaving: true}, leader("b/1"), nil},
+		"a deposed leader":              {ownClaim{claim: server, hearsLeader: true}, leader("b/1"), nil},
+		"the leader of another cluster": {ownClaim{claim: server}, leader("c/1"), nil},
+		"not added yet":                 {ownClaim{claim: newcomer, isNew: true}, leader("b/1"), nil},
+		"an older copy":                 {ownClaim{claim: server}, claim{id: "a/1", uptime: 3}, errCopiedData},
+		"a younger copy":                {ownClaim{claim: server}, claim{id: "a/1", uptime: 1}, nil},
+		"a newcomer of its name":        {ownClaim{claim: server}, claim{id: "a/2", uptime: 3}, nil},
+		"a server of its name":          {ownClaim{claim: newcomer}, claim{id: "a/2", formed: true}, errSameName},
+		"a foreign server of its name":  {ownClaim{claim: server}, claim{id: "a/2", formed: true}, nil},
+		"the server that replaced it":   {ownClaim{claim: replaced}, claim{id: "a/2", formed: true}, errSameName},
+		"the older of two newcomers":    {ownClaim{claim: newcomer}, claim{id: "a/2", uptime: 1}, nil},
+		"the younger of two newcomers":  {ownClaim{claim: newcomer}, claim{id: "a/2", uptime: 3}, errSameName},
+	} {
+		if err := c.own.conflictWith(c.other); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}

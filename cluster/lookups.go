@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A lookupGuard keeps the view of a node (read.go) up to date with the clock, with raft and with the leader's notices.
+type lookupGuard struct {
+	*nodeBase
+	raft *raftNode
+	view atomic.Pointer[view]
+
+	mu        sync.Mutex    // guards the fields below, and is held while view is replaced
+	run       uint64        // random number of this run of the node; see statement
+	provedBy  string        // server id of the present leader, once that leader has sent a proof; else empty
+	toCompare position      // the newest entry that was applied before raft started, or while provedBy was set
+	ahead     time.Duration // the leader's wall clock minus this node's clock; 0 before the first notice
+}
+
+// newLookupGuard must be called before raft is started.
+func newLookupGuard(r *raftNode) *lookupGuard {
+	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied()}
+	tables := tablesIncomplete
+	if r.disk.dir.has(readyMark) {
+		tables = tablesUsable
+	}
+	g.view.Store(new(newView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
+	return g
+}
+
+// now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader, and goes on
+// answering lookups.
+func (g *lookupGuard) now() moment {
+	return moment{g.uptime(), g.raft.fsm.State().Index, g.raft.leaderID() != "" && g.raft.disk.err() == nil}
+}
+
+func (g *lookupGuard) tables() tablesState { return g.view.Load().tables }
+
+// tickUntilEnd calls tick until the node ends.
+func (g *lookupGuard) tickUntilEnd() {
+	for ; g.ctx.Err() == nil; sleep(g.ctx, tickInterval) {
+		g.tick()
+	}
+}
+
+// tick replaces the view. Raft calls tick too, as soon as the leader changes.
+func (g *lookupGuard) tick() {
+	applied := g.raft.lastApplied() // read this before the leader: a later entry may come from a newer leader
+	leader := g.raft.leaderID()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if leader != "" && leader == g.provedBy {
+		g.toCompare = applied
+	} else {
+		g.provedBy = ""
+	}
+	g.view.Store(new(g.view.Load().afterTick(g.now())))
+}
+
+// statement returns what a leader needs to make a proof for this node.
+func (g *lookupGuard) statement() statement {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return statement{g.run, g.uptime(), g.toCompare}
+}
+
+// addProof adds the proof of a leader to the view, unless the proof is for another run of this node.
+func (g *lookupGuard) addProof(leader string, run uint64, p proof) {
+	g.mu.Lock()
+	if run == g.run {
+		g.provedBy = leader
+		g.view.Store(new(g.view.Load().afterProof(p)))
+	}
+	g.mu.Unlock()
+	g.tick()
+}
+
+// setLeaderTime finds out whether this machine was suspended. Its clock stands still then, so the leader's clock is further ahead
+// afterwards. A leader whose clock was set forward only makes the node wait for the next proof.
+func (g *lookupGuard) setLeaderTime(wall time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	ahead := time.Duration(wall.UnixNano()) - g.uptime()
+	if g.ahead != 0 && ahead > g.ahead+time.Second {
+		g.view.Store(new(g.view.Load().afterStandstill(g.now())))
+	}
+	g.ahead = max(ahead, g.ahead-100*time.Millisecond) // it falls slowly, because a notice may just have been late
+}
+
+// setWrong makes all lookups fail until the node ends.
+func (g *lookupGuard) setWrong() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	v := *g.view.Load()
+	v.tables = tablesWrong
+	g.view.Store(&v)
+}
+
+// discardAndRestart stops the node because its tables are wrong. When it is opened again, it gets them from the cluster.
+func (g *lookupGuard) discardAndRestart(reason string) error {
+	g.setWrong()
+	if err := Discard(g.cfg.DataDir, reason); err != nil {
+		return err
+	}
+	g.fail(fmt.Errorf("%s: %w", reason, ErrRestart))
+	return nil
+}

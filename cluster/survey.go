@@ -1,0 +1,169 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// otherClusterAfter is how long a member must seem to belong to another cluster before it is reported. A server that was
+// removed while it was away needs some time to notice that.
+const otherClusterAfter = 3 * time.Second
+
+// A survey asks other agents for their status once a second. Gossip is not enough: it calls a killed agent alive for some seconds.
+// The answers show:
+//
+//   - conflicts for which this node stops (conflicts.go);
+//   - other clusters with the same secret, as when the old servers come back after a recovery;
+//   - the leader's report about all members (health.go), or that the leader's port does not answer.
+type survey struct {
+	*nodeBase
+	raft    *raftNode
+	peers   *peers
+	lookups *lookupGuard
+	leaving atomic.Bool // Node.Leave is under way
+
+	mu           sync.Mutex           // guards the fields below
+	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
+	silentSince  time.Time            // since when the leader has not answered; zero if it does, or if there is none to ask
+	foreignSince map[string]time.Time // since when a member has belonged to another cluster, by id
+}
+
+// run returns when the node has ended.
+func (s *survey) run() {
+	for ; s.ctx.Err() == nil; sleep(s.ctx, time.Second) {
+		leader := s.raft.leaderID()
+		answers := s.peers.askMembers(s.ctx, s.shouldAsk)
+		if conflict := s.findConflict(answers); conflict != nil {
+			s.stopNode(conflict)
+			return
+		}
+		s.remember(leader, answers)
+		if leader != s.id {
+			s.storeReport(answers)
+		}
+		if warning := s.otherClusterWarning(); warning != "" { // a throttle drops repeated warnings
+			s.logger.Warn(warning)
+		}
+		if s.raft.formed() && s.raft.leaderID() == "" && min(s.raft.sinceContact(), s.uptime()) > leaderWait {
+			s.logger.Warn("no leader: lookups go on, changes wait until a majority of the voters runs and reaches each other")
+		}
+	}
+}
+
+// shouldAsk reports whether a member leads, or may be in conflict with this node. A node without a leader asks all members. A new
+// node does so only after a long wait, because the leader may know the reason. A node that cannot write asks all too: its raft
+// waits for the disk, and does not learn of a new leader.
+func (s *survey) shouldAsk(id string) bool {
+	leader := s.raft.leaderID()
+	return leader == id || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) || s.raft.disk.err() != nil ||
+		leader == "" && (s.raft.formed() || s.uptime() > faultAfter)
+}
+
+// setCopyAddress is called when gossip has found two agents with the same server id. It must not block.
+func (s *survey) setCopyAddress(id, address string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if id == s.id && address != s.peers.port.Address() {
+		s.copyAddress = address
+	}
+}
+
+// findConflict compares the claim of this node with the answers. It also asks the agent at copyAddress, once.
+func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
+	compare := func(id, address string, a peerStatus) {
+		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.peers.servers()},
+			hearsLeader: s.raft.leaderID() != "", leaving: s.leaving.Load(), isNew: s.lookups.tables() == tablesIncomplete}
+		conflict = cmp.Or(conflict, own.conflictWith(claim{id, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}))
+	}
+	s.mu.Lock()
+	address := s.copyAddress
+	s.copyAddress = ""
+	s.mu.Unlock()
+	if a := new(peerStatus); address != "" && s.peers.ask(s.ctx, s.id, address, askStatus, nil, a) == nil {
+		compare(s.id, address, *a)
+	}
+	for id, a := range answers {
+		compare(id, s.peers.address(id), a)
+	}
+	return conflict
+}
+
+// stopNode stops this node because of a conflict.
+func (s *survey) stopNode(conflict error) {
+	switch {
+	case errors.Is(conflict, errAdmissionLost):
+		if err := s.lookups.discardAndRestart(conflict.Error()); err != nil {
+			s.fail(err)
+		}
+		return
+	case errors.Is(conflict, errRemoved):
+		s.raft.disk.markLeft()
+	}
+	s.fail(fmt.Errorf("%w: %w", ErrRefused, conflict))
+}
+
+// remember updates silentSince and foreignSince.
+func (s *survey) remember(leader string, answers map[string]peerStatus) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.silentSince = cmp.Or(s.silentSince, time.Now())
+	if _, answered := answers[leader]; answered || leader == "" || leader == s.id {
+		s.silentSince = time.Time{}
+	}
+	foreign := map[string]time.Time{}
+	for id, a := range answers {
+		if a.Excludes && s.peers.excludes(id) {
+			foreign[id] = cmp.Or(s.foreignSince[id], time.Now())
+		}
+	}
+	s.foreignSince = foreign
+}
+
+// storeReport takes the report of the leader from the answers. If the leader does not answer, that is a fault too.
+func (s *survey) storeReport(answers map[string]peerStatus) {
+	found := report{AllWatched: s.report.Load().AllWatched}
+	for id, a := range answers {
+		if len(a.Servers) > 0 && !s.peers.excludes(id) {
+			found = a.report
+		}
+	}
+	if s.isLeaderSilent() {
+		found.Faults = map[string]string{s.id: describeLeaderSilence(s.id)}
+	}
+	s.report.Store(&found)
+}
+
+// isLeaderSilent reports whether the leader's port has not answered for faultAfter.
+func (s *survey) isLeaderSilent() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return age(s.silentSince) >= faultAfter
+}
+
+// foreignMembers returns the ids of the members of other clusters, sorted.
+func (s *survey) foreignMembers() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids := slices.Sorted(maps.Keys(s.foreignSince))
+	return slices.DeleteFunc(ids, func(id string) bool { return age(s.foreignSince[id]) < otherClusterAfter })
+}
+
+// otherClusterWarning tells the operator what to do about other clusters. It is "" if there are none.
+func (s *survey) otherClusterWarning() string {
+	var names []string
+	for _, id := range s.foreignMembers() {
+		names = append(names, nameOf(id))
+	}
+	if names == nil {
+		return ""
+	}
+	return fmt.Sprintf("another cluster with this secret runs on %s and has tables of its own: decide which cluster has the "+
+		"right ones; stop all agents of the other one, and start each once with: postraft agent --reset", strings.Join(names, ", "))
+}

@@ -1,0 +1,153 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// This file has the methods with which other packages read and change the tables of a node.
+
+const (
+	writeTimeout = 10 * time.Second // for writes whose caller sets no deadline
+	opOverhead   = 64               // estimated memory of a waiting op, without key and value
+)
+
+var errStale = fmt.Errorf("node has not heard of a leader for longer than max-staleness: %w", dict.ErrRetry)
+
+// CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
+// max-staleness of their own.
+func (n *Node) CheckServing(table string) error {
+	if err := n.lookups.view.Load().check(n.lookups.now()); err != nil {
+		return err
+	}
+	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
+	if t, ok := n.fsm.State().Table(table); isStale(n.cfg.MaxStaleness) || ok && isStale(t.Settings.MaxStaleness) {
+		return errStale
+	}
+	return nil
+}
+
+// WaitReady returns when this node answers lookups.
+func (n *Node) WaitReady(ctx context.Context) error {
+	for why := n.CheckServing(""); why != nil; why = n.CheckServing("") {
+		if err := n.raft.pause(ctx); err != nil {
+			return fmt.Errorf("wait until the node is ready: %w: %w", err, why)
+		}
+	}
+	return nil
+}
+
+// State returns a consistent view of all tables. It fails if some lookup would fail.
+func (n *Node) State() (*fsm.State, error) {
+	if err := n.CheckServing(""); err != nil {
+		return nil, err
+	}
+	s := n.fsm.State()
+	if s.HasUncommittedTail() {
+		return nil, fmt.Errorf("the newest entries of this node's log may be uncommitted: %w", dict.ErrRetry)
+	}
+	return s, nil
+}
+
+// FSM returns the state machine, even while lookups must not be answered.
+func (n *Node) FSM() *fsm.FSM { return n.fsm }
+
+// Barrier makes an empty write. When it returns nil, this node has applied every write that any node answered before the call.
+func (n *Node) Barrier(ctx context.Context) error {
+	_, err := n.write(ctx, &write{})
+	if errors.Is(err, dict.ErrUnknownOutcome) {
+		return fmt.Errorf("%w: the leader does not answer in time", ErrNoLeader)
+	}
+	return err
+}
+
+// Write updates or deletes one entry. It returns the result once this node has applied the change. The caller may reuse the
+// key and the value after Write has returned.
+func (n *Node) Write(ctx context.Context, op fsm.Op) (fsm.Result, error) {
+	op.Key, op.Value = bytes.Clone(op.Key), bytes.Clone(op.Value) // the batch may outlive a caller that gives up
+	return n.write(ctx, &write{ops: []fsm.Op{op}, bytes: len(op.Table) + len(op.Key) + len(op.Value) + opOverhead})
+}
+
+// Apply sends a command to the leader. It returns the result once this node has applied the command.
+func (n *Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
+	return n.write(ctx, &write{command: c, bytes: c.Size()})
+}
+
+func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
+	if err := n.checkWrite(w); err != nil {
+		return fsm.Result{}, err
+	}
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, writeTimeout)
+		defer cancel()
+	}
+	w.deadline, _ = ctx.Deadline()
+	result, err := n.queue.do(ctx, n.ctx.Done(), w)
+	if errors.Is(err, ErrNoLeader) {
+		if disk := n.disk.err(); disk != nil { // the reason why this node does not lead
+			err = fmt.Errorf("%w: %w", err, disk)
+		}
+	}
+	return result, err
+}
+
+// checkWrite returns an error if the result of a write would come from wrong tables, or if the write would make the tables exceed
+// their limit. Any node can check the limit, because all nodes have the same tables.
+func (n *Node) checkWrite(w *write) error {
+	if n.lookups.tables() == tablesWrong {
+		return errWrongTables
+	}
+	var body fsm.Body = &fsm.Write{Ops: w.ops}
+	if w.command != nil {
+		body = w.command.Body
+	}
+	queued, _ := n.queue.load()
+	if m := n.tableMemory(); m.Limit > 0 && !n.fsm.Fits(body, int64(queued), m.Limit) {
+		return fmt.Errorf("%w: %v; nothing was changed; delete entries or drop a table, or raise --max-table-bytes on every "+
+			"node", dict.ErrFull, m)
+	}
+	return nil
+}
+
+// WriteWithin returns how long a write that begins now may take, for a client that waits no longer than limit. 0 means that the
+// write would be in vain. Some clients have a single thread and many writes, and wait for each. So while no write of this node
+// succeeds, they wait no longer than limit in all.
+func (n *Node) WriteWithin(limit time.Duration) time.Duration {
+	if _, stalledSince := n.queue.load(); !stalledSince.IsZero() {
+		return max(0, limit-time.Since(stalledSince))
+	}
+	return limit
+}
+
+// TableMemory is how much memory the tables use, and how much they may use.
+type TableMemory struct {
+	Taken int64  // bytes in use, as fsm.State.Size counts them
+	Limit int64  // bytes: the lowest MaxTableBytes of all voters that this node knows; 0 means no limit
+	Node  string // name of the node with that limit
+}
+
+func (m TableMemory) String() string {
+	const mb = 1 << 20
+	return fmt.Sprintf("they take %.1f MB of memory, and max_table_bytes of %s allows %.1f MB", float64(m.Taken)/mb, m.Node,
+		float64(m.Limit)/mb)
+}
+
+func (n *Node) tableMemory() TableMemory {
+	m := TableMemory{Taken: n.fsm.State().Size()}
+	for _, s := range n.raft.servers() {
+		member, _ := n.members.Member(string(s.ID))
+		if limit := member.MaxBytes; s.Suffrage == raft.Voter && limit > 0 && (limit < m.Limit || m.Limit == 0) {
+			m.Limit, m.Node = limit, nameOf(member.ID)
+		}
+	}
+	return m
+}
