@@ -34,9 +34,10 @@ type node struct {
 
 // A process is one run of the agent.
 type process struct {
-	cmd  *exec.Cmd
-	done chan struct{} // closed when it has ended
-	err  error         // how it has ended; set when done is closed
+	cmd     *exec.Cmd
+	started time.Time
+	done    chan struct{} // closed when it has ended
+	err     error         // how it has ended; set when done is closed
 }
 
 // An outage is a time in which a node need not answer. until is zero while it lasts.
@@ -59,7 +60,7 @@ func (n *node) start() error {
 	if n.process != nil {
 		return nil
 	}
-	p := &process{cmd: exec.Command(n.binary, n.args...), done: make(chan struct{})}
+	p := &process{cmd: exec.Command(n.binary, n.args...), started: time.Now(), done: make(chan struct{})}
 	p.cmd.Stderr = n.log
 	p.cmd.Env = append(os.Environ(), clockVariable+"="+n.clock.path, "GOTRACEBACK=all", "GORACE=halt_on_error=1")
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

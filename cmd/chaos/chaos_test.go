@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -91,7 +92,7 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if err != nil {
 		t.Fatalf("no cluster forms: %v; logs: %s", err, logs)
 	}
-	run(ctx, l, newPlan(set.seed, faults), set.duration)
+	counts := run(ctx, l, newPlan(set.seed, faults), set.duration)
 	violations, steps := rec.report()
 	for _, v := range violations {
 		t.Error(v)
@@ -102,7 +103,8 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if len(violations) > 0 {
 		t.Logf("seed %d, the steps were:\n%s", set.seed, strings.Join(steps, "\n"))
 	}
-	summary := fmt.Sprintf("chaos: seed %d, %v: %d operations, %d faults, %d checks, ", set.seed, rec.now().Round(time.Second),
+	summary := listCounts(faults, counts)
+	summary += fmt.Sprintf("chaos: seed %d, %v: %d operations, %d faults, %d checks, ", set.seed, rec.now().Round(time.Second),
 		rec.operations.Load(), rec.faults.Load(), rec.checks.Load()) +
 		fmt.Sprintf("%d histories too long to check, slowest recovery %v, %d violations", rec.unknown,
 			rec.slowest.Round(time.Millisecond), len(violations))
@@ -110,8 +112,22 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	fmt.Fprintln(os.Stderr, summary)
 }
 
+// listCounts returns a line for each kind of fault. The line says how often each fault came, also if it never did.
+func listCounts(faults []fault, counts map[string]int) (lines string) {
+	byKind := map[kind][]string{}
+	for _, f := range faults {
+		byKind[f.kind] = append(byKind[f.kind], fmt.Sprintf("%s %d", f.name, counts[f.name]))
+	}
+	for _, k := range slices.Sorted(maps.Keys(byKind)) {
+		lines += fmt.Sprintf("chaos: faults (%s): %s\n", k, strings.Join(byKind[k], ", "))
+	}
+	return lines
+}
+
 // run runs the load and the steps of the plan. It returns after this duration, or when an invariant was violated.
-func run(ctx context.Context, l *load, p *plan, duration time.Duration) {
+// counts says how often each fault came, by name.
+func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts map[string]int) {
+	counts = map[string]int{}
 	rec := l.s.record
 	working, stop := context.WithCancel(ctx)
 	var workers sync.WaitGroup
@@ -122,12 +138,13 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) {
 	for i := 1; ctx.Err() == nil && rec.now() < duration; i++ {
 		s := p.next()
 		if !sleep(ctx, s.calm) {
-			return
+			break
 		}
 		rec.step("step %d: %v", i, s)
 		var acts sync.WaitGroup
 		for k, a := range s.acts {
 			rec.faults.Add(1)
+			counts[s.names[k]]++
 			acts.Go(func() {
 				if !sleep(ctx, s.delay[k]) {
 					return
@@ -144,6 +161,7 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) {
 	if ctx.Err() == nil {
 		l.healed(ctx, true)
 	}
+	return counts
 }
 
 // findMeans finds out which faults this machine allows. left describes those that it does not allow.
@@ -188,6 +206,9 @@ func choose(t *testing.T, set settings, m means) []fault {
 	}
 	if m.clocks {
 		faults = append(faults, clockFaults()...)
+	}
+	if set.duration > shortRun || len(set.faults) > 0 { // one of these faults would take half of the short run
+		faults = append(faults, lastingFaults(m)...)
 	}
 	if len(set.faults) == 0 {
 		return slices.DeleteFunc(faults, func(f fault) bool { return f.name == onlyIfNamed })

@@ -16,6 +16,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
+const slowSync = 300 * time.Millisecond
+
 // A diskBehavior says how a disk misbehaves. The zero value is a healthy disk.
 type diskBehavior struct {
 	write    syscall.Errno // error of each write and each change of names; 0: they succeed
@@ -24,6 +26,7 @@ type diskBehavior struct {
 	full     bool          // no file can grow, and no file can be created
 	failing  float64       // which part of the writes and fsyncs fails, from 0 to 1; 0 means all
 	syncTime time.Duration // an fsync takes a random time up to this
+	slow     bool          // each fsync takes slowSync
 	hang     bool          // fsyncs wait until the behavior changes
 }
 
@@ -143,6 +146,8 @@ func (d *disk) fsync(fd int, dir bool) syscall.Errno {
 	switch {
 	case a.hang:
 		<-changed
+	case a.slow:
+		time.Sleep(slowSync)
 	case a.syncTime > 0:
 		select {
 		case <-time.After(rand.N(a.syncTime)):

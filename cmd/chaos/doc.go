@@ -4,7 +4,7 @@
 // Each agent runs in a network and mount namespace of its own:
 //
 //   - Its packets go through a TUN device to the test, which forwards them. The test can drop, delay and reorder the packets of
-//     each directed link.
+//     each directed link, or close the agent's ports on it.
 //   - Its data directory is a FUSE file system of the test. The test can make writes and fsyncs fail, wait or hang. In a power
 //     cut, it takes away what was not fsynced.
 //   - Its wall clock can be set by the test.
@@ -30,14 +30,19 @@
 //	I11  the configuration has no more voters than asked for, and no name twice
 //	I13  when a fault has passed, the cluster heals by itself
 //	I14  a node that was away never answers "not found" for what was written meanwhile: it answers RETRY until it has caught up
+//	I15  a node that the leader reaches never answers "not found" for what was written more than 4.5 s ago
+//	I16  a node that the leader reaches becomes ready and answers lookups, even while the fault lasts
+//
+// I15 and I16 are checked during the lasting faults (faults_lasting_test.go): slow disks, closed ports, quick restarts, a stopped
+// leader and two silent hosts.
 //
 // # Running it
 //
 //	make chaos DURATION=1h SEED=7
 //
-// A run of 30 s without clock faults is part of the normal tests. A violation ends the run. The test then prints the
-// invariant, the latest operations on the key, the seed and all steps, and keeps the agents' logs. The same seed gives the
-// same steps, but the load differs in each run.
+// The closing lines say how often each fault came. A run of 30 s without clock faults and lasting faults is part of the normal
+// tests. A violation ends the run. The test then prints the invariant, the latest operations on the key, the seed and all steps,
+// and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
 //
 // Environment variables have the settings:
 //

@@ -18,7 +18,13 @@ type journal struct {
 	maybe map[string]string // entries whose write or delete has an unknown outcome
 	seq   int
 
-	recent []string // the last 100 keys whose write was acknowledged; they may have been deleted since
+	recent []ack // the last 1000 acknowledged writes, oldest first; their keys may have been deleted since
+}
+
+// An ack says when the write of a key was acknowledged.
+type ack struct {
+	key string
+	at  time.Time
 }
 
 func newJournal() *journal {
@@ -58,8 +64,8 @@ func (l *load) keepJournal(ctx context.Context, n *node) {
 			delete(j.maybe, key)
 			j.kept[key] = value
 			mine = append(mine, key)
-			j.recent = append(j.recent, key)
-			j.recent = j.recent[max(0, len(j.recent)-100):]
+			j.recent = append(j.recent, ack{key, time.Now()})
+			j.recent = j.recent[max(0, len(j.recent)-1000):]
 		case notDone:
 			delete(j.maybe, key)
 			j.gone[key] = true
@@ -82,31 +88,32 @@ const aloneAfter = 4 * time.Second
 func (l *load) askStarted(ctx context.Context, n *node) {
 	c := l.s.session(n, "started")
 	defer c.close()
-	var before []string // entries that were there when the agent was down
-	var seen time.Time  // when it ran again
 	l.each(ctx, 10*time.Millisecond, func() {
-		if n.running() == nil {
-			before, seen = l.journal.latest(), time.Time{}
+		p := n.running()
+		if p == nil || time.Since(p.started) > aloneAfter {
 			return
 		}
-		if seen.IsZero() {
-			seen = time.Now()
-		}
-		if len(before) == 0 || time.Since(seen) > aloneAfter {
+		key := l.journal.lastBefore(p.started).key
+		if key == "" {
 			return
 		}
-		key := before[rand.IntN(len(before))]
-		if _, out := c.lookup(logTable, key); out == absent && time.Since(seen) < aloneAfter && l.journal.keeps(key) {
+		if _, out := c.lookup(logTable, key); out == absent && time.Since(p.started) < aloneAfter && l.journal.keeps(key) {
 			l.s.record.violate("I14", logTable, key, "%s was started and does not find %s, which was written before", n.name, key)
 		}
 	})
 }
 
-// latest returns the keys that were acknowledged last.
-func (j *journal) latest() []string {
+// lastBefore returns the last write that was acknowledged before t and is still kept, or the zero ack. A node that is behind
+// lacks this key sooner than any older one.
+func (j *journal) lastBefore(t time.Time) ack {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return slices.Clone(j.recent)
+	for _, a := range slices.Backward(j.recent) {
+		if a.at.Before(t) && j.kept[a.key] != "" {
+			return a
+		}
+	}
+	return ack{}
 }
 
 // keeps reports whether a key was acknowledged, and nobody has begun to delete it.

@@ -1,18 +1,21 @@
 package chaos
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // A rule says what happens to the packets on one directed link.
 type rule struct {
 	cut    bool
+	closed bool          // packets to peerPort and gossipPort are lost; connections that the receiver opens still work
 	loss   float64       // part of the packets that are lost
 	delay  time.Duration // of each packet
 	jitter time.Duration // a random time up to this is added to delay, so packets can be reordered
@@ -20,8 +23,10 @@ type rule struct {
 }
 
 const (
-	mtu       = 1500
-	longQueue = time.Second // packets that would wait longer because of rule.rate are lost
+	peerPort   = 7950
+	gossipPort = 7951
+	mtu        = 1500
+	longQueue  = time.Second // packets that would wait longer because of rule.rate are lost
 )
 
 // A network forwards the IP packets between the nodes, as its rules say.
@@ -80,7 +85,7 @@ func (n *network) forward(from int) {
 		if to < 0 || to >= len(n.taps) || to == from || !nodeIP(to).Equal(net.IP(packet[16:20])) {
 			continue
 		}
-		wait, lost := n.decide(from, to, size)
+		wait, lost := n.decide(from, to, packet)
 		switch {
 		case lost:
 		case wait <= 0:
@@ -93,11 +98,11 @@ func (n *network) forward(from int) {
 }
 
 // decide returns how long a packet has to wait on a link, or that it is lost.
-func (n *network) decide(from, to, size int) (wait time.Duration, lost bool) {
+func (n *network) decide(from, to int, packet []byte) (wait time.Duration, lost bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r := &n.rules[from][to]
-	if r.cut || r.loss > 0 && rand.Float64() < r.loss {
+	if r.cut || r.closed && toAgentPort(packet) || r.loss > 0 && rand.Float64() < r.loss {
 		return 0, true
 	}
 	wait = r.delay
@@ -113,11 +118,21 @@ func (n *network) decide(from, to, size int) (wait time.Duration, lost bool) {
 		if free.Sub(now) > longQueue {
 			return 0, true
 		}
-		free = free.Add(time.Duration(size) * time.Second / time.Duration(r.rate))
+		free = free.Add(time.Duration(len(packet)) * time.Second / time.Duration(r.rate))
 		n.free[from][to] = free
 		wait += free.Sub(now)
 	}
 	return wait, false
+}
+
+// toAgentPort reports whether an IPv4 packet goes to a port on which agents listen.
+func toAgentPort(packet []byte) bool {
+	header, protocol := int(packet[0]&0x0f)*4, packet[9]
+	if protocol != syscall.IPPROTO_TCP && protocol != syscall.IPPROTO_UDP || len(packet) < header+4 {
+		return false
+	}
+	port := binary.BigEndian.Uint16(packet[header+2:])
+	return port == peerPort || port == gossipPort
 }
 
 // change edits the rules of the links that choose accepts.

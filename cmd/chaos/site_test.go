@@ -107,7 +107,7 @@ func (s *site) configure(t *testing.T, namespaces bool) {
 	binds, gossips := addresses[:len(s.nodes)], addresses[len(s.nodes):]
 	for i := range s.nodes {
 		if namespaces {
-			binds[i], gossips[i] = nodeIP(i).String()+":7950", nodeIP(i).String()+":7951"
+			binds[i], gossips[i] = fmt.Sprint(nodeIP(i), ":", peerPort), fmt.Sprint(nodeIP(i), ":", gossipPort)
 		}
 	}
 	for i, n := range s.nodes {
