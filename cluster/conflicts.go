@@ -25,7 +25,7 @@ var (
 	errCopiedData = errors.New("runs on a copy of this data directory")
 
 	// Two agents with different data directories have the same name. Commands could not tell them apart.
-	errSameName = errors.New("another live agent is called")
+	errSameName = errors.New("give one of them another --name")
 )
 
 // A claim is what an agent says about its place in a cluster.
@@ -33,9 +33,9 @@ type claim struct {
 	id      string // server id
 	address string // only for messages
 	uptime  time.Duration
-	formed  bool     // the agent has a raft configuration: it is or was a server of some cluster
+	formed  bool     // the agent has a raft configuration: it is a server, not a newcomer
 	leads   bool     // the agent is the leader of its cluster
-	servers []string // the ids in its raft configuration; another agent tells them only if it leads
+	servers []string // the ids in its raft configuration; known only for this node and for leaders
 }
 
 func (c claim) lists(id string) bool { return slices.Contains(c.servers, id) }
@@ -45,7 +45,7 @@ type ownClaim struct {
 	claim
 	hearsLeader bool
 	leaving     bool // an operator has told the node to leave, so the node expects its removal
-	isNew       bool // the node has never caught up with its cluster
+	neverReady  bool // the node has never caught up with its cluster
 }
 
 // conflictWith returns why this node must stop because of another live agent, or nil if the node may go on.
@@ -56,19 +56,19 @@ func (own ownClaim) conflictWith(other claim) error {
 			return fmt.Errorf("the agent at %s %w; start this one with: postraft agent --reset, and under another --name",
 				other.address, errCopiedData)
 		}
-	case own.isDisownedBy(other) && own.isNew:
+	case own.isDisownedBy(other) && own.neverReady:
 		return errAdmissionLost
 	case own.isDisownedBy(other):
 		return fmt.Errorf("%w, as the leader %s says; to join again, start it once with: postraft agent --reset",
 			errRemoved, nameOf(other.id))
 	case nameOf(other.id) == nameOf(own.id) && own.losesNameTo(other):
-		return fmt.Errorf("%w %s, as %s; give one of them another --name", errSameName, nameOf(other.id), other.id)
+		return fmt.Errorf("another live agent is called %s, as %s; %w", nameOf(other.id), other.id, errSameName)
 	}
 	return nil
 }
 
-// isDisownedBy reports whether other leads this node's cluster and no longer counts this node as a server. A leader that this node
-// does not list belongs to another cluster. While this node hears a leader, it is still a server, and other is out of date.
+// isDisownedBy reports whether other leads this node's cluster and no longer counts this node as a server. This node believes only
+// a leader that it knows as a server: any other may lead another cluster. A node that still hears a leader was not removed.
 func (own ownClaim) isDisownedBy(other claim) bool {
 	return other.leads && own.lists(other.id) && !other.lists(own.id) && !own.hearsLeader && !own.leaving
 }

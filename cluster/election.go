@@ -41,7 +41,7 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 			connected = ""
 			r.callElection(leader, term)
 		}
-		r.pause(r.ctx)
+		r.backOff(r.ctx)
 	}
 }
 

@@ -84,7 +84,7 @@ func (l *leader) commitFirst(ctx context.Context) error {
 		// This can fail while the leadership goes on: the disk may fail for a while, or a leadership transfer may not
 		// succeed. So try again.
 		l.logger.Warn("first entry of the term not committed", "err", err)
-		if err := l.raft.pause(ctx); err != nil {
+		if err := l.raft.backOff(ctx); err != nil {
 			return err
 		}
 	}

@@ -50,7 +50,7 @@ func (n *Node) TransferLeader(ctx context.Context, name string) (err error) {
 		if errors.Is(err, ErrRefused) {
 			return err
 		}
-		if ended := n.raft.pause(ctx); ended != nil {
+		if ended := n.raft.backOff(ctx); ended != nil {
 			return fmt.Errorf("hand over leadership: %s still leads: %w: %w", nameOf(now), dict.ErrRetry, cmp.Or(err, ended))
 		}
 	}
@@ -87,7 +87,7 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 		if err == nil || errors.Is(err, ErrRefused) {
 			return err
 		}
-		if n.raft.pause(ctx) != nil {
+		if n.raft.backOff(ctx) != nil {
 			return fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
 	}

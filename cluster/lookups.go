@@ -26,7 +26,7 @@ func newLookupGuard(r *raftNode) *lookupGuard {
 	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied()}
 	tables := tablesIncomplete
 	if r.disk.dir.has(readyMark) {
-		tables = tablesUsable
+		tables = tablesReceived
 	}
 	g.view.Store(new(newView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
 	return g

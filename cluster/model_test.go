@@ -50,7 +50,7 @@ func (m *model) reaches(a, b *modelNode) bool {
 }
 
 func (m *model) restart(n *modelNode) {
-	n.view, n.run, n.openedAt, n.leads, n.wokeAt = newView(tablesUsable, modelBound), n.run+1, m.now, false, max(n.wokeAt, m.now)
+	n.view, n.run, n.openedAt, n.leads, n.wokeAt = newView(tablesReceived, modelBound), n.run+1, m.now, false, max(n.wokeAt, m.now)
 }
 
 // beginFault sometimes begins a fault, and often an election if no leader has committed in the last step.

@@ -158,7 +158,7 @@ func (n *Node) markReady() {
 		return
 	}
 	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
-	if n.lookups.tables() != tablesUsable {
+	if n.lookups.tables() != tablesReceived {
 		return
 	}
 	if err := n.disk.dir.setReady(); err != nil {

@@ -190,7 +190,7 @@ func (p *peers) transferLeadership(ctx context.Context, id string) error {
 		if err == nil || !p.raft.leads() {
 			return nil
 		}
-		if p.raft.pause(ctx) != nil {
+		if p.raft.backOff(ctx) != nil {
 			return fmt.Errorf("hand over leadership: %w", err)
 		}
 	}

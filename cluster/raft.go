@@ -108,9 +108,9 @@ func (r *raftNode) leaderID() string {
 // leads reports whether this node is the leader.
 func (r *raftNode) leads() bool { return r.State() == raft.Leader }
 
-// pause waits a moment before another attempt. It returns early when the leader changes, and fails when ctx or the node
+// backOff waits a moment before another attempt. It returns early when the leader changes, and fails when ctx or the node
 // ends.
-func (r *raftNode) pause(ctx context.Context) error {
+func (r *raftNode) backOff(ctx context.Context) error {
 	_, _, leadership := r.leader()
 	select {
 	case <-leadership.Done():
@@ -135,7 +135,7 @@ func sleep(ctx context.Context, d time.Duration) {
 // waitForLeader returns when a leader is known.
 func (r *raftNode) waitForLeader(ctx context.Context) error {
 	for r.leaderID() == "" {
-		if err := r.pause(ctx); err != nil {
+		if err := r.backOff(ctx); err != nil {
 			return err
 		}
 	}

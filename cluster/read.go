@@ -13,9 +13,11 @@ import (
 //
 //   - The tables are current: a leader has proved that they have all that was committed a moment ago.
 //   - The node hears no leader, so no better tables will come. If the tables were not current when the last leader was heard, the
-//     node first waits leaderWait for another leader.
+//     node first waits leaderWait for another leader. This is a deliberate risk: else a lost majority would stop all mail.
+//     Operators limit the risk with max-staleness.
 //
-// All functions here are pure. All times are readings of the node's own monotonic clock, which is 0 when the node is opened.
+// All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0 when the
+// node is opened.
 
 const (
 	leaderWait   = 5 * time.Second
@@ -34,12 +36,12 @@ type tablesState int
 
 const (
 	tablesIncomplete tablesState = iota // the node is new: its tables have never been current
-	tablesUsable                        // the tables were current at least once, perhaps before a restart
-	tablesWrong                         // the leader has found that the tables differ from the cluster's
+	tablesReceived                      // the tables were current at least once, perhaps before a restart
+	tablesWrong                         // the leader has found that the tables differ; the node restarts without them
 )
 
-// A proof is the word of a leader: "when your clock showed Clock, no log entry after Commit was committed". A proof that arrives
-// late is still true.
+// A proof says: "when your clock showed Clock, no log entry after Commit was committed". The node tells the leader its clock, and
+// the leader sends that reading back in a proof. A proof that arrives late is still true.
 type proof struct {
 	Clock  time.Duration
 	Commit uint64
@@ -54,17 +56,17 @@ type moment struct {
 
 // A view is what a node remembers about its tables. A view is immutable: the methods named after… return the next view.
 type view struct {
-	tables      tablesState
-	proofs      []proof       // oldest first; each is for a time after awakeSince
-	maxProofAge time.Duration // older proofs do not count; 4 s by default
-	lastTick    time.Duration
-	awakeSince  time.Duration // when the node was opened, or last went on after it had stood still
-	waitUntil   time.Duration // until then, tables that are not current give no answers even without a leader
+	tables             tablesState
+	proofs             []proof       // oldest first; each is for a time after awakeSince
+	maxProofAge        time.Duration // older proofs do not count; 4 s by default
+	lastTick           time.Duration
+	awakeSince         time.Duration // when the node was opened, or when its last standstill ended
+	waitForLeaderUntil time.Duration // end of the leaderWait; 0 if the tables were current when a leader was last heard
 }
 
 // newView returns the view of a node that has just been opened.
 func newView(tables tablesState, maxProofAge time.Duration) view {
-	return view{tables: tables, maxProofAge: maxProofAge, waitUntil: leaderWait}
+	return view{tables: tables, maxProofAge: maxProofAge, waitForLeaderUntil: leaderWait}
 }
 
 // check returns nil if a lookup may be answered now.
@@ -76,7 +78,7 @@ func (v view) check(now moment) error {
 		return errNeverReady
 	case v.missedTicks(now):
 		return errBehind
-	case v.isCurrent(now), !now.hearsLeader && now.clock >= v.waitUntil:
+	case v.isCurrent(now), !now.hearsLeader && now.clock >= v.waitForLeaderUntil:
 		return nil
 	}
 	return errBehind
@@ -98,21 +100,23 @@ func (v view) afterTick(now moment) view {
 	v.lastTick = now.clock
 	switch {
 	case v.isCurrent(now): // if the leader is lost now, lookups go on without a break
-		v.tables, v.waitUntil = max(v.tables, tablesUsable), 0
+		v.tables, v.waitForLeaderUntil = max(v.tables, tablesReceived), 0
 	case now.hearsLeader:
-		v.waitUntil = now.clock + leaderWait
+		v.waitForLeaderUntil = now.clock + leaderWait
 	}
 	return v
 }
 
 // afterStandstill returns the view of a node whose process was stopped, or whose machine was suspended. The cluster has gone on
-// meanwhile, so the node knows as little as after a start.
+// meanwhile, so the node knows as little as after a start. A suspended machine misses no ticks, because its clock stands still
+// too: lookupGuard notices that case by the leader's clock.
 func (v view) afterStandstill(now moment) view {
-	v.proofs, v.awakeSince, v.waitUntil = nil, now.clock, now.clock+leaderWait
+	v.proofs, v.awakeSince, v.waitForLeaderUntil = nil, now.clock, now.clock+leaderWait
 	return v
 }
 
-// afterProof returns the view with one more proof. The recent proofs stay, because the tables may lack entries of the new one.
+// afterProof returns the view with one more proof, which must be for this run of the node. Earlier proofs stay until they are too
+// old: a busy node may have applied their Commit, but not yet the Commit of p.
 func (v view) afterProof(p proof) view {
 	if p.Clock > max(v.awakeSince, v.provedAt()) {
 		recent := slices.DeleteFunc(slices.Clone(v.proofs), func(old proof) bool { return p.Clock-old.Clock >= v.maxProofAge })

@@ -38,7 +38,7 @@ func (n *Node) CheckServing(table string) error {
 // WaitReady returns when this node answers lookups.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for why := n.CheckServing(""); why != nil; why = n.CheckServing("") {
-		if err := n.raft.pause(ctx); err != nil {
+		if err := n.raft.backOff(ctx); err != nil {
 			return fmt.Errorf("wait until the node is ready: %w: %w", err, why)
 		}
 	}

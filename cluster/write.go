@@ -18,7 +18,7 @@ import (
 //	   ^─────────┤
 //	             └─────> refused
 //
-// A caller may give up at any time. The state of its write then says whether the write can still happen.
+// A write can end in each of the four states, because its time can run out. The state then says whether the write can still happen.
 
 // A writeState says how far a write has come.
 type writeState int
@@ -26,7 +26,7 @@ type writeState int
 const (
 	writeWaiting writeState = iota // the write is in no log; if its caller gives up, it is dropped and never happens
 	writeSent                      // a leader may have the write in its log; it may happen even if its caller gives up
-	writeRefused                   // the write is in no log, and the leader will never take it
+	writeRefused                   // the write is in no log, and the leader will not take it until an operator acts
 	writeDone                      // this node has applied the write
 )
 
@@ -38,7 +38,7 @@ func stateAfter(err error, repeated bool) writeState {
 		return writeDone
 	case repeated: // whatever this leader says, the earlier proposal may be in a log
 		return writeSent
-	case errors.Is(err, peer.ErrNotDone): // the node that was asked does not lead, or was not reached
+	case errors.Is(err, peer.ErrNotDone): // certainly no effect: the node that was asked does not lead, or was not reached
 		return writeWaiting
 	case errors.Is(err, peer.ErrRefused): // for example, a server's version is too old for the command
 		return writeRefused
@@ -60,7 +60,7 @@ func (o outcome) err() error {
 		return fmt.Errorf("%w: %w", ErrNoLeader, o.cause)
 	case writeSent: // the cause is not wrapped: it must not make the caller believe that nothing has happened
 		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.cause)
-	case writeRefused:
+	case writeRefused: // Postfix must defer the mail, not bounce it
 		return fmt.Errorf("%w: %w", o.cause, dict.ErrRetry)
 	}
 	return nil
@@ -72,13 +72,13 @@ type sender struct {
 	queue    *writeQueue
 	raft     *raftNode
 	peers    *peers
-	batchID  fsm.WriteID // of the latest batch; the state machine applies each id only once
+	batchID  fsm.WriteID // of the latest batch; the state machine ignores a repeated or older id
 }
 
 // run sends batches until ctx ends.
 func (s *sender) run(ctx context.Context) {
 	for s.queue.waitForBatch(ctx) == nil && s.raft.waitForLeader(ctx) == nil {
-		command, deadline := s.queue.beginBatch() // its writes are writeSent from here on
+		command, deadline := s.queue.beginBatch() // its writes, if any are left, are writeSent from here on
 		s.batchID.Seq++
 		command.ID, command.Origin.Node = s.batchID, s.nodeName
 		batchCtx, cancel := context.WithDeadline(ctx, deadline)
@@ -89,19 +89,21 @@ func (s *sender) run(ctx context.Context) {
 		}
 		s.queue.endBatch(o) // answers the callers; with writeWaiting, their writes stay in the queue
 		if o.state != writeDone {
-			s.raft.pause(ctx)
+			s.raft.backOff(ctx)
 		}
 	}
 }
 
-// send proposes a command. While the command may or may not be in a log, send proposes it again, perhaps to a new leader. The
-// outcome remains writeSent if ctx ends, or if a leader refuses the repetition: the writes in the queue must not wait in vain.
+// send proposes a command. While the command may or may not be in a log, send proposes it again, perhaps to a new leader.
 func (s *sender) send(ctx context.Context, command []byte) outcome {
 	for repeated := false; ; repeated = true {
 		result, err := s.propose(ctx, command)
-		state := stateAfter(err, repeated)
-		if state != writeSent || errors.Is(err, peer.ErrRefused) || s.raft.pause(ctx) != nil {
-			return outcome{state, result, err}
+		o := outcome{stateAfter(err, repeated), result, err}
+		if o.state != writeSent || errors.Is(err, peer.ErrRefused) { // repeating a refused command would only block the next batch
+			return o
+		}
+		if timeUp := s.raft.backOff(ctx); timeUp != nil {
+			return o
 		}
 	}
 }
@@ -114,9 +116,9 @@ func (s *sender) propose(ctx context.Context, command []byte) (fsm.Result, error
 		err = json.Unmarshal(answer, &entry)
 	}
 	if err == nil {
-		err = s.raft.waitApplied(ctx, entry)
+		err = s.raft.waitApplied(ctx, entry) // fails only if ctx or the node ends
 	}
-	if result, applied := s.raft.fsm.Outcome(s.batchID); applied { // even after an error: only the answer may have been lost
+	if result, applied := s.raft.fsm.Outcome(s.batchID); applied { // also after an error, such as a lost answer
 		return result, nil
 	}
 	if err == nil {
