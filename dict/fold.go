@@ -12,7 +12,10 @@ func Fold(key []byte) []byte { return AppendFold(nil, key) }
 
 // AppendFold appends the folded key to dst, which must not overlap key. It allocates memory only if key is not ASCII or
 // dst is too small.
-func AppendFold(dst, key []byte) []byte {
+func AppendFold(dst, key []byte) []byte { return AppendFoldAs(dst, key, false) }
+
+// AppendFoldAs is AppendFold. With noUTF8 it folds only A-Z, as Postfix does with smtputf8_enable = no.
+func AppendFoldAs(dst, key []byte, noUTF8 bool) []byte {
 	n := len(dst)
 	dst = append(dst, key...)
 	for i, c := range dst[n:] {
@@ -20,7 +23,7 @@ func AppendFold(dst, key []byte) []byte {
 			dst[n+i] = c + 'a' - 'A'
 		}
 	}
-	if isASCII(key) || !utf8.Valid(key) {
+	if noUTF8 || isASCII(key) || !utf8.Valid(key) {
 		return dst
 	}
 	dst = dst[:n]

@@ -3,6 +3,7 @@ package dict
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -67,6 +68,8 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 		switch err := sc.Err(); {
 		case err == bufio.ErrTooLong:
 			yield(LogicalLine{}, fmt.Errorf("line %d: longer than %d bytes: %w", n+1, MaxLineLen, ErrBadSource))
+		case errors.Is(err, ErrBadSource):
+			yield(LogicalLine{}, err)
 		case err != nil:
 			yield(LogicalLine{}, fmt.Errorf("read line %d: %w", n+1, err))
 		}

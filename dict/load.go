@@ -100,7 +100,7 @@ func LoadSource(r io.Reader, opts SourceOptions) (source *Source, warnings []Pro
 	s.dedupe(found)
 	if warnings, err = found.Result(); err != nil {
 		if rules := CheckNoRules(s.All(), s.Len()); rules != nil {
-			err = fmt.Errorf("%w; %w", rules, err)
+			err = fmt.Errorf("%w; %v", rules, err) // no SourceError: Lenient would not help
 		}
 		return nil, warnings, err
 	}

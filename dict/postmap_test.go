@@ -92,7 +92,7 @@ func (p *postmap) dump(t *testing.T, typ, source string) (lines []string, said s
 // loaded returns the entries that the lenient LoadSource finds, in the form of dump, and its warnings.
 func loaded(t *testing.T, text string) ([]string, []Problem) {
 	t.Helper()
-	s, warnings, err := LoadSource(strings.NewReader(text), SourceOptions{Lenient: true})
+	s, warnings, err := LoadSource(strings.NewReader(text), SourceOptions{Lenient: true, Verbatim: true})
 	if err != nil {
 		t.Fatalf("text %q: %v", text, err)
 	}

@@ -25,6 +25,7 @@ func (p Problem) MarshalText() ([]byte, error) { return []byte(p.String()), nil 
 type SourceError struct {
 	Problems    []Problem // the first ones, sorted by line
 	Count       int       // number of all bad lines
+	Skippable   bool      // Lenient would accept the text
 	unsupported bool
 }
 
@@ -42,6 +43,11 @@ func (e *SourceError) Error() string {
 	return b.String()
 }
 
+// IsAliasFile reports whether the text has lines in the format of aliases(5).
+func (e *SourceError) IsAliasFile() bool {
+	return slices.ContainsFunc(e.Problems, func(p Problem) bool { return p.Text == aliasLine })
+}
+
 func (e *SourceError) Is(target error) bool {
 	return target == ErrBadSource || e.unsupported && target == ErrUnsupported
 }
@@ -57,7 +63,8 @@ type Diagnostics struct {
 	Lenient bool // Warn adds warnings, not errors
 
 	errors, warnings problems
-	unsupported      int // how many of the errors are ErrUnsupported
+	unsupported      int  // how many of the errors are ErrUnsupported
+	refused          bool // Refuse was called
 }
 
 // problems holds the first maxWarnings problems, and the number of all.
@@ -85,6 +92,7 @@ func (d *Diagnostics) Warn(line int, format string, args ...any) {
 // Refuse reports a line that is an error even if Lenient.
 func (d *Diagnostics) Refuse(line int, err error) {
 	d.errors.add(line, err.Error())
+	d.refused = true
 	if errors.Is(err, ErrUnsupported) {
 		d.unsupported++
 	}
@@ -103,7 +111,7 @@ func (d *Diagnostics) Result() (warnings []Problem, err error) {
 	}
 	bad := d.errors.first
 	slices.SortStableFunc(bad, byLine)
-	return warnings, &SourceError{bad[:min(maxErrors, len(bad))], d.errors.count, d.unsupported == d.errors.count}
+	return warnings, &SourceError{bad[:min(maxErrors, len(bad))], d.errors.count, !d.refused, d.unsupported == d.errors.count}
 }
 
 // quoteShort quotes a key for an error message. A long key is cut.

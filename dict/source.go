@@ -14,8 +14,11 @@ const entryDirective = "#postraft:entry"
 
 // SourceOptions are options for reading source text.
 type SourceOptions struct {
-	Lenient bool // skip bad lines as postmap does, and return warnings instead of an error
-	NoFold  bool // do not fold keys (postmap -f)
+	Lenient  bool // skip bad lines as postmap does, and return warnings instead of an error
+	NoFold   bool // do not fold keys (postmap -f)
+	NoUTF8   bool // as with smtputf8_enable = no: take any bytes, and fold only A-Z
+	Aliases  bool // the text has the format of aliases(5)
+	Verbatim bool // take the text byte for byte as Postfix does, without Clean and Doubt
 }
 
 // A sourceEntry is an entry of source text. key and value are valid until the next entry is read.
@@ -30,6 +33,9 @@ type sourceEntry struct {
 // Even if lenient, some lines are errors: entries that a raft table cannot hold (CheckEntry), and damaged directives.
 func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(sourceEntry)) (commented bool, err error) {
 	in := &lineReader{opts: opts, found: found}
+	if !opts.Verbatim {
+		r = Clean(r)
+	}
 	for line, err := range LogicalLines(r) {
 		if err != nil {
 			return commented, err
@@ -73,35 +79,51 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 				return nil, nil, false
 			}
 			// If the part before the NUL is not ASCII, postmap checks whether the whole line is UTF-8.
-			if text = text[:i]; !isASCII(text) && !utf8.Valid(line.Text) {
+			if text = text[:i]; !in.opts.NoUTF8 && !isASCII(text) && !utf8.Valid(line.Text) {
 				return nil, nil, false
 			}
 		}
-		var why string
-		key, value, why = splitEntry(text)
+		why := in.opts.doubt(text)
+		if why != "" {
+			found.Warn(line.Line, "%s", why)
+			if !lenient {
+				return nil, nil, false
+			}
+		}
+		key, value, why = in.opts.split(text)
 		if why != "" {
 			found.Warn(line.Line, "%s", why)
 			return nil, nil, false
 		}
-		if key[len(key)-1] == ':' && lenient {
-			found.Warn(line.Line, "key with a colon at its end; is this an alias file?")
+		if in.opts.misreadsAlias(key, value) || lenient && !in.opts.Aliases && key[len(key)-1] == ':' {
+			found.Warn(line.Line, aliasLine)
 		}
 		if !in.opts.NoFold {
-			in.folded = AppendFold(in.folded[:0], key)
+			in.folded = AppendFoldAs(in.folded[:0], key, in.opts.NoUTF8)
 			key = in.folded
 		}
 	}
 	if err := CheckEntry(key, value); err != nil {
-		found.Refuse(line.Line, err)
+		found.Refuse(line.Line, fmt.Errorf("entry %s: %w", quoteShort(key), err))
 		return nil, nil, false
 	}
 	return key, value, true
 }
 
-// splitEntry divides a logical line without NUL bytes into key and value. If the line is bad, why says what is wrong.
-func splitEntry(text []byte) (key, value []byte, why string) {
-	if !utf8.Valid(text) {
-		return nil, nil, "not UTF-8"
+func (o SourceOptions) doubt(line []byte) string {
+	if o.Verbatim {
+		return ""
+	}
+	return Doubt(line)
+}
+
+// split divides a logical line without NUL bytes into key and value. If the line is bad, why says what is wrong.
+func (o SourceOptions) split(text []byte) (key, value []byte, why string) {
+	switch {
+	case !o.NoUTF8 && !utf8.Valid(text):
+		return nil, nil, "not UTF-8 (convert the text, or import with --no-utf8 if Postfix has smtputf8_enable = no)"
+	case o.Aliases:
+		return splitAlias(text)
 	}
 	end, open := keyEnd(text)
 	if open {
@@ -109,6 +131,9 @@ func splitEntry(text []byte) (key, value []byte, why string) {
 	}
 	key = text[:end]
 	value = bytes.Trim(text[end:], Blanks)
+	if len(value) == 0 && bytes.Count(key, []byte(":")) == 1 {
+		return nil, nil, "want: key, white space, value (an alias file needs --type aliases)"
+	}
 	if len(key) == 0 || len(value) == 0 {
 		return nil, nil, "want: key, white space, value"
 	}
@@ -165,6 +190,8 @@ func cutQuoted(s string) (value, rest string, ok bool) {
 // A SourceWriter writes entries as source text from which LoadSource reads exactly the same entries. It has no buffer.
 // Only one goroutine may use it.
 type SourceWriter struct {
+	Options SourceOptions // with which the text will be read
+
 	w          io.Writer
 	buf        []byte
 	folded     []byte
@@ -175,9 +202,13 @@ func NewSourceWriter(w io.Writer) *SourceWriter { return &SourceWriter{w: w} }
 
 // Entry writes one entry.
 func (s *SourceWriter) Entry(key, value []byte) error {
-	s.buf = append(append(append(s.buf[:0], key...), '\t'), value...)
-	s.folded = AppendFold(s.folded[:0], key)
-	if bytes.Equal(key, s.folded) && plain(s.buf, key, value) {
+	s.buf = append(s.buf[:0], key...)
+	if s.Options.Aliases {
+		s.buf = append(s.buf, ':')
+	}
+	s.buf = append(append(s.buf, '\t'), value...)
+	s.folded = AppendFoldAs(s.folded[:0], key, s.Options.NoUTF8)
+	if bytes.Equal(key, s.folded) && s.Options.plain(s.buf, key, value) {
 		s.buf = append(s.buf, '\n')
 	} else {
 		s.Directives++
@@ -189,12 +220,14 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 	return err
 }
 
-// plain reports whether LoadSource reads exactly this entry from line, which is "key TAB value".
-func plain(line, key, value []byte) bool {
+// plain reports whether LoadSource reads exactly this entry from line, which is "key TAB value". The value of an alias
+// may change in white space and quotes, which local(8) ignores.
+func (o SourceOptions) plain(line, key, value []byte) bool {
 	if len(key) == 0 || key[0] == '#' || IsBlank(key[0]) || bytes.IndexByte(line, '\n') >= 0 ||
 		bytes.IndexByte(line, 0) >= 0 {
 		return false
 	}
-	k, v, why := splitEntry(line)
-	return why == "" && bytes.Equal(k, key) && bytes.Equal(v, value)
+	k, v, why := o.split(line)
+	return why == "" && o.doubt(line) == "" && !o.misreadsAlias(key, value) &&
+		bytes.Equal(k, key) && (o.Aliases || bytes.Equal(v, value))
 }

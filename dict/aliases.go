@@ -1,0 +1,119 @@
+package dict
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// TypeAliases stands in the place of a table type for a text in the format of aliases(5). The table is of TypeHash.
+const TypeAliases = "aliases"
+
+// IsAliasMarker reports whether postalias(1) adds this key to a database by itself, for sendmail and NIS.
+func IsAliasMarker(key []byte) bool {
+	return string(key) == "@" || string(key) == "YP_LAST_MODIFIED" || string(key) == "YP_MASTER_NAME"
+}
+
+const (
+	aliasBlanks   = " \t\r\n"
+	aliasSpecials = `()<>@,;:\".[]|%!` // those of RFC 822, and three of Postfix
+)
+
+// splitAlias divides a line of aliases(5). Like postalias(1), it normalizes white space and quotes on both sides.
+func splitAlias(text []byte) (key, value []byte, why string) {
+	var tokens []string
+	for rest := string(text); ; {
+		if rest = strings.TrimLeft(rest, aliasBlanks); rest == "" {
+			break
+		}
+		var token string
+		token, rest = cutToken(rest)
+		tokens = append(tokens, token)
+	}
+	colon := slices.Index(tokens, ":")
+	if colon < 1 || colon == len(tokens)-1 || slices.Contains(tokens[:colon], ",") {
+		return nil, nil, "want: name, colon, value"
+	}
+	if slices.Contains(tokens[:colon], "@") || slices.Contains(tokens[:colon], "%") {
+		return nil, nil, "the name of an alias must have no domain"
+	}
+	return joinTokens(tokens[:colon]), joinTokens(tokens[colon+1:]), ""
+}
+
+// cutToken removes a token of RFC 822 from the beginning of s, and returns it as Postfix writes it.
+func cutToken(s string) (token, rest string) {
+	switch {
+	case s[0] == '(':
+		end := 1
+		for depth := 1; depth > 0 && end < len(s); end++ {
+			switch s[end] {
+			case '(':
+				depth++
+			case ')':
+				depth--
+			case '\\':
+				end = min(end+1, len(s)-1)
+			}
+		}
+		return s[:end], s[end:]
+	case s[0] == '[':
+		token, rest = unescapeUntil(s[1:], "]")
+		return "[" + strings.ReplaceAll(token, `\`, `\\`) + "]", strings.TrimPrefix(rest, "]")
+	case s[0] == '"':
+		token, rest = unescapeUntil(s[1:], `"`)
+		return quoteToken(token), strings.TrimPrefix(rest, `"`)
+	case isOperator(s[:1]):
+		return s[:1], s[1:]
+	}
+	token, rest = unescapeUntil(s, aliasBlanks+aliasSpecials)
+	if strings.ContainsAny(token, aliasSpecials) || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
+		token = quoteToken(token)
+	}
+	return token, rest
+}
+
+// unescapeUntil cuts s before the first of stops that follows no backslash. All white space in word becomes spaces.
+func unescapeUntil(s, stops string) (word, rest string) {
+	var b []byte
+	for escaped := false; s != ""; s = s[1:] {
+		switch c := s[0]; {
+		case !escaped && c == '\\':
+			escaped = true
+		case !escaped && strings.IndexByte(stops, c) >= 0:
+			return string(b), s
+		case strings.IndexByte(aliasBlanks, c) >= 0:
+			b, escaped = append(b, ' '), false
+		default:
+			b, escaped = append(b, c), false
+		}
+	}
+	return string(b), ""
+}
+
+func quoteToken(s string) string {
+	return `"` + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), `"`, `\"`) + `"`
+}
+
+func isOperator(token string) bool {
+	return len(token) == 1 && token != "(" && token != `\` && strings.Contains(aliasSpecials, token)
+}
+
+// joinTokens puts a space after a comma, before "<", and between two words.
+func joinTokens(tokens []string) (text []byte) {
+	for i, token := range tokens {
+		text = append(text, token...)
+		if token == "," || i+1 < len(tokens) && (tokens[i+1] == "<" || !isOperator(token) && !isOperator(tokens[i+1])) {
+			text = append(text, ' ')
+		}
+	}
+	return text
+}
+
+// misreadsAlias reports whether an entry looks like a line of aliases(5) that was read as postmap(1) does. An IPv6 address
+// may end with two colons.
+func (o SourceOptions) misreadsAlias(key, value []byte) bool {
+	return !o.Aliases && !o.Verbatim && (bytes.HasSuffix(key, []byte(":")) && bytes.Count(key, []byte(":")) == 1 ||
+		len(value) > 1 && value[0] == ':' && IsBlank(value[1]))
+}
+
+const aliasLine = "key with a colon at its end; is this an alias file?"

@@ -1,0 +1,127 @@
+package dict
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"unicode"
+	"unicode/utf8"
+)
+
+const byteOrderMark = "\ufeff"
+
+// Clean returns the text of r without what editors add: byte order marks at the start of a line, and carriage returns as
+// line ends. Reading a text in UTF-16 or UTF-32 fails with an ErrBadSource.
+func Clean(r io.Reader) io.Reader { return &cleaner{in: bufio.NewReaderSize(r, 64<<10)} }
+
+type cleaner struct {
+	in      *bufio.Reader
+	lineEnd byte   // 0 before the first Read
+	unread  []byte // of the current line
+	err     error  // follows unread; bufio.ErrBufferFull means that the line goes on
+}
+
+func (c *cleaner) Read(p []byte) (n int, err error) {
+	if c.lineEnd == 0 {
+		c.start()
+	}
+	for n < len(p) {
+		if len(c.unread) == 0 {
+			if c.err != nil && c.err != bufio.ErrBufferFull {
+				return n, c.err
+			}
+			c.nextLine()
+		}
+		copied := copy(p[n:], c.unread)
+		c.unread, n = c.unread[copied:], n+copied
+	}
+	return n, nil
+}
+
+// start tells the encoding and the line end from the beginning of the text.
+func (c *cleaner) start() {
+	head, err := c.in.Peek(c.in.Size())
+	if err == io.EOF { // a terminal reports the end only once
+		c.in = bufio.NewReader(bytes.NewReader(head))
+	} else {
+		c.err = err
+	}
+	if name := wideEncoding(head); name != "" {
+		c.err = fmt.Errorf("%w: the text is %s, as PowerShell and other Windows programs write it; save it as UTF-8, or "+
+			"convert it with: iconv -f %[2]s -t UTF-8", ErrBadSource, name)
+	}
+	c.lineEnd = '\n'
+	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
+		c.lineEnd = '\r'
+	}
+}
+
+func (c *cleaner) nextLine() {
+	line, err := c.in.ReadSlice(c.lineEnd)
+	for c.err == nil && bytes.HasPrefix(line, []byte(byteOrderMark)) {
+		line = line[len(byteOrderMark):]
+	}
+	if err == nil {
+		line = append(bytes.TrimRight(line[:len(line)-1], "\r"), '\n')
+	}
+	c.unread, c.err = line, err
+}
+
+// wideEncoding returns iconv's name for the encoding of a text in UTF-16 or UTF-32, else an empty string.
+func wideEncoding(head []byte) string {
+	starts := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
+	switch {
+	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):
+		return "UTF-32"
+	case starts("\xff\xfe"), starts("\xfe\xff"):
+		return "UTF-16"
+	case len(head) < 6 || bytes.Count(head[:6], []byte{0}) != 3:
+	case head[1]|head[3]|head[5] == 0:
+		return "UTF-16LE"
+	case head[0]|head[2]|head[4] == 0:
+		return "UTF-16BE"
+	}
+	return ""
+}
+
+// Lookalike names the first character of text that a person takes for a space, a quote or nothing, while Postfix takes it
+// for a letter. It returns an empty string if there is none.
+func Lookalike(text []byte) string {
+	for len(text) > 0 {
+		r, n := utf8.DecodeRune(text)
+		switch {
+		case r == 0x1a:
+			return "end-of-file mark of DOS (Ctrl-Z)"
+		case r < utf8.RuneSelf:
+		case r == 0xa0 || r == 0x202f:
+			return fmt.Sprintf("no-break space (%U)", r)
+		case unicode.IsSpace(r):
+			return fmt.Sprintf("Unicode space (%U)", r)
+		case r == 0xad || r == 0x200b || r == 0x2060 || r == 0xfeff || unicode.Is(unicode.Bidi_Control, r):
+			return fmt.Sprintf("invisible character (%U)", r)
+		case r == '“' || r == '”' || r == '„':
+			return fmt.Sprintf("typographic quote (%U)", r)
+		}
+		text = text[n:]
+	}
+	return ""
+}
+
+// Doubt says why a logical line may not mean what a person sees in it. It returns an empty string if there is no doubt. It
+// looks for a Lookalike only in the first two words, since free text may follow them.
+func Doubt(line []byte) string {
+	if bytes.IndexByte(bytes.TrimRight(line, Blanks), '\r') >= 0 {
+		return "carriage return inside the line: save the text with one kind of line end"
+	}
+	if isASCII(line) && bytes.IndexByte(line, 0x1a) < 0 {
+		return ""
+	}
+	words := bytes.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' })
+	for _, word := range words[:min(2, len(words))] {
+		if name := Lookalike(word); name != "" {
+			return name + ": remove it, or type the plain character"
+		}
+	}
+	return ""
+}
