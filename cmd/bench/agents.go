@@ -25,6 +25,16 @@ type agent struct {
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
 func (b *bench) startAgents(count int) ([]*agent, error) {
+	agents, err := b.launchAgents(count)
+	if err != nil {
+		return nil, err
+	}
+	return agents, b.awaitCluster(agents)
+}
+
+// launchAgents starts agents without waiting for them. All join the first three, and three form the cluster.
+func (b *bench) launchAgents(count int) ([]*agent, error) {
+	expect := min(count, 3)
 	ports, err := freePorts(2 * count)
 	if err != nil {
 		return nil, err
@@ -38,8 +48,8 @@ func (b *bench) startAgents(count int) ([]*agent, error) {
 		a := &agent{bench: b, name: name, runDir: b.path(name)}
 		a.api = ops.NewClient(a.socket("admin.sock"), 2*time.Second)
 		a.args = []string{"agent", "--config", os.DevNull, "--name", name, "--data-dir", b.path(name + "-data"), "--run-dir", a.runDir,
-			"--bind", ports[i], "--gossip", ports[count+i], "--join", strings.Join(ports[count:], ","),
-			"--bootstrap-expect", fmt.Sprint(count), "--secret-file", b.path("secret"), "--http", "",
+			"--bind", ports[i], "--gossip", ports[count+i], "--join", strings.Join(ports[count:count+expect], ","),
+			"--bootstrap-expect", fmt.Sprint(expect), "--secret-file", b.path("secret"), "--http", "",
 			"--proxymap-socket", a.socket("proxymap"), "--proxywrite-socket", a.socket("proxywrite"),
 			"--approve-all-raft", "--mail-version", "3.7"}
 		if err := a.start(); err != nil {
@@ -47,7 +57,7 @@ func (b *bench) startAgents(count int) ([]*agent, error) {
 		}
 		agents[i] = a
 	}
-	return agents, b.awaitCluster(agents)
+	return agents, nil
 }
 
 // start starts the agent, for the first time or again.

@@ -29,6 +29,7 @@ var scenarios = []scenario{
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"failover", "time without updates when the leader is killed, for a client of another agent", failover},
+	{"forming", "time until sixty new agents that are started together are ready in one cluster", forming},
 	{"loaded", "elections and failed updates while all processors are busy and a million lines are imported", loaded},
 }
 

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+// forming starts sixty new agents in each round.
+func forming(b *bench) error {
+	var took, used []time.Duration
+	for range b.rounds {
+		begin := time.Now()
+		agents, err := b.launchAgents(60)
+		if err != nil {
+			return err
+		}
+		if err := b.awaitReady(agents); err != nil {
+			return err
+		}
+		took = append(took, time.Since(begin))
+		for _, a := range agents {
+			a.Process.Kill()
+		}
+		var cpu time.Duration
+		for _, a := range agents {
+			a.stop()
+			cpu += a.ProcessState.UserTime() + a.ProcessState.SystemTime()
+			if err := os.RemoveAll(b.path(a.name + "-data")); err != nil {
+				return err
+			}
+		}
+		used = append(used, cpu)
+	}
+	b.row("all are ready after", "processor time of all")
+	b.row(spread(took), spread(used))
+	return nil
+}
+
+// awaitReady waits until each agent is ready, and all have the same leader.
+func (b *bench) awaitReady(agents []*agent) error {
+	leader, next := "", 0 // the agents before next were ready under this leader
+	return b.waitFor("all agents ready under one leader", func() error {
+		time.Sleep(100 * time.Millisecond) // frequent requests would slow the agents down
+		for ; next < len(agents); next++ {
+			s, err := agents[next].api.Status(b.ctx)
+			if err != nil {
+				return err
+			}
+			if !s.Ready || s.Leader == "" {
+				return fmt.Errorf("%s: leader %q %s", agents[next].name, s.Leader, s.NotReady)
+			}
+			if s.Leader != leader {
+				err = fmt.Errorf("%s follows %s, the agents before it %s", agents[next].name, s.Leader, leader)
+				leader, next = s.Leader, 0
+				return err
+			}
+		}
+		return nil
+	})
+}
