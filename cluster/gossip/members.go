@@ -120,6 +120,7 @@ func (m *Members) Start() error {
 	c.AdvertiseAddr, c.AdvertisePort = m.cfg.Advertise.String(), c.BindPort
 	c.Name, c.Keyring = m.cfg.ID, m.keyring
 	c.Delegate, c.Events, c.Conflict = delegate{m}, delegate{m}, delegate{m}
+	c.EnableCompression = false // it allocates 64 KiB for each packet; compressed packets of others are still read
 	c.Logger, c.LogOutput = m.cfg.Library, nil
 	c.DeadNodeReclaimTime, c.GossipToTheDeadTime, c.TCPTimeout = 10*time.Second, time.Minute, joinTimeout
 	if m.list, err = memberlist.Create(c); err != nil {
@@ -245,6 +246,9 @@ func (m *Members) onChange(what string, n *memberlist.Node, encoded []byte) {
 // long network partition would not find each other again.
 const rejoinEvery = 5 * time.Second
 
+// enoughKnown is how many saved addresses suffice to find the cluster again. Further changes wait for the next round of Run.
+const enoughKnown = 8
+
 // Run contacts missing members, and those in Config.Join while this member is alone. It saves the addresses of the others for
 // the next start. It returns when ctx ends.
 func (m *Members) Run(ctx context.Context) {
@@ -266,9 +270,13 @@ func (m *Members) Run(ctx context.Context) {
 			m.cfg.Logger.Warn("no member to join answers yet: they have to run, be at this address and have the same secret",
 				"join", strings.Join(missing, ","), "err", err)
 		}
+		changes := m.changes
+		if len(known) >= enoughKnown {
+			changes = nil
+		}
 		select {
 		case <-time.After(pause):
-		case <-m.changes:
+		case <-changes:
 		case <-ctx.Done():
 			return
 		}
