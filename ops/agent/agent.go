@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime/debug"
 	"sync"
 	"syscall"
 	"time"
@@ -94,9 +93,8 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 	for _, w := range s.warnings {
 		log.Warn("configuration", "warning", w)
 	}
-	if memory := memoryLimit("/"); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(memory / 10 * 9)
-	}
+	stopTuning := tuneCollector()
+	defer stopTuning()
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)

@@ -7,9 +7,51 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime/debug"
+	"runtime/metrics"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
 )
+
+// tuneCollector fits Go's garbage collector to the memory of the host and the size of the heap, until stop is called. GOMEMLIMIT
+// and GOGC in the environment come first.
+func tuneCollector() (stop func()) {
+	if memory := memoryLimit("/"); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(memory / 10 * 9)
+	}
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	stopCh := make(chan struct{})
+	var tuning sync.WaitGroup
+	tuning.Go(func() {
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		for percent := 0; ; {
+			metrics.Read(live)
+			if next := gcPercent(live[0].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
+				percent = next
+				debug.SetGCPercent(percent)
+			}
+			select {
+			case <-time.After(time.Second):
+			case <-stopCh:
+				return
+			}
+		}
+	})
+	return func() { close(stopCh); tuning.Wait() }
+}
+
+// gcPercent returns by how much a heap of this size may grow between two collections. A large heap consists of tables, which have
+// few pointers, so collections are cheap. A small heap keeps Go's default: with 25 it would be collected after each megabyte.
+func gcPercent(liveBytes uint64) int {
+	if liveBytes < 32<<20 {
+		return 100
+	}
+	return 25
+}
 
 // defaultTableBytes returns the default of max-table-bytes: a quarter of the memory. The rest is needed because a table exists
 // twice while it is replaced, because changes leave gaps in the heap, and for the garbage collector.

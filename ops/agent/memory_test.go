@@ -3,6 +3,8 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"testing"
 )
 
@@ -44,5 +46,25 @@ func TestMemoryLimit(t *testing.T) {
 		if memory, tables := memoryLimit(root), defaultTableBytes(root); memory != tt.memory || tables != tt.tables {
 			t.Errorf("%s: %d bytes of memory, %s for tables; want %d and %s", tt.name, memory, tables, tt.memory, tt.tables)
 		}
+	}
+}
+
+// TestTuneCollector ensures that only a large heap is collected more often, and that GOGC comes first.
+func TestTuneCollector(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(77))
+	t.Setenv("GOMEMLIMIT", "off")
+	for _, tt := range []struct {
+		gogc           string
+		bytes, percent int
+	}{{"", 0, 100}, {"", 64 << 20, 25}, {"77", 64 << 20, 77}} {
+		t.Setenv("GOGC", tt.gogc)
+		tables := make([]byte, tt.bytes)
+		runtime.GC()
+		stop := tuneCollector()
+		stop()
+		if got := debug.SetGCPercent(77); got != tt.percent {
+			t.Errorf("GOGC=%q, %d bytes: %d percent, want %d", tt.gogc, tt.bytes, got, tt.percent)
+		}
+		runtime.KeepAlive(tables)
 	}
 }
