@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
@@ -95,7 +96,7 @@ func (f *file) searchLDAP(conn *ldap.Conn, add func(key, value []byte) error) er
 	page := ldap.NewControlPaging(pageSize)
 	for {
 		found, err := conn.Search(ldap.NewSearchRequest(f.settings["search_base"], scope, ldap.NeverDerefAliases, 0, 0, false,
-			f.settings["dump_filter"], append([]string{key}, results...), []ldap.Control{page}))
+			strictFilter(f.settings["dump_filter"]), append([]string{key}, results...), []ldap.Control{page}))
 		if err != nil {
 			return err
 		}
@@ -130,4 +131,16 @@ func cutPrefixFold(key []byte, prefix string) (rest []byte, ok bool) {
 		return nil, false
 	}
 	return key[len(prefix):], true
+}
+
+// filterSpace matches the beginning or the end of a part of a filter, with white space. A value has its parentheses escaped.
+var filterSpace = regexp.MustCompile(`(\()\s*([&|!]?)\s*|(\))\s+`)
+
+// strictFilter returns a filter in the form of RFC 4515. Postfix's libldap also takes white space between the parts, and a single
+// condition without parentheses.
+func strictFilter(filter string) string {
+	if !strings.HasPrefix(filter, "(") {
+		filter = "(" + filter + ")"
+	}
+	return filterSpace.ReplaceAllString(filter, "$1$2$3")
 }

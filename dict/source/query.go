@@ -26,9 +26,16 @@ func FromQuery(kind, path, copyPath string) (Source, error) {
 	case f.settings["domain"] != "":
 		err = errors.New("domain limits the keys")
 	case kind == "ldap":
-		lines, err = allObjects(cmp.Or(f.settings["query_filter"], "(mailacceptinggeneralid=%s)"))
-	default:
-		lines, err = allRows(strings.TrimSpace(f.settings["query"]))
+		lines, err = allObjects(strictFilter(cmp.Or(f.settings["query_filter"], "(mailacceptinggeneralid=%s)")))
+	case f.settings["query"] != "":
+		lines, err = allRows(f.settings["query"])
+	case kind == "pgsql" && f.settings["select_function"] != "":
+		err = errors.New("select_function takes one key")
+	case f.settings["select_field"] == "" || f.settings["table"] == "" || f.settings["where_field"] == "":
+		err = errors.New("it has neither query, nor all of select_field, table and where_field")
+	default: // mysql_table(5), OBSOLETE QUERY INTERFACE
+		lines, err = allRows(fmt.Sprintf("SELECT %s FROM %s WHERE %s = '%%s' %s", f.settings["select_field"], f.settings["table"],
+			f.settings["where_field"], f.settings["additional_conditions"]))
 	}
 	if err != nil {
 		return Source{}, fmt.Errorf("%s does not say how to ask for all entries: %w; write a copy with %s to %s: "+
