@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +39,7 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 		}
 		var out strings.Builder
 		if said, err := RunPostfix(ctx, configDir, command, nil, &out, append(args, names...)...); err != nil {
-			return nil, fmt.Errorf("ask %s about Postfix: %w: %s", command, err, firstLine(said))
+			return nil, fmt.Errorf("ask %s about Postfix: %w", command, CommandError(command, said, err))
 		}
 		return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n"), nil
 	}
@@ -99,9 +100,18 @@ func (s *Service) SetVersion(mailVersion string) {
 	s.Postfix311 = AtLeast(mailVersion, 3, 11)
 }
 
-func firstLine(s string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(s), "\n")
-	return line
+// failure matches the line in which a Postfix command says why it failed. The line begins with the command's name or path.
+var failure = regexp.MustCompile(`(?m)^[^:\n]*: (?:fatal|panic|error): (.*)`)
+
+// CommandError returns the reason that a failed Postfix command wrote to standard error, or else err.
+func CommandError(command, said string, err error) error {
+	if reason := failure.FindStringSubmatch(said); reason != nil {
+		return errors.New(reason[1])
+	}
+	if line, _, _ := strings.Cut(strings.TrimSpace(said), "\n"); line != "" {
+		return fmt.Errorf("%s: %w: %s", command, err, line)
+	}
+	return fmt.Errorf("%s: %w", command, err)
 }
 
 // PostfixCommand returns the path of a Postfix command. It also looks in /usr/sbin, which is often not in the PATH of
