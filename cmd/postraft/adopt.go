@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,7 +84,9 @@ them as above. Then come the lines for the shell that make Postfix use these tab
 	f.StringArrayVar(&d.names, "name", nil, "`TABLE=NAME` of a raft table, instead of the name of the file; may be repeated")
 	f.BoolVar(&d.opts.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print lines for postraft.cf instead")
 	f.BoolVar(&d.opts.Caches, "caches", false, "share the caches of verify(8), postscreen(8) and smtp(8) too, empty at first")
-	f.BoolVar(&d.opts.Replace, "replace", false, "replace raft tables of the same name that hold something else")
+	f.BoolVar(&d.opts.Replace, "replace", false, "replace raft tables of the same name that hold something else, on all relays")
+	f.BoolVar(&d.opts.Keep, "keep", false, "use raft tables of the same name as they are, even if they lack entries of this host")
+	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
 	f.BoolVar(&d.yes, "yes", false, "import the tables and verify them; with --leave, write the files and verify them")
 	f.BoolVar(&d.leave, "leave", false, "go back to the former tables, with the entries that the raft tables have now")
 	f.BoolVar(&d.verify, "verify", false, "compare tables with what proxymap answers for raft tables, and do nothing else")
@@ -91,7 +94,7 @@ them as above. Then come the lines for the shell that make Postfix use these tab
 	for _, flag := range []string{"yes", "lines", "alias", "leave"} {
 		cmd.MarkFlagsMutuallyExclusive("verify", flag)
 	}
-	for _, flag := range []string{"only", "prefix", "alias", "caches", "replace"} {
+	for _, flag := range []string{"only", "prefix", "alias", "caches", "replace", "keep"} {
 		cmd.MarkFlagsMutuallyExclusive("leave", flag)
 	}
 	return cmd
@@ -154,9 +157,11 @@ func (d *adoption) approved(ctx context.Context, overrides []string) (read, writ
 // readSettings reads the configuration of Postfix.
 func (d *adoption) readSettings(ctx context.Context) (*adopt.Settings, error) {
 	settings, err := adopt.Read(ctx, d.postfix)
-	if err != nil {
-		return nil, ops.Errorf(ops.Config, "%v", err).
-			Advise("it needs Postfix on this host; choose its configuration with --config-dir")
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil, ops.Errorf(ops.Config, "%v", err).Advise("it needs Postfix on this host")
+	case err != nil:
+		return nil, ops.Errorf(ops.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 	}
 	return settings, nil
 }
@@ -176,20 +181,23 @@ func (d *adoption) run(ctx context.Context) error {
 	if err := d.compareTables(ctx); err != nil {
 		return err
 	}
-	tables := d.plan.Shared()
-	if d.yes && len(tables) > 0 {
-		client := d.bulkClient(d.plan.TotalBytes())
+	client := d.bulkClient(d.plan.TotalBytes())
+	if d.imported = d.yes && len(d.plan.Shared()) > 0; d.imported {
 		if err := d.plan.Import(ctx, client); err != nil {
 			return err
 		}
+	}
+	if d.status != nil { // also without --yes: equal entries do not prove equal answers
 		if err := d.verifyPlan(ctx, client); err != nil {
 			return err
 		}
+	}
+	if d.imported {
 		if err := d.plan.WriteCopies(d.runDir); err != nil {
 			return err
 		}
-		tables = d.plan.Verified()
 	}
+	tables := d.plan.Verified()
 	if d.status != nil {
 		d.stepsConfig.Aliases = d.status.Aliases
 	}
@@ -199,7 +207,7 @@ func (d *adoption) run(ctx context.Context) error {
 	if err := d.print(); err != nil {
 		return err
 	}
-	if len(tables) < len(d.plan.Shared()) {
+	if len(tables) < len(d.plan.Shared()) && (d.yes || d.lines == "change") {
 		return errQuiet
 	}
 	return nil
@@ -208,14 +216,9 @@ func (d *adoption) run(ctx context.Context) error {
 // verifyPlan compares the answers of the tables of the plan, once they have their entries.
 func (d *adoption) verifyPlan(ctx context.Context, client *ops.Client) error {
 	if err := d.plan.Verify(ctx, d.postfix, client); err != nil {
-		kind := ops.Classify(err).Kind
-		if kind == ops.Internal { // a command of Postfix failed
-			kind = ops.Config
-		}
-		return ops.Errorf(kind, "the tables are there, and could not be verified: %v", err).
+		return ops.Errorf(ops.Classify(err).Kind, "the tables are there, and could not be verified: %v", err).
 			Advise("Postfix goes on as before; try again")
 	}
-	d.imported = true
 	return nil
 }
 
@@ -232,7 +235,7 @@ func (d *adoption) compareTables(ctx context.Context) error {
 	}
 	different := ""
 	for _, t := range d.plan.Shared() {
-		if t.State != adopt.Equal && different == "" {
+		if t.State != adopt.Equal && !t.IsKept() && different == "" {
 			different = t.Raft
 		}
 	}
@@ -240,6 +243,9 @@ func (d *adoption) compareTables(ctx context.Context) error {
 	case err != nil && (d.yes || d.lines == "change"):
 		return err
 	case d.lines == "change" && !d.yes && different != "":
+		if err := d.plan.CheckConflicts(); err != nil {
+			return err
+		}
 		return ops.Errorf(ops.BadData, "the raft table %s does not hold what it should",
 			different).Advise("import the tables first, with --yes")
 	}
@@ -307,8 +313,14 @@ func (d *adoption) print() error {
 	case d.lines == "change":
 		for _, t := range d.plan.Shared() {
 			if !t.Check.Equal() {
-				fmt.Fprintln(d.err, oneLine("postraft: warning: %s is left out: %d of %d answers differ; see: postraft adopt --yes",
-					t.Name, t.Check.Differ, t.Check.Keys))
+				fmt.Fprintln(d.err, oneLine("postraft: warning: %s is left out: %s; see: postraft adopt", t.Name, t.Check.Failure()))
+			} else if t.Conflict != nil {
+				fmt.Fprintln(d.err, oneLine("postraft: warning: %s: %s", t.Name, d.plan.ConflictAdvice(t)))
+			}
+		}
+		if d.leave {
+			for _, note := range d.steps.Notes {
+				fmt.Fprintln(d.err, oneLine("postraft: warning: %s", note))
 			}
 		}
 		for _, line := range d.steps.PostraftCF {

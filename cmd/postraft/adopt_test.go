@@ -106,6 +106,10 @@ func TestAdopt_Plan(t *testing.T) {
 	c.fails(exitUsage, []string{"is not a table"}, "adopt", "--verify", "x=y")
 	c.fails(exitTempFail, []string{"read the entries of texthash:/nowhere"},
 		"adopt", "--config-dir", site, "--verify", "texthash:/nowhere=x")
+	if err := os.WriteFile(site+"/main.cf", []byte("# ours\nno sign\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.fails(exitConfig, []string{"main.cf, line 2: missing '='"}, "adopt", "--config-dir", site)
 }
 
 // TestAdopt_Import ensures that tables are imported and verified, again without harm, and that neither another table
@@ -155,8 +159,18 @@ func TestAdopt_Import(t *testing.T) {
 	}
 
 	n.ok("put", "virtual", "more@example.com", "x")
-	has(t, adopt(), "CONFLICT, there with other entries: 0 would be added, 0 changed, 1 removed")
-	n.fails(exitData, []string{"would add 0, change 0, remove 1", "--replace"}, "adopt", "--config-dir", site, "--yes")
+	has(t, adopt("--yes"), "there and kept", `"more@example.com" has nothing here, "x" in the cluster`,
+		"--replace would undo 1 changes of others", "virtual_alias_maps = proxy:raft:virtual")
+	has(t, adopt("--replace"), "CONFLICT, there with other entries: 0 would be added, 0 changed, 1 removed", "undoes 1 changes")
+
+	// The cluster has never had this entry of the second relay.
+	if err := os.WriteFile(site+"/transport", []byte("x.test smtp:[y.test]\nown.test local:\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, flag := range []string{"--yes", "--lines=change"} {
+		n.fails(exitData, []string{`"own.test" has "local:" here, nothing in the cluster`, "--keep"}, "adopt", "--config-dir", site, flag)
+	}
+	has(t, adopt("--yes", "--keep"), "transport: there and kept", "transport_maps = proxy:raft:transport")
 	has(t, adopt("--yes", "--name", "hash:"+site+"/virtual=mx2.virtual", "--only", "mx2.virtual"), "mx2.virtual: 1 added",
 		"virtual_alias_maps = proxy:raft:mx2.virtual")
 	has(t, adopt("--yes", "--replace"), "virtual: 0 added, 0 changed, 1 removed, 1 unchanged")
@@ -246,13 +260,14 @@ func TestAdopt_Server(t *testing.T) {
 }
 
 // TestAdopt_ServerBlanks ensures that the answers are compared for keys as Postfix asks for them: without the blanks with which
-// the server fills them. So a dump_query is noticed that keeps these blanks.
+// the server fills them. So a dump_query is noticed that keeps these blanks, and its table stays out of the lines. A value
+// may have line breaks.
 func TestAdopt_ServerBlanks(t *testing.T) {
 	t.Parallel()
 	site := newSite(t)
 	pg := startPostgreSQL(t)
 	pg.exec("CREATE TABLE alias (address char(40), goto text)",
-		"INSERT INTO alias VALUES ('a@example.com', 'x'), ('b@example.com', 'y')")
+		"INSERT INTO alias VALUES ('a@example.com', 'x'), ('b@example.com', E'y\\r\\n\\nz\\n')")
 	write := func(name, text string) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(site, name), []byte(text), 0o640); err != nil {
@@ -271,6 +286,13 @@ func TestAdopt_ServerBlanks(t *testing.T) {
 		t.Errorf("exit %d, %s", r.code, r.err)
 	}
 	has(t, r.out, "all answers are equal, 4 of them a value", "filled: 4 of ", `"a@example.com": pgsql:`+site+`/filled.cf says "x"`)
+	for flag, code := range map[string]int{"--lines=change": exitNotFound, "--lines=": 0} {
+		r = n.run("adopt", "--config-dir", site, flag)
+		if r.code != code || strings.Contains(r.out, "= proxy:raft:filled") {
+			t.Errorf("%s: exit %d, %s", flag, r.code, r.out)
+		}
+		has(t, r.out+r.err, "relocated_maps = proxy:raft:alias", "left out", `"a@example.com"`)
+	}
 }
 
 // TestAdopt_Empty ensures that a table that is empty in Postfix becomes an empty raft table, and not a missing one.

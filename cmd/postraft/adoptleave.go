@@ -34,6 +34,9 @@ func (d *adoption) runLeave(ctx context.Context) error {
 		if err := d.plan.Export(ctx, d.postfix, client, d.configDir); err != nil {
 			return err
 		}
+		d.imported = true
+	}
+	if d.yes || d.lines == "change" {
 		if err := d.verifyPlan(ctx, client); err != nil {
 			return err
 		}
@@ -45,6 +48,7 @@ func (d *adoption) runLeave(ctx context.Context) error {
 		}
 	}
 	d.steps = d.plan.LeaveSteps(d.stepsConfig)
+	d.steps.Notes = append(d.steps.Notes, d.plan.Leftovers(ctx, d.postfix, d.stepsConfig, status.Mirrors)...)
 	if err := d.print(); err != nil {
 		return err
 	}

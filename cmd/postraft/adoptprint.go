@@ -52,8 +52,8 @@ func (d *adoption) notes() []string {
 			"after the change nothing on this host asks postraft any more: postraft leave ends its membership in the cluster")
 	}
 	var watched []string
-	for _, t := range d.plan.Shared() {
-		if s := t.Source; s != nil && s.Kind == adopt.SourceText && len(s.Warnings) == 0 {
+	for _, t := range d.plan.Verified() {
+		if s := t.Source; s != nil && s.Kind == adopt.SourceText && len(s.Warnings) == 0 && t.State != adopt.Differs && !s.Aliases {
 			watched = append(watched, t.Raft+"="+s.File)
 		}
 	}
@@ -82,9 +82,7 @@ func (d *adoption) printPlan() error {
 		return err
 	}
 	d.printNotes()
-	if d.imported {
-		d.printResults()
-	}
+	d.printResults()
 	return d.printSteps()
 }
 
@@ -101,15 +99,17 @@ func (d *adoption) rows() [][]any {
 
 // printResults prints what was imported, and whether the answers are equal.
 func (d *adoption) printResults() {
-	fmt.Fprintln(d.out)
+	if d.imported {
+		fmt.Fprintln(d.out)
+	}
 	for _, t := range d.plan.Shared() {
-		if !t.Cache && !d.leave {
+		if d.imported && !t.Cache && !d.leave && !t.IsKept() {
 			fmt.Fprintf(d.out, "%s: %d added, %d changed, %d removed, %d unchanged\n", t.Raft, t.Counts.Added, t.Counts.Changed,
 				t.Counts.Removed, t.Counts.Unchanged)
 		}
 	}
 	for _, t := range d.plan.Shared() {
-		if t.Check != nil {
+		if !t.Check.Equal() || d.imported && t.Check != nil && !t.IsKept() {
 			d.printCheck(t.Raft, t.Name.String(), t.Check)
 		}
 	}
@@ -188,8 +188,12 @@ func (d *adoption) outcome(t *adopt.Table) string {
 	}
 	name := "proxy:raft:" + t.Raft
 	switch {
-	case d.imported && t.Check != nil && !t.Check.Equal():
-		return name + ": imported, and answers differ"
+	case t.Check != nil && t.Check.Error != "":
+		return name + ": left out, not compared"
+	case !t.Check.Equal():
+		return name + ": left out, answers differ"
+	case t.IsKept():
+		return fmt.Sprintf("%s: there and kept, %d entries differ", name, t.Conflict.Entries)
 	case d.imported && t.Cache:
 		return name + ": there"
 	case d.imported:
@@ -216,21 +220,18 @@ func (d *adoption) printCheck(name, old string, c *adopt.Check) {
 			name, c.Keys, c.Absent, c.Found)
 		return
 	}
+	if c.Error != "" {
+		fmt.Fprintf(d.out, "%s: NOT COMPARED: %s\n", name, c.Error)
+		return
+	}
 	fmt.Fprintf(d.out, "%s: %d of %d answers DIFFER\n", name, c.Differ, c.Keys)
 	for i, diff := range c.Differences {
 		if i == shownDifferences {
 			fmt.Fprintf(d.out, "    and %d more\n", c.Differ-i)
 			break
 		}
-		fmt.Fprintf(d.out, "    %q: %s says %s, %s says %s\n", diff.Key, old, answer(diff.Postfix), name, answer(diff.Raft))
+		fmt.Fprintf(d.out, "    %q: %s says %s, %s says %s\n", diff.Key, old, diff.Postfix.Quoted(), name, diff.Raft.Quoted())
 	}
-}
-
-func answer(a adopt.Answer) string {
-	if !a.Found {
-		return "nothing"
-	}
-	return fmt.Sprintf("%q", a.Value)
 }
 
 // printSteps prints the steps that are left to the operator.
@@ -238,6 +239,9 @@ func (d *adoption) printSteps() error {
 	s := d.steps
 	if len(s.FrontEnd)+len(s.Change)+len(s.PostraftCF) == 0 {
 		_, err := fmt.Fprintln(d.out, "\nThere is nothing to change.")
+		for _, note := range s.Notes {
+			fmt.Fprintln(d.out, "Note: "+note)
+		}
 		return err
 	}
 	say := func(head string, lines ...string) {

@@ -48,3 +48,8 @@ func References(text string) (names []string) {
 	}
 	return names
 }
+
+// OnlyReference returns the name of the parameter if the word is one simple reference and nothing else.
+func OnlyReference(word string) (name string, ok bool) {
+	return strings.Trim(word, "${}()"), word != "" && simpleReference.FindString(word) == word
+}

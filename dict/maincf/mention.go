@@ -11,7 +11,7 @@ import (
 // A Mention is the occurrence of a table in the value of a parameter.
 type Mention struct {
 	From, To int    // its position in the value, with "proxy:"
-	Text     string // the table without "proxy:", not expanded
+	Text     string // the table without "proxy:"; expanded only if its type comes from a parameter
 	Proxied  bool   // it or the compound table that contains it has "proxy:"
 	Leaf     bool   // not a pipemap or unionmap
 
@@ -33,16 +33,24 @@ func IsTable(typ, name string) bool {
 // Mentions finds the tables in a value. A compound table comes before its members. It splits words like Postfix. In a
 // word with braces, such as { hash:/v, a = b }, only the first word is a table.
 func Mentions(value string) []*Mention {
+	return Expander(func(word string) string { return word }).Mentions(value)
+}
+
+// An Expander returns a word with its references to parameters expanded, or unchanged.
+type Expander func(word string) string
+
+// Mentions is like the function Mentions. It also finds the words that expand to one table, such as ${indexed}transport.
+func (expand Expander) Mentions(value string) []*Mention {
 	var found []*Mention
-	eachWord(value, 0, func(word string, at int) { found = mentionsIn(found, word, at, nil) })
+	eachWord(value, 0, func(word string, at int) { found = expand.mentionsIn(found, word, at, nil) })
 	return found
 }
 
 // mentionsIn appends the tables in one word to found. at is the position of the word in the value.
-func mentionsIn(found []*Mention, word string, at int, compound *Mention) []*Mention {
+func (expand Expander) mentionsIn(found []*Mention, word string, at int, compound *Mention) []*Mention {
 	if inner, ok := braced(word); ok && compound == nil {
 		first, _ := dict.NextWord(inner)
-		return mentionsIn(found, first, at+1+len(inner)-len(strings.TrimLeft(inner, dict.Separators)), nil)
+		return expand.mentionsIn(found, first, at+1+len(inner)-len(strings.TrimLeft(inner, dict.Separators)), nil)
 	}
 	text := strings.TrimLeft(word, "!")
 	at += len(word) - len(text)
@@ -50,6 +58,12 @@ func mentionsIn(found []*Mention, word string, at int, compound *Mention) []*Men
 	m.Proxied = m.Text != text || compound != nil && compound.Proxied
 	typ, name, ok := strings.Cut(m.Text, ":")
 	if !ok || !IsTable(typ, name) {
+		if whole := expand(text); whole != text {
+			if in := Mentions(whole); len(in) == 1 && in[0].To-in[0].From == len(whole) {
+				m.Text, m.Proxied, m.Leaf = in[0].Text, m.Proxied || in[0].Proxied, in[0].Leaf
+				return append(found, m)
+			}
+		}
 		return found
 	}
 	found = append(found, m)
@@ -61,7 +75,7 @@ func mentionsIn(found []*Mention, word string, at int, compound *Mention) []*Men
 		if outer == nil {
 			outer = m
 		}
-		eachWord(inner, m.To-len(name)+1, func(word string, at int) { found = mentionsIn(found, word, at, outer) })
+		eachWord(inner, m.To-len(name)+1, func(word string, at int) { found = expand.mentionsIn(found, word, at, outer) })
 	}
 	return found
 }

@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops"
+	"postraft/proxy"
 )
 
 // An Answer is the result of a lookup.
@@ -27,6 +27,14 @@ func (a Answer) MarshalJSON() ([]byte, error) {
 		return []byte("null"), nil
 	}
 	return json.Marshal(a.Value)
+}
+
+// Quoted returns the answer for a message.
+func (a Answer) Quoted() string {
+	if !a.Found {
+		return "nothing"
+	}
+	return fmt.Sprintf("%q", a.Value)
 }
 
 // Limits of the time that Postfix may take for some keys: if no proxymap(8) runs, postmap tries to reach one for ever.
@@ -48,21 +56,35 @@ func lookupPostfix(ctx context.Context, postfix Postfix, table string, keys []st
 	var exit *exec.ExitError
 	if err != nil && (!errors.As(err, &exit) || len(out) > 0 || strings.Contains(said, "fatal: ") ||
 		strings.Contains(said, "panic: ") || strings.Contains(said, "error: ")) {
-		return nil, fmt.Errorf("postmap -q - %s: %w", table, commandError("postmap", said, err))
+		return nil, fmt.Errorf("postmap -q - %s: %w", table, proxy.CommandError("postmap", said, err))
 	}
-	// postmap prints key, TAB, value for each key that it finds, in the order of the keys.
-	answers := make([]Answer, len(keys))
-	i := 0
-	for line := range bytes.Lines(out) {
-		line = bytes.TrimSuffix(line, []byte("\n"))
-		for i < len(keys) && !(bytes.HasPrefix(line, []byte(keys[i])) && len(line) > len(keys[i]) && line[len(keys[i])] == '\t') {
-			i++
+	return parseAnswers(string(out), keys)
+}
+
+// parseAnswers parses the output of postmap -q -: key, TAB, value for each key that was found, in the order of the keys. A line
+// that begins with no later key continues the value before it: a value from a server can have line breaks.
+func parseAnswers(out string, keys []string) ([]Answer, error) {
+	index := make(map[string]int, len(keys))
+	for i, key := range keys {
+		index[key] = i
+	}
+	answers, last := make([]Answer, len(keys)), -1
+lines:
+	for line := range strings.Lines(out) {
+		line = strings.TrimSuffix(line, "\n")
+		for at := range len(line) {
+			if line[at] != '\t' {
+				continue
+			}
+			if i, ok := index[line[:at]]; ok && i > last {
+				answers[i], last = Answer{true, line[at+1:]}, i
+				continue lines
+			}
 		}
-		if i == len(keys) {
-			return nil, fmt.Errorf("postmap -q - %s: unexpected line: %q", table, line)
+		if last < 0 {
+			return nil, fmt.Errorf("postmap -q -: unexpected line: %q", line)
 		}
-		answers[i] = Answer{true, string(line[len(keys[i])+1:])}
-		i++
+		answers[last].Value += "\n" + line
 	}
 	return answers, nil
 }
@@ -85,6 +107,29 @@ func lookupRaft(ctx context.Context, client *ops.Client, table, typ string, keys
 	for i, v := range values {
 		if v.Found && (!utf8Only || utf8.ValidString(keys[i])) {
 			answers[i] = Answer{true, string(v.Value)}
+		}
+	}
+	return answers, nil
+}
+
+// lookup answers as lookupRaft would for a raft table with this content.
+func (s *Source) lookup(keys []string, utf8Only bool) ([]Answer, error) {
+	entries := map[string]Answer{}
+	for key, value := range s.all {
+		entries[string(key)] = Answer{true, string(value)}
+	}
+	answers := make([]Answer, len(keys))
+	for i, key := range keys {
+		switch {
+		case utf8Only && !utf8.ValidString(key):
+		case s.rules == nil:
+			answers[i] = entries[string(dict.AppendFoldAs(nil, []byte(key), !utf8Only))]
+		default:
+			m, err := s.rules.Match([]byte(key), 0)
+			if err != nil {
+				return nil, err
+			}
+			answers[i] = Answer{m.Found, string(m.Value)}
 		}
 	}
 	return answers, nil

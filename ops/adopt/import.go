@@ -61,8 +61,8 @@ func (p *Plan) ExcludeAliased(aliases []ops.Alias) {
 	}
 }
 
-// Compare sets the State of each shared table.
-func (p *Plan) Compare(ctx context.Context, client *ops.Client) error {
+// setStates sets the State of each shared table.
+func (p *Plan) setStates(ctx context.Context, client *ops.Client) error {
 	list, err := client.Tables(ctx)
 	if err != nil {
 		return err
@@ -104,23 +104,16 @@ func (p *Plan) Compare(ctx context.Context, client *ops.Client) error {
 // the longest is smtp_sasl_auth_cache_time with 90 days.
 const cacheLife = 92 * dict.Day
 
-// Import creates the raft tables. Call Compare first. If a raft table with other entries exists, Import changes nothing
-// and returns an error, unless Options.Replace is set.
+// Import creates the raft tables. Call Compare first. Import changes nothing if CheckConflicts fails.
 func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
-	for _, t := range p.Shared() {
-		switch {
-		case t.State == OtherType:
-			return ops.Errorf(ops.Exists, "%s: the raft table %s is there, of another type", t.Name, t.Raft).
-				Advise("nothing was changed; give it another name with --name %s=NAME", t.Name)
-		case t.State == Differs && !p.Options.Replace:
-			return ops.Errorf(ops.Exists, "%s: the raft table %s has other entries: an import would add %d, change %d, remove %d",
-				t.Name, t.Raft, t.Counts.Added, t.Counts.Changed, t.Counts.Removed).
-				Advise("nothing was changed; look with postraft table diff, then take --replace, or another name with --name %s=NAME", t.Name)
-		}
+	if err := p.CheckConflicts(); err != nil {
+		return err
 	}
 	for _, t := range p.Shared() {
 		var err error
 		switch {
+		case t.IsKept():
+			continue
 		case t.Cache && t.State == Absent:
 			err = client.ChangeTable(ctx, &fsm.Create{Table: t.Raft, Type: dict.TypeHash, MustNotExist: true,
 				Settings: dict.Settings{ExpireAfter: cacheLife}})

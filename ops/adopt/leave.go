@@ -60,11 +60,12 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 	}
 	p := &Plan{Settings: s, byName: map[string]*Table{}, leave: map[*Place][]maincf.Replacement{}}
 	for _, place := range s.places {
-		for _, m := range maincf.Mentions(place.raw) {
-			text, _ := maincf.Expand(m.Text, s.rawValue)
+		for _, m := range s.mentions(place) {
+			text, _ := s.expand(m.Text)
 			raft, isRaft := strings.CutPrefix(text, dict.RaftType+":")
 			analyzed[text] = true
 			switch {
+			case s.nameParts[place.Param]:
 			case isRaft && approvalLists[place.Param]:
 				p.leave[place] = append(p.leave[place], maincf.Replacement{From: max(m.From-1, 0), To: m.To}) // with the blank before it
 			case isRaft:
@@ -97,7 +98,14 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 
 // addFormer adds a use of a raft table to the table that it has replaced.
 func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) error {
-	text, _ := maincf.Expand(dict.TrimProxy(old), p.Settings.rawValue)
+	for _, param := range maincf.References(old) {
+		if _, unused := p.Settings.unused[param]; !unused && p.Settings.params[param] == nil {
+			return ops.Errorf(ops.Config, "%s: the former table of %s%s is %s, and main.cf has no %s", place, raftPrefix, raft, old, param).
+				Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raft)
+		}
+	}
+	text, _ := p.Settings.expand(old)
+	text = dict.TrimProxy(text)
 	name, err := dict.ParseName(text)
 	if err != nil {
 		return ops.Errorf(ops.Config, "%s: the former table of %s%s: %v", place, raftPrefix, raft, err)
@@ -122,11 +130,11 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Cl
 			continue
 		}
 		t.Source = nil
-		if source, err := load(ctx, postfix, t.Name, p.Settings.UTF8()); err == nil && source.Kind == SourceText {
+		if source, err := load(ctx, postfix, t.Name, p.Settings.UTF8()); err == nil && (source.Kind == SourceText || source.Aliases) {
 			t.Source = source // without a text file that agrees with the database, Export writes both
 		}
 	}
-	if err := p.Compare(ctx, client); err != nil {
+	if err := p.setStates(ctx, client); err != nil {
 		return err
 	}
 	for _, t := range p.Tables {
@@ -135,7 +143,31 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Cl
 				map[State]string{Absent: "not there", OtherType: "of another type"}[t.State])
 		}
 	}
+	for _, t := range p.Tables {
+		if !t.Cache && t.State == Differs && (p.Settings.isAliasFile(t.Name) || t.Source != nil && t.Source.Aliases) {
+			p.spareAliasFile(t)
+			return p.CompareFiles(ctx, postfix, client)
+		}
+	}
 	return nil
+}
+
+// isAliasFile reports whether local(8) or newaliases(1) uses the table.
+func (s *Settings) isAliasFile(table dict.Name) bool {
+	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
+}
+
+// spareAliasFile sends the entries of a raft table to a new file beside its former table. local(8) has gone on with the alias
+// file, which may have got other changes than the raft table. With two files, each parameter keeps its answers.
+func (p *Plan) spareAliasFile(t *Table) {
+	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s has other entries than the raft table, and stays as it is", t.Name.Map))
+	t.Name.Map += ".postmap"
+	for _, u := range t.Uses {
+		edits := slices.DeleteFunc(p.leave[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
+		edits = append(edits, maincf.Replacement{From: u.mention.From, To: u.mention.To, Text: t.Name.String()})
+		slices.SortFunc(edits, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })
+		p.leave[u.Place] = edits
+	}
 }
 
 // Export writes the entries of the raft tables to the files of the former tables. It keeps the old files under other names.

@@ -21,6 +21,7 @@ type Options struct {
 	Alias   bool              // use aliases, so that tables that are already proxied keep their names in main.cf
 	Caches  bool              // also share the caches of Postfix daemons
 	Replace bool              // replace raft tables that have other entries
+	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 }
 
 // A Plan says what happens to each table of a Postfix instance. Its methods must not be called concurrently.
@@ -54,10 +55,11 @@ type Table struct {
 	Notes        []string  `json:"notes"`
 	Cache        bool      `json:"cache"` // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
 
-	*Source                     // nil before Load, and if the content cannot be read
-	State   State               `json:"state"`
-	Counts  tables.ImportResult `json:"import"` // set by Compare to what an import would do, and by Import to what it has done
-	Check   *Check              `json:"check"`  // set by Verify
+	*Source                      // nil before Load, and if the content cannot be read
+	State    State               `json:"state"`
+	Counts   tables.ImportResult `json:"import"`             // set by Compare to what an import would do, and by Import to what it has done
+	Check    *Check              `json:"check"`              // set by Verify
+	Conflict *Conflict           `json:"conflict,omitempty"` // set by Compare if the raft table has other entries
 
 	chosenByName bool // the operator chose it by name, not by its parameter
 }
@@ -91,7 +93,7 @@ func NewPlan(s *Settings, o Options) (*Plan, error) {
 	p := &Plan{Settings: s, Options: o, byName: map[string]*Table{}}
 	referrers := s.referrers()
 	for _, place := range s.places {
-		if !approvalLists[place.Param] {
+		if !approvalLists[place.Param] && !s.nameParts[place.Param] {
 			p.findTables(place, referrers[place.Param])
 		}
 	}
@@ -110,8 +112,8 @@ func NewPlan(s *Settings, o Options) (*Plan, error) {
 func (p *Plan) findTables(place *Place, referrers []*Place) {
 	expanded := maincf.Names(place.expanded)
 	seen := map[string]bool{}
-	for _, m := range maincf.Mentions(place.raw) {
-		text, ok := maincf.Expand(m.Text, p.Settings.rawValue)
+	for _, m := range p.Settings.mentions(place) {
+		text, ok := p.Settings.expand(m.Text)
 		if _, there := expanded[text]; !ok || !there {
 			continue // handled below, if it is a table
 		}

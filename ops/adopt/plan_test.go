@@ -50,6 +50,11 @@ func TestPlan_Outcomes(t *testing.T) {
 			[]string{"hash:/a: not chosen", "cidr:/nets: nets"}},
 		{[]string{"virtual_alias_maps = proxy:unionmap:{hash:/v,pipemap:{lmdb:/w inline:{a=b}}}", "relocated_maps = hash:/v"},
 			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: in the configuration"}},
+		{[]string{"type = lmdb", "default address_verify_map = $type:/var/v"}, Options{Caches: true}, []string{"lmdb:/var/v: v"}},
+		{[]string{"sql = proxy:mysql:/sql/", "a = unionmap:{${sql}a.cf,${sql}b.cf}"}, Options{},
+			[]string{"mysql:/sql/a.cf: a", "mysql:/sql/b.cf: b"}},
+		{[]string{"base = hash:/v", "a = $base ${base}2", "alias_maps = ${base}3"}, Options{},
+			[]string{"hash:/v: v", "hash:/v2: v2", "hash:/v3: local(8) refuses"}},
 		{[]string{"proxy_read_maps = proxy:hash:/elsewhere", "alias_database = hash:/etc/aliases"}, Options{}, nil},
 		{[]string{"virtual_alias_maps = hash:/a"}, Options{Names: map[string]string{"hash:/a": "other"}}, []string{"hash:/a: other"}},
 	} {

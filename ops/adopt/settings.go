@@ -3,11 +3,10 @@ package adopt
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"postraft/dict/maincf"
@@ -25,23 +24,6 @@ func Commands(configDir string) Postfix {
 		said, err := proxy.RunPostfix(ctx, configDir, command, stdin, &stdout, args...)
 		return stdout.Bytes(), said, err
 	}
-}
-
-// commandError returns the error of a command, with the reason that it wrote to standard error.
-func commandError(command, said string, err error) error {
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		return err // the command did not run
-	}
-	for line := range strings.Lines(said) {
-		line = strings.TrimSpace(strings.TrimPrefix(line, command+": "))
-		for _, level := range []string{"fatal: ", "panic: ", "error: "} {
-			if text, ok := strings.CutPrefix(line, level); ok {
-				return errors.New(text)
-			}
-		}
-	}
-	return fmt.Errorf("%s: %w", command, err)
 }
 
 // A Place is a parameter of main.cf, or a parameter that master.cf overrides for one service with -o.
@@ -79,9 +61,11 @@ func (s service) command() string {
 
 // Settings are the parameters and services of a Postfix instance.
 type Settings struct {
-	places   []*Place          // those of main.cf ordered by name, then those of master.cf
-	params   map[string]*Place // the same, by Place.String
-	services []service
+	places    []*Place          // those of main.cf ordered by name, then those of master.cf
+	params    map[string]*Place // the same, by Place.String
+	services  []service
+	unused    map[string]string // values of the parameters of main.cf to which nothing refers, without expansion
+	nameParts map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
 }
 
 // Read reads the settings with postconf(1).
@@ -90,16 +74,23 @@ func Read(ctx context.Context, postfix Postfix) (*Settings, error) {
 	for _, option := range []string{"", "-x", "-d", "-P", "-Px", "-M"} {
 		out, said, err := postfix(ctx, "postconf", nil, strings.Fields(option)...)
 		if err != nil {
-			return nil, fmt.Errorf("read the configuration of Postfix: %w", commandError("postconf", said, err))
+			return nil, fmt.Errorf("read the configuration of Postfix: %w", proxy.CommandError("postconf", said, err))
 		}
 		output[option] = string(out)
+		output["warnings"] += said
 	}
 	return parse(output), nil
 }
 
-// parse parses what postconf prints with each option.
+// unusedParameter matches a warning of postconf, which shows such a parameter nowhere else.
+var unusedParameter = regexp.MustCompile(`main\.cf: unused parameter: (\w+)=(.*)`)
+
+// parse parses what postconf prints with each option, and its "warnings".
 func parse(output map[string]string) *Settings {
-	s := &Settings{params: map[string]*Place{}}
+	s := &Settings{params: map[string]*Place{}, unused: map[string]string{}}
+	for _, m := range unusedParameter.FindAllStringSubmatch(output["warnings"], -1) {
+		s.unused[m[1]] = m[2]
+	}
 	for _, text := range []string{output[""], output["-P"]} {
 		for name, value := range assignments(text) {
 			at := strings.LastIndexByte(name, '/')
@@ -123,6 +114,7 @@ func parse(output map[string]string) *Settings {
 			s.services = append(s.services, service{fields[0] + "/" + fields[1], fields})
 		}
 	}
+	s.findNameParts()
 	return s
 }
 
@@ -165,6 +157,16 @@ func (s *Settings) service(name string) (service, bool) {
 		}
 	}
 	return service{}, false
+}
+
+// overrides returns the -o options of a service of the type unix, each as name=value.
+func (s *Settings) overrides(service string) (options []string) {
+	for _, place := range s.places {
+		if place.Service == service+"/unix" {
+			options = append(options, place.Param+"="+place.raw)
+		}
+	}
+	return options
 }
 
 // referrers returns, for each parameter, the places whose values refer to it, directly or through other parameters.

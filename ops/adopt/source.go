@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/fsm/packed"
+	"postraft/proxy"
 )
 
 // Values of Source.Kind.
@@ -32,14 +31,18 @@ type Source struct {
 	Type     string         `json:"type"`    // type of the raft table
 	Entries  int            `json:"entries"` // number of entries, or of rules in a pattern table
 	Bytes    int64          `json:"bytes"`
-	Warnings []dict.Problem `json:"warnings"` // about lines that Postfix ignores
-	Private  bool           `json:"private"`  // the file is not readable by all users
+	Warnings []dict.Problem `json:"warnings"`          // about lines that Postfix ignores
+	Private  bool           `json:"private"`           // the file is not readable by all users
+	Aliases  bool           `json:"aliases,omitempty"` // postalias(1) has made the database
 
 	note string // for the operator
 	copy string // text of File, which does not exist yet; only for SourceServer
 
-	all  iter.Seq2[[]byte, []byte] // entries of the raft table
-	text []byte                    // of a pattern table; nil for other tables
+	textKeys []string // the first word of each line of the text, also of the lines that gave no entry
+
+	all   iter.Seq2[[]byte, []byte] // entries of the raft table
+	text  []byte                    // of a pattern table; nil for other tables
+	rules *pattern.Rules            // compiled from text
 }
 
 // keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.
@@ -69,7 +72,7 @@ func load(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*Sou
 	if dict.IsPattern(name.Type) {
 		s, err = loadPatterns(ctx, postfix, name)
 	} else {
-		s, err = loadFixed(ctx, postfix, name, dict.DatabaseSuffix(name.Type), utf8)
+		s, err = loadFixed(ctx, postfix, name, utf8)
 	}
 	if err != nil {
 		return nil, err
@@ -78,71 +81,6 @@ func load(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*Sou
 		s.Private = true
 	}
 	return s, nil
-}
-
-// loadFixed reads a table with fixed keys. It uses the text file if the database has the same entries, otherwise the
-// database.
-func loadFixed(ctx context.Context, postfix Postfix, name dict.Name, suffix string, utf8 bool) (*Source, error) {
-	text, warnings, textErr := readText(name.Map)
-	if suffix == "" { // Postfix reads the text itself
-		if textErr != nil {
-			return nil, textErr
-		}
-		return newSource(SourceText, name.Map, text, warnings), nil
-	}
-	file := name.Map + suffix
-	listed, err := listDatabase(ctx, postfix, name, utf8)
-	switch {
-	case errors.Is(err, errNoListing) && textErr == nil:
-		s := newSource(SourceText, name.Map, text, warnings)
-		s.note = "databases of this type cannot be listed: entries that are only in the database would be missed"
-		return s, nil
-	case err != nil:
-		return nil, err
-	case textErr != nil:
-		return newSource(SourceDatabase, file, listed, nil), nil
-	case packed.DigestOf(listed.All()) != packed.DigestOf(text.All()):
-		s := newSource(SourceDatabase, file, listed, nil)
-		s.note = fmt.Sprintf("%s is not what the database was made of; the raft table gets the entries of the database, which Postfix "+
-			"uses; to import the text instead, run first: postmap %s", name.Map, name)
-		return s, nil
-	}
-	return newSource(SourceText, name.Map, text, warnings), nil
-}
-
-func newSource(kind, file string, entries *dict.Source, warnings []dict.Problem) *Source {
-	return &Source{Kind: kind, File: file, Type: dict.TypeHash, Entries: entries.Len(), Bytes: entries.Bytes(),
-		Warnings: warnings, all: entries.All()}
-}
-
-// readText reads source text. Like postmap(1), it skips bad lines with a warning.
-func readText(path string) (*dict.Source, []dict.Problem, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer f.Close()
-	return dict.LoadSource(f, dict.SourceOptions{Lenient: true})
-}
-
-// errNoListing means that Postfix cannot list databases of this type.
-var errNoListing = errors.New("databases of this type cannot be listed")
-
-// listDatabase returns the entries of a database.
-func listDatabase(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*dict.Source, error) {
-	out, said, err := postfix(ctx, "postmap", nil, "-s", name.String())
-	if err != nil {
-		if strings.Contains(said, "sequence operation is not supported") { // dict_alloc.c
-			return nil, errNoListing
-		}
-		return nil, commandError("postmap", said, err)
-	}
-	// Without UTF-8, Postfix folds ASCII letters alone. A raft table folds all, and would not find a key such as "Ä".
-	source, _, err := dict.LoadSource(bytes.NewReader(out), dict.SourceOptions{Lenient: true, NoFold: utf8})
-	if err != nil {
-		return nil, fmt.Errorf("a raft table cannot have all entries that postmap -s %s lists: %w", name, err)
-	}
-	return source, nil
 }
 
 // loadPatterns reads a pattern table. Postfix and postraft both skip bad lines with a warning. If they do not skip the
@@ -165,7 +103,7 @@ func loadPatterns(ctx context.Context, postfix Postfix, name dict.Name) (*Source
 	}
 	_, said, err := postfix(ctx, "postmap", strings.NewReader("postraft\n"), "-q", "-", name.String())
 	if err != nil && strings.Contains(said, "fatal: ") {
-		return nil, commandError("postmap", said, err)
+		return nil, proxy.CommandError("postmap", said, err)
 	}
 	var ours []int
 	for _, w := range warnings {
@@ -178,7 +116,7 @@ func loadPatterns(ctx context.Context, postfix Postfix, name dict.Name) (*Source
 	}
 	return &Source{
 		Kind: SourceText, File: name.Map, Type: name.Type, Entries: rules.Len(), Bytes: int64(len(text)),
-		Warnings: warnings, all: pattern.Entries(text), text: text,
+		Warnings: warnings, all: pattern.Entries(text), text: text, rules: rules,
 	}, nil
 }
 

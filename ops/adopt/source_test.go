@@ -74,8 +74,8 @@ func entries(s *Source) (words []string) {
 	return words
 }
 
-// TestLoad_Listing ensures that a database that cannot be listed is loaded from its text, and that the keys of a database that
-// distinguishes case are folded.
+// TestLoad_Listing ensures that a database that cannot be listed is loaded from its text, and that the keys of a database stay
+// as they are.
 func TestLoad_Listing(t *testing.T) {
 	path := t.TempDir() + "/v"
 	if err := os.WriteFile(path, []byte("a 1\nb 2\n"), 0o644); err != nil {
@@ -91,7 +91,7 @@ func TestLoad_Listing(t *testing.T) {
 	list := scripted(func(string, []string, string) (string, string, error) {
 		return "\u00c4b\t1\n\"q t\"@x\ty  z\n", "", nil
 	})
-	for utf8, want := range map[bool]string{true: "[\"q t\"@x=y  z \u00c4b=1]", false: "[\"q t\"@x=y  z \u00e4b=1]"} {
+	for utf8, want := range map[bool]string{true: "[\"q t\"@x=y  z \u00c4b=1]", false: "[\"q t\"@x=y  z \u00c4b=1]"} {
 		s, err := load(t.Context(), list, dict.Name{Type: "hash", Map: path + "-gone"}, utf8)
 		if err != nil {
 			t.Fatal(err)
@@ -103,7 +103,7 @@ func TestLoad_Listing(t *testing.T) {
 }
 
 // TestPlan_WholeWay ensures that import and verification work, that they find what differs, and that a raft table
-// with something else in it refuses all.
+// with something else in it is kept.
 func TestPlan_WholeWay(t *testing.T) {
 	g := newGenuine(t, "virtual_alias_maps = hash:$config_directory/virtual",
 		"smtpd_client_restrictions = check_client_access cidr:$config_directory/nets",
@@ -195,14 +195,23 @@ func TestPlan_WholeWay(t *testing.T) {
 		t.Errorf("%v; proved: %d", found, len(p.Verified()))
 	}
 
+	// A table that Postfix cannot answer for is left out alone.
+	p = fresh(Options{Keep: true})
+	change(os.Remove(virtual + ".db"))
+	change(p.Verify(t.Context(), g.postfix, client))
+	if c := p.byName["hash:"+virtual].Check; len(p.Verified()) != 2 || !strings.Contains(c.Error, "open database") {
+		t.Errorf("%d tables are proved; %+v", len(p.Verified()), c)
+	}
+	g.postmap("postmap", "hash:"+virtual)
+
 	change(fresh(Options{Replace: true}).Import(t.Context(), client))
 	change(client.Put(t.Context(), "virtual", []byte("info@example.com"), []byte("changed"), false))
 	change(client.ChangeTable(t.Context(), &fsm.Drop{Table: "nets"}))
 	change(client.ChangeTable(t.Context(), &fsm.Create{Table: "nets", Type: dict.TypeHash}))
 	p = fresh(Options{Only: []string{"hash:" + virtual}})
-	err = p.Import(t.Context(), client)
-	if err == nil || !strings.Contains(err.Error(), "would add 0, change 1, remove 0") {
-		t.Errorf("conflict: %v", err)
+	change(p.Import(t.Context(), client))
+	if v, err := client.Get(t.Context(), "virtual", []byte("info@example.com"), true, false); string(v.Value) != "changed" {
+		t.Errorf("kept: %s, %v", v.Value, err)
 	}
 	p = fresh(Options{Only: []string{"hash:" + virtual}, Replace: true})
 	change(p.Import(t.Context(), client))
@@ -288,5 +297,19 @@ func TestParsePair(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: %s, want %s", word, got, want)
 		}
+	}
+}
+
+// TestVerifyKeys_Text ensures that the keys of lines that gave no entry are asked for too, beside those of the database.
+func TestVerifyKeys_Text(t *testing.T) {
+	t.Parallel()
+	g := newGenuine(t)
+	g.postmap("postmap", "hash:"+g.write("v", "old 1\nroot: 2\n"))
+	s, err := load(t.Context(), g.postfix, dict.Name{Type: "hash", Map: g.write("v", "new 1\n\"a b\" \xe4\nalone\n")}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if keys, _ := verifyKeys(s, nil); fmt.Sprint(keys[:5]) != `[old root: new "a b" alone]` {
+		t.Errorf("%q", keys[:5])
 	}
 }

@@ -40,19 +40,18 @@ type StepsConfig struct {
 }
 
 // Reload returns the command that makes Postfix read its configuration again.
-func (c StepsConfig) Reload() string {
-	if c.ConfigDir == "" {
-		return "postfix reload"
-	}
-	return "postfix -c " + Quote(c.ConfigDir) + " reload"
-}
+func (c StepsConfig) Reload() string { return c.command("postfix") + " reload" }
 
 func (c StepsConfig) postconf(args ...string) string {
-	command := "postconf "
-	if c.ConfigDir != "" {
-		command += "-c " + Quote(c.ConfigDir) + " "
+	return c.command("postconf") + " " + strings.Join(args, " ")
+}
+
+// command returns the beginning of a command of Postfix for the instance.
+func (c StepsConfig) command(name string) string {
+	if c.ConfigDir == "" {
+		return name
 	}
-	return command + strings.Join(args, " ")
+	return name + " -c " + Quote(c.ConfigDir)
 }
 
 // plainWord matches a word that the shell takes as it is.
@@ -163,17 +162,19 @@ func (e *editor) addCommands(ctx context.Context, s *Steps, c StepsConfig) error
 			overrides = append(overrides, place.Param+"="+value)
 		}
 	}
-	read, write, err := c.Approved(ctx, overrides)
-	if err != nil {
-		return err
-	}
-	for _, list := range []struct {
-		param    string
-		approved func(string) bool
-	}{{"proxy_read_maps", read}, {"proxy_write_maps", write}} {
-		missing := slices.DeleteFunc(e.proxied[list.param], func(table string) bool { return list.approved(dict.TrimProxy(table)) })
+	settings := e.plan.Settings
+	for i, param := range []string{"proxy_read_maps", "proxy_write_maps"} {
+		service := settings.proxymapServices()[i]
+		approved, writable, err := c.Approved(ctx, slices.Concat(overrides, settings.overrides(service)))
+		if err != nil {
+			return err
+		}
+		if param == "proxy_write_maps" {
+			approved = writable
+		}
+		missing := slices.DeleteFunc(e.proxied[param], func(table string) bool { return approved(dict.TrimProxy(table)) })
 		slices.Sort(missing)
-		if place := e.plan.Settings.params[list.param]; len(missing) > 0 && place != nil {
+		if place := cmp.Or(settings.params[service+"/unix/"+param], settings.params[param]); len(missing) > 0 && place != nil {
 			value := strings.TrimSpace(place.raw + " " + strings.Join(slices.Compact(missing), " "))
 			s.Change = slices.Insert(s.Change, 1, c.set(place, value)) // after the printf, before the tables are used
 			s.Back = append(s.Back, c.set(place, place.raw))
@@ -235,9 +236,9 @@ func (c StepsConfig) setService(fields []string) string {
 // addFrontEnd adds the commands that replace proxymap(8) by the front end. proxymap(8) keeps running under another
 // service name.
 func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
-	program := []string{frontEnd}
+	var runDir []string
 	if c.RunDir != "" {
-		program = append(program, "--run-dir", c.RunDir)
+		runDir = []string{"--run-dir", c.RunDir}
 	}
 	if c.RunDir != "" && !plainWord.MatchString(c.RunDir) {
 		return ops.Errorf(ops.Config, "master.cf cannot hold the directory %q", c.RunDir).
@@ -257,8 +258,15 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 			s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{local}, old.fields[1:], []string{"-n", name})))
 			s.Back = append(s.Back, c.postconf("-MX", Quote(local+"/unix")))
 		}
+		program := []string{frontEnd}
+		for _, option := range p.Settings.overrides(name) { // postconf(1) sees -o only before the other options
+			if strings.ContainsAny(option, dict.Blanks) {
+				option = "{" + option + "}"
+			}
+			program = append(program, "-o", option)
+		}
 		// Without an option that has an argument before it, postconf(1) would take the "o" in --passthrough for the option -o.
-		s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{name}, old.fields[1:6], []string{"1"}, program,
+		s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{name}, old.fields[1:6], []string{"1"}, program, runDir,
 			[]string{"-n", name, "--passthrough", local})))
 	}
 	return nil

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,6 +20,8 @@ type Check struct {
 	Absent      int          `json:"absent"`      // keys that were made up to be in neither table
 	Differ      int          `json:"differ"`      // keys with different answers
 	Differences []Difference `json:"differences"` // the first of them
+
+	Error string `json:"error,omitempty"` // why the Postfix table could not be asked
 }
 
 // maxDifferences limits Check.Differences.
@@ -38,7 +41,8 @@ const (
 	otherKeys  = 3000 // from each other table, to test pattern tables
 )
 
-// Verify looks up the same keys in each shared Postfix table and its raft table. Call it after Import.
+// Verify looks up the same keys in each shared Postfix table and its raft table, if that has the entries by now. A kept
+// raft table is known to differ: there the entries of the Postfix table answer, as postraft has read them.
 func (p *Plan) Verify(ctx context.Context, postfix Postfix, client *ops.Client) error {
 	var all []*Source
 	for _, t := range p.Shared() {
@@ -47,17 +51,24 @@ func (p *Plan) Verify(ctx context.Context, postfix Postfix, client *ops.Client) 
 		}
 	}
 	for _, t := range p.Shared() {
-		if t.Cache {
+		if t.Cache || t.State != Equal && !t.IsKept() {
 			continue
 		}
-		var err error
+		var err, raftErr error
 		t.Check, err = compare(t.Source, all,
 			func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, t.Name.String(), keys) },
-			func(keys []string) ([]Answer, error) {
-				return lookupRaft(ctx, client, t.Raft, t.Source.Type, keys, p.Settings.UTF8())
+			func(keys []string) (answers []Answer, _ error) {
+				if t.IsKept() {
+					return t.Source.lookup(keys, p.Settings.UTF8())
+				}
+				answers, raftErr = lookupRaft(ctx, client, t.Raft, t.Source.Type, keys, p.Settings.UTF8())
+				return answers, raftErr
 			})
-		if err != nil {
+		if err := cmp.Or(ctx.Err(), raftErr); err != nil {
 			return err
+		}
+		if err != nil {
+			t.Check = &Check{Differences: []Difference{}, Error: err.Error()}
 		}
 	}
 	return nil
@@ -127,11 +138,19 @@ func VerifyPairs(ctx context.Context, postfix Postfix, pairs []*Pair, utf8 bool)
 
 // Verified returns the shared tables without a known difference.
 func (p *Plan) Verified() []*Table {
-	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() })
+	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() || p.isUnsettled(t) })
 }
 
 // Equal reports whether all answers were equal. Nil, which means no check, is equal.
-func (c *Check) Equal() bool { return c == nil || c.Differ == 0 }
+func (c *Check) Equal() bool { return c == nil || c.Differ == 0 && c.Error == "" }
+
+// Failure says why a check is not Equal.
+func (c *Check) Failure() string {
+	if c.Error != "" {
+		return c.Error
+	}
+	return fmt.Sprintf("%d of %d answers differ, the first for %q", c.Differ, c.Keys, c.Differences[0].Key)
+}
 
 // compare looks up the same keys in two tables, of which one has the content of source.
 func compare(source *Source, all []*Source, askOld, askNew func(keys []string) ([]Answer, error)) (*Check, error) {
@@ -166,6 +185,7 @@ func compare(source *Source, all []*Source, askOld, askNew func(keys []string) (
 // verifyKeys returns the keys for testing a table with the content of source. These are:
 //
 //   - all its keys, also without blanks at the end, or keys that may match the rules of a pattern table
+//   - the keys of its text as they are written there, also those that gave no entry
 //   - for a pattern table, keys from all sources
 //   - some of these in another case
 //   - similar keys that the source does not have
@@ -183,6 +203,9 @@ func verifyKeys(source *Source, all []*Source) (keys []string, absent int) {
 		add(key)
 		held[key] = source.text == nil
 		add(strings.TrimRight(key, " ")) // a server may fill its keys with blanks, which Postfix does not ask for
+	}
+	for _, key := range source.textKeys {
+		add(key)
 	}
 	if source.text != nil {
 		for _, s := range all {

@@ -1,0 +1,77 @@
+package adopt
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/ops"
+)
+
+// Leftovers returns notes about the files that Postfix needs after the way back and that still depend on postraft. The notes
+// are no Steps, because a running agent would write its mirrors again.
+func (p *Plan) Leftovers(ctx context.Context, postfix Postfix, c StepsConfig, mirrors []ops.MirrorState) (notes []string) {
+	agent := ownerOf(filepath.Join(cmp.Or(c.RunDir, ops.DefaultRunDir), "admin.sock"))
+	var owned []string
+	for _, table := range p.remainingTables(mirrors) {
+		for _, path := range []string{filepath.Dir(table.Map), table.Map, table.Map + dict.DatabaseSuffix(table.Type)} {
+			if agent != 0 && ownerOf(path) == agent && !slices.Contains(owned, Quote(path)) {
+				owned = append(owned, Quote(path))
+			}
+		}
+		if strings.HasPrefix(table.Map, "/var/lib/postraft/") || strings.HasPrefix(table.Map, "/etc/postraft/") {
+			notes = append(notes, fmt.Sprintf("a purge of the package removes the files of %s: move them first", table))
+		}
+		if !p.Settings.isAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
+			continue
+		}
+		if s, err := load(ctx, postfix, table, p.Settings.UTF8()); err == nil && s.Kind == SourceText && !s.Aliases {
+			notes = append(notes, fmt.Sprintf("%s is text for postmap, in which newaliases finds no alias; once the agent has stopped, run: "+
+				"%[2]s -s %[3]s >%[4]s.new && cat %[4]s.new >%[4]s && rm %[4]s.new && %[2]s %[3]s",
+				table.Map, c.command("postalias"), Quote(table.String()), Quote(table.Map)))
+		}
+	}
+	if len(owned) > 0 {
+		notes = slices.Insert(notes, 0, "files of tables belong to postraft's user, and local(8) defers mail if the owner of its aliases "+
+			"is gone; once the agent has stopped, run: chown root "+strings.Join(owned, " "))
+	}
+	return notes
+}
+
+// remainingTables returns the tables in files that this host has after the way back, without the caches that Postfix owns.
+func (p *Plan) remainingTables(mirrors []ops.MirrorState) (tables []dict.Name) {
+	names := map[string]bool{}
+	for _, place := range p.Settings.places {
+		maps.Copy(names, maincf.Names(place.expanded))
+	}
+	for _, t := range p.Tables {
+		names[t.Name.String()] = true
+	}
+	for _, m := range mirrors {
+		names[m.Target] = true
+	}
+	for _, text := range slices.Sorted(maps.Keys(names)) {
+		name, err := dict.ParseName(text)
+		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != p.Settings.Value("data_directory") {
+			tables = append(tables, name)
+		}
+	}
+	return tables
+}
+
+// ownerOf returns the user id of a file, or that of root if there is no such file.
+func ownerOf(path string) uint32 {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Sys().(*syscall.Stat_t).Uid
+}
