@@ -2,12 +2,35 @@ package dict
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 )
 
 // TypeAliases stands in the place of a table type for a text in the format of aliases(5). The table is of TypeHash.
 const TypeAliases = "aliases"
+
+// ForType returns the type of the table for a text of this type, and the options with which to read the text.
+func (o SourceOptions) ForType(typ string) (string, SourceOptions) {
+	if typ == TypeAliases {
+		typ, o.Aliases = TypeHash, true
+	}
+	return typ, o
+}
+
+// IsAliasText reports whether most entries at the beginning of a text have the format of aliases(5).
+func IsAliasText(r io.Reader) bool {
+	var o SourceOptions
+	aliases, all := 0, 0
+	for line := range LogicalLines(io.LimitReader(r, 64<<10)) {
+		if key, value, why := o.split(line.Text); why == "" && !line.Comment {
+			if all++; o.misreadsAlias(key, value) {
+				aliases++
+			}
+		}
+	}
+	return 2*aliases > all
+}
 
 // IsAliasMarker reports whether postalias(1) adds this key to a database by itself, for sendmail and NIS.
 func IsAliasMarker(key []byte) bool {
@@ -19,7 +42,8 @@ const (
 	aliasSpecials = `()<>@,;:\".[]|%!` // those of RFC 822, and three of Postfix
 )
 
-// splitAlias divides a line of aliases(5). Like postalias(1), it normalizes white space and quotes on both sides.
+// splitAlias divides a line of aliases(5). Like postalias(1), it normalizes white space and quotes.
+// The name loses its quotes. The newest postalias keeps them, but its local(8) looks up both forms.
 func splitAlias(text []byte) (key, value []byte, why string) {
 	var tokens []string
 	for rest := string(text); ; {
@@ -37,7 +61,10 @@ func splitAlias(text []byte) (key, value []byte, why string) {
 	if slices.Contains(tokens[:colon], "@") || slices.Contains(tokens[:colon], "%") {
 		return nil, nil, "the name of an alias must have no domain"
 	}
-	return joinTokens(tokens[:colon]), joinTokens(tokens[colon+1:]), ""
+	if key = joinTokens(tokens[:colon], true); len(key) == 0 {
+		return nil, nil, "the name of the alias is empty"
+	}
+	return key, joinTokens(tokens[colon+1:], false), ""
 }
 
 // cutToken removes a token of RFC 822 from the beginning of s, and returns it as Postfix writes it.
@@ -94,14 +121,29 @@ func quoteToken(s string) string {
 	return `"` + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), `"`, `\"`) + `"`
 }
 
+// aliasName returns a key as the name of an alias, in quotes if it needs them.
+func aliasName(key []byte) []byte {
+	if read, _, _ := splitAlias(append(slices.Clip(key), ":x"...)); bytes.Equal(read, key) && !bytes.ContainsAny(key, "# ") {
+		return key
+	}
+	return []byte(quoteToken(string(key)))
+}
+
 func isOperator(token string) bool {
 	return len(token) == 1 && token != "(" && token != `\` && strings.Contains(aliasSpecials, token)
 }
 
 // joinTokens puts a space after a comma, before "<", and between two words.
-func joinTokens(tokens []string) (text []byte) {
+func joinTokens(tokens []string, unquote bool) (text []byte) {
 	for i, token := range tokens {
-		text = append(text, token...)
+		word := token
+		switch {
+		case unquote && token[0] == '"':
+			word, _ = unescapeUntil(token[1:], `"`)
+		case unquote && token[0] == '[':
+			word, _ = unescapeUntil(token, "")
+		}
+		text = append(text, word...)
 		if token == "," || i+1 < len(tokens) && (tokens[i+1] == "<" || !isOperator(token) && !isOperator(tokens[i+1])) {
 			text = append(text, ' ')
 		}

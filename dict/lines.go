@@ -33,7 +33,11 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 	return func(yield func(LogicalLine, error) bool) {
 		sc := bufio.NewScanner(r)
 		sc.Buffer(make([]byte, 64<<10), MaxLineLen)
-		sc.Split(scanNewlines)
+		var last []byte // what the scanner has of the next line
+		sc.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+			last = data
+			return scanNewlines(data, atEOF)
+		})
 		var held []byte  // the current logical line
 		first, n := 0, 0 // numbers of its first line, 0 if there is none, and of the line just read
 		for sc.Scan() {
@@ -56,7 +60,8 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 					return
 				}
 			case len(held)+len(raw) > MaxLineLen:
-				yield(LogicalLine{}, fmt.Errorf("line %d: logical line longer than %d bytes: %w", first, MaxLineLen, ErrBadSource))
+				yield(LogicalLine{}, fmt.Errorf("line %d: entry %s is longer than %d bytes: %w", first, firstWord(held),
+					MaxLineLen, ErrBadSource))
 				return
 			default:
 				held = append(held, raw...)
@@ -67,13 +72,21 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 		}
 		switch err := sc.Err(); {
 		case err == bufio.ErrTooLong:
-			yield(LogicalLine{}, fmt.Errorf("line %d: longer than %d bytes: %w", n+1, MaxLineLen, ErrBadSource))
+			yield(LogicalLine{}, fmt.Errorf("line %d: entry %s is longer than %d bytes: %w", n+1, firstWord(last),
+				MaxLineLen, ErrBadSource))
 		case errors.Is(err, ErrBadSource):
 			yield(LogicalLine{}, err)
 		case err != nil:
 			yield(LogicalLine{}, fmt.Errorf("read line %d: %w", n+1, err))
 		}
 	}
+}
+
+// firstWord quotes the first word of a line for an error message.
+func firstWord(line []byte) string {
+	line = bytes.TrimLeft(line, Blanks)
+	end, _ := keyEnd(line)
+	return quoteShort(line[:end])
 }
 
 // Blanks are the bytes that C's isspace accepts in the C locale.

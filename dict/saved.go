@@ -111,10 +111,13 @@ func Lookalike(text []byte) string {
 // Doubt says why a logical line may not mean what a person sees in it. It returns an empty string if there is no doubt. It
 // looks for a Lookalike only in the first two words, since free text may follow them.
 func Doubt(line []byte) string {
-	if bytes.IndexByte(bytes.TrimRight(line, Blanks), '\r') >= 0 {
+	if HidesLine(line) {
 		return "carriage return inside the line: save the text with one kind of line end"
 	}
 	if isASCII(line) && bytes.IndexByte(line, 0x1a) < 0 {
+		return ""
+	}
+	if bytes.HasPrefix(bytes.TrimLeft(line, Blanks), []byte("#")) {
 		return ""
 	}
 	words := bytes.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' })
@@ -124,4 +127,22 @@ func Doubt(line []byte) string {
 		}
 	}
 	return ""
+}
+
+// HidesLine reports whether an editor shows the start of another logical line in this one, after a carriage return.
+func HidesLine(line []byte) bool {
+	for {
+		if _, line, _ = bytes.Cut(line, []byte("\r")); len(line) == 0 || !IsBlank(line[0]) {
+			return len(line) > 0
+		}
+	}
+}
+
+// SettingDoubt is Doubt for a line of the form name = value. A value may be a password, so any character may be in it.
+func SettingDoubt(line LogicalLine) string {
+	if HidesLine(line.Text) {
+		return Doubt(line.Text)
+	}
+	name, _, _ := bytes.Cut(line.Text, []byte("="))
+	return Doubt(bytes.TrimRightFunc(name, unicode.IsSpace))
 }

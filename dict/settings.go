@@ -45,6 +45,10 @@ type Settings struct {
 
 	// How many percent of the entries an import may remove; 0 means defaultMaxRemoval.
 	MaxRemoval int `json:"max_removal,omitzero"`
+
+	// The table is for Postfix with smtputf8_enable = no, see SourceOptions. Only an import changes this setting, because the
+	// stored keys must be folded to fit.
+	NoUTF8 bool `json:"no_utf8,omitzero"`
 }
 
 // A SettingsChange changes those settings that are not nil. A pointer to zero removes the setting.
@@ -72,7 +76,7 @@ func set[T any](to, from *T) {
 	}
 }
 
-// Change returns a change that turns any settings into s.
+// Change returns a change that turns any settings into s, except for NoUTF8.
 func (s Settings) Change() SettingsChange {
 	return SettingsChange{&s.MaxEntries, &s.ExpireAfter, &s.WriteDeadline, &s.MaxStaleness, &s.MaxRemoval}
 }

@@ -60,6 +60,9 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 	found, lenient := in.found, in.opts.Lenient
 	switch {
 	case line.Comment:
+		if why := in.opts.doubt(line.Text); why != "" {
+			found.Warn(line.Line, "%s", why)
+		}
 		var err error
 		if key, value, ok, err = parseDirective(line.Text); !ok {
 			return nil, nil, false
@@ -204,7 +207,7 @@ func NewSourceWriter(w io.Writer) *SourceWriter { return &SourceWriter{w: w} }
 func (s *SourceWriter) Entry(key, value []byte) error {
 	s.buf = append(s.buf[:0], key...)
 	if s.Options.Aliases {
-		s.buf = append(s.buf, ':')
+		s.buf = append(append(s.buf[:0], aliasName(key)...), ':')
 	}
 	s.buf = append(append(s.buf, '\t'), value...)
 	s.folded = AppendFoldAs(s.folded[:0], key, s.Options.NoUTF8)
@@ -223,7 +226,7 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 // plain reports whether LoadSource reads exactly this entry from line, which is "key TAB value". The value of an alias
 // may change in white space and quotes, which local(8) ignores.
 func (o SourceOptions) plain(line, key, value []byte) bool {
-	if len(key) == 0 || key[0] == '#' || IsBlank(key[0]) || bytes.IndexByte(line, '\n') >= 0 ||
+	if len(key) == 0 || line[0] == '#' || IsBlank(line[0]) || bytes.IndexByte(line, '\n') >= 0 ||
 		bytes.IndexByte(line, 0) >= 0 {
 		return false
 	}

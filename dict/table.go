@@ -73,6 +73,11 @@ type FlagReader interface {
 	LookupFlags(key []byte, flags Flags) (value []byte, found bool, err error)
 }
 
+// A Folder is a Reader that knows how its keys are folded. For other Readers, AppendFold folds them.
+type Folder interface {
+	AppendFold(dst, key []byte) []byte
+}
+
 // A Writer changes one table. Its methods return when the change is committed and a Reader of the same table on this
 // node sees it. An ErrRetry means that nothing was changed, except ErrUnknownOutcome. The methods may be called from
 // any goroutine.

@@ -55,14 +55,33 @@ var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(ni
 const firstTypes = 9
 
 // Level is the highest level of commands that this program supports; it supports all lower levels too. The types of the
-// first release have level 1, and each later one has the next level. A leader refuses commands that one of the servers
-// does not support.
-const Level = len(bodies) - firstTypes + 1
+// first release have level 1, the setting NoUTF8 has level 2, and each later type has the next level. A leader refuses
+// commands that one of the servers does not support.
+const Level = len(bodies) - firstTypes + noUTF8Level
+
+const noUTF8Level = 2
 
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {
 	number := int(command[1])
-	return max(1, number-firstTypes+2)
+	if number >= firstTypes {
+		return number + 1 - firstTypes + noUTF8Level
+	}
+	if _, ok := bodies[number].(settingsBody); ok {
+		if c, err := DecodeCommand(command); err == nil && c.Body.(settingsBody).hasNoUTF8() {
+			return noUTF8Level
+		}
+	}
+	return 1
+}
+
+// A settingsBody is a Body with all settings of a table.
+type settingsBody interface{ hasNoUTF8() bool }
+
+func (c *Create) hasNoUTF8() bool { return c.Settings.NoUTF8 }
+
+func (c *StageChunk) hasNoUTF8() bool {
+	return slices.ContainsFunc(c.Parts, func(p StagePart) bool { return p.Settings.NoUTF8 })
 }
 
 // A compactBody is a Body with an encoding of its own, because it is frequent or large.

@@ -96,9 +96,19 @@ func TestCommands(t *testing.T) {
 			}
 		})
 	}
-	last := EncodeCommand(&Command{Body: bodies[len(bodies)-1]})
-	if first := EncodeCommand(&Command{Body: &Write{}}); CommandLevel(first) != 1 || CommandLevel(last) != Level {
-		t.Errorf("levels %d and %d, want 1 and %d", CommandLevel(first), CommandLevel(last), Level)
+	noUTF8 := dict.Settings{NoUTF8: true}
+	highest := CommandLevel(EncodeCommand(&Command{Body: bodies[len(bodies)-1]}))
+	for body, want := range map[Body]int{&Write{}: 1, &StageAbort{}: 1, &Create{Table: "t"}: 1, &Create{Settings: noUTF8}: 2,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,
+	} {
+		got := CommandLevel(EncodeCommand(&Command{Body: body}))
+		if highest = max(highest, got); got != want {
+			t.Errorf("%+v has level %d, want %d", body, got, want)
+		}
+	}
+	if highest != Level {
+		t.Errorf("the highest level is %d, want %d", highest, Level)
 	}
 	for _, body := range bodies {
 		if !seen[reflect.TypeOf(body)] {

@@ -18,8 +18,8 @@ const maxDifference = 1 << 16
 // the stage.
 //
 // With IfVersion the stage changes one table. The first staged table holds the entries to add. The second one, if there is
-// one, holds the keys to remove. For a pattern table, the first one holds all rules. If the table does not have the version
-// IfVersion, nothing is changed and the stage is kept.
+// one, holds the keys to remove. For a pattern table and with Restore, the first one holds all entries. If the table does not
+// have the version IfVersion, nothing is changed and the stage is kept.
 type StageCommit struct {
 	ID         ID
 	Merge      bool   `json:",omitzero"`
@@ -38,7 +38,7 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 	if stage == nil {
 		return Result{Status: NoStage}
 	}
-	whole := c.IfVersion == 0 || len(stage.tables) == 0
+	whole := c.IfVersion == 0 || c.Restore || len(stage.tables) == 0
 	for i, s := range stage.tables {
 		whole = whole || dict.IsPattern(s.typ)
 		t := b.table(s.name)

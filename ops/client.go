@@ -228,7 +228,7 @@ func (c *Client) Entries(ctx context.Context, table string, prefix []byte, emit 
 func importQuery(o tables.ImportOptions) url.Values {
 	return url.Values{"type": {o.Type}, "merge": {strconv.FormatBool(o.Merge)}, "dry_run": {strconv.FormatBool(o.DryRun)},
 		"force": {strconv.FormatBool(o.Force)}, "may_be_empty": {strconv.FormatBool(o.MayBeEmpty)}, "digest": {o.Digest},
-		"way": {strconv.Itoa(int(o.Way))}}
+		"way": {strconv.Itoa(int(o.Way))}, "no_utf8": {strconv.FormatBool(o.NoUTF8)}, "utf8": {strconv.FormatBool(o.UTF8)}}
 }
 
 // Import replaces the content of a table with entries, whose keys must be in strictly ascending order. If opts has a

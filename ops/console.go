@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -143,7 +144,7 @@ func (s *Server) showCluster(c *call) (any, error) {
 
 // showTable shows the entries whose keys begin with the parameter q, page by page.
 func (s *Server) showTable(c *call) (any, error) {
-	search := string(dict.Fold([]byte(strings.TrimSpace(c.query("q")))))
+	search := string(c.node.Fold(c.table, []byte(strings.TrimSpace(c.query("q")))))
 	typ := c.node.TypeOf(c.table, "")
 	if dict.IsPattern(typ) {
 		search = ""
@@ -260,7 +261,11 @@ func (s *Server) showImport(c *call) (any, error) {
 	}
 	opts := tables.ImportOptions{Type: c.node.TypeOf(c.table, ""), DryRun: c.PostFormValue("seen") == "",
 		Force: c.PostFormValue("force") != "", IfDigest: c.PostFormValue("seen")}
-	content, _, err := pattern.Load(strings.NewReader(shown.Text), opts.Type, dict.SourceOptions{})
+	content, _, err := pattern.Load(strings.NewReader(shown.Text), opts.Type,
+		dict.SourceOptions{NoUTF8: c.node.SettingsOf(c.table).NoUTF8})
+	if err == nil && !utf8.ValidString(shown.Text) && c.node.SettingsOf(c.table).NoUTF8 {
+		err = Errorf(BadData, "a browser would change text that is not UTF-8").Advise("use: postraft table import")
+	}
 	if err = cmp.Or(err, s.Sources.CheckWrite(c.table, false)); err != nil {
 		shown.Problem = err.Error()
 		return page{"import.html", &shown}, nil

@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
@@ -32,7 +33,7 @@ type FileWatch struct {
 	Table   string
 	Path    string
 	Options dict.SourceOptions
-	Type    string // of the table; empty means that of the existing table, or hash if there is none
+	Type    string // of the table, or dict.TypeAliases; empty means that of the existing table, or hash if there is none
 	To      Importer
 	Logger  *slog.Logger
 
@@ -122,8 +123,10 @@ func (w *FileWatch) importFile(ctx context.Context) error {
 	if i := slices.IndexFunc(list, func(t fsm.TableInfo) bool { return t.Name == w.Table }); i >= 0 {
 		now = list[i]
 	}
-	opts := tables.ImportOptions{Type: cmp.Or(w.Type, now.Type), Way: fsm.WayWatchFile}
-	content, warnings, err := w.read(opts.Type)
+	typ, format := w.Options.ForType(cmp.Or(w.Type, now.Type))
+	format.NoUTF8 = format.NoUTF8 || now.Settings.NoUTF8
+	opts := tables.ImportOptions{Type: typ, NoUTF8: format.NoUTF8, Way: fsm.WayWatchFile}
+	content, warnings, err := w.read(typ, format)
 	if err != nil {
 		if Classify(err).Kind == BadData {
 			w.noteText(badText)
@@ -170,7 +173,7 @@ func (w *FileWatch) importFile(ctx context.Context) error {
 
 // read returns the content of the file. If the file is not valid for a table of this type, it returns a BadData error
 // that names the lines.
-func (w *FileWatch) read(typ string) (content dict.Content, warnings []dict.Problem, err error) {
+func (w *FileWatch) read(typ string, format dict.SourceOptions) (content dict.Content, warnings []dict.Problem, err error) {
 	f, err := os.OpenFile(w.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // O_NONBLOCK: opening a FIFO would block
 	if err != nil {
 		return nil, nil, unreadable(err)
@@ -191,7 +194,10 @@ func (w *FileWatch) read(typ string) (content dict.Content, warnings []dict.Prob
 			content, warnings, err = nil, nil, errBeingWritten
 		}
 	}()
-	if content, warnings, err = pattern.Load(f, typ, w.Options); err != nil {
+	if content, warnings, err = pattern.Load(f, typ, format); err != nil {
+		if bad := new(dict.SourceError); errors.As(err, &bad) && bad.IsAliasFile() {
+			return nil, warnings, Errorf(BadData, "%v", err).Advise("if so, write: watch_file = aliases:%s=%s", w.Table, w.Path)
+		}
 		return nil, warnings, Errorf(BadData, "%v", err).Advise("correct the file")
 	}
 	return content, warnings, nil

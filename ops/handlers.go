@@ -69,6 +69,9 @@ func (s *Server) getTable(c *call) (any, error) {
 	}
 	c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	t, _ := state.Table(c.table)
+	if t.Settings.NoUTF8 {
+		c.w.Header().Set("Content-Type", "text/plain")
+	}
 	tables.WriteText(c.w, t) // an error means that the client has disconnected
 	return written{}, nil
 }
@@ -81,8 +84,9 @@ func (s *Server) importTable(c *call) (any, error) {
 		return nil, err
 	}
 	if c.Header.Get("Content-Type") != entriesType {
-		opts.Type = c.node.TypeOf(c.table, opts.Type)
-		content, _, err := pattern.Load(c.Body, opts.Type, dict.SourceOptions{})
+		typ, format := dict.SourceOptions{NoUTF8: opts.TakesBytes(c.node.SettingsOf(c.table))}.ForType(opts.Type)
+		opts.Type = c.node.TypeOf(c.table, typ)
+		content, _, err := pattern.Load(c.Body, opts.Type, format)
 		if err != nil {
 			return nil, Errorf(BadData, "%v", err).Advise("nothing was changed; correct the text")
 		}
@@ -99,7 +103,7 @@ func (c *call) importOptions() tables.ImportOptions {
 	way, _ := strconv.ParseUint(c.query("way"), 10, 8)
 	return tables.ImportOptions{Type: c.query("type"), Merge: c.flag("merge"), IfDigest: strings.Trim(c.Header.Get("If-Match"), `"`),
 		DryRun: c.flag("dry_run"), Force: c.flag("force"), MayBeEmpty: c.flag("may_be_empty"), Digest: c.query("digest"),
-		Way: min(fsm.Way(way), fsm.WayWatchFile)}
+		NoUTF8: c.flag("no_utf8"), UTF8: c.flag("utf8"), Way: min(fsm.Way(way), fsm.WayWatchFile)}
 }
 
 // logImport logs an import that changed the table or was refused.
@@ -242,7 +246,7 @@ func (s *Server) changeEntry(c *call, value []byte) error {
 	c.warn(s.watchedWarnings(c.table))
 	key := c.key
 	if !c.flag("exact") {
-		key = dict.Fold(key)
+		key = c.node.Fold(c.table, key)
 	}
 	if value != nil {
 		if err := dict.CheckUseful(key, value); err != nil {
@@ -269,7 +273,7 @@ func (s *Server) changeEntry(c *call, value []byte) error {
 func (s *Server) history(c *call) (any, error) {
 	key := c.key
 	if !c.flag("exact") {
-		key = dict.Fold(key)
+		key = c.node.Fold(c.table, key)
 	}
 	return c.node.History(c.table, key)
 }

@@ -25,6 +25,9 @@ type Mirror struct {
 	Node   MirrorSource
 	Logger *slog.Logger
 
+	// Aliases asks for the format of aliases(5), and for postalias(1). An alias file keeps its format without it too.
+	Aliases bool
+
 	Warnings *Warnings // says why the files are not equal to the table
 
 	Postmap   string        // path of postmap(1); empty means that of the installed Postfix
@@ -145,5 +148,5 @@ func (m *Mirror) findTable(ctx context.Context) (fsm.TableInfo, error) {
 		return t, nil
 	}
 	return fsm.TableInfo{}, Errorf(NotFound, "there is no such raft table: %s stays as it is", m.Target.Map).
-		Advise("make it with: postraft table import %s FILE", m.Table)
+		Advise("make it with: postraft table import %s FILE (for an alias file add: --type aliases)", m.Table)
 }

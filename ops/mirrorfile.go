@@ -70,13 +70,14 @@ func (m *Mirror) write(ctx context.Context, info fsm.TableInfo) (written mirrorF
 	}
 	defer os.RemoveAll(dir)
 	temp := filepath.Join(dir, filepath.Base(path))
-	entries, err := m.writeText(ctx, temp, dict.IsPattern(info.Type))
+	format := dict.SourceOptions{Verbatim: true, NoUTF8: info.Settings.NoUTF8, Aliases: m.writesAliases()}
+	entries, err := m.writeText(ctx, temp, dict.IsPattern(info.Type), format)
 	if err != nil {
 		return written, fmt.Errorf("write the text: %w", err)
 	}
 	suffixes := []string{""}
 	if suffix := dict.DatabaseSuffix(m.Target.Type); suffix != "" {
-		if err := m.makeDatabase(ctx, m.Target.Type+":"+temp, entries); err != nil {
+		if err := m.makeDatabase(ctx, m.Target.Type+":"+temp, entries, format); err != nil {
 			return written, err
 		}
 		suffixes = []string{suffix, ""} // the database first: Postfix warns of one that is older than its text file
@@ -97,9 +98,22 @@ func (m *Mirror) write(ctx context.Context, info fsm.TableInfo) (written mirrorF
 	return written, syncFile(filepath.Dir(path))
 }
 
+// writesAliases reports whether the text must be an alias file. newaliases(1) would lose all entries of another text.
+func (m *Mirror) writesAliases() bool {
+	if m.Aliases || dict.DatabaseSuffix(m.Target.Type) == "" {
+		return m.Aliases
+	}
+	f, err := os.OpenFile(m.Target.Map, os.O_RDONLY|syscall.O_NONBLOCK, 0) // O_NONBLOCK: opening a FIFO would block
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return dict.IsAliasText(f)
+}
+
 // writeText writes the table as source text for postmap(1), or the rules of a pattern table. It returns the number of entries
 // in the text.
-func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool) (written int, err error) {
+func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool, format dict.SourceOptions) (written int, err error) {
 	f, err := os.Create(path)
 	if err != nil {
 		return 0, err
@@ -107,7 +121,11 @@ func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool) (wr
 	defer f.Close()
 	out := bufio.NewWriterSize(f, 64<<10)
 	w := dict.NewSourceWriter(out)
+	w.Options = format
 	if err := m.Node.Entries(ctx, m.Table, nil, func(key, value []byte) error {
+		if format.Aliases && dict.IsAliasMarker(key) { // postalias adds its own
+			return nil
+		}
 		written++
 		if !isPattern {
 			return w.Entry(key, value)
@@ -126,26 +144,44 @@ func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool) (wr
 
 // makeDatabase runs postmap(1), and then reads the database back to count the entries. With lmdb and a full disk, postmap makes
 // a database that lacks entries and reports no error. cdb cannot be listed, but there postmap reports the error.
-func (m *Mirror) makeDatabase(ctx context.Context, table string, entries int) error {
-	if err := m.postmap(ctx, io.Discard, table); err != nil || m.Target.Type == "cdb" {
+func (m *Mirror) makeDatabase(ctx context.Context, table string, entries int, format dict.SourceOptions) error {
+	program := cmp.Or(m.Postmap, "postmap")
+	if format.Aliases {
+		program = "postalias"
+	}
+	if err := m.run(ctx, program, io.Discard, table); err != nil || m.Target.Type == "cdb" {
 		return err
 	}
 	var lines lineCount
-	if err := m.postmap(ctx, &lines, "-s", table); err != nil {
+	var aliases bytes.Buffer
+	out := io.Writer(&lines)
+	if format.Aliases {
+		out = &aliases
+	}
+	if err := m.run(ctx, program, out, "-s", table); err != nil {
 		return fmt.Errorf("read the database back: %w", err)
 	}
+	for line := range bytes.Lines(aliases.Bytes()) {
+		if name, _, _ := bytes.Cut(line, []byte(":\t")); !dict.IsAliasMarker(name) {
+			lines++
+		}
+	}
 	if int(lines) != entries {
-		return fmt.Errorf("the database that postmap made has %d entries, not %d: is the disk full?", lines, entries)
+		cause := "is the disk full?"
+		if format.NoUTF8 {
+			cause = "does main.cf lack smtputf8_enable = no, or " + cause
+		}
+		return fmt.Errorf("the database that %s made has %d entries, not %d: %s", filepath.Base(program), lines, entries, cause)
 	}
 	return nil
 }
 
-// postmap runs postmap(1) with its standard output going to out.
-func (m *Mirror) postmap(ctx context.Context, out io.Writer, args ...string) error {
-	said, err := proxy.RunPostfix(ctx, m.ConfigDir, cmp.Or(m.Postmap, "postmap"), nil, out, args...)
+// run runs a program of Postfix with its standard output going to out.
+func (m *Mirror) run(ctx context.Context, program string, out io.Writer, args ...string) error {
+	said, err := proxy.RunPostfix(ctx, m.ConfigDir, program, nil, out, args...)
 	if err != nil {
 		said = strings.TrimSpace(said)
-		return fmt.Errorf("postmap %s: %w: %s", m.Target.Type, err, said[strings.LastIndexByte(said, '\n')+1:])
+		return fmt.Errorf("%s %s: %w: %s", filepath.Base(program), m.Target.Type, err, said[strings.LastIndexByte(said, '\n')+1:])
 	}
 	return nil
 }

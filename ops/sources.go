@@ -187,11 +187,11 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	if err != nil {
 		return r, sourceError(err)
 	}
-	opts.MayBeEmpty = !content.IsBlank()
-	if !opts.NewVersion { // Import would write to the raft log even if nothing differs
+	opts.MayBeEmpty, opts.UTF8 = !content.IsBlank(), true // a source folds its keys as Unicode
+	if !opts.NewVersion {                                 // Import would write to the raft log even if nothing differs
 		opts.Digest = packed.DigestOf(content.All()).String()
 		now, exists := n.FSM().State().Table(t.Table)
-		if exists && now.Digest().String() == opts.Digest && now.Settings.ExpireAfter == 0 {
+		if exists && now.Digest().String() == opts.Digest && now.Settings.ExpireAfter == 0 && !now.Settings.NoUTF8 {
 			r = tables.ImportResult{Table: t.Table, Unchanged: now.Len(), Version: now.Version, Was: now.Version, DryRun: opts.DryRun}
 			return r, nil
 		}

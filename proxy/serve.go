@@ -153,7 +153,11 @@ func (c *conn) lookupKey(t *table) (key []byte, valid bool) {
 		return nil, false
 	}
 	if r.flags&dict.FoldFix != 0 && t.handle.Kind()&dict.Fixed != 0 {
-		c.fold = dict.AppendFold(c.fold[:0], r.key)
+		if f, ok := t.handle.(dict.Folder); ok {
+			c.fold = f.AppendFold(c.fold[:0], r.key)
+		} else {
+			c.fold = dict.AppendFold(c.fold[:0], r.key)
+		}
 		return c.fold, true
 	}
 	return r.key, true

@@ -25,6 +25,7 @@ type jsonChange struct {
 
 func (a *app) diffCmd() *cobra.Command {
 	var opts dict.SourceOptions
+	var typ string
 	cmd := &cobra.Command{
 		Use:   "diff NAME FILE|-",
 		Short: "Show what an import would change",
@@ -41,6 +42,10 @@ exist counts as empty.`,
 			if err != nil {
 				return err
 			}
+			if typ, opts = opts.ForType(typ); typ != "" && typ != t.Type {
+				return fmt.Errorf("%w: --type: table %s is of type %s", dict.ErrBadSource, t.Name, t.Type)
+			}
+			opts.NoUTF8 = opts.NoUTF8 || t.Settings.NoUTF8
 			source, err := a.loadTable(args[1], t.Type, opts)
 			if err != nil {
 				return err
@@ -72,6 +77,7 @@ exist counts as empty.`,
 		}),
 	}
 	sourceFlags(cmd, &opts)
+	cmd.Flags().StringVar(&typ, "type", "", "`kind` of the text, if not that of the table"+orAliases)
 	return a.withLocal(cmd)
 }
 

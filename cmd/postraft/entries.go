@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -14,12 +15,16 @@ import (
 	"postraft/ops/tables"
 )
 
-// fold returns the key folded to lower case, or unchanged if exact.
-func fold(key string, exact bool) []byte {
+// fold returns the key folded as those of the table are, or unchanged if exact. It asks for the table only if that matters.
+func (a *app) fold(ctx context.Context, table, key string, exact bool) ([]byte, error) {
 	if exact {
-		return []byte(key)
+		return []byte(key), nil
 	}
-	return dict.Fold([]byte(key))
+	if folded := dict.Fold([]byte(key)); bytes.Equal(folded, dict.AppendFoldAs(nil, []byte(key), true)) {
+		return folded, nil
+	}
+	t, err := a.existingTable(ctx, table)
+	return dict.AppendFoldAs(nil, []byte(key), t.Settings.NoUTF8), err
 }
 
 func foldFlag(cmd *cobra.Command, exact *bool) {
@@ -66,8 +71,12 @@ func (a *app) putCmd() *cobra.Command {
 		Args:              argCount(3, 3),
 		ValidArgsFunction: a.completeTable,
 		RunE: action(func(ctx context.Context, args []string) error {
+			key, err := a.fold(ctx, args[0], args[1], exact)
+			if err != nil {
+				return err
+			}
 			c := a.client()
-			if err := c.Put(ctx, args[0], fold(args[1], exact), []byte(args[2]), force); err != nil {
+			if err := c.Put(ctx, args[0], key, []byte(args[2]), force); err != nil {
 				return err
 			}
 			if err := a.printIndex(c); err != nil {
@@ -90,8 +99,12 @@ func (a *app) deleteCmd() *cobra.Command {
 		Args:              argCount(2, 2),
 		ValidArgsFunction: a.completeTable,
 		RunE: action(func(ctx context.Context, args []string) error {
+			key, err := a.fold(ctx, args[0], args[1], exact)
+			if err != nil {
+				return err
+			}
 			c := a.client()
-			found, err := c.Delete(ctx, args[0], fold(args[1], exact), force)
+			found, err := c.Delete(ctx, args[0], key, force)
 			if err == nil && !found {
 				err = ops.Errorf(ops.NotFound, "there is no key %q", args[1])
 			}

@@ -29,7 +29,7 @@ supervisor of its own; the agent does the same for good with a line "watch_file 
 			if err := dict.CheckTableName(args[0]); err != nil {
 				return err
 			}
-			if typ != "" {
+			if typ != "" && typ != dict.TypeAliases {
 				if err := dict.CheckTableType(typ); err != nil {
 					return err
 				}
@@ -42,6 +42,6 @@ supervisor of its own; the agent does the same for good with a line "watch_file 
 		}),
 	}
 	sourceFlags(cmd, &opts)
-	cmd.Flags().StringVar(&typ, "type", "", "`kind` of a table that is not there yet: "+tableTypes)
+	cmd.Flags().StringVar(&typ, "type", "", "`kind` of a table that is not there yet: "+tableTypes+orAliases)
 	return cmd
 }

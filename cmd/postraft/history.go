@@ -23,7 +23,10 @@ each time that it was imported, restored, renamed or dropped, and names the inde
 		RunE: action(func(ctx context.Context, args []string) error {
 			var key []byte
 			if len(args) > 1 {
-				key = fold(args[1], exact)
+				var err error
+				if key, err = a.fold(ctx, args[0], args[1], exact); err != nil {
+					return err
+				}
 			}
 			list, err := a.client().History(ctx, args[0], key)
 			if err != nil {

@@ -45,7 +45,7 @@ func (a *app) loadTable(file, typ string, opts dict.SourceOptions) (content dict
 	if err != nil {
 		return nil, err
 	}
-	return content, a.reportProblems(file, warnings, badText, opts.Lenient)
+	return content, a.reportProblems(file, warnings, badText)
 }
 
 func inputName(file string) string {
@@ -56,7 +56,7 @@ func inputName(file string) string {
 }
 
 // reportProblems prints the warnings about a source text, and returns err with advice. It returns nil if err is nil.
-func (a *app) reportProblems(file string, warnings []dict.Problem, err error, lenient bool) error {
+func (a *app) reportProblems(file string, warnings []dict.Problem, err error) error {
 	for _, w := range warnings {
 		fmt.Fprintln(a.err, oneLine("postraft: warning: %s: %s", inputName(file), w))
 	}
@@ -65,7 +65,13 @@ func (a *app) reportProblems(file string, warnings []dict.Problem, err error, le
 	}
 	e := ops.Errorf(ops.BadData, "%s: %v", inputName(file), err)
 	var badLines *dict.SourceError
-	if errors.As(err, &badLines) && !lenient {
+	switch {
+	case !errors.As(err, &badLines):
+	case badLines.IsAliasFile():
+		return e.Advise("nothing was changed; to read it as postalias(1) does, run: postraft table import NAME %s --type aliases", file)
+	case !badLines.Skippable:
+		return e.Advise("nothing was changed; correct the text")
+	default:
 		return e.Advise("nothing was changed; correct the text, or use --lenient to accept what Postfix accepts")
 	}
 	return e
@@ -75,4 +81,8 @@ func sourceFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
 	cmd.Flags().BoolVar(&opts.Lenient, "lenient", false,
 		"postmap's rules: skip bad lines, the first of two equal keys stays, with warnings")
 	cmd.Flags().BoolVar(&opts.NoFold, "no-fold", false, "keep keys as they are written (postmap -f)")
+	cmd.Flags().BoolVar(&opts.NoUTF8, "no-utf8", false,
+		"for Postfix with smtputf8_enable = no: take any bytes and fold only A-Z; an import stores this in the table")
 }
+
+const orAliases = "; aliases reads the text as postalias(1) does"

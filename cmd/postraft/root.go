@@ -74,7 +74,7 @@ Exit codes: 0 done; 1 not found, or differences found; 64 usage; 65 bad input da
 		if !strings.HasPrefix(a.api, "https://") { // else the token would be sent in clear
 			return fmt.Errorf("--api %s: want https://HOST:PORT", a.api)
 		}
-		text, _, err := private.ReadFile(a.tokenFile)
+		text, err := private.ReadText(a.tokenFile)
 		if a.token = strings.TrimSpace(string(text)); err == nil && a.token == "" {
 			err = fmt.Errorf("%s is empty", a.tokenFile)
 		}

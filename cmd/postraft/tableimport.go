@@ -44,15 +44,19 @@ one or the new one, and a second import finishes it.`,
 			if err := dict.CheckTableName(args[0]); err != nil {
 				return err
 			}
-			var err error
-			typed := cmd.Flags().Changed("type")
 			var now fsm.TableInfo
-			if !typed {
+			if !dict.IsPattern(imp.Type) {
+				var err error
 				if now, err = a.existingTable(ctx, args[0]); err != nil {
 					return err
 				}
+			}
+			if !cmd.Flags().Changed("type") {
 				imp.Type = now.Type
 			}
+			imp.Type, opts = opts.ForType(imp.Type)
+			imp.NoUTF8 = opts.NoUTF8
+			opts.NoUTF8 = imp.TakesBytes(now.Settings.Settings)
 			source, err := a.loadTable(args[1], imp.Type, opts)
 			if err != nil {
 				return err
@@ -60,7 +64,7 @@ one or the new one, and a second import finishes it.`,
 			imp.MayBeEmpty = !source.IsBlank()
 			// The agent skips an import if the table has this digest already. The digest takes time, so leave it out if the
 			// sizes differ.
-			if typed || dict.IsPattern(imp.Type) || now.Entries == source.Len() && now.Bytes == source.Bytes() {
+			if dict.IsPattern(imp.Type) || now.Entries == source.Len() && now.Bytes == source.Bytes() {
 				imp.Digest = packed.DigestOf(source.All()).String()
 			}
 			result, err := a.importSource(ctx, args[0], source, imp)
@@ -80,7 +84,9 @@ one or the new one, and a second import finishes it.`,
 	cmd.Flags().BoolVar(&imp.Force, "force", false,
 		"import even if that removes more entries than --max-removal allows, values are empty, keys look like rules, or a source "+
 			"will undo it")
-	cmd.Flags().StringVar(&imp.Type, "type", dict.TypeHash, "`kind` of a table that is not there yet: "+tableTypes)
+	cmd.Flags().StringVar(&imp.Type, "type", dict.TypeHash, "`kind` of a table that is not there yet: "+tableTypes+orAliases)
+	cmd.Flags().BoolVar(&imp.UTF8, "utf8", false, "take back an earlier --no-utf8")
+	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
 

@@ -116,5 +116,8 @@ func settingRows(t fsm.TableInfo) (rows [][]any) {
 	if s.MaxRemoval > 0 {
 		rows = append(rows, []any{"max removal", fmt.Sprintf("%d%%", s.MaxRemoval)})
 	}
+	if s.NoUTF8 {
+		rows = append(rows, []any{"utf8", "no"})
+	}
 	return rows
 }

@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -100,9 +101,48 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	if !dict.IsPattern(typ) {
 		return dict.LoadSource(r, opts)
 	}
+	if !opts.Verbatim {
+		r = dict.Clean(r)
+	}
 	text, err := io.ReadAll(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !opts.Verbatim {
+		warnings, err = doubts(typ, text, opts.Lenient)
+	}
 	if err == nil {
-		warnings, err = CheckText(typ, text, opts.Lenient)
+		var more []dict.Problem
+		more, err = CheckText(typ, text, opts.Lenient)
+		warnings = append(warnings, more...)
+	}
+	if bad := new(dict.SourceError); errors.As(err, &bad) && bad.Skippable {
+		if _, hard := CheckText(typ, text, true); hard != nil {
+			err = hard
+		}
 	}
 	return rules(text), warnings, err
+}
+
+// doubts reports the lines for which there is a dict.Doubt. A regular expression may look for any character, so its line
+// counts only if the rule is bad, or has a carriage return.
+func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
+	found := &dict.Diagnostics{Lenient: lenient}
+	for line := range dict.LogicalLines(bytes.NewReader(text)) { // CheckText reports the error
+		why := dict.Doubt(line.Text)
+		if why == "" {
+			continue
+		}
+		if typ != dict.TypeCIDR && !dict.HidesLine(line.Text) {
+			rule := string(line.Text)
+			if _, isIf := cutKeyword(rule, "if"); isIf {
+				rule += "\nendif"
+			}
+			if _, err := Compile(typ, []byte(rule)); err == nil {
+				continue
+			}
+		}
+		found.Warn(line.Line, "%s", why)
+	}
+	return found.Result()
 }

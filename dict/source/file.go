@@ -40,9 +40,12 @@ func (s Source) open() (*file, error) {
 
 func parseFile(path string, text []byte) (*file, error) {
 	f := &file{path: path, settings: map[string]string{}}
-	for line, err := range dict.LogicalLines(bytes.NewReader(text)) {
+	for line, err := range dict.LogicalLines(dict.Clean(bytes.NewReader(text))) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		if why := dict.SettingDoubt(line); why != "" {
+			return nil, fmt.Errorf("%s line %d: %s", path, line.Line, why)
 		}
 		if name, value, ok := bytes.Cut(line.Text, []byte("=")); ok && !line.Comment {
 			f.settings[string(bytes.TrimSpace(name))] = string(bytes.TrimSpace(value))

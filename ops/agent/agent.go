@@ -155,7 +155,7 @@ func (g *agent) open(ctx context.Context) (err error) {
 	}
 	for _, w := range s.mirrors {
 		m := &ops.Mirror{Table: w.table, Target: w.target, Node: ops.MirrorNode{Node: g.node}, Logger: g.log, Warnings: g.warnings,
-			ConfigDir: s.postfixConfig}
+			ConfigDir: s.postfixConfig, Aliases: w.aliases}
 		g.mirrors, g.background = append(g.mirrors, m), append(g.background, m.Run)
 	}
 	for _, f := range s.watchFiles {

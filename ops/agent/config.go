@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/dict/private"
 	"postraft/ops"
 )
 
@@ -60,6 +61,11 @@ func (s *Settings) Load(environ []string) error {
 	for k := range env { // only a warning, because the variable may be for another program
 		s.warnings = append(s.warnings, "environment variable "+k+" is no setting of the agent")
 	}
+	secretFile := s.Flags.Lookup("secret-file").Value.String()
+	if odd := private.Hidden(secretFile); odd != "" {
+		s.warnings = append(s.warnings, fmt.Sprintf("secret file %s: the %s counts as a part of the secret, so only nodes with "+
+			"the same bytes can join; copy the file of a member byte for byte", secretFile, odd))
+	}
 	slices.Sort(s.warnings)
 	if s.Node.MaxTableBytes == 0 {
 		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
@@ -96,9 +102,13 @@ func (s *Settings) readFile(path string) (values map[string]fileSetting, errs []
 	defer f.Close()
 	values = map[string]fileSetting{}
 	check := NewSettings().Flags // takes each value to see whether it is valid, also one that is overridden
-	for line, err := range dict.LogicalLines(f) {
+	for line, err := range dict.LogicalLines(dict.Clean(f)) {
 		if err != nil {
 			return values, append(errs, configError("%s: %v", path, err))
+		}
+		if why := dict.SettingDoubt(line); why != "" {
+			errs = append(errs, configError("%s line %d: %s", path, line.Line, why))
+			continue
 		}
 		if line.Comment {
 			continue
@@ -115,7 +125,13 @@ func (s *Settings) readFile(path string) (values map[string]fileSetting, errs []
 				name).Advise("see: postraft agent --help, or postraft.cf(5)"))
 			continue
 		}
-		if err := flag.Value.Set(value); err != nil {
+		err := flag.Value.Set(value)
+		if odd := dict.Lookalike([]byte(value)); odd != "" && err != nil {
+			err = fmt.Errorf("%s: %w", odd, err)
+		} else if odd != "" {
+			s.warnings = append(s.warnings, fmt.Sprintf("%s line %d: the %s is part of the value of %s", path, line.Line, odd, name))
+		}
+		if err != nil {
 			errs = append(errs, configError("%s line %d: %s = %s: %v", path, line.Line, name, value, err))
 			continue
 		}

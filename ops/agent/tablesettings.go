@@ -53,19 +53,23 @@ func (s *Settings) proxyAliases() (proxy.Aliases, error) {
 
 // A mirror says that a Postfix table is kept equal to a raft table.
 type mirror struct {
-	table  string
-	target dict.Name
+	table   string
+	target  dict.Name
+	aliases bool // see ops.Mirror.Aliases
 }
 
-// parseMirror parses TABLE=TYPE:PATH.
+// parseMirror parses [aliases:]TABLE=TYPE:PATH.
 func parseMirror(word string) (m mirror, err error) {
 	table, target := cutPair(word, strings.Index)
-	m.table = table
+	m.table, m.aliases = strings.CutPrefix(table, dict.TypeAliases+":")
 	m.target, err = dict.ParseName(target)
 	if err != nil || !filepath.IsAbs(m.target.Map) || filepath.Clean(m.target.Map) != m.target.Map {
 		return m, errors.New("want TABLE=TYPE:PATH with an absolute path")
 	}
-	return m, errors.Join(dict.CheckTableName(table), ops.CheckMirror(m.target))
+	if m.aliases && dict.DatabaseSuffix(m.target.Type) == "" {
+		return m, errors.New("aliases need a type that postalias(1) makes: lmdb, hash, btree or cdb")
+	}
+	return m, errors.Join(dict.CheckTableName(m.table), ops.CheckMirror(m.target))
 }
 
 // A watchedFile is a file that is imported into a raft table. An empty type means that of the table.
@@ -84,7 +88,9 @@ func parseTableSource(word string) (typ, table, source string, err error) {
 		return "", "", "", errors.New("want TABLE=SOURCE or TYPE:TABLE=SOURCE, in braces if it has white space")
 	}
 	if before, after, typed := strings.Cut(table, ":"); typed {
-		typ, table, err = before, after, dict.CheckTableType(before)
+		if typ, table = before, after; typ != dict.TypeAliases {
+			err = dict.CheckTableType(typ)
+		}
 	}
 	return typ, table, source, errors.Join(err, dict.CheckTableName(table))
 }
@@ -126,6 +132,9 @@ func parseSource(word string) (t ops.SourceTable, err error) {
 	if t.Type, t.Table, t.Setting, err = parseTableSource(word); err == nil {
 		t.Setting = dict.Unbrace(t.Setting)
 		t.Source, err = source.Parse(t.Setting)
+	}
+	if t.Type == dict.TypeAliases {
+		err = errors.New("only watch_file takes the type aliases")
 	}
 	return t, err
 }

@@ -42,7 +42,7 @@ func (n Node) Explain(table string, key []byte, exact bool) (e Explanation, err 
 	}
 	asked := key
 	if !exact && !dict.IsPattern(t.Type) {
-		asked = dict.Fold(key)
+		asked = dict.AppendFoldAs(nil, key, t.Settings.NoUTF8)
 	}
 	if _, _, err := s.Lookup(table, asked); err != nil { // returns dict.ErrRetry if an uncommitted log entry may change the key
 		return e, err

@@ -31,6 +31,10 @@ type ImportOptions struct {
 	Merge  bool   // keep entries that are not in the import
 	DryRun bool   // only count what would change
 
+	// NoUTF8 gives the table the setting of that name, and UTF8 takes it away. With neither, the table stays as it is. The keys
+	// must be folded to fit. A pattern table ignores both.
+	NoUTF8, UTF8 bool
+
 	// Force allows the import to remove more entries than the settings of the table permit, to add entries that
 	// dict.CheckUseful refuses, and keys that look like rules of a pattern table. Without it, the error is fsm.ErrTooMuch or
 	// dict.ErrBadSource.
@@ -61,6 +65,14 @@ type ImportOptions struct {
 }
 
 func (o ImportOptions) conditional() bool { return o.IfDigest != "" || o.IfVersion != nil }
+
+// refolds reports whether the import changes how the keys of a table are folded.
+func (o ImportOptions) refolds(t *fsm.Table) bool {
+	return !dict.IsPattern(t.Type) && o.TakesBytes(t.Settings) != t.Settings.NoUTF8
+}
+
+// TakesBytes reports whether a table with these settings has NoUTF8 after the import.
+func (o ImportOptions) TakesBytes(now dict.Settings) bool { return o.NoUTF8 || now.NoUTF8 && !o.UTF8 }
 
 // An ImportResult counts the entries of an import.
 type ImportResult struct {
@@ -110,7 +122,7 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 		if err := n.Barrier(ctx); err != nil {
 			return result, err
 		}
-		if t, ok := n.FSM().State().Table(name); ok && t.Type == opts.Type && t.Digest().String() == opts.Digest {
+		if t, ok := n.FSM().State().Table(name); ok && t.Type == opts.Type && !opts.refolds(t) && t.Digest().String() == opts.Digest {
 			if !opts.DryRun {
 				err = n.refresh(ctx, name, opts.Way, t.Table)
 			}
@@ -166,17 +178,21 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 	if opts.IfVersion != nil && result.Was != *opts.IfVersion {
 		return result, ErrChanged
 	}
+	refold := exists && opts.refolds(table)
+	if refold && opts.Merge {
+		return result, fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
+	}
 	size, useless := result.compare(old, *next, opts.Merge)
 	if err := opts.checkLimits(&result, table, *next, useless); err != nil {
 		return result, err
 	}
-	same := exists && result.Added+result.Changed+result.Removed == 0
+	same := exists && !refold && result.Added+result.Changed+result.Removed == 0
 	if opts.DryRun || same && (!opts.NewVersion || old.Len() == 0 || dict.IsPattern(opts.Type)) {
 		return result, nil
 	}
 	var loads []load
 	var commit fsm.StageCommit
-	if exists && allowDiff && !dict.IsPattern(opts.Type) && (size <= (*next).Bytes()/2 || opts.conditional()) {
+	if exists && !refold && allowDiff && !dict.IsPattern(opts.Type) && (size <= (*next).Bytes()/2 || opts.conditional()) {
 		commit.IfVersion = table.Version
 		if same { // write the first entry again, which gives the table a new version
 			first, _, _ := old.Cursor().Next()
@@ -193,6 +209,10 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 		} else if opts.conditional() {
 			commit.IfVersion = table.Version
 		}
+		if refold { // keys and setting change in one step
+			loads[0].settings, commit.Restore = table.Settings, true
+		}
+		loads[0].settings.NoUTF8 = !dict.IsPattern(opts.Type) && opts.TakesBytes(loads[0].settings)
 		commit.Merge = opts.Merge
 		if was := result.Was; !opts.Force && !opts.Merge {
 			commit.CheckedVersion = &was

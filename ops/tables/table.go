@@ -38,6 +38,11 @@ func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found b
 	return t.node.FSM().State().LookupFlags(t.name, key, flags)
 }
 
+// AppendFold implements dict.Folder.
+func (t *Table) AppendFold(dst, key []byte) []byte {
+	return dict.AppendFoldAs(dst, key, t.node.SettingsOf(t.name).NoUTF8)
+}
+
 // Next implements dict.Reader.
 func (t *Table) Next(after []byte) (key, value []byte, found bool, err error) {
 	if err := t.node.CheckServing(t.name); err != nil {

@@ -89,6 +89,7 @@ func WriteText(w io.Writer, t *fsm.Table) error {
 		out.WriteString("# no entries\n") // a text without a comment creates no table, see ImportOptions.MayBeEmpty
 	}
 	source := dict.NewSourceWriter(out)
+	source.Options.NoUTF8 = t.Settings.NoUTF8
 	for key, value := range t.All() {
 		if err := source.Entry(key, value); err != nil {
 			return err
@@ -103,6 +104,19 @@ func (n Node) TypeOf(table, wanted string) string {
 		return t.Type
 	}
 	return cmp.Or(wanted, dict.TypeHash)
+}
+
+// SettingsOf returns the settings of a table. They are zero if the table does not exist.
+func (n Node) SettingsOf(table string) dict.Settings {
+	if t, ok := n.FSM().State().Table(table); ok {
+		return t.Settings
+	}
+	return dict.Settings{}
+}
+
+// Fold folds a key as the keys of a table are folded.
+func (n Node) Fold(table string, key []byte) []byte {
+	return dict.AppendFoldAs(nil, key, n.SettingsOf(table).NoUTF8)
 }
 
 // Diff returns what an import of entries would change. A table that does not exist counts as empty.
