@@ -93,6 +93,8 @@ func Lookalike(text []byte) string {
 		switch {
 		case r == 0x1a:
 			return "end-of-file mark of DOS (Ctrl-Z)"
+		case r == 0x1b:
+			return "colour code of a terminal (ESC)"
 		case r < utf8.RuneSelf:
 		case r == 0xa0 || r == 0x202f:
 			return fmt.Sprintf("no-break space (%U)", r)
@@ -114,7 +116,7 @@ func Doubt(line []byte) string {
 	if HidesLine(line) {
 		return "carriage return inside the line: save the text with one kind of line end"
 	}
-	if isASCII(line) && bytes.IndexByte(line, 0x1a) < 0 {
+	if isASCII(line) && bytes.IndexByte(line, 0x1a) < 0 && bytes.IndexByte(line, 0x1b) < 0 {
 		return ""
 	}
 	if bytes.HasPrefix(bytes.TrimLeft(line, Blanks), []byte("#")) {

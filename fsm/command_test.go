@@ -47,6 +47,9 @@ func examples(t *testing.T) []example {
 		{&StageChunk{ID{3}, 1, nil}, "\x03" + id + "\x01"},
 		{&StageAbort{ID{3}}, `{"ID":[3,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 		{&Drop{"v"}, `{"Table":"v"}`},
+		{&Create{"w", dict.TypeHash, false, dict.Settings{NoUTF8: true}}, `{"Table":"w","Type":"hash","Settings":{"no_utf8":true}}`},
+		{&StageChunk{ID{4}, 1, []StagePart{{"w", dict.TypeHash, dict.Settings{NoUTF8: true}, nil}}},
+			"\x04" + id + "\x01\x01w\x04hash\x10" + `{"no_utf8":true}` + "\x00"},
 	}
 }
 

@@ -37,7 +37,8 @@ func TestTable_AsSaved(t *testing.T) {
 		load := func(text string) result { return n.runIn(text, "table", "import", typ, "-", "--type", typ) }
 		load(clean)
 		want := n.ok("table", "export", typ)
-		for _, text := range []string{"\ufeff" + clean, strings.ReplaceAll(clean, "\n", "\r"), strings.ReplaceAll(clean, "\n", "\r\n")} {
+		for _, text := range []string{"\ufeff" + clean, strings.ReplaceAll(clean, "\n", "\r"),
+			strings.ReplaceAll(clean, "\n", "\r\n")} {
 			if r, got := load(text), n.ok("table", "export", typ); r.code != 0 || got != want {
 				t.Errorf("%q gives %q: %+v", text, got, r)
 			}
@@ -47,10 +48,12 @@ func TestTable_AsSaved(t *testing.T) {
 			lenient     bool
 		}{
 			{inUTF16(clean), "iconv -f UTF-16 ", false},
+			{"\x1b[32m" + clean, "colour code", true},
 			{inUTF16(clean)[2:], "UTF-16LE", false},
 			{strings.Replace(clean, " ", "\u00a0", 1), "line 1: no-break space", true},
 			{strings.Replace(clean, "c\n", "c\r", 1), "line 2: carriage return", true},
-			{"bad\nlong " + strings.Repeat("x", dict.MaxValueLen+1), map[bool]string{true: `"long"`, false: "line 2"}[typ == "hash"], false},
+			{"bad\nlong " + strings.Repeat("x", dict.MaxValueLen+1),
+				map[bool]string{true: `"long"`, false: "line 2"}[typ == "hash"], false},
 			{"long " + strings.Repeat("x", dict.MaxLineLen), `"long"`, false},
 		} {
 			r := load(c.text)
@@ -68,7 +71,8 @@ func TestAgent_FilesAsSaved(t *testing.T) {
 	c, dir, secret := cli{t, shortDir(t)}, shortDir(t), trust.NewSecret()
 	clean := map[string]string{"cf": "name = saved\nbootstrap_expect = 1\n", "secret": "# ours\n" + secret + "\n",
 		"sql": "dump_query = SELECT a, b\n FROM c\nhosts = 127.0.0.1:1\n"}
-	args := []string{"agent", "--check-config", "--config", dir + "/cf", "--secret-file", dir + "/secret", "--data-dir", dir + "/data",
+	args := []string{"agent", "--check-config", "--config", dir + "/cf", "--secret-file", dir + "/secret",
+		"--data-dir", dir + "/data",
 		"--source", "t=mysql:" + dir + "/sql", "--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", ""}
 	check := func(name, text string) result {
 		for name, text := range clean {
