@@ -120,7 +120,7 @@ func TestImport_Nothing(t *testing.T) {
 			n.failed(n.runIn(text, args...), exitData, why, args...)
 		}
 	}
-	n.failed(n.runIn("\ufeff", "table", "import", "t", "-"), exitData, []string{"line 1"})
+	n.failed(n.runIn("\ufeff", "table", "import", "t", "-"), exitData, []string{"neither an entry nor a comment"})
 	if r := n.runIn("", "table", "import", "t", "-", "--dry-run"); r.code != 0 || !strings.Contains(r.err, "would be refused: ") {
 		t.Errorf("dry run: %+v", r)
 	}
