@@ -168,7 +168,8 @@ func TestAdopt_Import(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, flag := range []string{"--yes", "--lines=change"} {
-		n.fails(exitData, []string{`"own.test" has "local:" here, nothing in the cluster`, "--keep"}, "adopt", "--config-dir", site, flag)
+		n.fails(exitData, []string{`"own.test" has "local:" here, nothing in the cluster`, "--keep"},
+			"adopt", "--config-dir", site, flag)
 	}
 	has(t, adopt("--yes", "--keep"), "transport: there and kept", "transport_maps = proxy:raft:transport")
 	has(t, adopt("--yes", "--name", "hash:"+site+"/virtual=mx2.virtual", "--only", "mx2.virtual"), "mx2.virtual: 1 added",

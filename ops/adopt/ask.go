@@ -91,12 +91,16 @@ lines:
 
 // lookupRaft looks up keys in a raft table as Postfix does. It folds the keys, unless it is a pattern table. With utf8Only,
 // keys that are not valid UTF-8 are not found, because Postfix does not look them up.
-func lookupRaft(ctx context.Context, client *ops.Client, table, typ string, keys []string, utf8Only bool) ([]Answer, error) {
+func lookupRaft(ctx context.Context, client *ops.Client, table string, keys []string, utf8Only bool) ([]Answer, error) {
+	info, err := client.Table(ctx, table)
+	if err != nil {
+		return nil, fmt.Errorf("ask the raft table %s: %w", table, err)
+	}
 	folded := make([][]byte, len(keys))
 	for i, key := range keys {
 		folded[i] = []byte(key)
-		if !dict.IsPattern(typ) {
-			folded[i] = dict.Fold(folded[i])
+		if !dict.IsPattern(info.Type) {
+			folded[i] = dict.AppendFoldAs(nil, folded[i], info.Settings.NoUTF8)
 		}
 	}
 	values, err := client.Lookup(ctx, table, folded)
@@ -123,7 +127,7 @@ func (s *Source) lookup(keys []string, utf8Only bool) ([]Answer, error) {
 		switch {
 		case utf8Only && !utf8.ValidString(key):
 		case s.rules == nil:
-			answers[i] = entries[string(dict.AppendFoldAs(nil, []byte(key), !utf8Only))]
+			answers[i] = entries[string(dict.AppendFoldAs(nil, []byte(key), s.noUTF8))]
 		default:
 			m, err := s.rules.Match([]byte(key), 0)
 			if err != nil {

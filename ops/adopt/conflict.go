@@ -90,8 +90,8 @@ func (p *Plan) ConflictAdvice(t *Table) string {
 	case c.Kept:
 		return "the cluster's table is kept, and Postfix gets its entries; --replace would undo " + undone
 	}
-	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with --name %s=NAME; "+
-		"--replace would undo %s", t.Name, undone)
+	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with "+
+		"--name %s=NAME; --replace would undo %s", t.Name, undone)
 }
 
 // describeDifferences returns a line for each of the first entries of the Conflict.

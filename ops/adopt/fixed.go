@@ -38,8 +38,8 @@ func loadFixed(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) 
 	if opts.Aliases {
 		maker = "postalias"
 	}
-	listed.note = fmt.Sprintf("%s is not what the database was made of; the raft table gets the entries of the database, which Postfix "+
-		"uses; to import the text instead, run first: %s %s", name.Map, maker, name)
+	listed.note = fmt.Sprintf("%s is not what the database was made of; the raft table gets the entries of the database, "+
+		"which Postfix uses; to import the text instead, run first: %s %s", name.Map, maker, name)
 	listed.textKeys = text.textKeys
 	return listed, nil
 }
@@ -50,7 +50,7 @@ func parseFixed(kind, file string, text []byte, opts dict.SourceOptions) (*Sourc
 		return nil, err
 	}
 	return &Source{Kind: kind, File: file, Type: dict.TypeHash, Entries: entries.Len(), Bytes: entries.Bytes(),
-		Warnings: warnings, Aliases: opts.Aliases, all: entries.All()}, nil
+		Warnings: warnings, Aliases: opts.Aliases, noUTF8: opts.NoUTF8, all: entries.All()}, nil
 }
 
 // readText reads source text. Like postmap(1), it skips bad lines with a warning.
@@ -75,7 +75,7 @@ func readText(path string, opts dict.SourceOptions) (*Source, error) {
 	return s, nil
 }
 
-// cutKey cuts a line at the first of the characters in ends that is outside of quotes. If a quote stays open, it cuts at the first.
+// cutKey cuts a line at the first of the characters in ends that is outside of quotes. An open quote counts for nothing.
 func cutKey(line, ends string) (key, rest string) {
 	quoted := false
 	for i := 0; i < len(line); i++ {

@@ -118,7 +118,11 @@ func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
 			err = client.ChangeTable(ctx, &fsm.Create{Table: t.Raft, Type: dict.TypeHash, MustNotExist: true,
 				Settings: dict.Settings{ExpireAfter: cacheLife}})
 		case !t.Cache:
-			t.Counts, err = client.Import(ctx, t.Raft, tables.ImportOptions{Type: t.Source.Type, Force: true}, t.Source.all)
+			opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
+			if t.State == Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
+				opts.UTF8, opts.NoUTF8 = !t.Source.noUTF8, t.Source.noUTF8
+			}
+			t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
 		}
 		if err != nil {
 			e := *ops.Classify(err)

@@ -100,7 +100,8 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) error {
 	for _, param := range maincf.References(old) {
 		if _, unused := p.Settings.unused[param]; !unused && p.Settings.params[param] == nil {
-			return ops.Errorf(ops.Config, "%s: the former table of %s%s is %s, and main.cf has no %s", place, raftPrefix, raft, old, param).
+			return ops.Errorf(ops.Config, "%s: the former table of %s%s is %s, and main.cf has no %s",
+				place, raftPrefix, raft, old, param).
 				Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raft)
 		}
 	}

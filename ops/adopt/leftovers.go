@@ -34,14 +34,15 @@ func (p *Plan) Leftovers(ctx context.Context, postfix Postfix, c StepsConfig, mi
 			continue
 		}
 		if s, err := load(ctx, postfix, table, p.Settings.UTF8()); err == nil && s.Kind == SourceText && !s.Aliases {
-			notes = append(notes, fmt.Sprintf("%s is text for postmap, in which newaliases finds no alias; once the agent has stopped, run: "+
+			notes = append(notes, fmt.Sprintf("%s is text for postmap, in which newaliases finds no alias; "+
+				"once the agent has stopped, run: "+
 				"%[2]s -s %[3]s >%[4]s.new && cat %[4]s.new >%[4]s && rm %[4]s.new && %[2]s %[3]s",
 				table.Map, c.command("postalias"), Quote(table.String()), Quote(table.Map)))
 		}
 	}
 	if len(owned) > 0 {
-		notes = slices.Insert(notes, 0, "files of tables belong to postraft's user, and local(8) defers mail if the owner of its aliases "+
-			"is gone; once the agent has stopped, run: chown root "+strings.Join(owned, " "))
+		notes = slices.Insert(notes, 0, "files of tables belong to postraft's user, and local(8) defers mail if the owner of "+
+			"its aliases is gone; once the agent has stopped, run: chown root "+strings.Join(owned, " "))
 	}
 	return notes
 }

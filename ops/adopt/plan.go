@@ -55,11 +55,12 @@ type Table struct {
 	Notes        []string  `json:"notes"`
 	Cache        bool      `json:"cache"` // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
 
-	*Source                      // nil before Load, and if the content cannot be read
-	State    State               `json:"state"`
-	Counts   tables.ImportResult `json:"import"`             // set by Compare to what an import would do, and by Import to what it has done
-	Check    *Check              `json:"check"`              // set by Verify
-	Conflict *Conflict           `json:"conflict,omitempty"` // set by Compare if the raft table has other entries
+	*Source                     // nil before Load, and if the content cannot be read
+	State   State               `json:"state"`
+	Counts  tables.ImportResult `json:"import"` // set by Compare to what an import would do, and by Import to what it has done
+	Check   *Check              `json:"check"`  // set by Verify
+
+	Conflict *Conflict `json:"conflict,omitempty"` // set by Compare if the raft table has other entries
 
 	chosenByName bool // the operator chose it by name, not by its parameter
 }

@@ -38,6 +38,7 @@ type Source struct {
 	note string // for the operator
 	copy string // text of File, which does not exist yet; only for SourceServer
 
+	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
 	textKeys []string // the first word of each line of the text, also of the lines that gave no entry
 
 	all   iter.Seq2[[]byte, []byte] // entries of the raft table

@@ -61,7 +61,7 @@ func (p *Plan) Verify(ctx context.Context, postfix Postfix, client *ops.Client) 
 				if t.IsKept() {
 					return t.Source.lookup(keys, p.Settings.UTF8())
 				}
-				answers, raftErr = lookupRaft(ctx, client, t.Raft, t.Source.Type, keys, p.Settings.UTF8())
+				answers, raftErr = lookupRaft(ctx, client, t.Raft, keys, p.Settings.UTF8())
 				return answers, raftErr
 			})
 		if err := cmp.Or(ctx.Err(), raftErr); err != nil {
