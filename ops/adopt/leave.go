@@ -131,7 +131,12 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Cl
 			continue
 		}
 		t.Source = nil
-		if source, err := load(ctx, postfix, t.Name, p.Settings.UTF8()); err == nil && (source.Kind == SourceText || source.Aliases) {
+		source, err := load(ctx, postfix, t.Name, p.Settings.UTF8())
+		if err != nil {
+			continue
+		}
+		t.aliases = t.aliases || source.Aliases
+		if source.Kind == SourceText || p.Settings.isAliasFile(t.Name) {
 			t.Source = source // without a text file that agrees with the database, Export writes both
 		}
 	}
@@ -145,7 +150,7 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Cl
 		}
 	}
 	for _, t := range p.Tables {
-		if !t.Cache && t.State == Differs && (p.Settings.isAliasFile(t.Name) || t.Source != nil && t.Source.Aliases) {
+		if !t.Cache && t.State == Differs && p.Settings.isAliasFile(t.Name) {
 			p.spareAliasFile(t)
 			return p.CompareFiles(ctx, postfix, client)
 		}
@@ -162,7 +167,7 @@ func (s *Settings) isAliasFile(table dict.Name) bool {
 // file, which may have got other changes than the raft table. With two files, each parameter keeps its answers.
 func (p *Plan) spareAliasFile(t *Table) {
 	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s has other entries than the raft table, and stays as it is", t.Name.Map))
-	t.Name.Map += ".postmap"
+	t.Name.Map += ".raft"
 	for _, u := range t.Uses {
 		edits := slices.DeleteFunc(p.leave[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
 		edits = append(edits, maincf.Replacement{From: u.mention.From, To: u.mention.To, Text: t.Name.String()})
@@ -181,7 +186,8 @@ func (p *Plan) Export(ctx context.Context, postfix Postfix, client *ops.Client, 
 		if err := t.keepFiles(); err != nil {
 			return err
 		}
-		m := ops.Mirror{Table: t.Raft, Target: t.Name, Node: client, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir}
+		m := ops.Mirror{Table: t.Raft, Target: t.Name, Node: client, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
+			Aliases: t.aliases}
 		if err := m.Write(ctx); err != nil {
 			return fmt.Errorf("write %s: %w", t.Name, err)
 		}
@@ -191,11 +197,23 @@ func (p *Plan) Export(ctx context.Context, postfix Postfix, client *ops.Client, 
 	}
 	for _, t := range p.Tables {
 		if !t.Cache && t.State != Equal {
-			return ops.Errorf(ops.Retry, "%s was written, and does not have the same entries as the raft table %s", t.Name, t.Raft).
-				Advise("the raft table may have changed meanwhile: try again")
+			return p.exportError(ctx, postfix, client, t)
 		}
 	}
 	return nil
+}
+
+// exportError returns the error for a table that was written and still differs. It names the entries.
+func (p *Plan) exportError(ctx context.Context, postfix Postfix, client *ops.Client, t *Table) (err error) {
+	if t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8()); err != nil {
+		return ops.Errorf(ops.Retry, "%s was written, and cannot be read: %v", t.Name, err)
+	}
+	if t.Conflict, err = findConflict(ctx, client, t); err != nil {
+		return err
+	}
+	return ops.Errorf(ops.Retry, "%s was written, and does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
+		strings.Join(t.describeDifferences(3), "; ")).
+		Advise("try again if the raft table has changed meanwhile; else the file cannot hold these entries so: change them")
 }
 
 // keepFiles gives the files of a table a second name. Postfix can look up keys in them under that name.

@@ -63,6 +63,7 @@ type Table struct {
 	Conflict *Conflict `json:"conflict,omitempty"` // set by Compare if the raft table has other entries
 
 	chosenByName bool // the operator chose it by name, not by its parameter
+	aliases      bool // Export writes an alias file
 }
 
 // Proxied reports whether all uses of the table, or some of them, have the prefix "proxy:".
