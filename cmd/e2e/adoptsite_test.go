@@ -127,7 +127,7 @@ func TestAdopt_Site(t *testing.T) {
 	if during := replies("during"); during != before {
 		t.Errorf("on postraft:\n%s\nbefore:\n%s", during, before)
 	}
-	n.must("", "put", "aliases", "new", "root")
+	n.must("", "put", "aliases", "new", "root,box@relay.test") // postalias puts a blank behind the comma
 	n.must("", "put", "senders", "new.test", "REJECT")
 
 	adopt("--leave")

@@ -122,3 +122,14 @@ func listDatabase(ctx context.Context, postfix Postfix, name dict.Name, opts dic
 	}
 	return s, nil
 }
+
+// isStoredAs reports whether postalias(1) makes stored of value. It writes a list of addresses in a form of its own.
+func isStoredAs(value, stored string) bool {
+	entries, _, err := dict.LoadSource(strings.NewReader("name: "+value), dict.SourceOptions{Aliases: true, NoUTF8: true})
+	if err == nil && entries.Len() == 1 {
+		for _, v := range entries.All() {
+			return string(v) == stored
+		}
+	}
+	return false
+}

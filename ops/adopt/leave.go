@@ -15,6 +15,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/fsm"
 	"postraft/ops"
 	"postraft/proxy/master"
 )
@@ -150,6 +151,17 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Cl
 		}
 	}
 	for _, t := range p.Tables {
+		if t.State == Differs && t.Source != nil && t.Source.Aliases {
+			t.State = Equal
+			if err := client.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
+				if !isStoredAs(string(d.Old), string(d.New)) {
+					t.State = Differs
+				}
+				return nil
+			}); err != nil {
+				return err
+			}
+		}
 		if !t.Cache && t.State == Differs && p.Settings.isAliasFile(t.Name) {
 			p.spareAliasFile(t)
 			return p.CompareFiles(ctx, postfix, client)

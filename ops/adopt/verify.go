@@ -172,7 +172,7 @@ func compare(source *Source, all []*Source, askOld, askNew func(keys []string) (
 		if old[i].Found {
 			c.Found++
 		}
-		if old[i] == answers[i] {
+		if old[i] == answers[i] || source.Aliases && isStoredAs(answers[i].Value, old[i].Value) {
 			continue
 		}
 		if c.Differ++; c.Differ <= maxDifferences {
