@@ -15,10 +15,14 @@ const untoldAfter = 2 * time.Second
 
 // askForProofs asks the leader for proofs while it sends none, until the node ends.
 func (n *Node) askForProofs() {
-	for ; n.ctx.Err() == nil; sleep(n.ctx, tickInterval) {
-		if at := n.lookups.view.Load().provedAt(); n.raft.leaderID() != "" && (at == 0 || n.uptime()-at >= untoldAfter) {
-			err := n.askForProof()
-			n.logger.Debug("leader asked for a proof", "err", err)
+	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
+		if n.lookups.tables() == tablesIncomplete && n.isLarge() { // a question costs two entries in every log
+			sleep(n.ctx, leaderWait)
+		}
+		if at := n.lookups.view.Load().provedAt(); at > 0 && n.uptime() < at+untoldAfter {
+			sleep(n.ctx, at+untoldAfter-n.uptime())
+		} else if err := n.askForProof(); err != nil {
+			n.logger.Debug("no proof from the leader", "err", err)
 		}
 	}
 }

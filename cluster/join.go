@@ -14,7 +14,7 @@ import (
 	"postraft/cluster/gossip"
 )
 
-// A new node finds other nodes by gossip. If there is a cluster, its leader adds the node (planAdmission). If there is none, the
+// A new node finds other nodes by gossip. If there is a cluster, its leader adds the node (admitMembers). If there is none, the
 // nodes form one (formCluster).
 
 // newMembers returns the gossip of this node, which is not started yet.
@@ -22,7 +22,7 @@ func (n *Node) newMembers() (*gossip.Members, error) {
 	return gossip.New(gossip.Config{
 		ID: n.id, Bind: n.cfg.Gossip, Advertise: n.cfg.GossipIP, Keys: n.keys.GossipKeys(), Join: n.cfg.Join,
 		KnownFile: n.disk.dir.path(knownMembers), Logger: n.logger,
-		Library: log.New(gossipWriter{n.logger, n.port.NoteStranger}, "", 0),
+		Library: log.New(gossipWriter{n.logger, n.port.CountStranger}, "", 0),
 		Self: func() gossip.Meta {
 			return gossip.Meta{Address: n.port.Address(), Version: n.cfg.Version, Expect: n.cfg.BootstrapExpect, Formed: n.raft.formed(),
 				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes}
@@ -73,7 +73,9 @@ func (n *Node) formCluster() {
 			return
 		}
 	}
-	n.members.Announce()
+	if slices.Contains(n.raft.voters(), n.id) { // the others announce it when they are ready
+		n.members.Announce()
+	}
 }
 
 func (n *Node) tryToForm() error {

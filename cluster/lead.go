@@ -94,7 +94,7 @@ func (l *leader) commitFirst(ctx context.Context) error {
 func (l *leader) run(ctx context.Context) {
 	began, compared := time.Now(), time.Now()
 	for ctx.Err() == nil {
-		found := l.serverFaults()
+		found, before := l.serverFaults(), l.raft.servers()
 		l.changeMembership(ctx, found)
 		l.publishFaults(found)
 		if time.Since(compared) >= l.cfg.CheckEvery {
@@ -107,7 +107,9 @@ func (l *leader) run(ctx context.Context) {
 		} else if l.isUnreachable() {
 			l.handOver(ctx, "own port does not answer most voters")
 		}
-		sleep(ctx, leaderRound*time.Duration(1+len(l.raft.servers())/50))
+		if slices.Equal(before, l.raft.servers()) { // after a change, the next one may be due
+			sleep(ctx, leaderRound*time.Duration(1+len(before)/50))
+		}
 	}
 }
 
@@ -132,34 +134,29 @@ func (l *leader) isUnreachable() bool {
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
 func (l *leader) changeMembership(ctx context.Context, found map[string]string) {
-	config := l.raft.GetConfiguration()
 	v := &clusterView{
-		self: l.id, servers: config.Configuration().Servers, alive: l.peers.members.Alive(),
+		self: l.id, servers: l.raft.servers(), alive: l.peers.members.Alive(),
 		voters: l.cfg.Voters, deadAfter: l.cfg.DeadAfter, stableFor: l.cfg.StableFor, state: l.healthOf,
 		tableSize: l.raft.fsm.State().Size(),
 	}
-	c := v.plan()
-	if c.kind == none {
-		c = l.planAdmission(ctx, v, found)
-	}
-	if c.kind == none {
-		return
-	}
-	if c.kind == demote && c.id == l.id { // the next leader does it
+	switch c := v.plan(); {
+	case c.kind == none:
+		l.admitMembers(ctx, v, found)
+	case c.kind == demote && c.id == l.id: // the next leader does it
 		l.handOver(ctx, c.why)
-		return
-	}
-	if err := l.makeChange(ctx, c, config.Index()); err != nil {
-		found[c.id] = fmt.Sprintf("the membership of %s cannot be changed: %v", nameOf(c.id), err)
+	default:
+		if err := l.makeChange(ctx, c, v.servers); err != nil {
+			found[c.id] = fmt.Sprintf("the membership of %s cannot be changed: %v", nameOf(c.id), err)
+		}
 	}
 }
 
-// planAdmission returns the change for a member that is not a server yet and can be admitted, or a change of kind none. It
-// adds to found why a member cannot be admitted.
-func (l *leader) planAdmission(ctx context.Context, v *clusterView, found map[string]string) change {
+// admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
+func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[string]string) {
 	candidates := slices.Collect(maps.Keys(v.alive))
 	candidates = slices.DeleteFunc(candidates, func(id string) bool { _, isServer := l.raft.server(id); return isServer })
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
+	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherCluster(ctx, true) })
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		a, m := answers[id], v.alive[id]
 		if a.err != nil {
@@ -169,34 +166,40 @@ func (l *leader) planAdmission(ctx context.Context, v *clusterView, found map[st
 		if a.value.Leaving || a.value.Excludes {
 			continue // every node warns of another cluster
 		}
+		v.servers = l.raft.servers() // with the members admitted so far: two may have the same name
 		c, err := v.admit(m, a.value, func(id string) bool { return l.peers.isAlive(ctx, id) })
-		if err == nil {
-			if other := l.peers.otherCluster(ctx, true); other != "" {
-				err = fmt.Errorf("%w: %s belongs to another cluster: a new node joins when only one of them has a leader", ErrRefused, other)
-			}
+		if err == nil && otherCluster() != "" {
+			err = fmt.Errorf("%w: %s belongs to another cluster: a new node joins when only one of them has a leader", ErrRefused,
+				otherCluster())
 		}
 		if err == nil {
-			return c
+			err = l.makeChange(ctx, c, v.servers)
 		}
-		found[id] = fmt.Sprintf("%s cannot join: %v", nameOf(id), err)
+		if err != nil {
+			found[id] = fmt.Sprintf("%s cannot join: %v", nameOf(id), err)
+		} else if ctx.Err() != nil || time.Since(answered) > 2*askTimeout {
+			return // the other answers are too old
+		}
 	}
-	return change{}
 }
 
-// makeChange carries out a change. index is that of the configuration for which it was planned. If there is a newer one, raft
-// refuses the change: a server that has left meanwhile must not come back.
-func (l *leader) makeChange(ctx context.Context, c change, index uint64) error {
-	id, address := raft.ServerID(c.id), raft.ServerAddress(c.address)
-	var err error
-	switch c.kind {
+// makeChange carries out a change, unless the servers are no longer those for which it was planned: a server that has left
+// meanwhile must not come back.
+func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) (err error) {
+	l.raft.reconfiguring.Lock()
+	defer l.raft.reconfiguring.Unlock()
+	if !slices.Equal(plannedFor, l.raft.servers()) {
+		return nil
+	}
+	switch id, address := raft.ServerID(c.id), raft.ServerAddress(c.address); c.kind {
 	case addNonvoter:
-		err = l.raft.await(ctx, l.raft.AddNonvoter(id, address, index, enqueueTimeout))
+		err = l.raft.await(ctx, l.raft.AddNonvoter(id, address, 0, enqueueTimeout))
 	case addVoter:
-		err = l.raft.await(ctx, l.raft.AddVoter(id, address, index, enqueueTimeout))
+		err = l.raft.await(ctx, l.raft.AddVoter(id, address, 0, enqueueTimeout))
 	case demote:
-		err = l.raft.await(ctx, l.raft.DemoteVoter(id, index, enqueueTimeout))
+		err = l.raft.await(ctx, l.raft.DemoteVoter(id, 0, enqueueTimeout))
 	case remove:
-		err = l.raft.await(ctx, l.raft.RemoveServer(id, index, enqueueTimeout))
+		err = l.raft.await(ctx, l.raft.RemoveServer(id, 0, enqueueTimeout))
 	}
 	if ctx.Err() != nil || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 		return nil // the next leader plans the change again

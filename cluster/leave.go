@@ -98,6 +98,8 @@ func (n *Node) serveRemove(ctx context.Context, id string) error {
 	if id == n.id && n.raft.leads() {
 		return fmt.Errorf("%w: the leader does not remove itself", ErrRefused)
 	}
+	n.raft.reconfiguring.Lock()
+	defer n.raft.reconfiguring.Unlock()
 	return n.raft.await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout))
 }
 

@@ -11,8 +11,9 @@ import (
 // A lookupGuard keeps the view of a node (read.go) up to date with the clock, with raft and with the leader's notices.
 type lookupGuard struct {
 	*nodeBase
-	raft *raftNode
-	view atomic.Pointer[view]
+	raft     *raftNode
+	view     atomic.Pointer[view]
+	received chan struct{} // closed when the tables have become tablesReceived
 
 	mu        sync.Mutex    // guards the fields below, and is held while view is replaced
 	run       uint64        // random number of this run of the node; see statement
@@ -23,10 +24,11 @@ type lookupGuard struct {
 
 // newLookupGuard must be called before raft is started.
 func newLookupGuard(r *raftNode) *lookupGuard {
-	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied()}
+	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied(), received: make(chan struct{})}
 	tables := tablesIncomplete
 	if r.disk.dir.has(readyMark) {
 		tables = tablesReceived
+		close(g.received)
 	}
 	g.view.Store(new(newView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
 	return g
@@ -58,7 +60,10 @@ func (g *lookupGuard) tick() {
 	} else {
 		g.provedBy = ""
 	}
-	g.view.Store(new(g.view.Load().afterTick(g.now())))
+	before := g.view.Swap(new(g.view.Load().afterTick(g.now())))
+	if before.tables == tablesIncomplete && g.tables() == tablesReceived {
+		close(g.received)
+	}
 }
 
 // statement returns what a leader needs to make a proof for this node.

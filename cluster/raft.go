@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,10 @@ type raftNode struct {
 	disk      *disk
 	transport *transport
 	transfers transferTimer
+
+	// reconfiguring is held while a server is added or removed. Raft's own guard for that needs the index of the configuration,
+	// which GetConfiguration always reports as 0.
+	reconfiguring sync.Mutex
 
 	leaderChanged func() // called by raft when this node hears another leader, or none any more
 
@@ -134,8 +139,12 @@ func sleep(ctx context.Context, d time.Duration) {
 
 // waitForLeader returns when a leader is known.
 func (r *raftNode) waitForLeader(ctx context.Context) error {
-	for r.leaderID() == "" {
-		if err := r.backOff(ctx); err != nil {
+	for id, _, leadership := r.leader(); id == ""; id, _, leadership = r.leader() {
+		select {
+		case <-leadership.Done():
+		case <-ctx.Done():
+		}
+		if err := cmp.Or(context.Cause(ctx), context.Cause(r.ctx)); err != nil {
 			return err
 		}
 	}

@@ -21,8 +21,8 @@ import (
 
 const (
 	leaderWait   = 5 * time.Second
-	tickInterval = 50 * time.Millisecond // between two calls of afterTick
-	maxTickGap   = 2 * time.Second       // a longer time without a tick shows that the process was stopped
+	tickInterval = 250 * time.Millisecond // between two calls of afterTick
+	maxTickGap   = 2 * time.Second        // a longer time without a tick shows that the process was stopped
 )
 
 var (

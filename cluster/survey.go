@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -24,10 +25,11 @@ const otherClusterAfter = 3 * time.Second
 //   - the leader's report about all members (health.go), or that the leader's port does not answer.
 type survey struct {
 	*nodeBase
-	raft    *raftNode
-	peers   *peers
-	lookups *lookupGuard
-	leaving atomic.Bool // Node.Leave is under way
+	raft     *raftNode
+	peers    *peers
+	lookups  *lookupGuard
+	leaving  atomic.Bool // Node.Leave is under way
+	reporter string      // id of the leader that has sent the latest report; only run uses it
 
 	mu           sync.Mutex           // guards the fields below
 	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
@@ -57,13 +59,18 @@ func (s *survey) run() {
 	}
 }
 
-// shouldAsk reports whether a member leads, or may be in conflict with this node. A node without a leader asks all members. A new
-// node does so only after a long wait, because the leader may know the reason. A node that cannot write asks all too: its raft
-// waits for the disk, and does not learn of a new leader.
+// shouldAsk reports whether a member may lead, or may be in conflict with this node. Not all nodes may ask all others: in a large
+// cluster, the TLS handshakes alone would take all their time.
+//
+// A node without a leader searches for it among a few random members. A new node does so only after a long wait, because the
+// leader may know the reason. A node that cannot write searches too: its raft waits for the disk, and learns of no new leader.
 func (s *survey) shouldAsk(id string) bool {
+	const sample = 7
 	leader := s.raft.leaderID()
-	return leader == id || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) || s.raft.disk.err() != nil ||
-		leader == "" && (s.raft.formed() || s.uptime() > faultAfter)
+	m, _ := s.peers.members.Member(id)
+	searches := s.raft.disk.err() != nil || leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
+	return id == leader || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) && (m.Formed || leader == s.id) ||
+		searches && (id == s.reporter || rand.IntN(1+len(s.raft.servers())) <= sample)
 }
 
 // setCopyAddress is called when gossip has found two agents with the same server id. It must not block.
@@ -131,7 +138,7 @@ func (s *survey) storeReport(answers map[string]peerStatus) {
 	found := report{AllWatched: s.report.Load().AllWatched}
 	for id, a := range answers {
 		if len(a.Servers) > 0 && !s.peers.excludes(id) {
-			found = a.report
+			found, s.reporter = a.report, id
 		}
 	}
 	if s.isLeaderSilent() {

@@ -37,6 +37,11 @@ func (n *Node) CheckServing(table string) error {
 
 // WaitReady returns when this node answers lookups.
 func (n *Node) WaitReady(ctx context.Context) error {
+	select {
+	case <-n.lookups.received:
+	case <-ctx.Done():
+	case <-n.ctx.Done():
+	}
 	for why := n.CheckServing(""); why != nil; why = n.CheckServing("") {
 		if err := n.raft.backOff(ctx); err != nil {
 			return fmt.Errorf("wait until the node is ready: %w: %w", err, why)

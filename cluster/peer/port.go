@@ -125,7 +125,7 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 	proved, err := p.cfg.Identity.Server(p.ctx, raw)
 	leave()
 	if err != nil {
-		p.NoteStranger(raw.RemoteAddr().String(), err)
+		p.CountStranger(raw.RemoteAddr().String(), err)
 		return
 	}
 	c, err := p.register(proved)
@@ -142,9 +142,9 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 	}
 }
 
-// NoteStranger counts a connection or a gossip message that was refused with err. It came from the address HOST:PORT. Connections
+// CountStranger counts a connection or a gossip message that was refused with err. It came from the address HOST:PORT. Connections
 // that were closed or timed out do not count, because a check whether the port is open looks like that.
-func (p *Port) NoteStranger(from string, err error) {
+func (p *Port) CountStranger(from string, err error) {
 	var op *net.OpError
 	if errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
 		errors.As(err, &op) && (op.Op == "read" || op.Op == "write") {

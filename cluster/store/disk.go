@@ -81,7 +81,7 @@ func (d *Disk) retry(what string, write func() error) error {
 		d.busy[&began] = struct{}{}
 		d.mu.Unlock()
 		err := write()
-		if d.note(&began, what, err); !isDiskError(err) {
+		if d.recordWrite(&began, what, err); !isDiskError(err) {
 			return err
 		}
 		select {
@@ -92,8 +92,8 @@ func (d *Disk) retry(what string, write func() error) error {
 	}
 }
 
-// note takes the result of a write for Health, and logs when writes begin to fail, and when they succeed again.
-func (d *Disk) note(began *time.Time, what string, err error) {
+// recordWrite takes the result of a write for Health, and logs when writes begin to fail, and when they succeed again.
+func (d *Disk) recordWrite(began *time.Time, what string, err error) {
 	took := time.Since(*began)
 	d.mu.Lock()
 	defer d.mu.Unlock()
