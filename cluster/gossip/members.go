@@ -84,6 +84,7 @@ type Members struct {
 	cfg     Config
 	keyring *memberlist.Keyring
 	list    *memberlist.Memberlist // set by Start
+	port    *port                  // set by Start
 	address string                 // set by Start
 	changes chan struct{}          // wakes Run after a change
 
@@ -127,7 +128,7 @@ func (m *Members) Start() error {
 		transport.Shutdown()
 		return fmt.Errorf("start gossip on %s: %w", m.cfg.Bind, err)
 	}
-	m.address = m.list.LocalNode().Address()
+	m.port, m.address = transport, m.list.LocalNode().Address()
 	return nil
 }
 
@@ -320,22 +321,26 @@ func ReadKnown(file string) (map[string]string, error) {
 }
 
 // Join contacts the gossip of the members at these addresses, HOST or HOST:PORT. One answer is enough. A host that is silent
-// takes joinTimeout.
+// takes joinTimeout. Join resolves names itself, because memberlist asks the first name server before /etc/hosts.
 func (m *Members) Join(addresses []string) error {
-	var list []string
+	var failed error
+	reached := 0
 	for _, a := range addresses {
-		if _, _, err := net.SplitHostPort(a); err != nil {
-			a = net.JoinHostPort(strings.Trim(a, "[]"), DefaultPort)
+		host, port, err := net.SplitHostPort(a)
+		if err != nil {
+			host, port = strings.Trim(a, "[]"), DefaultPort
 		}
-		if a != m.address {
-			list = append(list, a)
+		ips, err := net.DefaultResolver.LookupHost(m.port.ctx, host)
+		failed = errors.Join(failed, err)
+		for _, ip := range ips {
+			if target := net.JoinHostPort(ip, port); target != m.address {
+				n, err := m.list.Join([]string{target})
+				reached, failed = reached+n, errors.Join(failed, errors.Unwrap(err)) // without "1 error occurred"
+			}
 		}
 	}
-	if len(list) == 0 {
-		return nil
-	}
-	if reached, err := m.list.Join(list); reached == 0 && err != nil {
-		return errors.New(strings.Join(strings.Fields(err.Error()), " ")) // a multierror prints several lines
+	if reached == 0 && failed != nil {
+		return errors.New(strings.ReplaceAll(failed.Error(), "\n", "; "))
 	}
 	return nil
 }
