@@ -13,6 +13,7 @@ import (
 
 func (a *app) agentCmd() *cobra.Command {
 	s := agent.NewSettings()
+	var supervised bool
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the agent of this host",
@@ -29,10 +30,11 @@ settings and says which of them change at once.`,
 			if err != nil {
 				return err
 			}
-			return agent.Run(ctx, s, agent.Options{Version: version, Stderr: a.err, WatchPoll: a.watchPoll})
+			return agent.Run(ctx, s, agent.Options{Version: version, Stderr: a.err, Supervised: supervised, WatchPoll: a.watchPoll})
 		}),
 	}
 	cmd.Flags().AddFlagSet(s.Flags)
+	cmd.Flags().BoolVar(&supervised, "supervised", false, "exit 77, not 78, if the node has left its cluster (command line only)")
 	// Global flags without a meaning for this command.
 	for _, name := range []string{"json", "timeout", "token-file", "api-fingerprint"} {
 		cmd.Flags().String(name, "", "")

@@ -43,9 +43,10 @@ const (
 
 // Options are what an agent has to know besides its settings.
 type Options struct {
-	Version   string        // of the program
-	Stderr    io.Writer     // for the log
-	WatchPoll time.Duration // interval between checks of watched files, of sources and in keep; only tests set it
+	Version    string        // of the program
+	Stderr     io.Writer     // for the log
+	Supervised bool          // a node that has left its cluster fails with ops.Denied instead of ops.Config
+	WatchPoll  time.Duration // interval between checks of watched files, of sources and in keep; only tests set it
 }
 
 // An agent is one run of the node with all that serves it. Run starts another one in the same process when the node must

@@ -66,6 +66,8 @@ func (g *agent) openOnDisk(ctx context.Context) (err error) {
 		case errors.Is(err, syscall.EADDRINUSE):
 			return configError("%v", err).
 				Advise("is another agent running here? postraft status tells; else choose other ports with --bind and --gossip")
+		case g.Supervised && errors.Is(err, cluster.ErrRefused):
+			return ops.Errorf(ops.Denied, "%v", err)
 		case !isDiskError(err):
 			return directoryError(config.DataDir, err)
 		case try%diskRetryLog == 0:
