@@ -33,7 +33,7 @@ type remote struct {
 func serveRemote(t *testing.T, n tables.Node, edit func(*ServerConfig)) (*Client, *remote) {
 	t.Helper()
 	files := testkit.NewCA(t).Issue("n1", nil)
-	certificate := Certificate{files.Cert, files.Key}
+	certificate := Certificate{Cert: files.Cert, Key: files.Key}
 	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", certificate)
 	if err != nil {
 		t.Fatal(err)

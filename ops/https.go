@@ -2,27 +2,17 @@ package ops
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"io/fs"
-	"math/big"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"golang.org/x/net/netutil"
 
-	"postraft/cluster/store"
 	"postraft/dict/private"
 )
 
@@ -34,7 +24,10 @@ const (
 
 // A Certificate is what the server shows to other hosts. The files are read for each connection, so that renewed ones count at
 // once.
-type Certificate struct{ Cert, Key string }
+type Certificate struct {
+	Cert, Key string
+	renewed   string // the file with the successor of Cert; only an OwnCertificate has one
+}
 
 // ListenTLS listens for HTTPS.
 func ListenTLS(ctx context.Context, address string, c Certificate) (net.Listener, error) {
@@ -44,7 +37,7 @@ func ListenTLS(ctx context.Context, address string, c Certificate) (net.Listener
 	}
 	return tls.NewListener(netutil.LimitListener(ln, maxRemote), &tls.Config{
 		MinVersion:     tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.Load() },
+		GetCertificate: c.choose,
 	}), nil
 }
 
@@ -88,32 +81,3 @@ func trustOnly(wanted string) *tls.Config {
 }
 
 func fingerprint(der []byte) string { return fmt.Sprintf("%X", sha256.Sum256(der)) }
-
-// OwnCertificate returns the certificate that this host makes for itself. dir is its data directory. See Make.
-func OwnCertificate(dir string) Certificate {
-	path := filepath.Join(dir, "api.pem")
-	return Certificate{path, path}
-}
-
-// Make makes the OwnCertificate of a host with this name, if there is none.
-func (c Certificate) Make(host string) error {
-	if _, err := os.Stat(c.Cert); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: host}, DNSNames: []string{host},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(10, 0, 0),
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	}
-	der, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(certErr, keyErr); err != nil {
-		return err
-	}
-	return store.WriteFile(c.Cert, append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}),
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...))
-}

@@ -188,7 +188,7 @@ func TestServer_StopWithStranger(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, nil)
 	files := testkit.NewCA(t).Issue("n1", nil)
-	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", Certificate{files.Cert, files.Key})
+	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", Certificate{Cert: files.Cert, Key: files.Key})
 	if err != nil {
 		t.Fatal(err)
 	}

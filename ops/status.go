@@ -13,7 +13,8 @@ type Status struct {
 	Aliases       []Alias       `json:"aliases"`
 	Mirrors       []MirrorState `json:"mirrors"`
 
-	APIFingerprint string `json:"api_fingerprint,omitempty"` // SHA-256 of the certificate that other hosts see
+	APIFingerprint string            `json:"api_fingerprint,omitempty"` // for --api-fingerprint; see OwnCertificate
+	APICertificate *CertificateState `json:"api_certificate,omitempty"` // nil unless the agent has made it
 
 	// The rest is for metrics.
 	Events    map[string]uint64 `json:"-"` // number of occurrences of each event, see cluster.Node.Events

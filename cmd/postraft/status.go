@@ -113,6 +113,16 @@ func (a *app) printStatus(s ops.Status) error {
 	if s.APIFingerprint != "" {
 		rows = append(rows, []any{"API", "certificate " + s.APIFingerprint})
 	}
+	if c := s.APICertificate; c != nil {
+		rows = append(rows, []any{"", "for " + strings.Join(c.Names, " ") + ", until " + c.Expires.Format("2006-01-02")})
+		if c.Fingerprint != s.APIFingerprint {
+			rows = append(rows, []any{"", "browsers and curl see the renewed " + c.Fingerprint})
+		}
+		rows = append(rows, []any{"", "fetch it: " + c.Fetch})
+		if c.Renew != "" {
+			rows = append(rows, []any{"", "get one for all names of this host: " + c.Renew})
+		}
+	}
 	if err := columns(a.out, rows); err != nil {
 		return err
 	}

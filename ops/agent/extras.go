@@ -100,12 +100,10 @@ func (g *agent) serveAPI(ctx context.Context) {
 		}
 		return ln, err
 	}, g.admin.ServeRemote)
+	if s.apiCertificate == (ops.Certificate{}) {
+		g.keepOwnCertificate(ctx)
+	}
 	g.keep(ctx, "api: nobody is served on "+s.api, func(ctx context.Context) error {
-		if s.apiCertificate == (ops.Certificate{}) {
-			if err := g.certificate.Make(s.Node.Name); err != nil {
-				return fmt.Errorf("make a certificate for the API: %w", err)
-			}
-		}
 		if _, err := g.certificate.Load(); err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ func (g *agent) Status() ops.Status {
 	}
 	if g.settings.api != "" {
 		s.APIFingerprint = g.certificate.Fingerprint()
+		s.APICertificate = g.certificate.State(g.apiAddress())
 	}
 	s.Warnings, s.Sources = append(s.Warnings, g.warnings.Texts()...), g.sources.States()
 	if g.autoSnapshots != nil {
