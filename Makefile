@@ -109,11 +109,8 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	@test -x $(BIN)/postraft && test -x $(BIN)/postraft-proxymap || { echo 'bin/postraft is missing and there is no $(GO) here: run "make build" first, as a user who has it' >&2; exit 1; }
 	install -d $(SBINDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man7 $(MANDIR)/man8 $(UNITDIR) $(USERSDIR) $(DOCDIR) $(SHAREDIR)/grafana $(SHAREDIR)/prometheus
 	install -m 755 $(BIN)/postraft $(BIN)/postraft-proxymap $(SBINDIR)
-	install -m 644 ops/dist/man/*.1 $(MANDIR)/man1
-	install -m 644 ops/dist/man/*.5 $(MANDIR)/man5
-	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/man/postraft-metrics.7 > $(MANDIR)/man7/postraft-metrics.7
-	install -m 644 ops/dist/man/postraft-operations.7 $(MANDIR)/man7
-	install -m 644 ops/dist/man/*.8 $(MANDIR)/man8
+	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
+	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
