@@ -67,7 +67,7 @@ func TestAgent_JoinByName(t *testing.T) {
 	second.fails(exitTempFail, []string{"198.51.100.1:7951"}, "join", "only-in-dns.example.com")
 }
 
-// TestAgent_OwnCertificate ensures that a client trusts the agent under each name of its host, after the command that status shows.
+// TestAgent_OwnCertificate ensures that a client trusts the agent under each of its names, after the command of status.
 func TestAgent_OwnCertificate(t *testing.T) {
 	t.Parallel()
 	ownHosts(t)
