@@ -158,4 +158,25 @@ func (o SourceOptions) misreadsAlias(key, value []byte) bool {
 		len(value) > 1 && value[0] == ':' && IsBlank(value[1]))
 }
 
+// An aliasTally tells an alias file from a table in which some keys end with a colon.
+type aliasTally struct {
+	aliases, others int
+	wellKnown       bool // root or postmaster is among the aliases
+}
+
+// with returns the tally after one more entry.
+func (t aliasTally) with(o SourceOptions, key, value []byte) aliasTally {
+	switch {
+	case o.misreadsAlias(key, value) && bytes.IndexByte(key, '@') < 0:
+		name := string(bytes.TrimSuffix(key, []byte(":")))
+		t.wellKnown = t.wellKnown || strings.EqualFold(name, "root") || strings.EqualFold(name, "postmaster")
+		t.aliases++
+	case !bytes.HasSuffix(key, []byte(",")) && !bytes.HasPrefix(value, []byte(":")): // "a:b, c" and "a :b" may be either
+		t.others++
+	}
+	return t
+}
+
+func (t aliasTally) isAliasFile() bool { return t.aliases > t.others && (t.others == 0 || t.wellKnown) }
+
 const aliasLine = "key with a colon at its end; is this an alias file?"

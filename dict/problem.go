@@ -89,6 +89,9 @@ func (d *Diagnostics) Warn(line int, format string, args ...any) {
 	list.add(line, fmt.Sprintf(format, args...))
 }
 
+// Note adds a warning about a line that is taken, even if not Lenient.
+func (d *Diagnostics) Note(line int, text string) { d.warnings.add(line, text) }
+
 // Refuse reports a line that is an error even if Lenient.
 func (d *Diagnostics) Refuse(line int, err error) {
 	d.errors.add(line, err.Error())

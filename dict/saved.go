@@ -131,6 +131,17 @@ func Doubt(line []byte) string {
 	return ""
 }
 
+// misread reports whether a line of a table with a Doubt loses an entry: it hides a line, or has a Lookalike in its key. A key
+// that ends with a tab is meant as it is, because an export writes it so.
+func misread(line []byte) bool {
+	end, _ := keyEnd(line)
+	exported := end < len(line) && line[end] == '\t'
+	if HidesLine(line) {
+		return !exported || bytes.IndexByte(line[end+1:], '\t') >= 0
+	}
+	return !exported && Lookalike(line[:end]) != ""
+}
+
 // HidesLine reports whether an editor shows the start of another logical line in this one, after a carriage return.
 func HidesLine(line []byte) bool {
 	for {

@@ -45,6 +45,13 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 			emit(sourceEntry{line.Line, key, value})
 		}
 	}
+	switch {
+	case in.firstAlias == 0:
+	case in.tally.isAliasFile():
+		found.Warn(in.firstAlias, aliasLine)
+	default:
+		found.Note(in.firstAlias, aliasLine+" If so, use --type aliases")
+	}
 	return commented, nil
 }
 
@@ -53,6 +60,9 @@ type lineReader struct {
 	opts   SourceOptions
 	found  *Diagnostics
 	folded []byte // memory of the last folded key
+
+	tally      aliasTally
+	firstAlias int // the first line that looks like an alias; 0 if there is none, or if Lenient
 }
 
 // entry returns the entry of a line. It is valid until the next call. ok is false if the line has no valid entry.
@@ -88,18 +98,22 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 		}
 		why := in.opts.doubt(text)
 		if why != "" {
-			found.Warn(line.Line, "%s", why)
-			if !lenient {
+			if !lenient && misread(text) {
+				found.Warn(line.Line, "%s", why)
 				return nil, nil, false
 			}
+			found.Note(line.Line, why)
 		}
 		key, value, why = in.opts.split(text)
 		if why != "" {
 			found.Warn(line.Line, "%s", why)
 			return nil, nil, false
 		}
-		if in.opts.misreadsAlias(key, value) || lenient && !in.opts.Aliases && key[len(key)-1] == ':' {
-			found.Warn(line.Line, aliasLine)
+		in.tally = in.tally.with(in.opts, key, value)
+		if alias := in.opts.misreadsAlias(key, value); lenient && (alias || !in.opts.Aliases && key[len(key)-1] == ':') {
+			found.Note(line.Line, aliasLine)
+		} else if alias && in.firstAlias == 0 {
+			in.firstAlias = line.Line
 		}
 		if !in.opts.NoFold {
 			in.folded = AppendFoldAs(in.folded[:0], key, in.opts.NoUTF8)
@@ -197,6 +211,7 @@ type SourceWriter struct {
 
 	w          io.Writer
 	buf        []byte
+	tally      aliasTally // of the plain lines
 	folded     []byte
 	Directives int // number of entries written as directives, because they do not fit into the format of postmap(1)
 }
@@ -211,8 +226,9 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 	}
 	s.buf = append(append(s.buf, '\t'), value...)
 	s.folded = AppendFoldAs(s.folded[:0], key, s.Options.NoUTF8)
-	if bytes.Equal(key, s.folded) && s.Options.plain(s.buf, key, value) {
-		s.buf = append(s.buf, '\n')
+	tally := s.tally.with(s.Options, key, value)
+	if bytes.Equal(key, s.folded) && s.Options.plain(s.buf, key, value) && !tally.isAliasFile() {
+		s.buf, s.tally = append(s.buf, '\n'), tally
 	} else {
 		s.Directives++
 		s.buf = append(append(s.buf[:0], entryDirective...), ' ')
@@ -230,7 +246,9 @@ func (o SourceOptions) plain(line, key, value []byte) bool {
 		bytes.IndexByte(line, 0) >= 0 {
 		return false
 	}
+	if !o.Verbatim && (HidesLine(line) || bytes.HasPrefix(line, []byte(byteOrderMark)) || wideEncoding(line) != "") {
+		return false
+	}
 	k, v, why := o.split(line)
-	return why == "" && o.doubt(line) == "" && !o.misreadsAlias(key, value) &&
-		bytes.Equal(k, key) && (o.Aliases || bytes.Equal(v, value))
+	return why == "" && bytes.Equal(k, key) && (o.Aliases || bytes.Equal(v, value))
 }

@@ -124,8 +124,8 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	return rules(text), warnings, err
 }
 
-// doubts reports the lines for which there is a dict.Doubt. A regular expression may look for any character, so its line
-// counts only if the rule is bad, or has a carriage return.
+// doubts reports the lines for which there is a dict.Doubt. A line is bad only if its rule is bad, or has a carriage return.
+// A valid regular expression gets no warning either, as it may look for any character.
 func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
 	found := &dict.Diagnostics{Lenient: lenient}
 	for line := range dict.LogicalLines(bytes.NewReader(text)) { // CheckText reports the error
@@ -133,12 +133,15 @@ func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
 		if why == "" {
 			continue
 		}
-		if typ != dict.TypeCIDR && !dict.HidesLine(line.Text) {
+		if !dict.HidesLine(line.Text) {
 			rule := string(line.Text)
 			if _, isIf := cutKeyword(rule, "if"); isIf {
 				rule += "\nendif"
 			}
 			if _, err := Compile(typ, []byte(rule)); err == nil {
+				if typ == dict.TypeCIDR {
+					found.Note(line.Line, why)
+				}
 				continue
 			}
 		}
