@@ -165,7 +165,7 @@ func (h *History) RenamedTo(s *State, table string) string {
 
 // At returns a table as it was after the log entry at index, nil if it did not exist. It starts from the table in s and
 // undoes the later changes. ok is false if the history does not reach back so far. The settings are always the newest
-// ones that the table had.
+// ones that the table had, except for NoUTF8, which says how the keys of that version are folded.
 func (h *History) At(s *State, table string, index uint64) (t *Table, ok bool) {
 	records, begin := h.recordsUpTo(s, table)
 	now := s.tables[table]
@@ -180,6 +180,7 @@ func (h *History) At(s *State, table string, index uint64) (t *Table, ok bool) {
 	if was != nil && was.Settings != newest.Settings {
 		with := *was
 		with.Settings = newest.Settings
+		with.Settings.NoUTF8 = was.Settings.NoUTF8
 		was = &with
 	}
 	return was, true

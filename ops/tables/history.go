@@ -124,6 +124,7 @@ func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dr
 	if int64(was.Len()) > settings.MaxEntries {
 		settings.MaxEntries = 0 // otherwise this limit would remove restored entries again
 	}
-	opts := ImportOptions{Type: was.Type, DryRun: dryRun, Force: true, Way: fsm.WayRestore, settings: settings}
+	opts := ImportOptions{Type: was.Type, DryRun: dryRun, Force: true, Way: fsm.WayRestore, settings: settings,
+		NoUTF8: settings.NoUTF8, UTF8: !settings.NoUTF8}
 	return n.Import(ctx, table, opts, was.All())
 }

@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -72,4 +73,33 @@ func TestNode_UndoWrongImport(t *testing.T) {
 		n.Want("small", "k", "right")
 	}
 	c.Agree()
+}
+
+// TestNode_RestoreFolding ensures that restored keys are found, even if the table has folded its keys in another way since.
+func TestNode_RestoreFolding(t *testing.T) {
+	t.Parallel()
+	n := newCluster(t, 1).Nodes[0]
+	load := func(key string, opts tables.ImportOptions) uint64 {
+		opts.Force = true
+		return imported(t, n, opts, func(yield func(k, v []byte) bool) { yield([]byte(key), []byte("OK")) }).Version
+	}
+	finds := func(after string, restoreErr error) {
+		t.Helper()
+		if _, found, err := n.FSM().State().Lookup("t", on(n).Fold("t", []byte("ÄB"))); !found || restoreErr != nil {
+			t.Errorf("after %s: found %v, %v, %v", after, found, err, restoreErr)
+		}
+	}
+	ascii := load("Äb", tables.ImportOptions{NoUTF8: true})
+	var snapshot bytes.Buffer
+	if err := on(n).SaveSnapshot(patient(t), &snapshot); err != nil {
+		t.Fatal(err)
+	}
+	unicode := load("äb", tables.ImportOptions{UTF8: true})
+	_, err := on(n).RestoreVersion(patient(t), "t", ascii, false)
+	finds("the version without UTF-8", err)
+	load("äb", tables.ImportOptions{UTF8: true})
+	_, err = on(n).RestoreSnapshot(patient(t), &snapshot, nil)
+	finds("the snapshot", err)
+	_, err = on(n).RestoreVersion(patient(t), "t", unicode, false)
+	finds("the version with UTF-8", err)
 }
