@@ -235,6 +235,14 @@ func importQuery(o tables.ImportOptions) url.Values {
 // Digest, the entries are sent only if the table does not have it yet.
 func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (r tables.ImportResult, err error) {
+	if opts.NoUTF8 && !opts.DryRun { // an agent of version 1.0 would ignore the option, and then miss keys
+		probe := tables.ImportOptions{Type: opts.Type, NoUTF8: true, DryRun: true, MayBeEmpty: true}
+		if tried, err := c.Import(ctx, table, probe, func(func(k, v []byte) bool) {}); err != nil {
+			return r, err
+		} else if !tried.NoUTF8 {
+			return r, Errorf(Config, "the agent is too old for a table without UTF-8").Advise("upgrade and restart it first")
+		}
+	}
 	q := request{method: "PUT", path: apiPath("tables", table), query: importQuery(opts), into: &r}
 	if !opts.DryRun {
 		q.effect = changes

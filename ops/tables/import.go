@@ -86,6 +86,7 @@ type ImportResult struct {
 	Index     uint64 `json:"index,omitempty"` // a node whose tables have applied it shows the import; 0 after a dry run
 	DryRun    bool   `json:"dry_run"`
 	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
+	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
 }
 
 // Import replaces the content of a table with entries, whose keys must be in strictly ascending order. With Merge, it
@@ -106,7 +107,7 @@ func (n Node) Import(ctx context.Context, name string, opts ImportOptions,
 	if err != nil {
 		return ImportResult{}, fmt.Errorf("import into table %s: %w", name, err)
 	}
-	result.Table, result.DryRun = name, opts.DryRun
+	result.Table, result.DryRun, result.NoUTF8 = name, opts.DryRun, opts.NoUTF8
 	if !opts.DryRun {
 		result.Index = n.FSM().State().Index
 	}
