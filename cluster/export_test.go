@@ -24,3 +24,9 @@ func (n *Node) Forget() {
 	defer n.lookups.mu.Unlock()
 	n.lookups.run = 0
 }
+
+// PledgeTo has a coordinator ask this node for its pledge.
+func (n *Node) PledgeTo(coordinator string) error {
+	_, err := n.serveRequest(n.ctx, coordinator, askPledge, nil)
+	return err
+}

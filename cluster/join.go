@@ -7,6 +7,8 @@ import (
 	"log"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -54,6 +56,12 @@ func (n *Node) Join(ctx context.Context, addresses []string) error {
 	return nil
 }
 
+// forming is what a node is doing to form a cluster.
+type forming struct {
+	pledging    sync.Mutex  // held by pledgeTo
+	coordinates atomic.Bool // tryToForm collects pledges or uses them; each attempt collects all of them anew
+}
+
 // formCluster forms a new cluster once Config.BootstrapExpect nodes without a cluster see each other. The node with the
 // smallest id coordinates. It writes the first configuration only after all others have pledged to it. So the same nodes
 // cannot form two clusters.
@@ -88,6 +96,8 @@ func (n *Node) tryToForm() error {
 		ids[0] != n.id {
 		return nil
 	}
+	n.forming.coordinates.Store(true)
+	defer n.forming.coordinates.Store(false)
 	var first raft.Configuration
 	for i, id := range ids[:n.cfg.BootstrapExpect] {
 		if err := n.peers.ask(n.ctx, id, alive[id].Address, askPledge, nil, nil); err != nil {
@@ -107,11 +117,11 @@ func (n *Node) tryToForm() error {
 	return nil
 }
 
-// pledgeTo promises to form a cluster only with this coordinator. The promise is kept on disk. It ends when gossip no
-// longer calls the coordinator alive.
-func (n *Node) pledgeTo(coordinator string) error {
-	n.pledging.Lock()
-	defer n.pledging.Unlock()
+// pledgeTo promises to form a cluster only with this coordinator. The promise is kept on disk. It holds while the
+// coordinator may rely on it.
+func (n *Node) pledgeTo(ctx context.Context, coordinator string) error {
+	n.forming.pledging.Lock()
+	defer n.forming.pledging.Unlock()
 	if n.raft.formed() || n.disk.dir.has(rejoinMark) {
 		return fmt.Errorf("%w: %s belongs to a cluster, or waits for the one that it was a member of", ErrRefused, n.cfg.Name)
 	}
@@ -119,8 +129,21 @@ func (n *Node) pledgeTo(coordinator string) error {
 	if err != nil {
 		return err
 	}
-	if _, there := n.members.Member(before); there && before != coordinator {
+	if before != coordinator && n.mayRelyOnPledge(ctx, before) {
 		return fmt.Errorf("%w: %s is pledged to %s", ErrRefused, n.cfg.Name, nameOf(before))
 	}
 	return n.disk.dir.write(pledgeFile, coordinator)
+}
+
+// mayRelyOnPledge reports whether gossip calls a coordinator alive, and the coordinator does not release its pledges.
+func (n *Node) mayRelyOnPledge(ctx context.Context, coordinator string) bool {
+	m, alive := n.members.Member(coordinator)
+	var s peerStatus
+	return alive && (n.peers.ask(ctx, coordinator, m.Address, askStatus, nil, &s) != nil || !s.Releases)
+}
+
+// releasesPledges reports whether all attempts of this node to form a cluster have failed. The order of the conditions matters: an
+// attempt ends only after it has written the configuration, unless the node ends.
+func (n *Node) releasesPledges() bool {
+	return !n.forming.coordinates.Load() && !n.raft.formed() && n.ctx.Err() == nil
 }

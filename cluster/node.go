@@ -19,20 +19,20 @@ import (
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk     *disk                  // data directory, with raft's log and snapshots
-	keys     *keys                  // secrets and certificates
-	fsm      *fsm.FSM               // the replicated tables
-	port     *peer.Port             // TCP port for the other nodes
-	members  *gossip.Members        // the nodes that gossip knows
-	raft     *raftNode              // this node's server in the raft cluster
-	peers    *peers                 // sends requests to other nodes
-	queue    *writeQueue            // this node's writes, on their way to the leader
-	lookups  *lookupGuard           // decides whether lookups may be answered
-	survey   *survey                // finds conflicts with other agents
-	pledging sync.Mutex             // held by pledgeTo
-	leader   atomic.Pointer[leader] // nil while this node does not lead
-	tasks    sync.WaitGroup
-	done     chan struct{} // closed when the node has ended
+	disk    *disk                  // data directory, with raft's log and snapshots
+	keys    *keys                  // secrets and certificates
+	fsm     *fsm.FSM               // the replicated tables
+	port    *peer.Port             // TCP port for the other nodes
+	members *gossip.Members        // the nodes that gossip knows
+	raft    *raftNode              // this node's server in the raft cluster
+	peers   *peers                 // sends requests to other nodes
+	queue   *writeQueue            // this node's writes, on their way to the leader
+	lookups *lookupGuard           // decides whether lookups may be answered
+	survey  *survey                // finds conflicts with other agents
+	forming forming                // of a new cluster
+	leader  atomic.Pointer[leader] // nil while this node does not lead
+	tasks   sync.WaitGroup
+	done    chan struct{} // closed when the node has ended
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.

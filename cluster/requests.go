@@ -46,7 +46,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		}
 		return json.Marshal(n.peerStatus(from))
 	case askPledge:
-		return nil, n.pledgeTo(from)
+		return nil, n.pledgeTo(ctx, from)
 	case askRemove:
 		return nil, n.serveRemove(ctx, string(payload))
 	case askTransfer:
@@ -135,6 +135,7 @@ type peerStatus struct {
 	Disk         string   `json:"disk,omitempty"`          // why the node cannot write or save snapshots; empty if it can
 	Excludes     bool     `json:"excludes,omitempty"`      // the node is a server of its cluster, and the asking node is not
 	Led          bool     `json:"led,omitempty"`           // the node knows a leader, or is the leader
+	Releases     bool     `json:"releases,omitempty"`      // the node relies on none of the pledges that it has got
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
@@ -151,7 +152,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Formed: n.raft.formed(), Leaving: n.survey.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
 		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "",
 		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
-		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(),
+		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(),
 	}
 	s.Unheard = slices.DeleteFunc(n.peers.servers(), func(id string) bool {
 		m, _ := n.members.Member(id)
