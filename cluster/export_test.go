@@ -30,3 +30,6 @@ func (n *Node) PledgeTo(coordinator string) error {
 	_, err := n.serveRequest(n.ctx, coordinator, askPledge, nil)
 	return err
 }
+
+// CallsLeaderSilent reports whether this node tells its leader that the leader's port does not answer.
+func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID()).LeaderSilent }

@@ -138,6 +138,9 @@ func TestFault_BlockedLeader(t *testing.T) {
 	for _, n := range c.Nodes {
 		if n != blocked {
 			n.Put("t", n.Config.Name, "v")
+			if n.CallsLeaderSilent() { // then the new leader would hand over too
+				t.Errorf("%s blames the new leader for the silence of the old one", n.Config.Name)
+			}
 		}
 	}
 	c.Eventually("every node names it", showFault(c, c.Nodes, blocked.Config.Name, blocked.Config.Name+" gets no entries: its port"))

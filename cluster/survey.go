@@ -33,7 +33,8 @@ type survey struct {
 
 	mu           sync.Mutex           // guards the fields below
 	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
-	silentSince  time.Time            // since when the leader has not answered; zero if it does, or if there is none to ask
+	silentLeader string               // id of the latest leader that did not answer
+	silentSince  time.Time            // since when silentLeader has not answered; zero if it does, or if there is none to ask
 	foreignSince map[string]time.Time // since when a member has belonged to another cluster, by id
 }
 
@@ -120,9 +121,10 @@ func (s *survey) stopNode(conflict error) {
 func (s *survey) remember(leader string, answers map[string]peerStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.silentSince = cmp.Or(s.silentSince, time.Now())
 	if _, answered := answers[leader]; answered || leader == "" || leader == s.id {
 		s.silentSince = time.Time{}
+	} else if leader != s.silentLeader || s.silentSince.IsZero() {
+		s.silentLeader, s.silentSince = leader, time.Now()
 	}
 	foreign := map[string]time.Time{}
 	for id, a := range answers {
@@ -147,11 +149,11 @@ func (s *survey) storeReport(answers map[string]peerStatus) {
 	s.report.Store(&found)
 }
 
-// isLeaderSilent reports whether the leader's port has not answered for faultAfter.
+// isLeaderSilent reports whether the present leader's port has not answered for faultAfter.
 func (s *survey) isLeaderSilent() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return age(s.silentSince) >= faultAfter
+	return s.silentLeader == s.raft.leaderID() && age(s.silentSince) >= faultAfter
 }
 
 // foreignMembers returns the ids of the members of other clusters, sorted.
