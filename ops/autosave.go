@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/cluster/store"
+	"postraft/dict/private"
 )
 
 // A SnapshotSource is the node that AutoSnapshots saves.
@@ -107,7 +107,7 @@ func (a *AutoSnapshots) saveIfDue(ctx context.Context, s *cluster.Status) error 
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	path := filepath.Join(a.Dir, "postraft-"+now.UTC().Format(snapshotTime)+"-"+tables+".snapshot")
-	if err := store.ReplaceFile(path, a.unfinished(), func(f *os.File) error { return a.Source.SaveSnapshot(ctx, f) }); err != nil {
+	if err := private.ReplaceFile(path, a.unfinished(), func(f *os.File) error { return a.Source.SaveSnapshot(ctx, f) }); err != nil {
 		return err
 	}
 	a.set(func(s *SnapshotState) { s.Saved, s.Current = s.Saved+1, now })

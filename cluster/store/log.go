@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/dict/private"
 )
 
 // A Log is the raft log. It consists of files, the segments. New entries are appended to the last segment. When that is large
@@ -257,7 +259,7 @@ func (l *Log) addSegment(first uint64) (*segment, error) {
 		if s.File, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 			return err
 		}
-		if err = errors.Join(l.trim(s), syncDir(l.dir)); err != nil {
+		if err = errors.Join(l.trim(s), private.SyncDir(l.dir)); err != nil {
 			s.Close()
 		}
 		return err
@@ -318,7 +320,7 @@ func (l *Log) cutFile(s *segment) error {
 	if err := os.Remove(s.Name()); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	return syncDir(l.dir)
+	return private.SyncDir(l.dir)
 }
 
 // An entry on disk is a header and the data.

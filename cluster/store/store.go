@@ -21,6 +21,8 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"postraft/dict/private"
 )
 
 const retainSnapshots = 2
@@ -114,38 +116,10 @@ func WriteFile(path string, content []byte) error {
 	if old, err := os.ReadFile(path); err == nil && string(old) == string(content) {
 		return nil
 	}
-	return ReplaceFile(path, path+".tmp", func(f *os.File) error {
+	return private.ReplaceFile(path, path+".tmp", func(f *os.File) error {
 		_, err := f.Write(content)
 		return err
 	})
-}
-
-// ReplaceFile replaces a file atomically with what write writes. temp is the path of a temporary file in the same directory.
-func ReplaceFile(path, temp string, write func(f *os.File) error) error {
-	f, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temp, path)
-	}
-	if err != nil {
-		os.Remove(temp)
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir syncs a directory, so that new and renamed files in it survive a crash.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // openTimeout is how long Open waits for another process that has the stores open.

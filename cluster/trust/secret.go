@@ -17,7 +17,6 @@ import (
 	"strings"
 	"syscall"
 
-	"postraft/cluster/store"
 	"postraft/dict/private"
 )
 
@@ -185,7 +184,7 @@ func EditFile(path string, change func(Secrets) (Secrets, error)) error {
 		return fmt.Errorf("edit secret file %s: %w", path, err)
 	}
 	temp := path + "." + rand.Text() // root may edit the file: no other user can have put a link there
-	return store.ReplaceFile(path, temp, func(f *os.File) error {
+	return private.ReplaceFile(path, temp, func(f *os.File) error {
 		_, err := f.Write(text)
 		if stat, ok := info.Sys().(*syscall.Stat_t); ok && err == nil {
 			err = f.Chown(int(stat.Uid), int(stat.Gid))

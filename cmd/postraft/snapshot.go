@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/cluster/store"
+	"postraft/dict/private"
 	"postraft/fsm"
 	"postraft/ops"
 )
@@ -69,7 +69,7 @@ back.`,
 // saveSnapshot saves the snapshot in a file. The file appears only after the snapshot was read back.
 func (a *app) saveSnapshot(ctx context.Context, file string) (info snapshotInfo, err error) {
 	temp := filepath.Join(filepath.Dir(file), fmt.Sprintf(".%s.%d", filepath.Base(file), os.Getpid()))
-	return info, store.ReplaceFile(file, temp, func(f *os.File) error {
+	return info, private.ReplaceFile(file, temp, func(f *os.File) error {
 		bar := a.progress("saving", -1, true)
 		defer bar.done()
 		if err := a.client().SaveSnapshot(ctx, io.MultiWriter(f, bar)); err != nil {

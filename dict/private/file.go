@@ -1,4 +1,4 @@
-// Package private reads files that only their owner and group may see, such as a secret or a password.
+// Package private reads and writes files that only their owner and group may see, such as a secret or a password.
 package private
 
 import (
