@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"postraft/cluster/gossip"
@@ -166,10 +165,6 @@ func (d dataDir) setReady() error {
 // If a write takes longer than this many leader leases, the leader stops sending, so that another node is elected.
 const stuckLeases = 4
 
-// slowDiskWindow is for how long store.Health reports a slow write. A new leader waits that long before it judges its
-// disk. So the leadership does not go round all the time if all disks are slow.
-const slowDiskWindow = 10 * time.Second
-
 // A disk is the open data directory of a node: its own files and raft's stores. It also tells whether the node can write there.
 type disk struct {
 	*nodeBase
@@ -209,7 +204,7 @@ func (d *disk) err() error { return d.explain("disk fails", d.Disk.Health()) }
 // explain returns an error that begins with failure if h is not good.
 func (d *disk) explain(failure string, h store.Health) error {
 	switch {
-	case errors.Is(h.Failing, syscall.ENOSPC), errors.Is(h.Failing, syscall.EDQUOT):
+	case store.IsFull(h.Failing):
 		return fmt.Errorf("%s on %s: no room in %s since %s: make room, nothing needs a restart", failure, d.cfg.Name, d.cfg.DataDir,
 			h.Since.Format(time.TimeOnly))
 	case h.Failing != nil:

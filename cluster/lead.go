@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/store"
 	"postraft/fsm"
 )
 
@@ -101,7 +102,8 @@ func (l *leader) run(ctx context.Context) {
 			l.repairTables(ctx)
 			compared = time.Now()
 		}
-		if time.Since(began) >= slowDiskWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
+		// A new leader waits before it judges its disk. So the leadership does not go round all the time if all disks are slow.
+		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
 			l.events.add(EventDiskSlow)
 			l.handOver(ctx, "own disk is slower than the lease")
 		} else if l.isUnreachable() {

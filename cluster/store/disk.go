@@ -18,7 +18,8 @@ var ErrDamaged = errors.New("damaged")
 
 var errClosed = errors.New("store is closed")
 
-const slowestWindow = 10 * time.Second // how long Health reports a slow write
+// SlowestWindow is for how long Health reports a slow write.
+const SlowestWindow = 10 * time.Second
 
 // A Disk retries and measures the writes to one data directory.
 //
@@ -63,7 +64,7 @@ func (d *Disk) Health() Health {
 	for began := range d.busy {
 		h.Busy = max(h.Busy, time.Since(*began))
 	}
-	if time.Since(d.slowAt) >= slowestWindow {
+	if time.Since(d.slowAt) >= SlowestWindow {
 		h.Slowest = 0
 	}
 	return h
@@ -99,7 +100,7 @@ func (d *Disk) recordWrite(began *time.Time, what string, err error) {
 	defer d.mu.Unlock()
 	delete(d.busy, began)
 	h := &d.health
-	if took >= h.Slowest || time.Since(d.slowAt) >= slowestWindow {
+	if took >= h.Slowest || time.Since(d.slowAt) >= SlowestWindow {
 		h.Slowest, d.slowAt = took, time.Now()
 	}
 	switch {
@@ -122,8 +123,11 @@ func isDiskError(err error) bool {
 	return errors.As(err, &errno)
 }
 
+// IsFull reports whether a write has failed for lack of room.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
 func advice(err error) string {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if IsFull(err) {
 		return "make room on the file system; nothing needs a restart"
 	}
 	return "look at the disk; if it is broken, start this node with an empty data directory on another one"
