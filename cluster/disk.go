@@ -15,6 +15,7 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
+	"postraft/dict/private"
 )
 
 // A dataDir is the data directory of a node. Package store keeps raft's state there.
@@ -40,7 +41,7 @@ func (d dataDir) has(file string) bool {
 }
 
 func (d dataDir) write(file, text string) error {
-	return store.WriteFile(d.path(file), []byte(text+"\n"))
+	return private.WriteFile(d.path(file), []byte(text+"\n"))
 }
 
 // read returns the text of a file, "" if it does not exist.

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/cluster/store"
+	"postraft/dict/private"
 )
 
 const (
@@ -81,7 +81,7 @@ func (c Certificate) Renew(now time.Time, needed, further []string) error {
 	if err != nil {
 		return err
 	}
-	return store.WriteFile(c.renewed, cert)
+	return private.WriteFile(c.renewed, cert)
 }
 
 // create writes the key and the first certificate.
@@ -95,7 +95,7 @@ func (c Certificate) create(now time.Time, names []string) error {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return err
 	}
-	return store.WriteFile(c.Cert, append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), cert...))
+	return private.WriteFile(c.Cert, append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), cert...))
 }
 
 // selfSign returns a certificate in PEM for these names and addresses. The first name is its subject.

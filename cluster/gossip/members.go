@@ -23,7 +23,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"postraft/cluster/store"
+	"postraft/dict/private"
 )
 
 // DefaultPort is the gossip port of addresses without a port.
@@ -299,7 +299,7 @@ func (m *Members) update(known map[string]string) {
 	}
 	b, err := json.Marshal(known)
 	if err == nil {
-		err = store.WriteFile(m.cfg.KnownFile, b)
+		err = private.WriteFile(m.cfg.KnownFile, b)
 	}
 	if err != nil {
 		m.cfg.Logger.Warn("known members not written", "err", err)

@@ -21,8 +21,6 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
-
-	"postraft/dict/private"
 )
 
 const retainSnapshots = 2
@@ -109,17 +107,6 @@ func prepareSnapshots(dir string) error {
 	}
 	removeUnfinished(dir, "*")
 	return nil
-}
-
-// WriteFile replaces a small file atomically. When it returns, the new content is synced to disk.
-func WriteFile(path string, content []byte) error {
-	if old, err := os.ReadFile(path); err == nil && string(old) == string(content) {
-		return nil
-	}
-	return private.ReplaceFile(path, path+".tmp", func(f *os.File) error {
-		_, err := f.Write(content)
-		return err
-	})
 }
 
 // openTimeout is how long Open waits for another process that has the stores open.

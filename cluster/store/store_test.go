@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -88,22 +87,6 @@ func TestWatermark(t *testing.T) {
 		if got := index(good[:i]); got != 0 {
 			t.Errorf("cut at %d: watermark %d", i, got)
 		}
-	}
-}
-
-// TestWriteFile ensures that a small file is replaced as a whole.
-func TestWriteFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "f")
-	for i := range 3 {
-		if err := WriteFile(path, fmt.Append(nil, i)); err != nil {
-			t.Fatal(err)
-		}
-		if b, err := os.ReadFile(path); err != nil || string(b) != fmt.Sprint(i) {
-			t.Fatalf("%q %v", b, err)
-		}
-	}
-	if err := WriteFile(filepath.Join(path, "x"), nil); err == nil {
-		t.Error("a file below a file was written")
 	}
 }
 

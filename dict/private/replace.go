@@ -6,6 +6,17 @@ import (
 	"path/filepath"
 )
 
+// WriteFile replaces a small file atomically. When it returns, the new content is synced to disk.
+func WriteFile(path string, content []byte) error {
+	if old, err := os.ReadFile(path); err == nil && string(old) == string(content) {
+		return nil
+	}
+	return ReplaceFile(path, path+".tmp", func(f *os.File) error {
+		_, err := f.Write(content)
+		return err
+	})
+}
+
 // ReplaceFile replaces a file atomically with what write writes. temp is the path of a temporary file in the same directory.
 // Only its owner has access to the new file, unless write changes the mode.
 func ReplaceFile(path, temp string, write func(f *os.File) error) error {

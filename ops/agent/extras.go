@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/cluster/store"
 	"postraft/cluster/trust"
+	"postraft/dict/private"
 	"postraft/ops"
 )
 
@@ -130,7 +130,7 @@ func (g *agent) serveSockets(ctx, ready context.Context) {
 func (g *agent) keepVersion(ctx context.Context) {
 	path := filepath.Join(g.settings.Node.DataDir, versionFile)
 	g.keep(ctx, "data_dir: the file "+versionFile+" is not written", func(context.Context) error {
-		return store.WriteFile(path, fmt.Appendln(nil, g.Version, dataFormat))
+		return private.WriteFile(path, fmt.Appendln(nil, g.Version, dataFormat))
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/store"
+	"postraft/dict/private"
 	"postraft/fsm"
 	"postraft/ops"
 	"postraft/ops/tables"
@@ -108,6 +109,6 @@ func (g *agent) newFileWatch(f watchedFile) *ops.FileWatch {
 	return &ops.FileWatch{
 		Table: f.table, Path: f.path, Type: f.typ, To: g.node, Logger: g.log, Poll: g.WatchPoll, Warnings: g.warnings,
 		ImportedDigest: string(imported),
-		SaveDigest:     func(digest string) error { return store.WriteFile(digestFile, []byte(digest)) },
+		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
 }
