@@ -149,12 +149,14 @@ func (c *conn) answerReceived() bool {
 	}
 	switch rest := len(c.in) - used; {
 	case rest >= MaxList:
-		c.warn("request too long", "", "request too long: more than %d bytes", MaxList)
-		return false
-	case rest == 0 && cap(c.in) > readSize: // list and req point into the buffer; clear them to free it
-		c.in, c.list, c.req = make([]byte, 0, readSize), attrList{}, request{}
+		return c.answerTooLong() && c.answerReceived() // c.in holds at most MaxList bytes, so none of them is used
+	case rest == 0 && cap(c.in) > readSize:
+		c.freeInput()
 	default:
 		c.in = c.in[:copy(c.in, c.in[used:])]
 	}
 	return true
 }
+
+// freeInput replaces c.in by a small, empty buffer. It clears c.list and c.req, which point into the old one.
+func (c *conn) freeInput() { c.in, c.list, c.req = make([]byte, 0, readSize), attrList{}, request{} }

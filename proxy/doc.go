@@ -36,7 +36,9 @@
 //
 // # Limits
 //
-// An attribute list has at most MaxList bytes. There is no timeout for idle connections, incomplete requests or replies
+// A request of more than MaxList bytes is read to its end, but not kept, and answered with RETRY.
+//
+// There is no timeout for idle connections, incomplete requests or replies
 // that the client does not read. Instead, Config.MaxClients limits the connections and Config.MaxMemory limits their
 // buffers. Beyond a limit the server closes the connection that has waited longest for its client.
 package proxy

@@ -13,20 +13,7 @@ import (
 // must end without a reply.
 func (c *conn) answerRequest(raw []byte) bool {
 	r := &c.req
-	switch r.parse(&c.list, c.svc.Postfix311) {
-	case parseNotRequest:
-		c.counters.malformed.Add(1)
-		c.warn("malformed", "", "attribute list without a request, from process %d", c.pid)
-		return true
-	case parseUnknown:
-		c.counters.malformed.Add(1)
-		c.warn("malformed", "", "request with an unknown name, from process %d", c.pid)
-		c.out = appendEnd(appendUint(c.out, "status", uint32(statusBad)))
-		return true
-	case parseMalformed:
-		c.counters.malformed.Add(1)
-		c.warn("malformed", "", "malformed %s request, from process %d", r.op, c.pid)
-		c.reply(statusBad, nil, nil)
+	if !c.parseRequest() {
 		return true
 	}
 	if c.svc.RetryAll {
@@ -54,6 +41,25 @@ func (c *conn) answerRequest(raw []byte) bool {
 		c.serveTable(t)
 	}
 	return true
+}
+
+// parseRequest makes c.req of c.list. It returns false if that is no valid request; then it has replied as proxymap(8) does.
+func (c *conn) parseRequest() bool {
+	r := &c.req
+	switch r.parse(&c.list, c.svc.Postfix311) {
+	case parseOK:
+		return true
+	case parseNotRequest:
+		c.warn("malformed", "", "attribute list without a request, from process %d", c.pid)
+	case parseUnknown:
+		c.warn("malformed", "", "request with an unknown name, from process %d", c.pid)
+		c.out = appendEnd(appendUint(c.out, "status", uint32(statusBad)))
+	case parseMalformed:
+		c.warn("malformed", "", "malformed %s request, from process %d", r.op, c.pid)
+		c.reply(statusBad, nil, nil)
+	}
+	c.counters.malformed.Add(1)
+	return false
 }
 
 func (c *conn) reply(s status, key, value []byte) { c.out = c.req.appendReply(c.out, s, key, value) }
@@ -186,9 +192,11 @@ func (c *conn) lookup(t *table) (value []byte, s status) {
 	return value, statusOK
 }
 
+// find looks up a key. proxymap(8) obeys NoRegSub only among the flags with which it opens a table. Clients before Postfix 3.11
+// do not send it there, so they get the rules with $number.
 func (c *conn) find(t *table, key []byte) (value []byte, found bool, err error) {
 	if f, ok := t.handle.(dict.FlagReader); ok {
-		return f.LookupFlags(key, c.req.flags|c.req.instanceFlags)
+		return f.LookupFlags(key, c.req.instanceFlags)
 	}
 	return t.handle.Lookup(key)
 }

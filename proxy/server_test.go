@@ -246,17 +246,28 @@ func TestServer_Garbage(t *testing.T) {
 	c.want("status|0|value|1||")
 	check()
 
-	endless := h.dial()
-	chunk := bytes.Repeat([]byte{'x'}, 64<<10)
-	sent := 0
-	for sent < 8<<20 {
-		n, err := endless.Write(chunk)
-		if sent += n; err != nil {
-			break
-		}
+	// A request that is too long gets its reply, with the flags of the client, and the connection goes on.
+	long := strings.Repeat("x", proxy.MaxList)
+	fits := long[len(lookupA)-1:]
+	for _, tc := range []struct{ request, reply string }{
+		{"request|lookup|table|raft:t|flags|0|key|" + fits + "||", "status|1|value|||"},
+		{"request|lookup|table|raft:t|flags|0|key|" + fits + "x||", "status|2|value|||"},
+		{"request|lookup|table|raft:t|flags|0|key|" + fits + "xx||", "status|2|value|||"},
+		{"request|lookup|table|raft:t|instance_flags|64|flags|80|key|" + long + long + "||", "status|2|flags|80|value|||"},
+		{"request|update|table|raft:t|flags|0|key|a|value|" + long + "||", "status|2||"},
+		{"request|update|table|raft:t|flags|0|key|" + long + "|value|||", "status|2||"},
+		{"request|open|table|regexp:{" + long + "}|instance_flags|64||", "status|0|flags|96||"},
+		{"request|lookup|" + strings.Repeat("name||", 200_000) + "|", "status|3|value|||"},
+	} {
+		c.send(tc.request + lookupA)
+		c.want(tc.reply + "status|0|value|1||")
 	}
-	if sent > proxy.MaxList+1<<20 {
-		t.Errorf("the server took %d bytes of one request", sent)
+	before := used()
+	for range 16 {
+		c.send(long)
+	}
+	if after := used(); after > before+4<<20 {
+		t.Errorf("an endless request takes %d bytes", after-before)
 	}
 	check()
 }
