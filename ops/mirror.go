@@ -34,6 +34,8 @@ type Mirror struct {
 	ConfigDir string        // configuration directory of Postfix; empty means postmap's default
 	Poll      time.Duration // interval between checks of the table; 0 means 1 s
 
+	databaseType string // the type as which Postfix opened Target at the last write
+
 	state atomic.Pointer[MirrorState] // nil before the first run has ended
 }
 

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/tables"
+	"postraft/proxy"
 )
 
 // oddTable starts a node with a table of four entries, of which postmap(1) reads two.
@@ -127,5 +129,35 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 		}
 	case <-time.After(10 * time.Second):
 		t.Errorf("it does not come back: %+v", m.State())
+	}
+}
+
+// TestMirror_Redirected ensures that a mirror writes the database that Postfix opens for hash and btree since 3.11. An older
+// postconf(1) shows the parameters too, because mail_name refers to them.
+func TestMirror_Redirected(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+		t.Skip("NOT RUN: there is no Postfix")
+	}
+	node := MirrorNode{oddTable(t)}
+	for typ, settings := range map[string]string{
+		"btree": "default_cache_db_type = lmdb\nnon_bdb_custom_mapping = inline:{hash=cdb}",
+		"hash":  "default_cache_db_type = cdb\nnon_bdb_custom_mapping = inline:{hash=cdb, hash:$config_directory/v=lmdb}",
+	} {
+		dir, past := t.TempDir(), time.Now().Add(-time.Hour) // Postfix waits while main.cf is new
+		settings += "\nnon_bdb_migration_level = enable-redirect\nmyhostname = mx.test\ncompatibility_level = 3.6\n" +
+			"mail_name = $non_bdb_migration_level $non_bdb_custom_mapping $default_cache_db_type\n"
+		if err := errors.Join(os.WriteFile(dir+"/main.cf", []byte(settings), 0o644), os.Chtimes(dir+"/main.cf", past, past),
+			os.WriteFile(dir+"/master.cf", nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		m := &Mirror{Table: "t", Target: dict.Name{Type: typ, Map: dir + "/v"}, Node: node, ConfigDir: dir,
+			Logger: slog.New(slog.DiscardHandler)}
+		if err := m.Write(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if out, said, err := proxy.Commands(dir)(t.Context(), "postmap", nil, "-q", "a", "lmdb:"+dir+"/v"); string(out) != "v\n" {
+			t.Errorf("%s: %q, %v: %s", typ, out, err, said)
+		}
 	}
 }

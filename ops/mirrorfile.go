@@ -38,7 +38,7 @@ func (f mirrorFiles) equal(other mirrorFiles) bool {
 // files returns the files whose text file is at path.
 func (m *Mirror) files(path string) (f mirrorFiles) {
 	f.text, _ = os.Stat(path)
-	if suffix := dict.DatabaseSuffix(m.Target.Type); suffix != "" {
+	if suffix := dict.DatabaseSuffix(m.databaseType); suffix != "" {
 		f.database, _ = os.Stat(path + suffix)
 	}
 	return f
@@ -54,6 +54,12 @@ func (m *Mirror) write(ctx context.Context, info fsm.TableInfo) (written mirrorF
 	defer cancel()
 	path := m.Target.Map
 	if err := CheckWritable(filepath.Dir(path)); err != nil {
+		return written, err
+	}
+	if m.databaseType, err = proxy.Commands(m.ConfigDir).DatabaseType(ctx, m.Target); err != nil {
+		return written, fmt.Errorf("ask Postfix for the type of the database: %w", err)
+	}
+	if err := CheckMirror(dict.Name{Type: m.databaseType, Map: path}); err != nil {
 		return written, err
 	}
 	mode, uid, gid := fs.FileMode(0o644), -1, -1
@@ -76,8 +82,8 @@ func (m *Mirror) write(ctx context.Context, info fsm.TableInfo) (written mirrorF
 		return written, fmt.Errorf("write the text: %w", err)
 	}
 	suffixes := []string{""}
-	if suffix := dict.DatabaseSuffix(m.Target.Type); suffix != "" {
-		if err := m.makeDatabase(ctx, m.Target.Type+":"+temp, entries, format); err != nil {
+	if suffix := dict.DatabaseSuffix(m.databaseType); suffix != "" {
+		if err := m.makeDatabase(ctx, m.databaseType+":"+temp, entries, format); err != nil {
 			return written, err
 		}
 		suffixes = []string{suffix, ""} // the database first: Postfix warns of one that is older than its text file
@@ -149,7 +155,7 @@ func (m *Mirror) makeDatabase(ctx context.Context, table string, entries int, fo
 	if format.Aliases {
 		program = "postalias"
 	}
-	if err := m.run(ctx, program, io.Discard, table); err != nil || m.Target.Type == "cdb" {
+	if err := m.run(ctx, program, io.Discard, table); err != nil || m.databaseType == "cdb" {
 		return err
 	}
 	var lines lineCount

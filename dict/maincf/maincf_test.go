@@ -46,6 +46,7 @@ func TestMentions(t *testing.T) {
 		{"permit_mynetworks check_client_access cidr:/c,reject", []string{"cidr:/c"}},
 		{"!hash:/not, !!proxy:hash:/b", []string{"hash:/not", "proxy(hash:/b)"}},
 		{"check_recipient_access { proxy:hash:/r, search_order = x } { inet:a:1, b=c }", []string{"proxy(hash:/r)"}},
+		{"debug:proxy:raft:x !debug:hash:/a debug:", []string{"proxy(raft:x)", "hash:/a"}},
 		{"{hash:/r}", []string{"hash:/r"}},
 		{"smtp:[127.0.0.1]:25 inet:localhost:10 unix:private/x unix:passwd.byname /file lmtp:unix:x", []string{"unix:passwd.byname"}},
 		{"pipemap:{hash:/a, inline:{b=c, {d = e f}}}", []string{

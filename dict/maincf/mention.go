@@ -2,6 +2,7 @@
 package maincf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,14 +14,14 @@ type Mention struct {
 	From, To int    // its position in the value, with "proxy:"
 	Text     string // the table without "proxy:"; expanded only if its type comes from a parameter
 	Proxied  bool   // it or the compound table that contains it has "proxy:"
-	Leaf     bool   // not a pipemap or unionmap
+	Leaf     bool   // not a pipemap, a unionmap, or a debug table behind "proxy:"
 
 	Compound *Mention // the outermost compound table that contains it; nil if none
 }
 
 // types has the table types of Postfix, and raft.
 var types = strings.Fields("hash btree lmdb cdb dbm sdbm texthash cidr regexp pcre unionmap pipemap static inline randmap fail " +
-	"internal environ nis nisplus netinfo ldap mysql pgsql mongodb memcache socketmap tcp sqlite " + dict.RaftType)
+	"internal environ nis nisplus netinfo ldap mysql pgsql mongodb memcache socketmap tcp sqlite debug " + dict.RaftType)
 
 // IsTable reports whether type:name is a table. Values in main.cf have many other words with a colon.
 func IsTable(typ, name string) bool {
@@ -53,6 +54,9 @@ func (expand Expander) mentionsIn(found []*Mention, word string, at int, compoun
 		return expand.mentionsIn(found, first, at+1+len(inner)-len(strings.TrimLeft(inner, dict.Separators)), nil)
 	}
 	text := strings.TrimLeft(word, "!")
+	for strings.HasPrefix(text, "debug:") { // since Postfix 3.11; it logs the lookups in the table that follows
+		text = text[len("debug:"):]
+	}
 	at += len(word) - len(text)
 	m := &Mention{From: at, To: at + len(text), Text: dict.TrimProxy(text), Compound: compound}
 	m.Proxied = m.Text != text || compound != nil && compound.Proxied
@@ -67,14 +71,14 @@ func (expand Expander) mentionsIn(found []*Mention, word string, at int, compoun
 		return found
 	}
 	found = append(found, m)
-	if m.Leaf = typ != "pipemap" && typ != "unionmap"; m.Leaf {
+	if m.Leaf = typ != "pipemap" && typ != "unionmap" && typ != "debug"; m.Leaf {
 		return found
 	}
+	outer := cmp.Or(compound, m)
+	if typ == "debug" {
+		return expand.mentionsIn(found, name, m.To-len(name), outer)
+	}
 	if inner, ok := braced(name); ok {
-		outer := compound
-		if outer == nil {
-			outer = m
-		}
 		eachWord(inner, m.To-len(name)+1, func(word string, at int) { found = expand.mentionsIn(found, word, at, outer) })
 	}
 	return found

@@ -1,0 +1,54 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os/exec"
+	"strings"
+
+	"postraft/dict"
+)
+
+// A Postfix runs postconf or postmap for a Postfix instance. said is what the command wrote to standard error. err is an
+// *exec.ExitError if the exit status was not 0.
+type Postfix func(ctx context.Context, command string, stdin io.Reader, args ...string) (stdout []byte, said string, err error)
+
+// Commands runs the commands of the installed Postfix. An empty configDir means postconf's default.
+func Commands(configDir string) Postfix {
+	return func(ctx context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
+		var stdout bytes.Buffer
+		said, err := RunPostfix(ctx, configDir, command, stdin, &stdout, args...)
+		return stdout.Bytes(), said, err
+	}
+}
+
+// DatabaseType returns the type as which Postfix opens a table. Since 3.11, non_bdb_migration_level can redirect hash and
+// btree to other types, which have other files.
+func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (string, error) {
+	parameter := map[string]string{"hash": "default_database_type", "btree": "default_cache_db_type"}[table.Type]
+	if parameter == "" {
+		return table.Type, nil
+	}
+	out, said, err := postfix(ctx, "postconf", nil, "-x", "-h", "non_bdb_migration_level", "non_bdb_custom_mapping", parameter)
+	if err != nil {
+		return "", CommandError("postconf", said, err)
+	}
+	values := strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
+	if len(values) != 3 || strings.EqualFold(values[0], "disable") { // older versions print no line for the first two
+		return table.Type, nil
+	}
+	if mapping := values[1]; mapping != "" {
+		for _, key := range []string{table.String(), table.Type} {
+			out, said, err := postfix(ctx, "postmap", nil, "-q", key, mapping)
+			if err == nil {
+				return strings.TrimSpace(string(out)), nil
+			}
+			if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || failure.MatchString(said) {
+				return "", CommandError("postmap", said, err)
+			}
+		}
+	}
+	return values[2], nil
+}
