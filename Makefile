@@ -29,7 +29,7 @@ BENCH       ?=
 .PHONY: help build packages packages-check cross run test vet lint unit installation testdata postfix bench chaos fuzz install clean
 
 help:
-	@echo 'build    bin/postraft and bin/postraft-proxymap'
+	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
@@ -41,6 +41,7 @@ help:
 
 build: bin/NOTICES
 	CGO_ENABLED=0 $(GO) build $(BUILDFLAGS) -o $(BIN)/ ./cmd/postraft ./cmd/postraft-proxymap
+	ln -f $(BIN)/postraft-proxymap $(BIN)/postraft_proxymap
 
 # What the licences of the linked modules ask for. It fails at a licence that does not suit.
 bin/NOTICES: go.mod .ci/licenses
@@ -106,9 +107,10 @@ fuzz:
 
 # Where there is no go, as behind sudo on many systems, what "make build" has made is installed.
 install: $(if $(shell command -v $(GO) 2>/dev/null),build)
-	@test -x $(BIN)/postraft && test -x $(BIN)/postraft-proxymap || { echo 'bin/postraft is missing and there is no $(GO) here: run "make build" first, as a user who has it' >&2; exit 1; }
+	@test -x $(BIN)/postraft && test -x $(BIN)/postraft_proxymap || { echo 'bin/postraft is missing and there is no $(GO) here: run "make build" first, as a user who has it' >&2; exit 1; }
 	install -d $(SBINDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man7 $(MANDIR)/man8 $(UNITDIR) $(USERSDIR) $(DOCDIR) $(SHAREDIR)/grafana $(SHAREDIR)/prometheus
-	install -m 755 $(BIN)/postraft $(BIN)/postraft-proxymap $(SBINDIR)
+	install -m 755 $(BIN)/postraft $(BIN)/postraft_proxymap $(SBINDIR)
+	ln -sfn postraft_proxymap $(SBINDIR)/postraft-proxymap
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
 	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
@@ -121,7 +123,9 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	bin/postraft completion zsh > $(DESTDIR)$(ZSHDIR)/_postraft
 	bin/postraft completion fish > $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/postraft.fish
 	install -d $(DESTDIR)$(DAEMONDIR)
-	ln -sfn $(PREFIX)/sbin/postraft-proxymap $(DESTDIR)$(DAEMONDIR)/postraft-proxymap
+	echo '.so man8/postraft-proxymap.8' > $(MANDIR)/man8/postraft_proxymap.8
+	ln -sfn $(PREFIX)/sbin/postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft_proxymap
+	ln -sfn postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft-proxymap
 
 clean:
 	rm -rf bin

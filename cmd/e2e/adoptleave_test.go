@@ -62,7 +62,7 @@ func TestAdopt_Leave(t *testing.T) {
 		return strings.Split(strings.TrimSpace(out), "\n")
 	}
 	p.shell(lines("--yes")...)
-	if now := configuration(); strings.Count(now, "proxy:raft:") < 3 || !strings.Contains(now, "postraft-proxymap") {
+	if now := configuration(); strings.Count(now, "proxy:raft:") < 3 || !strings.Contains(now, "postraft_proxymap") {
 		t.Fatalf("not adopted:\n%s", now)
 	}
 	p.wantRcpt("a@sender.test", "one@alias.test", "250")
@@ -70,7 +70,7 @@ func TestAdopt_Leave(t *testing.T) {
 	n.must("", "put", "virtual", "new@alias.test", "box2@relay.test")
 	n.must("", "delete", "virtual", "one@alias.test")
 
-	tool("postconf", "-Fe", "proxymap/unix/command=postraft-proxymap -n proxymap --passthrough proxymap-local --run-dir "+
+	tool("postconf", "-Fe", "proxymap/unix/command=postraft_proxymap -n proxymap --passthrough proxymap-local --run-dir "+
 		n.runDir()) // the same options in another order
 	adopted := configuration()
 	plan := n.must("", "adopt", "--leave", "--config-dir", p.config())

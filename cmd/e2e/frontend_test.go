@@ -60,7 +60,7 @@ func frontEnds(t *testing.T, p *postfix) (pids []int) {
 		t.Fatal(err)
 	}
 	for _, exe := range exes {
-		if target, err := os.Readlink(exe); err == nil && target == filepath.Join(p.dir, "sbin/postraft-proxymap") {
+		if target, err := os.Readlink(exe); err == nil && target == filepath.Join(p.dir, "sbin/postraft_proxymap") {
 			pid, _ := strconv.Atoi(strings.Split(exe, "/")[2])
 			pids = append(pids, pid)
 		}
@@ -97,7 +97,7 @@ func TestFrontEnd_Serves(t *testing.T) {
 	if out, status := f.postmap("-q", "x", "raft:secret"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table: %q, status %d", out, status)
 	}
-	f.logged("postfix/postraft-proxymap[", approveSecret, `request for unapproved table: "raft:secret"`)
+	f.logged("postfix/postraft_proxymap[", approveSecret, `request for unapproved table: "raft:secret"`)
 	if out, status := f.postmap("-d", "x", "raft:recipients"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table for writing: %q, status %d", out, status)
 	}
@@ -315,7 +315,7 @@ func TestFrontEnd_ReloadedWhileStarting(t *testing.T) {
 		if err := os.Remove(postconf); err != nil {
 			t.Fatal(err)
 		}
-		slow := "#!/bin/sh\ngrep -q postraft-proxymap /proc/$PPID/cmdline && { : >" + asked + "; sleep 1; }\nexec " +
+		slow := "#!/bin/sh\ngrep -q postraft_proxymap /proc/$PPID/cmdline && { : >" + asked + "; sleep 1; }\nexec " +
 			installed().command("postconf") + " \"$@\"\n"
 		if err := os.WriteFile(postconf, []byte(slow), 0o755); err != nil {
 			t.Fatal(err)
@@ -377,7 +377,7 @@ func TestFrontEnd_BadConfiguration(t *testing.T) {
 	if status, _, err := c.lookup("raft:virtual", "x"); err == nil {
 		t.Errorf("lookup answered with status %s", status)
 	}
-	f.logged("postfix/postraft-proxymap[", "fatal: ", "unknown flag: --no-such-option")
+	f.logged("postfix/postraft_proxymap[", "fatal: ", "unknown flag: --no-such-option")
 	f.logged("bad command startup -- throttling")
 	if n := strings.Count(f.log(), "unknown flag"); n > 2 {
 		t.Errorf("%d processes were started", n)

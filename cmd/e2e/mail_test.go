@@ -87,7 +87,7 @@ func TestMail(t *testing.T) {
 	if out, status := p.postmap("-q", "x", "raft:secret"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table: %q, exit status %d", out, status)
 	}
-	p.logged("postfix/postraft-proxymap[", approveSecret)
+	p.logged("postfix/postraft_proxymap[", approveSecret)
 
 	// Deleting by postmap is seen by every node.
 	if out, status := p.postmap("-d", "alias@alias.test", "raft:virtual"); status != 0 {

@@ -24,8 +24,26 @@ func TestMasterCf_EditedByPostconf(t *testing.T) {
 	for _, service := range []string{"proxymap", "proxywrite"} {
 		command(t, "", "postconf", "-c", dir, "-Fe", service+"/unix/wakeup=0")
 		line, _ := command(t, "", "postconf", "-c", dir, "-M", service+"/unix")
-		if want := "postraft-proxymap -n " + service + " --passthrough " + service + "-local"; !strings.Contains(line, want) {
+		if want := "postraft_proxymap -n " + service + " --passthrough " + service + "-local"; !strings.Contains(line, want) {
 			t.Errorf("postconf has made of %q: %s", want, line)
 		}
+	}
+}
+
+// TestMasterCf_Upgraded ensures that postfix upgrade-configuration neither edits the lines of the example nor adds its own.
+func TestMasterCf_Upgraded(t *testing.T) {
+	t.Parallel()
+	needPostfix(t)
+	p := newPostfix(t, "/nowhere", 0)
+	p.configure()
+	copyFile(t, "../../ops/dist/postfix/master.cf.example", filepath.Join(p.config(), "master.cf"))
+	services := func() string {
+		out, _ := command(t, "", installed().command("postconf"), "-c", p.config(), "-M", "proxymap", "proxywrite", "proxywrite-local")
+		return out
+	}
+	before := services()
+	p.control("upgrade-configuration")
+	if after := services(); after != before || !strings.Contains(after, "--passthrough proxywrite-local") {
+		t.Errorf("before:\n%safter:\n%s", before, after)
 	}
 }

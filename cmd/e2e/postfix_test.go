@@ -227,7 +227,7 @@ func newPostfix(t *testing.T, runDir string, sink int) *postfix {
 	if err := os.CopyFS(filepath.Join(dir, "sbin"), os.DirFS(installed().daemons(t))); err != nil {
 		t.Fatal(err)
 	}
-	copyFile(t, program(t, "postraft-proxymap"), filepath.Join(dir, "sbin/postraft-proxymap"))
+	copyFile(t, program(t, "postraft-proxymap"), filepath.Join(dir, "sbin/postraft_proxymap"))
 	relay := fmt.Sprintf("smtp:[127.0.0.1]:%d", sink)
 	p.settings = map[string]string{
 		"queue_directory":                     filepath.Join(dir, "q"),
@@ -264,7 +264,7 @@ func newPostfix(t *testing.T, runDir string, sink int) *postfix {
 		"smtp_connection_cache_on_demand":     "no",
 	}
 	maps.Copy(p.settings, installed().settings())
-	p.master = masterCF{SMTP: p.smtp, Chroot: "n", Limit: "1", Wrapper: "postraft-proxymap", Options: " --run-dir " + runDir}
+	p.master = masterCF{SMTP: p.smtp, Chroot: "n", Limit: "1", Wrapper: "postraft_proxymap", Options: " --run-dir " + runDir}
 	return p
 }
 

@@ -1,9 +1,9 @@
 // Command postraft-proxymap is the front end of postraft: master(8) starts it for the proxymap and proxywrite services in
 // master.cf. It passes the listening socket of the service to the agent, which answers Postfix directly, and ends when the
-// agent ends. If there is no agent, it answers RETRY itself.
+// agent ends. If there is no agent, it answers RETRY itself. It is installed as postraft_proxymap: see master.Program.
 //
-//	proxymap   unix  -  -  n  -  1  postraft-proxymap -n proxymap --passthrough proxymap-local
-//	proxywrite unix  -  -  n  -  1  postraft-proxymap -n proxywrite --passthrough proxywrite-local
+//	proxymap   unix  -  -  n  -  1  postraft_proxymap -n proxymap --passthrough proxymap-local
+//	proxywrite unix  -  -  n  -  1  postraft_proxymap -n proxywrite --passthrough proxywrite-local
 //
 // It accepts the options of all Postfix daemons and these:
 //
@@ -20,6 +20,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"postraft/proxy/master"
 )
@@ -29,7 +30,7 @@ var version = "unknown"
 
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == "--version" {
-		fmt.Println("postraft-proxymap", version)
+		fmt.Println(filepath.Base(os.Args[0]), version)
 		return
 	}
 	os.Exit(start(os.Args))
@@ -40,7 +41,7 @@ func main() {
 func start(argv []string) int {
 	env, err := master.ReadEnvironment(os.Getenv)
 	if err == nil && !env.Managed {
-		fmt.Fprintln(os.Stderr, "postraft-proxymap:", master.ErrByHand)
+		fmt.Fprintln(os.Stderr, filepath.Base(argv[0])+":", master.ErrByHand)
 		return 64
 	}
 	opts, argsErr := master.ParseArgs(argv, "run-dir", "passthrough")

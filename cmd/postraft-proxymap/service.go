@@ -38,7 +38,7 @@ type service struct {
 
 // newLog returns a log with the format and the destination of the Postfix daemons.
 func newLog(env master.Environment, opts master.Options) *master.Log {
-	log := &master.Log{Tag: env.LogTag, Process: "postraft-proxymap", PID: os.Getpid(), PostlogHost: env.PostlogHost}
+	log := &master.Log{Tag: env.LogTag, Process: master.Program, PID: os.Getpid(), PostlogHost: env.PostlogHost}
 	if opts.Program != "" {
 		log.Process = opts.Process()
 	}
@@ -105,7 +105,7 @@ func (s *service) run() error {
 func (s *service) serveRetry(ctx context.Context, path string, hello *master.Hello, sockets []int, why error) error {
 	text := "clients are told to try again later: " + why.Error()
 	if !errors.Is(why, master.ErrRefused) {
-		text += "; start postraft, or name its run directory in master.cf: postraft-proxymap --run-dir DIR"
+		text += "; start postraft, or name its run directory in master.cf: postraft_proxymap --run-dir DIR"
 	}
 	s.warn(text)
 	server := proxy.New(proxy.Config{PatternsFile: filepath.Join(filepath.Dir(path), proxy.PatternsFile)})

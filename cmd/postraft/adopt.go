@@ -28,7 +28,7 @@ type adoption struct {
 	verify    bool   // --verify: only compare tables
 	lines     string // which lines to print alone: "change", "back" or "" for the whole plan
 
-	postfix     adopt.Postfix
+	postfix     proxy.Postfix
 	plan        *adopt.Plan
 	status      *ops.Status // nil if the agent was not reached
 	agentErr    error       // why status is nil
@@ -122,7 +122,7 @@ func (d *adoption) prepare() (err error) {
 	if d.opts.Names, err = tableNames(d.names); err != nil {
 		return err
 	}
-	d.postfix = adopt.Commands(d.configDir)
+	d.postfix = proxy.Commands(d.configDir)
 	d.stepsConfig = adopt.StepsConfig{ConfigDir: d.configDir, Approved: d.approved}
 	if d.runDir != ops.DefaultRunDir {
 		if d.stepsConfig.RunDir, err = filepath.Abs(d.runDir); err != nil {

@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"postraft/ops"
@@ -43,14 +41,11 @@ func (d *adoption) report() adoptReport {
 // notes returns the notes that do not belong to a single table.
 func (d *adoption) notes() []string {
 	notes := d.steps.Notes
-	program := filepath.Join(d.plan.Settings.Value("daemon_directory"), "postraft-proxymap")
-	if _, err := os.Stat(program); err != nil && len(d.steps.FrontEnd) > 0 {
-		notes = append(notes, fmt.Sprintf("%s is missing: install it before the change, with the package or make install", program))
-	}
 	if d.leave {
 		return append(notes, "what changes in a raft table from now on is not in the files: postraft table diff NAME FILE shows it",
 			"after the change nothing on this host asks postraft any more: postraft leave ends its membership in the cluster")
 	}
+	notes = append(notes, d.plan.Settings.FrontEndNotes(d.steps)...)
 	var watched []string
 	for _, t := range d.plan.Verified() {
 		if s := t.Source; s != nil && s.Kind == adopt.SourceText && len(s.Warnings) == 0 && t.State != adopt.Differs && !s.Aliases {

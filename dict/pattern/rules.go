@@ -3,6 +3,7 @@ package pattern
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -75,6 +76,11 @@ func compile(typ string, text []byte, lenient bool) (*Rules, []dict.Problem, err
 
 // Len returns the number of rules, without IF and ENDIF.
 func (r *Rules) Len() int { return r.rules }
+
+// Substitutes reports whether a rule has $number in its result.
+func (r *Rules) Substitutes() bool {
+	return r.expr != nil && slices.ContainsFunc(r.expr.rules, func(rule exprRule) bool { return rule.result.highestGroup > 0 })
+}
 
 // Match looks up a key. The caller must not modify the value. Of the flags only dict.NoRegSub has an effect: rules with
 // $number in their result are ignored.

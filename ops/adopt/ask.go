@@ -46,7 +46,7 @@ const (
 var errNoAnswer = errors.New("no answer in time; if Postfix asks proxymap(8) for the table, see the mail log")
 
 // lookupPostfix looks up keys in a Postfix table with postmap -q -. All keys must be askable.
-func lookupPostfix(ctx context.Context, postfix Postfix, table string, keys []string) ([]Answer, error) {
+func lookupPostfix(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout+time.Duration(len(keys))*keyTimeout, errNoAnswer)
 	defer cancel()
 	out, said, err := postfix(ctx, "postmap", strings.NewReader(strings.Join(keys, "\n")+"\n"), "-q", "-", table)

@@ -15,7 +15,7 @@ import (
 
 // loadFixed reads a table with fixed keys. It uses the text file if the database has the same entries, otherwise the
 // database.
-func loadFixed(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*Source, error) {
+func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
 	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !utf8}
 	if dict.DatabaseSuffix(name.Type) == "" { // Postfix reads the text itself
 		return readText(name.Map, opts)
@@ -98,13 +98,17 @@ func cutKey(line, ends string) (key, rest string) {
 var errNoListing = errors.New("databases of this type cannot be listed")
 
 // listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds.
-func listDatabase(ctx context.Context, postfix Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
+func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
 	out, said, err := postfix(ctx, "postmap", nil, "-s", name.String())
 	if err != nil {
 		if strings.Contains(said, "sequence operation is not supported") { // dict_alloc.c
 			return nil, errNoListing
 		}
 		return nil, proxy.CommandError("postmap", said, err)
+	}
+	typ, err := postfix.DatabaseType(ctx, name)
+	if err != nil {
+		return nil, err
 	}
 	var text bytes.Buffer
 	w := dict.NewSourceWriter(&text) // the listing itself is no source text: a key can begin with #, for example
@@ -116,7 +120,7 @@ func listDatabase(ctx context.Context, postfix Postfix, name dict.Name, opts dic
 			w.Entry([]byte(key), []byte(value)) // a bytes.Buffer does not fail
 		}
 	}
-	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(name.Type), text.Bytes(), opts)
+	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text.Bytes(), opts)
 	if err != nil {
 		return nil, fmt.Errorf("a raft table cannot have all entries that postmap -s %s lists: %w", name, err)
 	}

@@ -9,10 +9,11 @@ import (
 	"postraft/fsm"
 	"postraft/ops"
 	"postraft/ops/tables"
+	"postraft/proxy"
 )
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read, or is private.
-func (p *Plan) Load(ctx context.Context, postfix Postfix) error {
+func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 	for _, t := range p.Tables {
 		if t.Cache || t.StaysBecause != "" {
 			continue
@@ -27,6 +28,9 @@ func (p *Plan) Load(ctx context.Context, postfix Postfix) error {
 			t.Notes = append(t.Notes, err.Error())
 		case err != nil:
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
+		case p.gainsRules(t):
+			t.exclude("Postfix skips its rules with $number here, and would use them behind proxy:",
+				"remove these rules, or write proxy: before the table if they shall route mail")
 		case t.Source.Private && !t.chosenByName:
 			t.exclude(fmt.Sprintf("private: others may not read %s", t.Source.File),
 				fmt.Sprintf("every Postfix process can ask for a raft table; --only %s shares it all the same", t.Name))

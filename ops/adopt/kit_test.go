@@ -103,7 +103,7 @@ func newClient(t *testing.T) *ops.Client {
 type genuine struct {
 	t       *testing.T
 	dir     string
-	postfix Postfix
+	postfix proxy.Postfix
 }
 
 func newGenuine(t *testing.T, lines ...string) *genuine {
@@ -112,7 +112,7 @@ func newGenuine(t *testing.T, lines ...string) *genuine {
 		t.Skip("NOT RUN: there is no Postfix")
 	}
 	dir := t.TempDir()
-	g := &genuine{t, dir, Commands(dir)}
+	g := &genuine{t, dir, proxy.Commands(dir)}
 	g.write("main.cf", strings.Join(append([]string{"compatibility_level = 3.6", "myhostname = mx.test",
 		"mynetworks = 127.0.0.0/8"}, lines...), "\n")+"\n")
 	g.write("master.cf", "smtp inet n - n - - smtpd\nproxymap unix - - n - - proxymap\n")
@@ -142,7 +142,7 @@ func (g *genuine) postmap(program, table string) {
 }
 
 // scripted returns a Postfix that answers as it is told.
-func scripted(answer func(command string, args []string, stdin string) (out, said string, err error)) Postfix {
+func scripted(answer func(command string, args []string, stdin string) (out, said string, err error)) proxy.Postfix {
 	return func(_ context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
 		in := []byte{}
 		if stdin != nil {

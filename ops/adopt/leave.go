@@ -17,6 +17,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/fsm"
 	"postraft/ops"
+	"postraft/proxy"
 	"postraft/proxy/master"
 )
 
@@ -126,7 +127,7 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 }
 
 // CompareFiles compares the former tables, as they are now, with the raft tables.
-func (p *Plan) CompareFiles(ctx context.Context, postfix Postfix, client *ops.Client) error {
+func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, client *ops.Client) error {
 	for _, t := range p.Tables {
 		if t.Cache {
 			continue
@@ -190,12 +191,12 @@ func (p *Plan) spareAliasFile(t *Table) {
 
 // Export writes the entries of the raft tables to the files of the former tables. It keeps the old files under other names.
 // Postfix does not use the former tables yet, so an Export that fails can be repeated.
-func (p *Plan) Export(ctx context.Context, postfix Postfix, client *ops.Client, configDir string) error {
+func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, client *ops.Client, configDir string) error {
 	for _, t := range p.Tables {
 		if t.Cache || t.State == Equal {
 			continue
 		}
-		if err := t.keepFiles(); err != nil {
+		if err := t.keepFiles(ctx, postfix); err != nil {
 			return err
 		}
 		m := ops.Mirror{Table: t.Raft, Target: t.Name, Node: client, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
@@ -216,7 +217,7 @@ func (p *Plan) Export(ctx context.Context, postfix Postfix, client *ops.Client, 
 }
 
 // exportError returns the error for a table that was written and still differs. It names the entries.
-func (p *Plan) exportError(ctx context.Context, postfix Postfix, client *ops.Client, t *Table) (err error) {
+func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, client *ops.Client, t *Table) (err error) {
 	if t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8()); err != nil {
 		return ops.Errorf(ops.Retry, "%s was written, and cannot be read: %v", t.Name, err)
 	}
@@ -229,9 +230,13 @@ func (p *Plan) exportError(ctx context.Context, postfix Postfix, client *ops.Cli
 }
 
 // keepFiles gives the files of a table a second name. Postfix can look up keys in them under that name.
-func (t *Table) keepFiles() error {
+func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
+	typ, err := postfix.DatabaseType(ctx, t.Name)
+	if err != nil {
+		return err
+	}
 	second := t.Name.Map + time.Now().UTC().Format(".20060102T150405Z")
-	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(t.Name.Type)}) {
+	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
 		switch err := os.Link(t.Name.Map+suffix, second+suffix); {
 		case err == nil:
 			t.Notes = append(t.Notes, fmt.Sprintf("what was in %s is in %s", t.Name.Map+suffix, second+suffix))
@@ -256,7 +261,7 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 	var unused []string
 	for _, name := range p.Settings.proxymapServices() {
 		now, _ := p.Settings.service(name + "/unix")
-		if now.command() != frontEnd {
+		if !now.isFrontEnd() {
 			continue
 		}
 		line := p.Settings.stockService(name)

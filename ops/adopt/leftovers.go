@@ -14,15 +14,17 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops"
+	"postraft/proxy"
 )
 
 // Leftovers returns notes about the files that Postfix needs after the way back and that still depend on postraft. The notes
 // are no Steps, because a running agent would write its mirrors again.
-func (p *Plan) Leftovers(ctx context.Context, postfix Postfix, c StepsConfig, mirrors []ops.MirrorState) (notes []string) {
+func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConfig, mirrors []ops.MirrorState) (notes []string) {
 	agent := ownerOf(filepath.Join(cmp.Or(c.RunDir, ops.DefaultRunDir), "admin.sock"))
 	var owned []string
 	for _, table := range p.remainingTables(mirrors) {
-		for _, path := range []string{filepath.Dir(table.Map), table.Map, table.Map + dict.DatabaseSuffix(table.Type)} {
+		typ, _ := postfix.DatabaseType(ctx, table) // after an error, the note has the usual file
+		for _, path := range []string{filepath.Dir(table.Map), table.Map, table.Map + dict.DatabaseSuffix(cmp.Or(typ, table.Type))} {
 			if agent != 0 && ownerOf(path) == agent && !slices.Contains(owned, Quote(path)) {
 				owned = append(owned, Quote(path))
 			}

@@ -83,10 +83,11 @@ type Use struct {
 	Inside       string `json:"inside,omitempty"`        // the pipemap or unionmap that contains it
 	StaysBecause string `json:"stays_because,omitempty"` // why the table has to stay in this place; empty if it can be replaced
 
-	help    string          // see policy
-	cache   bool            // see policy
-	note    string          // see policy
-	mention *maincf.Mention // where the value has it; nil if only the expanded value does
+	help     string          // see policy
+	cache    bool            // see policy
+	note     string          // see policy
+	noRegSub bool            // see refusesSubstitution
+	mention  *maincf.Mention // where the value has it; nil if only the expanded value does
 }
 
 // NewPlan finds the tables and decides which can become raft tables. It knows only the configuration, not the content of
@@ -172,11 +173,15 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 		u.help = "put the value into a parameter of main.cf, and refer to that"
 	}
 	own := p.policy(place.Param)
-	u.cache, u.note = own.cache, own.note
+	u.cache, u.note, u.noRegSub = own.cache, own.note, refusesSubstitution(place.Param)
 	if u.StaysBecause == "" {
 		u.StaysBecause, u.help = own.staysBecause, own.help
 	}
 	for _, referrer := range referrers {
+		if place.Service == "" && !strings.Contains(referrer.expanded, text) {
+			continue // a condition leaves the reference out, as $mydestination in the default of relay_domains
+		}
+		u.noRegSub = u.noRegSub || refusesSubstitution(referrer.Param)
 		other := p.policy(referrer.Param)
 		u.cache = u.cache || other.cache
 		u.note = cmp.Or(u.note, other.note)
@@ -194,6 +199,11 @@ func (p *Plan) decide() {
 		switch {
 		case stays != "" && (share < 0 || !canFollow(t.Name)):
 			t.exclude(stays, help)
+			for _, u := range t.Uses {
+				if t.Name.Type == dict.RaftType && u.StaysBecause != "" && u.mention != nil && u.Place.Service == "" {
+					t.Notes = append(t.Notes, fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
+				}
+			}
 		case share < 0:
 			t.exclude(t.Uses[0].StaysBecause, t.Uses[0].help)
 		default:

@@ -50,6 +50,8 @@ func TestPlan_Outcomes(t *testing.T) {
 			[]string{"hash:/a: not chosen", "cidr:/nets: nets"}},
 		{[]string{"virtual_alias_maps = proxy:unionmap:{hash:/v,pipemap:{lmdb:/w inline:{a=b}}}", "relocated_maps = hash:/v"},
 			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: in the configuration"}},
+		{[]string{"a = debug:hash:/a debug:proxy:raft:x proxy:debug:hash:/b", "non_bdb_custom_mapping = texthash:/n"}, Options{},
+			[]string{"hash:/a: a", "raft:x: a raft table", "hash:/b: inside a table", "texthash:/n: Postfix opens it before"}},
 		{[]string{"type = lmdb", "default address_verify_map = $type:/var/v"}, Options{Caches: true}, []string{"lmdb:/var/v: v"}},
 		{[]string{"sql = proxy:mysql:/sql/", "a = unionmap:{${sql}a.cf,${sql}b.cf}"}, Options{},
 			[]string{"mysql:/sql/a.cf: a", "mysql:/sql/b.cf: b"}},
@@ -185,7 +187,7 @@ postconf -e 'virtual_alias_maps = proxy:hash:/v proxy:raft:w'`},
 // TestSteps_Approval ensures that what proxymap would deny is added to its list, and taken from it on the way back.
 func TestSteps_Approval(t *testing.T) {
 	p := plan(t, Options{Caches: true}, "smtpd_data_restrictions = check_sender_access hash:/s",
-		"address_verify_map = btree:/var/cache", "postscreen_access_list = cidr:/c")
+		"address_verify_map = btree:/var/cache", "smtpd_etrn_restrictions = cidr:/c")
 	var asked []string
 	s, err := p.Steps(t.Context(), p.Shared(), StepsConfig{RunDir: "/r", ConfigDir: "/c d",
 		Approved: func(_ context.Context, overrides []string) (read, write func(string) bool, err error) {
@@ -229,7 +231,7 @@ func TestSteps_Master(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const program = "postraft-proxymap --run-dir /run/x"
+	const program = "postraft_proxymap --run-dir /run/x"
 	for _, test := range []struct {
 		got  []string
 		want string
@@ -256,9 +258,13 @@ postconf -MX proxywrite-local/unix`},
 	}
 	done := plan(t, Options{}, "virtual_alias_maps = hash:/v", "service x unix - - n - - x", "default proxymap_service_name = x")
 	done.Settings.services = []service{{"x/unix", strings.Fields("x unix - - n - 1 postraft-proxymap")},
-		{"proxywrite/unix", strings.Fields("proxywrite unix - - n - 1 /usr/lib/postraft-proxymap")}}
+		{"proxywrite/unix", strings.Fields("proxywrite unix - - n - 1 /usr/lib/postraft1proxymap")}}
 	if s, err := done.Steps(t.Context(), done.Shared(), StepsConfig{Approved: approveAll}); err != nil || len(s.FrontEnd) != 0 {
 		t.Errorf("with the front end there: %q, %v", s.FrontEnd, err)
+	}
+	if notes := done.Settings.FrontEndNotes(newSteps()); len(notes) != 3 ||
+		!strings.Contains(notes[0], "has postraft-proxymap: write postraft_proxymap") || !strings.Contains(notes[1], "postraft1") {
+		t.Errorf("with former names: %q", notes)
 	}
 }
 

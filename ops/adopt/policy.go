@@ -1,9 +1,11 @@
 package adopt
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/proxy"
 )
 
 const (
@@ -47,6 +49,7 @@ const (
 	helpMirror = "a mirror can keep the file equal to a raft table: mirror in postraft.cf(5)"
 	hostCache  = "a cache of this host"
 	runByUsers = "read by commands that run as the calling user, who cannot connect to proxymap(8)"
+	endsList   = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 	eachLine   = "asked once for each line of each message"
 )
 
@@ -63,6 +66,12 @@ var policies = map[string]policy{
 	"authorized_submit_users": {staysBecause: runByUsers, help: helpMirror},
 	"local_login_sender_maps": {staysBecause: runByUsers, help: helpMirror},
 	"tls_server_sni_maps":     {staysBecause: "made with postmap -F: it holds keys"},
+
+	"fast_flush_domains": {staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
+		help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty"},
+	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before it knows proxy:", help: helpMirror},
+	"postscreen_access_list":     {staysBecause: endsList, help: helpMirror},
+	"postscreen_dnsbl_reply_map": {staysBecause: "postscreen(8) does not start when a lookup fails", help: helpMirror},
 
 	"address_verify_map":        {cache: true, note: "old entries expire: set address_verify_cache_cleanup_interval = 0"},
 	"postscreen_cache_map":      {cache: true, note: "old entries expire: set postscreen_cache_cleanup_interval = 0"},
@@ -88,5 +97,31 @@ func (p *Plan) policy(param string) policy {
 			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport; see that no transport table names it"}
 		}
 	}
+	if param == "mynetworks" && p.Settings.screensAfterMynetworks() {
+		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror}
+	}
 	return policies[param]
+}
+
+// screensAfterMynetworks reports whether a postscreen_access_list goes on after permit_mynetworks.
+func (s *Settings) screensAfterMynetworks() bool {
+	return slices.ContainsFunc(s.places, func(place *Place) bool {
+		if place.Param != "postscreen_access_list" {
+			return false
+		}
+		words := dict.Words(strings.ToLower(place.expanded))
+		return len(words) > 1 && slices.Contains(words[:len(words)-1], "permit_mynetworks")
+	})
+}
+
+// refusesSubstitution reports whether Postfix skips the rules with $number in the tables of a parameter.
+func refusesSubstitution(param string) bool {
+	return slices.Contains([]string{"transport_maps", "sender_dependent_relayhost_maps", "sender_dependent_default_transport_maps",
+		"mailbox_transport_maps", "fallback_transport_maps"}, strings.TrimPrefix(param, "address_verify_"))
+}
+
+// gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
+func (p *Plan) gainsRules(t *Table) bool {
+	return t.rules != nil && t.rules.Substitutes() && !proxy.AtLeast(p.Settings.Value("mail_version"), 3, 11) &&
+		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" })
 }

@@ -1,10 +1,8 @@
 package adopt
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,19 +10,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/proxy"
 )
-
-// A Postfix runs postconf or postmap for a Postfix instance. said is what the command wrote to standard error. err is an
-// *exec.ExitError if the exit status was not 0.
-type Postfix func(ctx context.Context, command string, stdin io.Reader, args ...string) (stdout []byte, said string, err error)
-
-// Commands runs the commands of the installed Postfix. An empty configDir means postconf's default.
-func Commands(configDir string) Postfix {
-	return func(ctx context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
-		var stdout bytes.Buffer
-		said, err := proxy.RunPostfix(ctx, configDir, command, stdin, &stdout, args...)
-		return stdout.Bytes(), said, err
-	}
-}
 
 // A Place is a parameter of main.cf, or a parameter that master.cf overrides for one service with -o.
 type Place struct {
@@ -69,7 +54,7 @@ type Settings struct {
 }
 
 // Read reads the settings with postconf(1).
-func Read(ctx context.Context, postfix Postfix) (*Settings, error) {
+func Read(ctx context.Context, postfix proxy.Postfix) (*Settings, error) {
 	output := map[string]string{}
 	for _, option := range []string{"", "-x", "-d", "-P", "-Px", "-M"} {
 		out, said, err := postfix(ctx, "postconf", nil, strings.Fields(option)...)

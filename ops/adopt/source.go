@@ -61,7 +61,7 @@ func (s *Source) keys() iter.Seq[string] {
 }
 
 // load reads the content of a table.
-func load(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*Source, error) {
+func load(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
 	if !filepath.IsAbs(name.Map) {
 		return nil, errors.New("its name is relative, and the directory depends on the program; write it with the whole path")
 	}
@@ -86,7 +86,7 @@ func load(ctx context.Context, postfix Postfix, name dict.Name, utf8 bool) (*Sou
 
 // loadPatterns reads a pattern table. Postfix and postraft both skip bad lines with a warning. If they do not skip the
 // same lines, the table cannot be imported.
-func loadPatterns(ctx context.Context, postfix Postfix, name dict.Name) (*Source, error) {
+func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*Source, error) {
 	text, err := os.ReadFile(name.Map)
 	if err != nil {
 		return nil, err
@@ -121,13 +121,14 @@ func loadPatterns(ctx context.Context, postfix Postfix, name dict.Name) (*Source
 	}, nil
 }
 
-var warnedLine = regexp.MustCompile(`, line (\d+): `)
+var warnedLine = regexp.MustCompile(`(/main\.cf)?, line (\d+): `)
 
 // warnedLines returns the numbers of the lines for which Postfix logged a warning.
 func warnedLines(said string) (lines []int) {
 	for _, m := range warnedLine.FindAllStringSubmatch(said, -1) {
-		n, _ := strconv.Atoi(m[1])
-		lines = append(lines, n)
+		if n, _ := strconv.Atoi(m[2]); m[1] == "" { // postmap also warns of a parameter that main.cf sets twice
+			lines = append(lines, n)
+		}
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines)

@@ -212,8 +212,6 @@ func (c StepsConfig) set(place *Place, value string) string {
 // withCommas separates the words of a list by commas instead of white space, which postconf does not accept in master.cf.
 func withCommas(value string) string { return strings.Join(dict.Words(value), ",") }
 
-const frontEnd = "postraft-proxymap"
-
 // proxymapServices returns the names of the services of proxymap(8): the one that reads, and the one that also writes.
 func (s *Settings) proxymapServices() []string {
 	return []string{s.Value("proxymap_service_name"), s.Value("proxywrite_service_name")}
@@ -249,7 +247,7 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 		if !there {
 			old.fields = p.Settings.stockService(name)
 		}
-		if old.command() == frontEnd {
+		if old.isFrontEnd() {
 			continue
 		}
 		s.Back = append(s.Back, c.setService(old.fields))
@@ -258,7 +256,7 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 			s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{local}, old.fields[1:], []string{"-n", name})))
 			s.Back = append(s.Back, c.postconf("-MX", Quote(local+"/unix")))
 		}
-		program := []string{frontEnd}
+		program := []string{p.Settings.frontEnd()}
 		for _, option := range p.Settings.overrides(name) { // postconf(1) sees -o only before the other options
 			if strings.ContainsAny(option, dict.Blanks) {
 				option = "{" + option + "}"

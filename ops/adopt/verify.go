@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops"
+	"postraft/proxy"
 )
 
 // A Check is the result of looking up the same keys in a Postfix table and in its replacement.
@@ -43,7 +44,7 @@ const (
 
 // Verify looks up the same keys in each shared Postfix table and its raft table, if that has the entries by now. A kept
 // raft table is known to differ: there the entries of the Postfix table answer, as postraft has read them.
-func (p *Plan) Verify(ctx context.Context, postfix Postfix, client *ops.Client) error {
+func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, client *ops.Client) error {
 	var all []*Source
 	for _, t := range p.Shared() {
 		if t.Source != nil {
@@ -111,7 +112,7 @@ func ParsePair(word string) (*Pair, error) {
 func (p *Pair) NeedsAlias() bool { return p.New == "proxy:"+p.Old }
 
 // VerifyPairs looks up the same keys in both tables of each pair.
-func VerifyPairs(ctx context.Context, postfix Postfix, pairs []*Pair, utf8 bool) error {
+func VerifyPairs(ctx context.Context, postfix proxy.Postfix, pairs []*Pair, utf8 bool) error {
 	var all []*Source
 	for _, pair := range pairs {
 		name, err := dict.ParseName(pair.Old)

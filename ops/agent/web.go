@@ -13,6 +13,7 @@ import (
 func (g *agent) Status() ops.Status {
 	s := ops.NewStatus(g.node)
 	s.AddProxymap(g.node, g.proxy.Counts())
+	s.Warnings = append(s.Warnings, g.frontEnds.Warnings()...)
 	aliases := g.proxy.Aliases()
 	for _, asked := range slices.Sorted(maps.Keys(aliases)) {
 		s.Aliases = append(s.Aliases, ops.Alias{Name: asked, Table: aliases[asked]})

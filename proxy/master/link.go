@@ -20,6 +20,7 @@ const (
 // A Hello has what the agent must know about a front end.
 type Hello struct {
 	Service     string   // name in master.cf
+	Program     string   // name of the command in master.cf, without its directory
 	PID         int      // process ID of the front end
 	ConfigDir   string   // configuration directory of the Postfix instance
 	Write       bool     // allow updates and deletes
