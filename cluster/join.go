@@ -142,8 +142,8 @@ func (n *Node) mayRelyOnPledge(ctx context.Context, coordinator string) bool {
 	return alive && (n.peers.ask(ctx, coordinator, m.Address, askStatus, nil, &s) != nil || !s.Releases)
 }
 
-// releasesPledges reports whether all attempts of this node to form a cluster have failed. The order of the conditions matters: an
-// attempt ends only after it has written the configuration, unless the node ends.
+// releasesPledges reports whether all attempts of this node to form a cluster have failed. The order of the conditions matters:
+// an attempt ends only after it has written the configuration, unless the node ends.
 func (n *Node) releasesPledges() bool {
 	return !n.forming.coordinates.Load() && !n.raft.formed() && n.ctx.Err() == nil
 }

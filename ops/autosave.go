@@ -107,7 +107,8 @@ func (a *AutoSnapshots) saveIfDue(ctx context.Context, s *cluster.Status) error 
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	path := filepath.Join(a.Dir, "postraft-"+now.UTC().Format(snapshotTime)+"-"+tables+".snapshot")
-	if err := private.ReplaceFile(path, a.unfinished(), func(f *os.File) error { return a.Source.SaveSnapshot(ctx, f) }); err != nil {
+	save := func(f *os.File) error { return a.Source.SaveSnapshot(ctx, f) }
+	if err := private.ReplaceFile(path, a.unfinished(), save); err != nil {
 		return err
 	}
 	a.set(func(s *SnapshotState) { s.Saved, s.Current = s.Saved+1, now })
