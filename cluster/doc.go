@@ -17,8 +17,8 @@
 // # Writes
 //
 // A node collects waiting writes into one command and sends it to the leader. Each node has one command under way at a time
-// (queue.go, write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader, and the
-// state machine uses the ID to apply it only once. The node answers when its own state machine has applied the entry.
+// (queue.go, write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader,
+// and the state machine uses the ID to apply it only once. The node answers when it has applied the entry.
 //
 // # Members
 //
