@@ -6,16 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
-)
 
-// pageSize is how many entries an LDAP server returns at a time. Active Directory returns at most 1000.
-const pageSize = 1000
+	"postraft/dict"
+)
 
 // readLDAP reads the entries that match dump_filter from the first server that accepts a connection. Each value of
 // key_attribute is a key, and each value of the result attributes a value, as in ldap_table(5).
@@ -25,11 +24,11 @@ func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) e
 			return errors.New(name + " cannot be followed")
 		}
 	}
-	if f.settings["bind"] == "sasl" {
-		return errors.New("bind = sasl cannot be used")
+	if strings.EqualFold(f.settings["bind"], "sasl") {
+		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
 	}
-	if f.settings["key_attribute"] == "" || strings.Contains(f.settings["search_base"], "%") {
-		return errors.New("want key_attribute, and a search_base without %")
+	if f.settings["key_attribute"] == "" || strings.Contains(strings.ReplaceAll(f.settings["search_base"], "%%", ""), "%") {
+		return errors.New("want key_attribute, and a search_base without a part of the key")
 	}
 	var failed error
 	for _, server := range f.words("server_host", "localhost") {
@@ -40,7 +39,7 @@ func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) e
 		}
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { conn.Close() })()
-		if err := f.searchLDAP(conn, add); err != nil {
+		if err := f.newLDAPSearch(conn, add).readAll(); err != nil {
 			return fmt.Errorf("%s: %w", server, err)
 		}
 		return nil
@@ -48,80 +47,81 @@ func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) e
 	return failed
 }
 
-// dialLDAP connects to a server, which is a host or a URL, and binds.
-func (f *file) dialLDAP(ctx context.Context, server string) (*ldap.Conn, error) {
-	if !strings.Contains(server, "://") {
-		if _, _, err := net.SplitHostPort(server); err != nil {
-			server = net.JoinHostPort(server, cmp.Or(f.settings["server_port"], "389"))
-		}
-		server = "ldap://" + server
+// ldapResults returns the attributes that have the values. Without special_result_attribute, each entry is a leaf.
+func (f *file) ldapResults() []string {
+	results, ok := f.settings["result_attribute"]
+	if !ok {
+		results = "maildrop"
 	}
-	address, err := url.Parse(server)
-	if err != nil {
-		return nil, err
-	}
-	config, err := f.tls("tls_ca_cert_file", "tls_cert", "tls_key", address.Hostname(), f.isYes("tls_require_cert"))
-	if err != nil {
-		return nil, err
-	}
-	conn, err := ldap.DialURL(server, ldap.DialWithDialer(&net.Dialer{Timeout: connectTimeout}), ldap.DialWithTLSConfig(config))
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { conn.Close() })() // StartTLS and Bind have no limit of their own
-	if f.isYes("start_tls") {
-		err = conn.StartTLS(config)
-	}
-	if bind := f.settings["bind"]; err == nil && bind != "no" && bind != "none" && f.settings["bind_dn"] != "" {
-		err = conn.Bind(f.settings["bind_dn"], f.settings["bind_pw"])
-	}
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return conn, nil
+	return dict.Words(results + " " + f.settings["leaf_result_attribute"])
 }
 
-// searchLDAP reads all pages of the result.
-func (f *file) searchLDAP(conn *ldap.Conn, add func(key, value []byte) error) error {
-	key, results := f.settings["key_attribute"], f.words("result_attribute", "maildrop")
-	results = append(results, f.words("leaf_result_attribute", "")...)
-	scope, ok := map[string]int{"": ldap.ScopeWholeSubtree, "sub": ldap.ScopeWholeSubtree, "one": ldap.ScopeSingleLevel,
-		"base": ldap.ScopeBaseObject}[f.settings["scope"]]
-	if !ok {
-		return errors.New("want scope = sub, one or base")
+// ldapRequest returns a search for the result attributes. Like Postfix, it uses the default for an unknown scope or dereference.
+func (f *file) ldapRequest(filter string) *ldap.SearchRequest {
+	request := &ldap.SearchRequest{BaseDN: strings.ReplaceAll(f.settings["search_base"], "%%", "%"),
+		Scope: ldap.ScopeWholeSubtree, Filter: strictFilter(filter), Attributes: f.ldapResults()}
+	switch strings.ToLower(f.settings["scope"]) {
+	case "one":
+		request.Scope = ldap.ScopeSingleLevel
+	case "base":
+		request.Scope = ldap.ScopeBaseObject
 	}
-	page := ldap.NewControlPaging(pageSize)
-	for {
-		found, err := conn.Search(ldap.NewSearchRequest(f.settings["search_base"], scope, ldap.NeverDerefAliases, 0, 0, false,
-			strictFilter(f.settings["dump_filter"]), append([]string{key}, results...), []ldap.Control{page}))
-		if err != nil {
-			return err
-		}
-		for _, entry := range found.Entries {
-			for _, k := range entry.GetEqualFoldRawAttributeValues(key) {
-				k = bytes.Join(bytes.Fields(k), []byte(" ")) // what a server compares, see RFC 4518, section 2.6.1
-				k, ok := cutPrefixFold(k, f.settings["key_prefix"])
-				if !ok {
-					continue
+	if n, _ := strconv.Atoi(f.settings["dereference"]); n > 0 && n <= ldap.DerefAlways {
+		request.DerefAliases = n
+	}
+	return request
+}
+
+// ldapRows returns a function that passes the keys and values of an entry to add.
+func (f *file) ldapRows(add func(key, value []byte) error) func(*ldap.Entry) error {
+	results := f.ldapResults()
+	limit, _ := strconv.Atoi(cmp.Or(f.settings["size_limit"], f.settings["expansion_limit"]))
+	entries := map[string]int{} // by key; empty without a limit
+	return func(entry *ldap.Entry) error {
+		values := attributeValues(entry, results...)
+		for _, key := range f.ldapKeys(entry) {
+			if limit > 0 {
+				if entries[string(key)]++; entries[string(key)] > limit {
+					return fmt.Errorf("%s shares a key with other entries, and size_limit (or else expansion_limit) allows only %d: "+
+						"change the entries or the limit", entry.DN, limit)
 				}
-				for _, result := range results {
-					for _, value := range entry.GetEqualFoldRawAttributeValues(result) {
-						if err := add(k, value); err != nil {
-							return err
-						}
-					}
+			}
+			for _, value := range values {
+				value, _, _ = bytes.Cut(value, []byte{0}) // Postfix reads a C string
+				if err := add(key, value); err != nil {
+					return err
 				}
 			}
 		}
-		next, _ := ldap.FindControl(found.Controls, ldap.ControlTypePaging).(*ldap.ControlPaging)
-		if next == nil || len(next.Cookie) == 0 {
-			return nil
-		}
-		page.SetCookie(next.Cookie)
+		return nil
 	}
+}
+
+// ldapKeys returns the folded keys of an entry, each once.
+func (f *file) ldapKeys(entry *ldap.Entry) (keys [][]byte) {
+	for _, value := range attributeValues(entry, f.settings["key_attribute"]) {
+		if key, ok := cutPrefixFold(squeezeBlanks(value), f.settings["key_prefix"]); ok {
+			keys = append(keys, dict.Fold(key))
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// squeezeBlanks returns what a server compares, see RFC 4518, section 2.6.1.
+func squeezeBlanks(value []byte) []byte { return bytes.Join(bytes.Fields(value), []byte(" ")) }
+
+// attributeValues returns the values of the named attributes, also of those with options, such as cn;lang-de for cn.
+func attributeValues(entry *ldap.Entry, names ...string) (values [][]byte) {
+	for _, attribute := range entry.Attributes {
+		if slices.ContainsFunc(names, func(name string) bool {
+			options, ok := cutPrefixFold([]byte(attribute.Name), name)
+			return ok && (len(options) == 0 || options[0] == ';')
+		}) {
+			values = append(values, attribute.ByteValues...)
+		}
+	}
+	return values
 }
 
 // cutPrefixFold removes a prefix in upper or lower case, such as that of SMTP:info@example.com in proxyAddresses of Active
@@ -136,11 +136,15 @@ func cutPrefixFold(key []byte, prefix string) (rest []byte, ok bool) {
 // filterSpace matches the beginning or the end of a part of a filter, with white space. A value has its parentheses escaped.
 var filterSpace = regexp.MustCompile(`(\()\s*([&|!]?)\s*|(\))\s+`)
 
-// strictFilter returns a filter in the form of RFC 4515. Postfix's libldap also takes white space between the parts, and a single
-// condition without parentheses.
+// oldEscape matches a character that is escaped as in RFC 1960.
+var oldEscape = regexp.MustCompile(`\\[()*\\]`)
+
+// strictFilter returns a filter in the form of RFC 4515. Postfix's libldap also takes white space between the parts, a single
+// condition without parentheses, and old escapes.
 func strictFilter(filter string) string {
 	if !strings.HasPrefix(filter, "(") {
 		filter = "(" + filter + ")"
 	}
+	filter = oldEscape.ReplaceAllStringFunc(filter, func(s string) string { return ldap.EscapeFilter(s[1:]) })
 	return filterSpace.ReplaceAllString(filter, "$1$2$3")
 }
