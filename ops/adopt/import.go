@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -122,11 +123,7 @@ func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
 			err = client.ChangeTable(ctx, &fsm.Create{Table: t.Raft, Type: dict.TypeHash, MustNotExist: true,
 				Settings: dict.Settings{ExpireAfter: cacheLife}})
 		case !t.Cache:
-			opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
-			if t.State == Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
-				opts.UTF8, opts.NoUTF8 = !t.Source.noUTF8, t.Source.noUTF8
-			}
-			t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
+			err = p.importEntries(ctx, client, t)
 		}
 		if err != nil {
 			e := *ops.Classify(err)
@@ -136,4 +133,35 @@ func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
 		t.State = Equal
 	}
 	return nil
+}
+
+// importEntries fills the raft table of t. An agent or a node of version 1.0 refuses the setting NoUTF8. Then a table that does
+// not need the setting goes without.
+func (p *Plan) importEntries(ctx context.Context, client *ops.Client, t *Table) (err error) {
+	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
+	if t.State == Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
+		opts.UTF8, opts.NoUTF8 = !t.Source.noUTF8, t.Source.noUTF8
+	}
+	t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
+	if err == nil || !opts.NoUTF8 {
+		return err
+	}
+	if kind := ops.Classify(err).Kind; kind != ops.Refused && kind != ops.Config || t.Source.needsNoUTF8() {
+		return err
+	}
+	opts.NoUTF8 = false
+	t.Notes = append(t.Notes, "the raft table takes only UTF-8, as a node runs version 1.0; "+
+		"after the upgrade, postraft table import --no-utf8 changes that")
+	t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
+	return err
+}
+
+// needsNoUTF8 reports whether a key is not ASCII, or a value is not UTF-8.
+func (s *Source) needsNoUTF8() bool {
+	for key, value := range s.all {
+		if slices.ContainsFunc(key, func(c byte) bool { return c >= utf8.RuneSelf }) || !utf8.Valid(value) {
+			return true
+		}
+	}
+	return false
 }

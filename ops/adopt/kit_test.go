@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/maincf"
 	"postraft/ops"
@@ -80,12 +81,18 @@ func approveAll(context.Context, []string) (read, write func(string) bool, err e
 // newClient starts a node, and returns a client of its API.
 func newClient(t *testing.T) *ops.Client {
 	t.Helper()
+	return clientOf(t, clustertest.New(t, 1).Nodes[0].Node)
+}
+
+// clientOf serves the API of a node, and returns a client.
+func clientOf(t *testing.T, n *cluster.Node) *ops.Client {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	path, node := filepath.Join(dir, "s"), tables.Node{Node: clustertest.New(t, 1).Nodes[0].Node}
+	path, node := filepath.Join(dir, "s"), tables.Node{Node: n}
 	s, err := ops.Listen(ops.ServerConfig{Path: path, Node: node, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
