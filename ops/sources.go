@@ -33,6 +33,8 @@ type Sources struct {
 	states        []SourceState     // one for each table while this node leads, else nil
 	leaders       []SourceState     // states of the leader, as it has told them last
 	otherSettings map[string]string // result of settings on other nodes, by name of the node
+	losses        []loss            // of this node's readings, oldest first
+	stuck         []*reading        // readings that did not end when they were stopped
 }
 
 // A SourceTable is a table and the source that it follows.
@@ -64,11 +66,11 @@ func (s *Sources) Lead(ctx context.Context, n tables.Node) {
 	if n.WaitReady(ctx) != nil {
 		return
 	}
-	var reading sync.WaitGroup
+	var following sync.WaitGroup
 	for i := range s.List {
-		reading.Go(func() { s.follow(ctx, n, i) })
+		following.Go(func() { s.follow(ctx, n, i) })
 	}
-	reading.Wait()
+	following.Wait()
 	<-ctx.Done() // also without sources, so that compareSettings sees that this node leads
 }
 
@@ -183,9 +185,9 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 		version = old.Version
 	}
 	opts.Type, opts.Way, opts.IfVersion = n.TypeOf(t.Table, t.Type), fsm.WayServer, &version
-	content, err := t.Source.Read(ctx, opts.Type, rows)
+	content, err := s.read(ctx, t, opts.Type, rows)
 	if err != nil {
-		return r, sourceError(err)
+		return r, SourceError(err)
 	}
 	opts.MayBeEmpty, opts.UTF8 = !content.IsBlank(), true // a source folds its keys as Unicode
 	if !opts.NewVersion {                                 // Import would write to the raft log even if nothing differs
@@ -198,6 +200,9 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	}
 	r, err = n.Import(ctx, t.Table, opts, content.All())
 	logImport(s.Logger, t.Table, opts, r, err)
+	if err == nil && !opts.DryRun && !opts.Force {
+		s.warnOfLoss(r)
+	}
 	switch {
 	case errors.Is(err, fsm.ErrTooMuch):
 		err = Errorf(BadData, "%v", err).Advise("nothing was changed; if the source is right: postraft source sync %s --force", t.Table)
@@ -207,8 +212,8 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	return r, err
 }
 
-// sourceError says what an error of package source means for an operator.
-func sourceError(err error) error {
+// SourceError says what an error of package source means for an operator.
+func SourceError(err error) error {
 	var known *Error
 	switch {
 	case errors.As(err, &known):
@@ -262,6 +267,7 @@ func (s *Sources) Run(ctx context.Context, n tables.Node) {
 			s.mu.Unlock()
 		}
 		s.compareSettings(n.Status().Voters)
+		s.forgetLosses()
 	})
 }
 

@@ -43,6 +43,7 @@ func TestSources_TableMadeMeanwhile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &Sources{List: []SourceTable{{Table: "made", Source: from, Every: time.Minute}}, Logger: slog.New(slog.DiscardHandler)}
+	s.Warnings = &Warnings{Logger: s.Logger}
 	done := make(chan error)
 	go func() {
 		_, err := s.Sync(t.Context(), n, "made", tables.ImportOptions{}, new(atomic.Int64))

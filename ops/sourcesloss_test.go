@@ -1,0 +1,36 @@
+package ops
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"postraft/ops/tables"
+)
+
+// TestSources_LossLastsADay ensures that the oldest and the newest loss of a table are shown, each for a day.
+func TestSources_LossLastsADay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &Sources{Warnings: &Warnings{Logger: slog.New(slog.DiscardHandler)}}
+		for was := range uint64(3) {
+			s.warnOfLoss(tables.ImportResult{Table: "t", Removed: 11, Unchanged: 89, Was: was, Version: was + 1})
+			time.Sleep(time.Hour)
+		}
+		time.Sleep(20 * time.Hour)
+		for _, want := range []string{"0 --force2 --force", "2 --force", ""} {
+			s.forgetLosses()
+			got := ""
+			for _, text := range s.Warnings.Texts() {
+				_, version, _ := strings.Cut(text, "--at-version ")
+				got += version
+			}
+			if got != want {
+				t.Errorf("%q, want %q", got, want)
+			}
+			time.Sleep(2 * time.Hour)
+		}
+	})
+}
