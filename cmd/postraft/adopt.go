@@ -277,7 +277,7 @@ func (d *adoption) verifyPairs(ctx context.Context, args []string) error {
 	for _, p := range pairs {
 		equal = equal && p.Check.Equal()
 		if !d.json {
-			d.printCheck(p.New, p.Old, p.Check)
+			d.printCheck(p.New, p.Old, p.Check, shownDifferences)
 		}
 	}
 	if d.json {

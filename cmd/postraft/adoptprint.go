@@ -105,7 +105,7 @@ func (d *adoption) printResults() {
 	}
 	for _, t := range d.plan.Shared() {
 		if !t.Check.Equal() || d.imported && t.Check != nil && !t.IsKept() {
-			d.printCheck(t.Raft, t.Name.String(), t.Check)
+			d.printCheck(t.Raft, t.Name.String(), t.Check, shownDifferences)
 		}
 	}
 }
@@ -208,24 +208,24 @@ func (d *adoption) outcome(t *adopt.Table) string {
 	return name
 }
 
-// printCheck prints the result of the comparison of a Postfix table with its raft table.
-func (d *adoption) printCheck(name, old string, c *adopt.Check) {
+// printCheck prints the result of the comparison of a Postfix table with its raft table, and up to limit differences.
+func (a *app) printCheck(name, old string, c *adopt.Check, limit int) {
 	if c.Equal() {
-		fmt.Fprintf(d.out, "%s: %d keys asked of both, %d of them made to be absent: all answers are equal, %d of them a value\n",
+		fmt.Fprintf(a.out, "%s: %d keys asked of both, %d of them made to be absent: all answers are equal, %d of them a value\n",
 			name, c.Keys, c.Absent, c.Found)
 		return
 	}
 	if c.Error != "" {
-		fmt.Fprintf(d.out, "%s: NOT COMPARED: %s\n", name, c.Error)
+		fmt.Fprintf(a.out, "%s: NOT COMPARED: %s\n", name, c.Error)
 		return
 	}
-	fmt.Fprintf(d.out, "%s: %d of %d answers DIFFER\n", name, c.Differ, c.Keys)
-	for i, diff := range c.Differences {
-		if i == shownDifferences {
-			fmt.Fprintf(d.out, "    and %d more\n", c.Differ-i)
-			break
-		}
-		fmt.Fprintf(d.out, "    %q: %s says %s, %s says %s\n", diff.Key, old, diff.Postfix.Quoted(), name, diff.Raft.Quoted())
+	fmt.Fprintf(a.out, "%s: %d of %d answers DIFFER\n", name, c.Differ, c.Keys)
+	shown := c.Differences[:min(limit, len(c.Differences))]
+	for _, diff := range shown {
+		fmt.Fprintf(a.out, "    %q: %s says %s, %s says %s\n", diff.Key, old, diff.Postfix.Quoted(), name, diff.Raft.Quoted())
+	}
+	if more := c.Differ - len(shown); more > 0 {
+		fmt.Fprintf(a.out, "    and %d more\n", more)
 	}
 }
 

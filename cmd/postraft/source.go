@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/adopt"
 	"postraft/ops/tables"
+	"postraft/proxy"
 )
 
 func (a *app) sourceCmd() *cobra.Command {
@@ -18,7 +21,7 @@ reads them by itself.`,
 		Args: argCount(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.sourceListCmd(), a.sourceSyncCmd())
+	cmd.AddCommand(a.sourceListCmd(), a.sourceSyncCmd(), a.sourceCheckCmd())
 	return cmd
 }
 
@@ -79,5 +82,38 @@ this host's postraft.cf.`,
 	cmd.Flags().BoolVar(&opts.DryRun, "dry-run", false, "count what would change and change nothing")
 	cmd.Flags().BoolVar(&opts.Force, "force", false,
 		"even if that removes more entries than the table's --max-removal allows, or all of them")
+	return cmd
+}
+
+func (a *app) sourceCheckCmd() *cobra.Command {
+	var configDir string
+	cmd := &cobra.Command{
+		Use:   "check KIND:FILE [KEY...]",
+		Short: "Compare what a source reads with what Postfix finds by the same file",
+		Long: `Reads all entries from the SQL or LDAP server of the file, as a source does. Then postmap asks the server for up to 5000
+of these keys, for similar keys, and for each KEY. Exit 1 if an answer differs. It needs no agent and changes nothing.
+
+A key that the query for all entries misses is only noticed if you name it.`,
+		Example: "  postraft source check mysql:/etc/postraft/virtual.cf info@example.com",
+		Args:    argCount(1, 10000),
+		RunE: action(func(ctx context.Context, args []string) error {
+			r, err := adopt.CheckSource(ctx, proxy.Commands(configDir), args[0], args[1:])
+			if err != nil {
+				return err
+			}
+			if a.json {
+				err = printJSON(a.out, r)
+			} else {
+				_, err = fmt.Fprintf(a.out, "%s: %d entries\n", r.Source, r.Entries)
+				a.printCheck("the source", "Postfix", r.Check, r.Differ)
+			}
+			if err == nil && !r.Equal() {
+				err = errQuiet
+			}
+			return err
+		}),
+	}
+	cmd.Flags().StringVar(&configDir, "config-dir", "",
+		"configuration `directory` of the Postfix instance, instead of postconf's own")
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -75,6 +76,16 @@ func (s Source) Check() (err error) {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	return nil
+}
+
+// AsksForAll reports whether the source has a file with a query for all entries.
+func (s Source) AsksForAll() bool {
+	text, err := os.ReadFile(s.what)
+	if err != nil {
+		return false
+	}
+	f, _ := parseFile(s.what, text) // Read reports what is wrong with the file
+	return f != nil && f.settings[servers[s.kind].query] != ""
 }
 
 // Read returns the content for a table of this type. It adds to rows while it reads. If anything is missing, it returns an error.

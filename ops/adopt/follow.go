@@ -24,18 +24,27 @@ func canFollow(name dict.Name) bool {
 	return err == nil
 }
 
-// loadServer reads all entries of a table on an SQL or LDAP server, as the agent will. It uses the copy of the file if there is
-// one.
+// loadServer reads all entries of a table on an SQL or LDAP server, as the agent will.
 func loadServer(ctx context.Context, name dict.Name) (*Source, error) {
-	s := &Source{Kind: SourceServer, File: name.Map + copySuffix, Type: dict.TypeHash}
-	from, err := source.Parse(name.Type + ":" + s.File)
-	if _, missing := os.Stat(s.File); errors.Is(missing, fs.ErrNotExist) {
-		from, err = source.FromQuery(name.Type, name.Map, s.File)
-	}
+	from, err := copyOf(name)
 	if err != nil {
 		return nil, err
 	}
-	s.copy = from.Text
+	return readServer(ctx, from)
+}
+
+// copyOf returns the source for the copy of a table's file. If there is no copy yet, the source has the text for it.
+func copyOf(name dict.Name) (source.Source, error) {
+	path := name.Map + copySuffix
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return source.FromQuery(name.Type, name.Map, path)
+	}
+	return source.Parse(name.Type + ":" + path)
+}
+
+func readServer(ctx context.Context, from source.Source) (*Source, error) {
+	_, file, _ := strings.Cut(from.String(), ":")
+	s := &Source{Kind: SourceServer, File: file, Type: dict.TypeHash, copy: from.Text}
 	content, err := from.Read(ctx, s.Type, new(atomic.Int64))
 	if err != nil {
 		return nil, err

@@ -40,6 +40,7 @@ type Source struct {
 
 	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
 	textKeys []string // the first word of each line of the text, also of the lines that gave no entry
+	skipKeys int      // a comparison leaves out this many keys after each that it asks for
 
 	all   iter.Seq2[[]byte, []byte] // entries of the raft table
 	text  []byte                    // of a pattern table; nil for other tables

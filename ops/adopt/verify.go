@@ -185,7 +185,7 @@ func compare(source *Source, all []*Source, askOld, askNew func(keys []string) (
 
 // verifyKeys returns the keys for testing a table with the content of source. These are:
 //
-//   - all its keys, also without blanks at the end, or keys that may match the rules of a pattern table
+//   - its keys but for skipKeys, also without blanks at the end, or keys that may match the rules of a pattern table
 //   - the keys of its text as they are written there, also those that gave no entry
 //   - for a pattern table, keys from all sources
 //   - some of these in another case
@@ -201,8 +201,11 @@ func verifyKeys(source *Source, all []*Source) (keys []string, absent int) {
 		return true
 	}
 	for key := range source.keys() {
+		skip := len(held)%(source.skipKeys+1) != 0
+		if held[key] = source.text == nil; skip {
+			continue
+		}
 		add(key)
-		held[key] = source.text == nil
 		add(strings.TrimRight(key, " ")) // a server may fill its keys with blanks, which Postfix does not ask for
 	}
 	for _, key := range source.textKeys {
