@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	pageSize      = 1000    // entries that a server returns at a time; Active Directory returns at most 1000
-	maxRemembered = 100_000 // DNs that a search by pages keeps, so that it can go on in parts at the server's size limit
+	pageSize      = 1000   // entries that a server returns at a time; Active Directory returns at most 1000
+	maxRemembered = 10_000 // DNs that a search by pages keeps, so that it can go on in parts at the server's size limit
 )
 
 // An ldapSearch reads all entries that match dump_filter, each once.
@@ -19,7 +19,7 @@ type ldapSearch struct {
 	file  *file
 	conn  *ldap.Conn
 	add   func(*ldap.Entry) error
-	added map[string]bool // by DN
+	added map[string]bool // by DN; nil once the pages had more than maxRemembered
 }
 
 func (f *file) newLDAPSearch(conn *ldap.Conn, add func(key, value []byte) error) *ldapSearch {
@@ -29,10 +29,10 @@ func (f *file) newLDAPSearch(conn *ldap.Conn, add func(key, value []byte) error)
 // readAll reads page by page. slapd's size limit counts all pages together, so at a limit readAll goes on in parts.
 func (s *ldapSearch) readAll() error {
 	page := ldap.NewControlPaging(pageSize)
-	for forgot := false; ; {
+	for {
 		found, err := s.search("", page)
 		switch {
-		case isServerLimit(err) && forgot:
+		case isServerLimit(err) && s.added == nil:
 			return withLimitAdvice(err)
 		case isServerLimit(err):
 			_, err = s.readPart("")
@@ -45,8 +45,8 @@ func (s *ldapSearch) readAll() error {
 			return nil
 		}
 		page.SetCookie(next.Cookie)
-		if forgot = forgot || len(s.added) > maxRemembered; forgot {
-			s.added = map[string]bool{}
+		if len(s.added) > maxRemembered {
+			s.added = nil
 		}
 	}
 }
@@ -118,7 +118,9 @@ func (s *ldapSearch) search(conditions string, controls ...ldap.Control) (*ldap.
 		if s.added[entry.DN] {
 			continue
 		}
-		s.added[entry.DN] = true
+		if s.added != nil {
+			s.added[entry.DN] = true
+		}
 		if err := s.add(entry); err != nil {
 			return nil, err
 		}
