@@ -20,6 +20,7 @@ type file struct {
 	settings map[string]string
 	template string   // result_format
 	secrets  []string // must not be in errors
+	limits   *limits  // nil before the first row
 }
 
 // open returns the file of a source.
@@ -34,6 +35,9 @@ func (s Source) open() (*file, error) {
 	f, err := parseFile(s.what, text)
 	if query := servers[s.kind].query; err == nil && f.settings[query] == "" {
 		err = fmt.Errorf("%s has no %s, which asks for all entries", s.what, query)
+	}
+	if err == nil && s.kind != "ldap" { // only LDAP has result_filter
+		f.template = cmp.Or(f.settings["result_format"], "%s")
 	}
 	return f, err
 }
@@ -53,7 +57,7 @@ func parseFile(path string, text []byte) (*file, error) {
 	}
 	f.secrets = []string{f.settings["password"], f.settings["bind_pw"]}
 	f.template = cmp.Or(f.settings["result_format"], f.settings["result_filter"], "%s")
-	_, err := expand(f.template, "key@example.com", "value@example.com")
+	_, err := expand(f.template, "key@9.8.7.6.5.4.3.2.1", "value@example.com")
 	return f, err
 }
 
@@ -94,14 +98,7 @@ func (f *file) tls(ca, cert, key, host string, verify bool) (*tls.Config, error)
 		if !config.RootCAs.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("%s has no certificate", path)
 		}
-		config.VerifyConnection = func(s tls.ConnectionState) error {
-			others := x509.NewCertPool()
-			for _, c := range s.PeerCertificates[1:] {
-				others.AddCert(c)
-			}
-			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: config.RootCAs, Intermediates: others})
-			return err
-		}
+		config.VerifyConnection = verifySigner(config.RootCAs)
 	}
 	if path := f.settings[cert]; path != "" {
 		pair, err := tls.LoadX509KeyPair(path, cmp.Or(f.settings[key], path))
@@ -113,16 +110,41 @@ func (f *file) tls(ca, cert, key, host string, verify bool) (*tls.Config, error)
 	return config, nil
 }
 
-// format formats a value by result_format. It returns nil if the value lacks a part that result_format uses.
-func (f *file) format(key, value []byte) ([]byte, error) {
-	if f.template == "%s" || len(value) == 0 {
-		return value, nil
+// verifySigner returns a check that one of the CAs has signed the server's certificate, for whatever name.
+func verifySigner(cas *x509.CertPool) func(tls.ConnectionState) error {
+	return func(s tls.ConnectionState) error {
+		others := x509.NewCertPool()
+		for _, c := range s.PeerCertificates[1:] {
+			others.AddCert(c)
+		}
+		_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: cas, Intermediates: others})
+		return err
 	}
-	return expand(f.template, string(dict.Fold(key)), string(value)) // Postfix folds the key before it asks
+}
+
+// format formats a value by result_format, and counts it for expansion_limit. It returns nil if domain excludes the key, or if
+// the value lacks a part that result_format uses.
+func (f *file) format(key, value []byte) (_ []byte, err error) {
+	if f.limits == nil {
+		if f.limits, err = f.newLimits(); err != nil {
+			return nil, err
+		}
+	}
+	if len(key) == 0 || len(value) == 0 || !f.limits.allows(key) {
+		return nil, nil
+	}
+	if f.template != "%s" {
+		value, err = expand(f.template, string(dict.Fold(key)), string(value)) // Postfix folds the key before it asks
+		if len(value) == 0 {
+			return nil, err
+		}
+	}
+	return value, f.limits.count(key)
 }
 
 // expand replaces %s, %u and %d in a template by the value, its local part and its domain, and %S, %U and %D by those of the
-// key. It returns nil if one of them is missing. Postfix does the same in db_common_expand.
+// key. %1 to %9 are the labels of the key's domain, from the right. It returns nil if one of them is missing. Postfix does the
+// same in db_common_expand.
 func expand(template, key, value string) ([]byte, error) {
 	var out []byte
 	for rest := template; rest != ""; {
@@ -134,7 +156,7 @@ func expand(template, key, value string) ([]byte, error) {
 		verb := after[:min(1, len(after))]
 		rest = after[len(verb):]
 		from := value
-		if strings.Contains("SUD", verb) {
+		if strings.Contains("SUD123456789", verb) {
 			from = key
 		}
 		at := strings.LastIndexByte(from, '@')
@@ -156,6 +178,13 @@ func expand(template, key, value string) ([]byte, error) {
 				return nil, nil
 			}
 			out = append(out, from[at+1:]...)
+		case "1", "2", "3", "4", "5", "6", "7", "8", "9":
+			labels := strings.FieldsFunc(from[at+1:], func(r rune) bool { return r == '.' })
+			i := len(labels) - int(verb[0]-'0')
+			if at < 0 || i < 0 {
+				return nil, nil
+			}
+			out = append(out, labels[i]...)
 		default:
 			return nil, fmt.Errorf("result_format = %s: %%%s cannot be used here", template, verb)
 		}

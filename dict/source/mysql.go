@@ -4,34 +4,28 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"database/sql"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 )
 
-const (
-	connectTimeout = 10 * time.Second // until a server has accepted the login; then the next one is asked
-
-	// mysqlSocket is where Debian's servers listen, and FreeBSD's with a link. Postfix's client has its own default.
-	mysqlSocket = "/run/mysqld/mysqld.sock"
-)
-
-// readMySQL reads the rows of dump_query from the first host that accepts a connection. As in mysql_table(5), the first column is
-// the key, and each other column a value.
-func readMySQL(ctx context.Context, f *file, add func(key, value []byte) error) error {
-	if f.settings["option_file"] != "" {
-		return errors.New("option_file is not read: write what it says into " + f.path)
+// readMySQL reads the rows of dump_query. As in mysql_table(5), the first column is the key, and each other column a value.
+func readMySQL(ctx context.Context, f *file, add addFunc) error {
+	isLocal := func(host string) bool {
+		name, _ := splitHost(host)
+		return isSocket(host) || strings.EqualFold(name, "localhost")
 	}
-	var failed error
-	for _, host := range f.words("hosts", "localhost") {
+	return f.readHosts(isLocal, add, func(host string, add addFunc) error {
 		config, err := f.mysqlConfig(host)
 		if err != nil {
 			return err
@@ -43,47 +37,104 @@ func readMySQL(ctx context.Context, f *file, add func(key, value []byte) error) 
 		db := sql.OpenDB(connector)
 		defer db.Close()
 		login, cancel := context.WithTimeout(ctx, connectTimeout)
-		err = db.PingContext(login)
-		cancel()
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", host, err))
-			continue
+		defer cancel()
+		if err = db.PingContext(login); err == nil {
+			err = addRows(ctx, db, f.settings["dump_query"], add)
 		}
-		if err := addRows(ctx, db, f.settings["dump_query"], add); err != nil {
+		if err != nil {
 			return fmt.Errorf("%s: %w", host, err)
 		}
 		return nil
-	}
-	return failed
+	})
 }
 
+// mysqlConfig returns what a word of hosts means. The option files fill in what f leaves open.
 func (f *file) mysqlConfig(host string) (*mysql.Config, error) {
+	options, err := f.mysqlOptions()
+	if err != nil {
+		return nil, err
+	}
 	c := mysql.NewConfig()
-	c.User, c.Passwd, c.DBName, c.Timeout = f.settings["user"], f.settings["password"], f.settings["dbname"], connectTimeout
-	c.Logger = log.New(io.Discard, "", 0)
+	c.User, c.Passwd = cmp.Or(f.settings["user"], options["user"]), f.settings["password"]
+	if f.settings["user"] == "" || f.settings["option_file"] != "" { // else the options have the password of another user
+		c.Passwd = cmp.Or(c.Passwd, options["password"])
+		f.secrets = append(f.secrets, options["password"])
+	}
+	c.DBName, c.Timeout, c.Logger = f.settings["dbname"], connectTimeout, log.New(io.Discard, "", 0)
+	if charset := f.settings["charset"]; charset != "" {
+		if err := c.Apply(mysql.Charset(charset, "")); err != nil {
+			return nil, fmt.Errorf("charset: %w", err)
+		}
+	}
 	if path, ok := strings.CutPrefix(host, "unix:"); ok {
 		c.Net, c.Addr = "unix", path
 		return c, nil
 	}
-	name, port, err := net.SplitHostPort(strings.TrimPrefix(host, "inet:"))
-	if err != nil {
-		name = strings.TrimPrefix(host, "inet:")
+	name, port := splitHost(host)
+	if strings.EqualFold(name, "localhost") { // Postfix leaves the choice to the client library
+		name = cmp.Or(options["host"], "localhost")
 	}
-	if name == "localhost" { // as in MySQL's own client
-		c.Net, c.Addr = "unix", mysqlSocket
+	if name == "localhost" {
+		c.Net, c.Addr = "unix", cmp.Or(options["socket"], mysqlSocket())
 		return c, nil
 	}
-	c.Net, c.Addr = "tcp", net.JoinHostPort(name, cmp.Or(port, "3306"))
-	if f.settings["tls_CAfile"]+f.settings["tls_cert_file"] != "" || f.isYes("tls_verify_cert") {
-		c.TLS, err = f.tls("tls_CAfile", "tls_cert_file", "tls_key_file", name, f.isYes("tls_verify_cert"))
-		return c, err
+	c.Net, c.Addr = "tcp", net.JoinHostPort(name, cmp.Or(port, options["port"], "3306"))
+	return c, f.setMySQLTLS(c, name, options)
+}
+
+// mysqlSocket returns the socket that is built into the client library on Debian, Red Hat, or SUSE and FreeBSD. The library's
+// /tmp/mysql.sock is not among them, because every user can make that.
+func mysqlSocket() string {
+	paths := []string{"/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock", "/var/run/mysql/mysql.sock"}
+	for _, path := range paths {
+		if _, err := os.Stat(path); err == nil {
+			return path
+		}
 	}
-	return c, nil
+	return paths[0]
+}
+
+// setMySQLTLS turns TLS on if f or the options have any setting for it. Go chooses the cipher, whatever tls_ciphers says.
+func (f *file) setMySQLTLS(c *mysql.Config, host string, options mysqlOptions) (err error) {
+	mode := strings.ToLower(options["ssl-mode"])
+	verify := f.isYes("tls_verify_cert") || options.isOn("ssl-verify-server-cert") || mode == "verify_identity"
+	wanted := verify || options.isOn("ssl") || mode == "required"
+	merged := file{settings: map[string]string{}}
+	for name, option := range map[string]string{"tls_CAfile": "ssl-ca", "tls_CApath": "ssl-capath", "tls_cert_file": "ssl-cert",
+		"tls_key_file": "ssl-key", "tls_ciphers": "ssl-cipher"} {
+		merged.settings[name] = cmp.Or(f.settings[name], options[option])
+		wanted = wanted || merged.settings[name] != ""
+	}
+	if !wanted {
+		return nil
+	}
+	if c.TLS, err = merged.tls("tls_CAfile", "tls_cert_file", "tls_key_file", host, verify); err != nil {
+		return err
+	}
+	// MariaDB's client goes on in plain text if the server has no TLS, so such files are in use.
+	c.AllowFallbackToPlaintext = !verify && mode != "required" && mode != "verify_ca" &&
+		f.settings["tls_CAfile"]+f.settings["tls_cert_file"] == ""
+	dir := merged.settings["tls_CApath"]
+	if dir == "" {
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("tls_CApath: %w", err)
+	}
+	c.TLS.RootCAs = cmp.Or(c.TLS.RootCAs, x509.NewCertPool())
+	c.TLS.VerifyConnection = verifySigner(c.TLS.RootCAs)
+	for _, entry := range entries {
+		if text, err := os.ReadFile(filepath.Join(dir, entry.Name())); err == nil { // private keys may be there too
+			c.TLS.RootCAs.AppendCertsFromPEM(text)
+		}
+	}
+	return nil
 }
 
 // addRows adds all rows of a query. The slices are valid only during the call of add. Keys lose the blanks at their end if the
 // server ignores these when it compares: Postfix asks for a key without them, and finds the row.
-func addRows(ctx context.Context, db *sql.DB, query string, add func(key, value []byte) error) error {
+func addRows(ctx context.Context, db *sql.DB, query string, add addFunc) error {
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
 		return err
@@ -119,6 +170,9 @@ func addRows(ctx context.Context, db *sql.DB, query string, add func(key, value 
 			}
 		}
 	}
+	if rows.NextResultSet() { // this also finds the error of a procedure that fails after its rows
+		return errSeveralResults
+	}
 	return rows.Err()
 }
 
@@ -140,5 +194,3 @@ func ignoresBlanks(ctx context.Context, db *sql.DB, query string, columns int) (
 	}
 	return ignored, err
 }
-
-var errOneColumn = errors.New("dump_query returns one column: want the key, then the value")

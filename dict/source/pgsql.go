@@ -6,41 +6,56 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"net/url"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// readPgSQL reads the rows of dump_query from the first host that accepts a connection. As in pgsql_table(5), the first column is
-// the key, and each other column a value.
-func readPgSQL(ctx context.Context, f *file, add func(key, value []byte) error) error {
-	var failed error
-	for _, host := range f.words("hosts", "localhost") {
+// readPgSQL reads the rows of dump_query. As in pgsql_table(5), the first column is the key, and each other column a value.
+func readPgSQL(ctx context.Context, f *file, add addFunc) error {
+	return f.readHosts(isSocket, add, func(host string, add addFunc) error {
 		config, err := f.pgsqlConfig(host)
 		if err != nil {
 			return err
 		}
 		f.secrets = append(f.secrets, config.Password)
-		conn, err := pgx.ConnectConfig(ctx, config)
+		conn, err := pgconn.ConnectConfig(ctx, &config.Config)
 		if err != nil {
-			failed = errors.Join(failed, err) // it names the host
-			continue
+			return err // it names the host
 		}
 		defer conn.Close(ctx)
-		rows, err := conn.Query(ctx, f.settings["dump_query"], pgx.QueryExecModeSimpleProtocol) // its answers are text
+		// Such a server converts nothing. It only checks, and one bad row would end the whole query.
+		if conn.ParameterStatus("server_encoding") == "SQL_ASCII" {
+			err = conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close()
+		}
+		if err == nil {
+			err = addResults(conn.Exec(ctx, f.settings["dump_query"]), add)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", config.Host, err)
 		}
-		defer rows.Close()
-		for rows.Next() {
-			row := rows.RawValues()
-			if len(row) < 2 {
-				return errOneColumn
-			}
+		return nil
+	})
+}
+
+// addResults adds the rows of a query. The query may have further statements that return no entries, such as SET.
+func addResults(results *pgconn.MultiResultReader, add addFunc) error {
+	found := false
+	for results.NextResult() {
+		rows := results.ResultReader()
+		columns := rows.FieldDescriptions()
+		hasEntries := len(columns) >= 2
+		if found && hasEntries {
+			return errSeveralResults
+		}
+		found = found || hasEntries
+		for hasEntries && rows.NextRow() {
+			row := rows.Values()
 			key := row[0]
-			if rows.FieldDescriptions()[0].DataTypeOID == pgtype.BPCharOID { // CHAR(n): the server ignores the blanks at its end
+			if columns[0].DataTypeOID == pgtype.BPCharOID { // CHAR(n): the server ignores the blanks at its end
 				key = bytes.TrimRight(key, " ")
 			}
 			for _, value := range row[1:] {
@@ -49,36 +64,63 @@ func readPgSQL(ctx context.Context, f *file, add func(key, value []byte) error) 
 				}
 			}
 		}
-		if err := rows.Err(); err != nil {
-			return fmt.Errorf("%s: %w", config.Host, err)
+		if _, err := rows.Close(); err != nil {
+			return err
 		}
-		return nil
 	}
-	return failed
+	if err := results.Close(); err != nil || found {
+		return err
+	}
+	return errOneColumn
 }
 
-// pgsqlConfig returns what a word of hosts means: a URI, or a host or a directory with a socket, whose "inet:" or "unix:" has no
-// meaning.
+// pgsqlConfig returns what a word of hosts means: a URI, a host, or a directory with a socket.
 func (f *file) pgsqlConfig(host string) (*pgx.ConnConfig, error) {
-	text := host
-	if !strings.HasPrefix(host, "postgresql://") && !strings.HasPrefix(host, "postgres://") {
-		host = strings.TrimPrefix(strings.TrimPrefix(host, "inet:"), "unix:")
-		port := "5432"
-		if name, number, err := net.SplitHostPort(host); err == nil {
-			host, port = name, number
-		}
-		text = ""
-		for _, setting := range [][2]string{{"host", host}, {"port", port}, {"user", f.settings["user"]},
-			{"password", f.settings["password"]}, {"dbname", f.settings["dbname"]}} {
-			if setting[1] != "" {
-				text += setting[0] + "='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(setting[1]) + "' "
-			}
-		}
-	}
-	config, err := pgx.ParseConfig(text)
+	config, err := pgx.ParseConfig(f.connectionString(host))
 	if err != nil {
 		return nil, errors.New("hosts, user, password or dbname cannot be understood") // err may have the password
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
+	// pgx sends the keywords of libpq that it does not know to the server, which refuses them by name. These change no answer.
+	for _, name := range []string{"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout",
+		"sslcompression", "fallback_application_name", "load_balance_hosts"} {
+		delete(config.RuntimeParams, name)
+	}
+	if config.RuntimeParams["gssencmode"] != "require" {
+		delete(config.RuntimeParams, "gssencmode")
+	}
+	config.RuntimeParams["client_encoding"] = cmp.Or(f.settings["encoding"], "UTF8")
 	return config, nil
+}
+
+// connectionString returns libpq's connection string for a word of hosts. As in PQsetdbLogin, dbname may be such a string
+// itself. Then hosts, user and password override what it says.
+func (f *file) connectionString(host string) string {
+	if isPgURI(host) {
+		return host
+	}
+	name, port := splitHost(host)
+	text, dbname := "", f.settings["dbname"]
+	if isPgURI(dbname) || strings.Contains(dbname, "=") {
+		text, dbname = dbname, ""
+	}
+	for _, setting := range [][2]string{{"host", name}, {"port", port}, {"user", f.settings["user"]},
+		{"password", f.settings["password"]}, {"dbname", dbname}} {
+		switch keyword, value := setting[0], setting[1]; {
+		case value == "":
+		case isPgURI(text):
+			separator := "?"
+			if strings.Contains(text, "?") {
+				separator = "&"
+			}
+			text += separator + keyword + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
+		default:
+			text += " " + keyword + "='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value) + "'"
+		}
+	}
+	return text
+}
+
+func isPgURI(text string) bool {
+	return strings.HasPrefix(text, "postgresql://") || strings.HasPrefix(text, "postgres://")
 }

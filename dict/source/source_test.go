@@ -23,7 +23,7 @@ func TestExpand(t *testing.T) {
 			t.Errorf("%s of %s: %q, %v", c.template, c.value, got, err)
 		}
 	}
-	for _, bad := range []string{"%1", "100%"} {
+	for _, bad := range []string{"%0", "100%"} {
 		if _, err := expand(bad, "k@x", "a@b"); err == nil {
 			t.Errorf("%s is accepted", bad)
 		}
@@ -91,7 +91,7 @@ func TestSource_Check(t *testing.T) {
 	}{
 		{"dump_query = SELECT 1", 0o640, ""}, {"dump_query = SELECT 1", 0o644, "chmod o= " + path},
 		{"query = SELECT 1", 0o600, "has no dump_query"},
-		{"dump_query = SELECT 1\nresult_format = %9", 0o600, "%9 cannot be used"},
+		{"dump_query = SELECT 1\nresult_format = %9%x", 0o600, "%x cannot be used"},
 	} {
 		if err := errors.Join(os.WriteFile(path, []byte(c.text+"\n"), 0o600), os.Chmod(path, c.mode)); err != nil {
 			t.Fatal(err)
