@@ -164,6 +164,7 @@ func startMariaDB(t *testing.T) *sqlServer {
 		text += string(part)
 	}
 	s.args = append(s.args, "--no-defaults", "--datadir="+s.dir, "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=1")
+	s.args = append(s.args, "--tmpdir="+s.dir) // a server that starts deletes the temporary tables that it finds
 	s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
 	init := filepath.Join(s.dir, "init.sql")
 	if err := os.WriteFile(init, []byte("CREATE DATABASE mail;\nGRANT ALL ON mail.* TO 'mail'@'%' IDENTIFIED BY '"+
