@@ -25,7 +25,7 @@ const (
 		"('@example.com', 'all'), ('bare', 'c')"
 )
 
-// An sqlCase has lines that are added to a file which works. The source must have Postfix's answers, unless a field says otherwise.
+// An sqlCase has lines that are added to a file which works. By default the source must have the answers of Postfix.
 type sqlCase struct {
 	lines   string
 	refused string // part of the source's error

@@ -46,7 +46,7 @@ func (o mysqlOptions) read(path string, groups []string, depth int) error {
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSpace(line)
 		if dir, ok := strings.CutPrefix(line, "!includedir"); ok {
-			o.include([]string{filepath.Join(strings.TrimSpace(dir), "my.cnf")}, groups, depth) // MariaDB's library reads no other
+			o.include([]string{filepath.Join(strings.TrimSpace(dir), "my.cnf")}, groups, depth) // MariaDB reads no other
 		} else if other, ok := strings.CutPrefix(line, "!include"); ok {
 			o.include([]string{strings.TrimSpace(other)}, groups, depth)
 		} else if rest, ok := strings.CutPrefix(line, "["); ok {
