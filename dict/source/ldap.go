@@ -31,6 +31,9 @@ func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) e
 		return errors.New("want key_attribute, and a search_base without a part of the key")
 	}
 	var failed error
+	if f.limits, failed = f.newLimits(); failed != nil {
+		return failed
+	}
 	for _, server := range f.words("server_host", "localhost") {
 		conn, err := f.dialLDAP(ctx, server)
 		if err != nil {
@@ -80,7 +83,7 @@ func (f *file) ldapRows(add func(key, value []byte) error) func(*ldap.Entry) err
 	return func(entry *ldap.Entry) error {
 		values := attributeValues(entry, results...)
 		for _, key := range f.ldapKeys(entry) {
-			if limit > 0 {
+			if limit > 0 && f.limits.allows(key) {
 				if entries[string(key)]++; entries[string(key)] > limit {
 					return fmt.Errorf("%s shares a key with other entries, and size_limit (or else expansion_limit) allows only %d: "+
 						"change the entries or the limit", entry.DN, limit)

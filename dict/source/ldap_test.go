@@ -61,7 +61,7 @@ func slapdEntries() (ldif string, many []string) {
 	entry("cn=a,cn=far", "device", "mail: a@x", "maildrop: near@y")
 	entry("cn=referral,cn=far", "referral", "ref: ldap://<address>/cn=few,o=x")
 	for i := range 1200 {
-		first, second := fmt.Sprintf("u%d", i), fmt.Sprintf("%c%d@x", []rune("aAé*(z")[i%6], i/12)
+		first, second := fmt.Sprintf("u%d", i), fmt.Sprintf("%c%d@z", []rune("aAé*(z")[i%6], i/12)
 		entry("cn="+first+",cn=many", "device", "ou: "+first, "ou: "+second, "whole: "+first, "l: same", "maildrop: "+first)
 		if i%7 == 0 {
 			many = append(many, first, strings.ToLower(second))
@@ -188,6 +188,7 @@ func TestLDAP_Parameters(t *testing.T) {
 		"result_attribute =\nleaf_result_attribute = sn", "leaf_result_attribute = sn", "leaf_result_attribute = sn" + both,
 		"bind = no" + both, "bind = None" + both, "bind = simple" + both, "bind_pw =" + both, "bind_dn =\nbind_pw =" + both, sasl,
 		"cache = yes\ncache_expiry = 1\ncache_size = 1", "recursion_limit = 1",
+		"domain = x\nsize_limit = 1\nkey_attribute = ou\n" + filter("ou=%s") + "\nsearch_base = o=x",
 		"dereference = 1", "dereference = 2\nsearch_base = cn=alias,cn=few,o=x", "dereference = 3", "dereference = 4",
 		"chase_referrals = yes", "chase_referrals = no\nsearch_base = cn=far,o=x",
 		"start_tls = yes", "start_tls = yes\ntls_require_cert = no\ntls_ca_cert_file = <otherca>",
