@@ -123,7 +123,7 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 	default:
 		content, _ = json.Marshal(body) // the types of this package have a JSON
 	}
-	for waited := time.Duration(0); ; waited += retryInterval {
+	for began, waited := time.Now(), time.Duration(0); ; waited = time.Since(began).Truncate(time.Millisecond) {
 		body := &requestBody{Reader: cmp.Or(stream, io.Reader(bytes.NewReader(content)))}
 		req, err := http.NewRequestWithContext(ctx, cmp.Or(q.method, http.MethodGet), c.url+q.path+"?"+q.query.Encode(), nil)
 		if err != nil {
@@ -133,7 +133,7 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 			req.Body, req.TransferEncoding = body, []string{"chunked"}
 			req.Header.Set("Expect", "100-continue") // the agent asks for the body when it takes the request
 		}
-		limit := c.timeout - waited
+		limit := max(c.timeout-waited, time.Millisecond)
 		if q.endless {
 			limit = 0
 		}
@@ -160,7 +160,7 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 		} else {
 			err = c.brokenError(ctx, q.effect, taken)
 		}
-		if !again || ctx.Err() != nil || waited+retryInterval >= min(c.timeout, restartWait) {
+		if !again || ctx.Err() != nil || time.Since(began)+retryInterval >= min(c.timeout, restartWait) {
 			return nil, err
 		}
 		select {
