@@ -16,6 +16,10 @@ type Status struct {
 	APIFingerprint string            `json:"api_fingerprint,omitempty"` // for --api-fingerprint; see OwnCertificate
 	APICertificate *CertificateState `json:"api_certificate,omitempty"` // nil unless the agent has made it
 
+	// For programs that were written against the versions before 1.0.
+	LastContactSeconds float64 `json:"last_contact_seconds"` // Staleness
+	TablesIndex        uint64  `json:"tables_index"`         // AppliedIndex
+
 	// The rest is for metrics.
 	Events    map[string]uint64 `json:"-"` // number of occurrences of each event, see cluster.Node.Events
 	Proxymap  proxy.Counts      `json:"-"`
@@ -34,6 +38,7 @@ type Alias struct {
 func NewStatus(n tables.Node) Status {
 	s := Status{Status: n.Status(), Aliases: []Alias{}, Mirrors: []MirrorState{}, Events: n.Events()}
 	s.LastContactMS = s.Staleness.Milliseconds()
+	s.LastContactSeconds, s.TablesIndex = s.Staleness.Seconds(), s.AppliedIndex
 	for i := range s.Tables {
 		s.Tables[i].Earliest = n.Earliest(s.Tables[i].Name)
 	}
