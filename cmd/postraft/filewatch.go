@@ -17,6 +17,7 @@ const watchTimeout = 10 * time.Minute
 func (a *app) watchFileCmd() *cobra.Command {
 	var opts dict.SourceOptions
 	var typ string
+	var to ops.ChangeLimit
 	cmd := &cobra.Command{
 		Use:   "watch-file NAME FILE",
 		Short: "Import a file, and again whenever it changes, until it is ended",
@@ -35,7 +36,8 @@ supervisor of its own; the agent does the same for good with a line "watch_file 
 				}
 			}
 			log := slog.New(slog.NewTextHandler(a.err, nil))
-			w := &ops.FileWatch{Table: args[0], Path: args[1], Options: opts, Type: typ, To: a.client().WithTimeout(watchTimeout),
+			to.Importer = a.client().WithTimeout(watchTimeout)
+			w := &ops.FileWatch{Table: args[0], Path: args[1], Options: opts, Type: typ, To: to,
 				Logger: log, Warnings: &ops.Warnings{Logger: log}, Poll: a.watchPoll}
 			w.Run(ctx)
 			return nil
@@ -43,5 +45,8 @@ supervisor of its own; the agent does the same for good with a line "watch_file 
 	}
 	sourceFlags(cmd, &opts)
 	cmd.Flags().StringVar(&typ, "type", "", "`kind` of a table that is not there yet: "+tableTypes+orAliases)
+	maxChangeFlag(cmd, &to.Percent)
+	cmd.Flags().BoolVar(&to.Force, "force", false, "") // of the versions before 1.0
+	cmd.Flags().MarkHidden("force")
 	return cmd
 }

@@ -46,6 +46,9 @@ data directory and --join: its old one belongs to the cluster that was. Root act
 			if err := agent.BecomeOwner(dir); err != nil {
 				return err
 			}
+			if err := agent.RefuseFormat0(dir); err != nil {
+				return err
+			}
 			r, err := cluster.OpenRecovery(dir, name)
 			switch {
 			case errors.Is(err, cluster.ErrNoState):

@@ -19,6 +19,7 @@ import (
 func (a *app) importCmd() *cobra.Command {
 	var opts dict.SourceOptions
 	var imp tables.ImportOptions
+	var maxChange float64
 	var cmd *cobra.Command
 	cmd = &cobra.Command{
 		Use:   "import NAME FILE|-",
@@ -67,7 +68,7 @@ one or the new one, and a second import finishes it.`,
 			if dict.IsPattern(imp.Type) || now.Entries == source.Len() && now.Bytes == source.Bytes() {
 				imp.Digest = packed.DigestOf(source.All()).String()
 			}
-			result, err := a.importSource(ctx, args[0], source, imp)
+			result, err := a.importSource(ctx, args[0], source, imp, maxChange)
 			if err != nil {
 				return err
 			}
@@ -78,6 +79,7 @@ one or the new one, and a second import finishes it.`,
 		}),
 	}
 	sourceFlags(cmd, &opts)
+	maxChangeFlag(cmd, &maxChange)
 	a.waitAllFlag(cmd)
 	cmd.Flags().BoolVar(&imp.Merge, "merge", false, "add and replace entries only, remove none")
 	cmd.Flags().BoolVar(&imp.DryRun, "dry-run", false, "count what would change and change nothing")
@@ -90,15 +92,25 @@ one or the new one, and a second import finishes it.`,
 	return cmd
 }
 
+// maxChangeFlag adds the hidden flag --max-change of the versions before 1.0.
+func maxChangeFlag(cmd *cobra.Command, percent *float64) {
+	cmd.Flags().Func("max-change", "", func(text string) (err error) {
+		*percent, err = ops.ParsePercent(text)
+		return err
+	})
+	cmd.Flags().MarkHidden("max-change")
+}
+
 // importSource imports a table. If the agent or the leader fails meanwhile, it tries again until the timeout ends. This
 // is safe, because a second import of the same source changes nothing.
 func (a *app) importSource(ctx context.Context, name string, source dict.Content,
-	opts tables.ImportOptions) (tables.ImportResult, error) {
+	opts tables.ImportOptions, maxChange float64) (tables.ImportResult, error) {
 	client, end := a.client(), time.Now().Add(a.bulkTimeout(source.Bytes()))
 	var firstErr *ops.Error // of the first attempt that may be repeated
 	for {
 		bar := a.progress("sending", int64(source.Len()), false)
-		result, err := client.WithTimeout(max(time.Until(end), time.Second)).Import(ctx, name, opts, withProgress(source.All(), bar))
+		to := ops.ChangeLimit{Importer: client.WithTimeout(max(time.Until(end), time.Second)), Percent: maxChange}
+		result, err := to.Import(ctx, name, opts, withProgress(source.All(), bar))
 		bar.done()
 		var e *ops.Error
 		switch {

@@ -47,7 +47,7 @@ func Check(ctx context.Context, s *Settings, loadErr error) *Report {
 	}
 	r.User = userName()
 	s.Flags.VisitAll(func(f *pflag.Flag) {
-		if !CommandLineOnly(f.Name) {
+		if !CommandLineOnly(f.Name) && (!f.Hidden || s.origin[f.Name] != "") {
 			value := strings.Join(strings.Fields(f.Value.String()), " ")
 			r.Lines = append(r.Lines, [2]string{strings.ReplaceAll(f.Name, "-", "_") + " = " + value, cmp.Or(s.origin[f.Name], "default")})
 		}
@@ -57,6 +57,7 @@ func Check(ctx context.Context, s *Settings, loadErr error) *Report {
 	}
 	r.checkKeys()
 	r.checkDirectories()
+	r.add(RefuseFormat0(s.Node.DataDir))
 	r.checkAddresses(ctx)
 	r.checkSockets(ctx)
 	r.checkVoters()

@@ -61,6 +61,9 @@ func (s *Settings) Load(environ []string) error {
 	for k := range env { // only a warning, because the variable may be for another program
 		s.warnings = append(s.warnings, "environment variable "+k+" is no setting of the agent")
 	}
+	if where, given := s.origin["log-store"]; given {
+		s.warnings = append(s.warnings, where+": log_store has no effect, as there is only one kind of log; remove the setting")
+	}
 	secretFile := s.Flags.Lookup("secret-file").Value.String()
 	if odd := private.Hidden(secretFile); odd != "" {
 		s.warnings = append(s.warnings, fmt.Sprintf("secret file %s: the %s counts as a part of the secret, so only nodes with "+

@@ -33,6 +33,9 @@ const (
 // nothing in the data directory.
 func (g *agent) openNode(ctx context.Context) (err error) {
 	dir := g.settings.Node.DataDir
+	if err := RefuseFormat0(dir); err != nil && !g.settings.reset {
+		return err
+	}
 	writer, format := g.Version, 0
 	if text, err := os.ReadFile(filepath.Join(dir, versionFile)); err == nil && !g.settings.reset {
 		fmt.Sscan(string(text), &writer, &format)
@@ -45,6 +48,21 @@ func (g *agent) openNode(ctx context.Context) (err error) {
 			Advise("install %s again, or see GO BACK in postraft-operations(7)", writer)
 	}
 	return err
+}
+
+// RefuseFormat0 returns an error if a version before 1.0 has written the data directory. These versions wrote no versionFile.
+// Their log is in the files of hashicorp/raft-wal, or in stable.db.
+func RefuseFormat0(dir string) error {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	if oldLog := has("wal/wal-meta.db") || has("ready") && !has("wal"); !oldLog || has(versionFile) {
+		return nil
+	}
+	return configError("a version before 1.0 has written the data in %s, and this version cannot read them", dir).
+		Advise(`start the old version and run "postraft snapshot save FILE"; then start this version on all nodes ` +
+			`with empty data directories, and run "postraft snapshot restore FILE"`)
 }
 
 // openOnDisk starts the node. If the disk is full or has errors, it tries again until the disk works, because a running
@@ -107,7 +125,8 @@ func (g *agent) newFileWatch(f watchedFile) *ops.FileWatch {
 		g.log.Warn("cannot read the digest of the last import", "table", f.table, "err", err)
 	}
 	return &ops.FileWatch{
-		Table: f.table, Path: f.path, Type: f.typ, To: g.node, Logger: g.log, Poll: g.WatchPoll, Warnings: g.warnings,
+		Table: f.table, Path: f.path, Type: f.typ, Logger: g.log, Poll: g.WatchPoll, Warnings: g.warnings,
+		To:             ops.ChangeLimit{Importer: g.node, Percent: g.settings.watchMaxChange},
 		ImportedDigest: string(imported),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}

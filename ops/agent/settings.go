@@ -36,6 +36,7 @@ type Settings struct {
 	proxymapSockets   []string
 	proxywriteSockets []string
 	watchFiles        []watchedFile
+	watchMaxChange    float64 // percent; 0 means no limit
 	mirrors           []mirror
 	sources           []ops.SourceTable
 	sourceIntervals   []sourceInterval
@@ -196,6 +197,12 @@ func NewSettings() *Settings {
 	}, "debug, info, warn, error")
 	add(f, &s.logFormat, "log-format", "text|json", "text", text(oneOf("text", "json")), "how log lines look")
 	flag(&s.syslog, "syslog", "log to the mail facility of syslog instead of standard error")
+
+	// Settings of the versions before 1.0.
+	add(f, new(string), "log-store", "wal|bolt", "", text(oneOf("wal", "bolt")), "")
+	add(f, &s.watchMaxChange, "watch-max-change", "P%", "", ops.ParsePercent, "")
+	f.MarkHidden("log-store")
+	f.MarkHidden("watch-max-change")
 	return s
 }
 
