@@ -80,9 +80,9 @@ unit: build
 installation: build
 	@sh .ci/installation
 
-# What this version leaves for later ones to read: see TestUpgrade. Run it once more before a release.
+# What this version leaves for later ones to read: see TestUpgrade and TestUpgrade_Surface. Run it once more before a release.
 testdata:
-	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade$$' ./cmd/postraft
+	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/postraft
 
 # The end-to-end tests need a Postfix to talk to.
 postfix:

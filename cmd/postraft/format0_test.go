@@ -1,0 +1,87 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cluster/trust"
+	"postraft/dict/testkit"
+	"postraft/ops/adopt"
+	"postraft/ops/tables"
+)
+
+// format0 has what commit 77ef1c0, the release before 1.0, has written.
+const format0 = "testdata/format0/"
+
+// TestFormat0_DataDirectory ensures that a data directory of either log store stays untouched, and that the error says the way.
+func TestFormat0_DataDirectory(t *testing.T) {
+	t.Parallel()
+	for _, store := range []string{"wal", "bolt"} {
+		dir := shortDir(t)
+		data := filepath.Join(dir, "data")
+		writeFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
+		for _, name := range listedIn(t, format0+"files-"+store) {
+			if err := os.MkdirAll(filepath.Dir(filepath.Join(data, name)), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			writeFile(t, filepath.Join(data, name), nil)
+		}
+		agent := startChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", "n1", "--data-dir", data,
+			"--run-dir", filepath.Join(dir, "run"), "--secret-file", filepath.Join(dir, "secret"),
+			"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")
+		c, way := cli{t, dir}, []string{"start the old version", "snapshot save", "snapshot restore"}
+		c.failed(result{code: agent.exit(), err: agent.out.String()}, exitConfig, way, store)
+		c.fails(exitConfig, way, "recover", "--data-dir", data, "--name", "n1", "--yes")
+		if len(readFile(t, filepath.Join(data, "stable.db"))) > 0 {
+			t.Errorf("%s: the directory was opened", store)
+		}
+	}
+}
+
+// TestFormat0_Flags ensures that the flags which 1.0 had dropped do what they did, and that no help shows them.
+func TestFormat0_Flags(t *testing.T) {
+	t.Parallel()
+	const four, oneChanged, twoChanged = "a 1\nb 1\nc 1\nd 1\n", "a 2\nb 1\nc 1\nd 1\n", "a 3\nb 3\nc 1\nd 1\n"
+	const refusal = "2 of 4 entries would be changed"
+	file := filepath.Join(shortDir(t), "text")
+	writeFile(t, file, []byte(four))
+	n := startAgent(t, "--log-store", "bolt", "--watch-max-change", "25%", "--watch-file", "w="+file)
+	says := func(c *child, text string) { testkit.Eventually(t, text, func() error { return c.said(text) }) }
+	says(n.child, "log_store has no effect")
+	says(n.child, "table imported")
+	writeFile(t, file, []byte(twoChanged))
+	says(n.child, refusal)
+	watch := []string{"--run-dir", n.runDir, "table", "watch-file", "w", file, "--max-change", "25"}
+	says(startChild(t, nil, watch...), refusal)
+	if got := n.ok("get", "w", "a"); got != "1\n" {
+		t.Errorf("after the refusals: %q", got)
+	}
+	says(startChild(t, nil, append(watch, "--force")...), "table imported")
+
+	limited := []string{"table", "import", "t", "-", "--max-change", "25%"}
+	n.failed(n.runIn(four, limited...), exitOK, nil)
+	n.failed(n.runIn(oneChanged, limited...), exitOK, nil)
+	n.failed(n.runIn(twoChanged, limited...), exitData, []string{refusal})
+	n.failed(n.runIn("a 3\nb 3\n", append(limited, "--merge")...), exitData, []string{refusal})
+	n.failed(n.runIn(twoChanged, append(limited, "--force")...), exitOK, nil)
+	n.fails(exitUsage, []string{"want a percentage"}, "table", "import", "t", file, "--max-change", "much")
+
+	help := n.ok("help", "agent") + n.ok("help", "table", "import") + n.ok("help", "table", "watch-file")
+	if strings.Contains(help, "max-change") || strings.Contains(help, "log-store") {
+		t.Errorf("help:\n%s", help)
+	}
+}
+
+// TestFormat0_Adopt ensures that a table in the JSON of adopt has its former fields, also if the table was not read.
+func TestFormat0_Adopt(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	table := &adopt.Table{Raft: "virtual", Counts: tables.ImportResult{Added: 1, Changed: 2, Removed: 3}}
+	if err := printJSON(&out, adoptReport{Tables: []*adopt.Table{table}}); err != nil {
+		t.Fatal(err)
+	}
+	has(t, strings.Join(strings.Fields(out.String()), " "), `"raft": "virtual"`, `"entries": 0`, `"warnings": []`,
+		`"shared": true, "added": 1, "changed": 2, "removed": 3`)
+}
