@@ -104,7 +104,7 @@ func (b *batch) store(name string, t *Table) {
 // replace is store for a table whose entries change as a whole. The history keeps the former version, which is nil for
 // a new table, without its compiled rules: they take many times the memory of the entries.
 func (b *batch) replace(name string, former, t *Table) {
-	r := Record{Index: b.index, Time: b.time, Origin: b.origin, Whole: true}
+	r := Record{Index: b.index, Time: b.time, Origin: b.origin, Whole: true, Dropped: t == nil}
 	version := uint64(0)
 	if former != nil {
 		r.Before = newTable(former.Table, former.Type, former.Version, former.Settings)

@@ -49,7 +49,7 @@ func New(opts Options) *FSM {
 	f := &FSM{opts: opts, sessions: map[ID]session{}, stages: map[ID]*stage{}, changed: make(chan struct{})}
 	f.state.Store(&State{tables: map[string]*Table{}})
 	f.history.maxChanges, f.history.maxOlder, f.history.maxAll = 32<<20, 64<<20, opts.MaxTableBytes
-	f.history.reset(0)
+	f.history.tables = map[string]*tableHistory{}
 	return f
 }
 
@@ -135,6 +135,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 			}
 			b.index, b.time = log.Index, log.AppendedAt
 			responses[i] = b.applyOnce(&command)
+			f.history.limitChanges(b.time) // after each entry, because batches differ between nodes
+			f.history.limitVersions(0)
 		}
 		b.index, b.term = log.Index, log.Term
 		if b.index%checkpointEvery == 0 {
@@ -155,7 +157,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 
 // publish makes s the current State. The caller holds f.mu.
 func (f *FSM) publish(s *State) {
-	f.history.enforceLimits(s.size)
+	f.history.limitVersions(s.size)
 	f.state.Store(s)
 	close(f.changed)
 	f.changed = make(chan struct{})

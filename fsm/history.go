@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 	"sort"
 	"sync"
@@ -20,13 +21,20 @@ type Record struct {
 
 	Change // of one entry
 
-	Whole  bool   // the table was created, dropped, imported or renamed
-	Before *Table `json:"-"` // with Whole: the former version of the table, nil if it was created
+	Whole   bool   // the table was created, dropped, imported or renamed
+	Dropped bool   // with Whole: no table has the name afterwards
+	Before  *Table `json:"-"` // with Whole: the former version of the table, nil if it was created
 }
 
 // isVersion reports whether the record has a former version of the table that takes memory. After a rename, the table
 // itself still has the same entries.
 func (r *Record) isVersion() bool { return r.Before != nil && r.Way != WayRename }
+
+// ByCache reports whether Postfix changed the entry, or the entry expired.
+func (r *Record) ByCache() bool { return !r.Whole && (r.Way == WayProxywrite || r.Way == WayExpiry) }
+
+// byPerson reports whether the record is a change that no cache made, and holds no former version.
+func (r *Record) byPerson() bool { return !r.ByCache() && !r.isVersion() }
 
 // size estimates the memory of the record in bytes. A former version of a table counts in full, though it may share
 // memory with later versions.
@@ -38,12 +46,11 @@ func (r *Record) size() int64 {
 	return size
 }
 
-// A History holds the recent changes of each table, as far as this node knows them. After a restart it begins with the
-// entries that are still in the node's log. Its methods may be called from any goroutine.
+// A History holds the recent changes of each table. It is part of raft's snapshots. Its methods may be called from any goroutine.
 //
-// If it takes too much memory, the table that takes most of it loses changes. With too many changes of entries, the
-// table loses the older half of them. With too many former versions, it loses the oldest one. The newest former version
-// of a table is removed only when the tables themselves need the memory.
+// With too many changes of entries, those of caches go first, then those that are not recent, then any. Each time the table that
+// has most of them loses the older half. With too many former versions, the table that has most loses the oldest one. The newest
+// former version of a table is removed only when the tables themselves need the memory.
 type History struct {
 	maxChanges int64 // limit for changes of entries, in bytes of memory
 	maxOlder   int64 // limit for former versions of tables, without the newest one of each table
@@ -56,7 +63,7 @@ type History struct {
 }
 
 // A tableHistory holds the changes of one table. All changes after the log entry completeSince are there. Former
-// versions from before that may be there as well.
+// versions and changes of people from before that may be there as well.
 type tableHistory struct {
 	records       []Record // sorted by Index. Readers hold parts of the slice, so it may only be appended to
 	completeSince uint64
@@ -66,18 +73,23 @@ type tableHistory struct {
 // A historySize is how many bytes of memory the records take.
 type historySize struct {
 	changes int64 // of records without a former version of the table
+	cached  int64 // the part of changes that caches made
 	older   int64 // of records with one, except the newest of each table
 	newest  int64 // of the newest record with a former version, of each table
 }
 
 func (s *historySize) add(t historySize, by int64) {
 	s.changes += by * t.changes
+	s.cached += by * t.cached
 	s.older += by * t.older
 	s.newest += by * t.newest
 }
 
 func (t *tableHistory) add(r Record) {
 	t.records = append(t.records, r)
+	if r.ByCache() {
+		t.cached += r.size()
+	}
 	if !r.isVersion() {
 		t.changes += r.size()
 	} else {
@@ -86,8 +98,8 @@ func (t *tableHistory) add(r Record) {
 	}
 }
 
-// recordsUpTo returns the changes of a table up to the State s, and the index after which they are complete.
-func (h *History) recordsUpTo(s *State, table string) (records []Record, begin uint64) {
+// Records returns the changes of a table up to the State s, and the index after which they are complete.
+func (h *History) Records(s *State, table string) (records []Record, begin uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t := h.tables[table]; t != nil {
@@ -107,14 +119,21 @@ func firstAfter(records []Record, index uint64) int {
 // Since returns the changes of a table after an index, up to the State s. If completeSince is greater than after, the
 // changes between them are missing.
 func (h *History) Since(s *State, table string, after uint64) (found []Record, completeSince uint64) {
-	records, begin := h.recordsUpTo(s, table)
+	records, begin := h.Records(s, table)
 	return records[firstAfter(records, max(after, begin)):], begin
+}
+
+// Names returns the tables that have changes, also dropped ones, in order.
+func (h *History) Names() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Sorted(maps.Keys(h.tables))
 }
 
 // Versions returns the changes of a table up to the State s that hold a former version of it. At knows all versions
 // from the index from on.
 func (h *History) Versions(s *State, table string) (list []Record, from uint64) {
-	records, from := h.recordsUpTo(s, table)
+	records, from := h.Records(s, table)
 	if i := firstAfter(records, from); i < len(records) && records[i].Whole && records[i].Before == nil {
 		from = records[i].Index // the table was created by this entry
 	}
@@ -149,13 +168,13 @@ func (h *History) Imports(s *State, table string) (list []Record, entries []int)
 
 // RenamedTo returns the present name of a table that was renamed, "" if the last change of the name was no rename.
 func (h *History) RenamedTo(s *State, table string) string {
-	records, _ := h.recordsUpTo(s, table)
+	records, _ := h.Records(s, table)
 	if len(records) == 0 || records[len(records)-1].Way != WayRename {
 		return ""
 	}
 	index := records[len(records)-1].Index
 	for name := range s.tables {
-		moved, _ := h.recordsUpTo(s, name)
+		moved, _ := h.Records(s, name)
 		if i := firstAfter(moved, index-1); i < len(moved) && moved[i].Index == index && moved[i].Way == WayRename {
 			return name
 		}
@@ -167,14 +186,15 @@ func (h *History) RenamedTo(s *State, table string) string {
 // undoes the later changes. ok is false if the history does not reach back so far. The settings are always the newest
 // ones that the table had, except for NoUTF8, which says how the keys of that version are folded.
 func (h *History) At(s *State, table string, index uint64) (t *Table, ok bool) {
-	records, begin := h.recordsUpTo(s, table)
+	records, begin := h.Records(s, table)
 	now := s.tables[table]
 	newest := now // the version with the newest settings
 	for i := len(records) - 1; newest == nil && i >= 0; i-- {
 		newest = records[i].Before
 	}
-	was := Undo(records[firstAfter(records, index):], now)
-	if index < begin && (was == nil || was.Version > index) {
+	later := records[firstAfter(records, index):]
+	was := Undo(later, now)
+	if index < begin && (was == nil || was.Version > index || len(later) > 0 && !later[0].Whole) {
 		return nil, false
 	}
 	if was != nil && was.Settings != newest.Settings {
@@ -238,7 +258,7 @@ func (h *History) rename(from, to string, version, index uint64) {
 		moved = &tableHistory{completeSince: version}
 	}
 	if earlier := h.tables[to]; earlier != nil {
-		dropped := earlier.records[len(earlier.records)-1].Index
+		dropped := max(earlier.records[len(earlier.records)-1].Index, earlier.completeSince)
 		both := &tableHistory{completeSince: moved.completeSince}
 		if moved.completeSince <= dropped {
 			both.completeSince = earlier.completeSince
@@ -252,77 +272,4 @@ func (h *History) rename(from, to string, version, index uint64) {
 		moved = both
 	}
 	h.tables[from], h.tables[to] = &tableHistory{completeSince: index}, moved
-}
-
-// enforceLimits removes old changes until the history is within its limits. tables is the size of the tables in bytes.
-func (h *History) enforceLimits(tables int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for h.sum.changes > h.maxChanges {
-		name := h.largest(func(t *tableHistory) int64 { return t.changes })
-		t, last := h.tables[name], uint64(0)
-		half := t.changes / 2
-		for i := 0; half > 0; i++ {
-			if r := &t.records[i]; !r.isVersion() {
-				last = r.Index
-				half -= r.size()
-			}
-		}
-		h.dropUpTo(name, last, false)
-	}
-	for {
-		excess := h.sum.older - h.maxOlder
-		if h.maxAll > 0 {
-			excess = max(excess, tables+h.sum.changes+h.sum.older+h.sum.newest-h.maxAll)
-		}
-		size := func(t *tableHistory) int64 { return t.older }
-		switch {
-		case excess <= 0 || h.sum.older+h.sum.newest == 0:
-			return
-		case excess > h.sum.older: // to remove all of these would not be enough
-			size = func(t *tableHistory) int64 { return t.newest }
-		}
-		name := h.largest(size)
-		records := h.tables[name].records
-		oldest := slices.IndexFunc(records, func(r Record) bool { return r.isVersion() })
-		h.dropUpTo(name, records[oldest].Index, true)
-	}
-}
-
-// largest returns the table with the largest size, and of several the one with the oldest change. The caller holds h.mu.
-func (h *History) largest(size func(*tableHistory) int64) (name string) {
-	most := int64(0)
-	for n, t := range h.tables {
-		if s := size(t); s > most || s == most && s > 0 && t.records[0].Index < h.tables[name].records[0].Index {
-			name, most = n, s
-		}
-	}
-	return name
-}
-
-// dropUpTo removes the changes of a table up to an index. Those with a former version are removed only if versions is
-// set. The caller holds h.mu.
-func (h *History) dropUpTo(table string, upTo uint64, versions bool) {
-	t := h.tables[table]
-	// As many changes as before will probably follow, so the capacity stays the same.
-	next := &tableHistory{completeSince: max(t.completeSince, upTo), records: make([]Record, 0, len(t.records))}
-	for _, r := range t.records {
-		if r.Index > upTo || r.isVersion() && !versions {
-			next.add(r)
-		}
-	}
-	h.sum.add(t.historySize, -1)
-	h.sum.add(next.historySize, 1)
-	h.tables[table] = next
-	if len(next.records) == 0 {
-		delete(h.tables, table)
-		h.completeSince = max(h.completeSince, next.completeSince)
-	}
-}
-
-// reset removes all changes. The history then is complete after index.
-func (h *History) reset(index uint64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.tables, h.sum, h.completeSince = map[string]*tableHistory{}, historySize{}, index
 }

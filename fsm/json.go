@@ -40,9 +40,10 @@ func ToBytes(text, inBase64 string) []byte {
 
 // recordJSON is the JSON of a Record. Old and Value are missing if there was no such entry.
 type recordJSON struct {
+	Table string    `json:"table,omitempty"` // of a TableRecord
 	Index uint64    `json:"index"`
 	Time  time.Time `json:"time,omitzero"`
-	Op    string    `json:"op"` // put or delete
+	Op    string    `json:"op"` // see Record.Op and TableRecord.Op
 	Node  string    `json:"node,omitempty"`
 	Token string    `json:"token,omitempty"`
 	Way   string    `json:"way,omitempty"` // in words
@@ -65,7 +66,9 @@ func (r Record) Op() string {
 }
 
 // MarshalJSON implements json.Marshaler. It leaves out the former version of the table.
-func (r Record) MarshalJSON() ([]byte, error) {
+func (r Record) MarshalJSON() ([]byte, error) { return r.marshal("", r.Op()) }
+
+func (r Record) marshal(table, op string) ([]byte, error) {
 	text := func(b []byte) *string {
 		if b == nil {
 			return nil
@@ -75,8 +78,8 @@ func (r Record) MarshalJSON() ([]byte, error) {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false) // the outer encoder decides
-	err := encoder.Encode(recordJSON{Index: r.Index, Time: r.Time, Op: r.Op(), Node: r.Node, Token: r.Token, Way: r.Way.String(),
-		Whole: r.Whole, Key: string(r.Key), Old: text(r.Old), Value: text(r.New),
+	err := encoder.Encode(recordJSON{Index: r.Index, Time: r.Time, Op: op, Node: r.Node, Token: r.Token, Way: r.Way.String(),
+		Table: table, Whole: r.Whole, Key: string(r.Key), Old: text(r.Old), Value: text(r.New),
 		KeyBase64: Base64IfBinary(r.Key), OldBase64: Base64IfBinary(r.Old), ValueBase64: Base64IfBinary(r.New)})
 	return out.Bytes(), err
 }
@@ -94,4 +97,40 @@ func (r *Record) UnmarshalJSON(text []byte) error {
 		r.New = ToBytes(*j.Value, j.ValueBase64)
 	}
 	return err
+}
+
+// A TableRecord is a Record in a list of the changes of several tables.
+type TableRecord struct {
+	Table string
+	Op    string // put or delete; with Whole: create, replace, drop or rename
+	*Record
+}
+
+// In returns r as a change of a table.
+func (r *Record) In(table string) TableRecord {
+	op := "replace"
+	switch {
+	case !r.Whole:
+		op = r.Op()
+	case r.Way == WayRename:
+		op = "rename"
+	case r.Dropped:
+		op = "drop"
+	case r.Before == nil:
+		op = "create"
+	}
+	return TableRecord{table, op, r}
+}
+
+// MarshalJSON implements json.Marshaler.
+func (r TableRecord) MarshalJSON() ([]byte, error) { return r.marshal(r.Table, r.Op) }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *TableRecord) UnmarshalJSON(text []byte) error {
+	var j recordJSON
+	if err := json.Unmarshal(text, &j); err != nil {
+		return err
+	}
+	*r = TableRecord{j.Table, j.Op, &Record{}}
+	return r.Record.UnmarshalJSON(text)
 }

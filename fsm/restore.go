@@ -23,6 +23,7 @@ type Snapshot struct {
 	State    *State
 	sessions map[ID]session
 	stages   map[ID]*stage
+	history  []byte // see historyMagic
 }
 
 // Restore implements raft.FSM. It replaces the whole state by the snapshot. If the snapshot is damaged, it changes
@@ -38,7 +39,7 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	if s.Index >= f.State().Index {
 		s.State.tail = f.State().tail.afterEntry(s.Index, s.Term)
 		f.sessions, f.stages, f.checkpoints = s.sessions, s.stages, nil
-		f.history.reset(s.Index)
+		f.history.restore(s.history, s.State)
 		f.publish(s.State)
 	}
 	f.mu.Unlock()
@@ -69,7 +70,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 		return nil, err
 	}
 	s := &Snapshot{head.SnapshotHeader, &State{Index: head.Index, Term: head.Term, tables: map[string]*Table{}}, map[ID]session{},
-		map[ID]*stage{}}
+		map[ID]*stage{}, head.history}
 	for _, h := range head.Tables {
 		t, err := in.table(h)
 		if err != nil {
@@ -151,6 +152,7 @@ func (r *snapshotReader) head() (head snapshotHead, err error) {
 	if err := in.Decode(&head); err != nil {
 		return head, r.bad("%v: written by a newer version?", err)
 	}
+	head.history, r.buf = payload[in.InputOffset():], bytes.Buffer{}
 	return head, nil
 }
 

@@ -21,7 +21,8 @@ import (
 //
 //	length uint32 (of the payload)  payload  CRC-32C uint32 (of length and payload)
 //
-// The first frame is a snapshotHead in JSON. The others are the blocks of the tables that it lists, in that order.
+// The first frame is a snapshotHead in JSON; see historyMagic for what may follow it. The other frames are the blocks of the tables
+// that the head lists, in that order.
 //
 // An older version would take what it cannot read for a damaged snapshot. So a change here also needs a new dataFormat of the
 // agent.
@@ -49,6 +50,8 @@ type snapshotHead struct {
 	// Only in raft's own snapshots.
 	Sessions []sessionHead `json:",omitempty"`
 	Stages   []stageHead   `json:",omitempty"`
+
+	history []byte // what a reader has found behind the JSON
 }
 
 type tableHead struct {
@@ -95,8 +98,9 @@ type blocks interface {
 
 // A snapshot is the head of a snapshot, and what follows it. All of it is immutable.
 type snapshot struct {
-	head   snapshotHead
-	blocks []blocks
+	head    snapshotHead
+	blocks  []blocks
+	history *History // only in raft's own snapshots
 }
 
 // add adds the entries of a table.
@@ -143,7 +147,7 @@ func (s *snapshot) write(out io.Writer) error {
 	w := bufio.NewWriterSize(out, 64<<10) // it returns its first error from all later calls
 	w.WriteString(snapshotMagic)
 	w.WriteByte(snapshotVersion)
-	writeFrame(w, toJSON(s.head))
+	s.writeHead(w)
 	for _, b := range s.blocks {
 		for block := range b.Blocks() {
 			if err := writeFrame(w, block); err != nil {
@@ -152,6 +156,21 @@ func (s *snapshot) write(out io.Writer) error {
 		}
 	}
 	return w.Flush()
+}
+
+// writeHead writes the first frame. It encodes the history twice, first for its length, and so needs little memory.
+func (s *snapshot) writeHead(w *bufio.Writer) {
+	head := toJSON(s.head)
+	length, sum := len(head), uint32(0)
+	s.history.encode(func(part []byte) { length += len(part) })
+	write := func(part []byte) {
+		w.Write(part)
+		sum = crc32.Update(sum, castagnoli, part)
+	}
+	write(binary.LittleEndian.AppendUint32(nil, uint32(length)))
+	write(head)
+	s.history.encode(write)
+	w.Write(binary.LittleEndian.AppendUint32(nil, sum))
 }
 
 func writeFrame(w *bufio.Writer, payload []byte) error {
@@ -183,7 +202,9 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.fatal != nil {
 		return nil, f.fatal
 	}
-	return f.snapshot(f.State()), nil
+	s := f.snapshot(f.State())
+	s.history = f.history.frozen()
+	return s, nil
 }
 
 // Persist implements raft.FSMSnapshot. Raft calls it while other entries are applied.
