@@ -55,11 +55,13 @@ func (s *Server) endpoints() map[string]endpoint {
 		"GET /v1/status":       {answer: func(c *call) (any, error) { return s.visibleStatus(c), nil }},
 		"GET /v1/members":      {answer: func(c *call) (any, error) { return c.node.Members(c.Context()) }},
 
+		"GET /v1/history":                            {needs: anyToken, newest: true, answer: s.listChanges},
 		"GET /v1/tables":                             {newest: true, answer: s.listTables},
 		"GET /v1/tables/{table}":                     {needs: readTable, newest: true, answer: s.getTable},
 		"PUT /v1/tables/{table}":                     {needs: writeTable, stream: true, answer: s.importTable},
 		"POST /v1/tables/{table}/diff":               {needs: readTable, newest: true, stream: true, answer: s.diff},
 		"POST /v1/tables/{table}/restore":            {needs: writeTable, answer: s.restoreVersion},
+		"POST /v1/tables/{table}/undo":               {needs: writeTable, answer: s.undo},
 		"GET /v1/tables/{table}/history":             {needs: readTable, newest: true, answer: s.history},
 		"GET /v1/tables/{table}/uses":                {needs: operator, answer: s.tableUses},
 		"GET /v1/tables/{table}/watch":               {needs: readTable, newest: true, answer: s.watch},

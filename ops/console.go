@@ -54,6 +54,7 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 		"GET /tables/{table}":         {needs: readTable, newest: true, answer: s.showTable},
 		"GET /tables/{table}/entry":   {needs: readTable, newest: true, answer: s.showEntry},
 		"POST /tables/{table}/entry":  {needs: writeTable, stream: true, answer: s.saveEntry},
+		"POST /tables/{table}/undo":   {needs: writeTable, answer: s.undoEntry},
 		"GET /tables/{table}/import":  {needs: writeTable, answer: s.showImport},
 		"POST /tables/{table}/import": {needs: writeTable, stream: true, answer: s.showImport},
 	} {
@@ -165,7 +166,7 @@ func (s *Server) showTable(c *call) (any, error) {
 type change struct {
 	tables.Event
 	Who, Before, After string
-	Undo               string // what the button does to put back Before: "save" or "delete"; empty if that is so now
+	CanUndo            bool
 }
 
 // showEntry shows what Postfix gets for a key, and the history of its entry.
@@ -181,24 +182,19 @@ func (s *Server) showEntry(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	var now []byte
+	if e.Found {
+		now = []byte(e.Value)
+	}
 	var changes []change
 	for _, event := range slices.Backward(history.Events) {
-		p := change{event, cmp.Or(event.Token, event.Node), string(event.Old), string(event.New), "save"}
+		p := change{event, cmp.Or(event.Token, event.Node), string(event.Old), string(event.New), tables.CanUndo(event, now)}
 		if event.Way != fsm.WayCommand {
 			p.Who += ", " + event.Way.String()
 		}
-		if event.Old == nil {
-			p.Undo = "delete"
-		}
-		if (event.Old != nil) == e.Found && string(event.Old) == e.Value {
-			p.Undo = ""
-		}
 		changes = append(changes, p)
 	}
-	seen, rules := "", dict.IsPattern(e.Type)
-	if e.Found {
-		seen = etag([]byte(e.Value))
-	}
+	seen, rules := etag(now), dict.IsPattern(e.Type)
 	return page{"entry.html", struct {
 		tables.Explanation
 		Rules    bool
@@ -226,10 +222,16 @@ func (s *Server) saveEntry(c *call) (any, error) {
 	if c.PostForm.Get("do") == "delete" {
 		value = nil
 	}
-	if err := s.changeEntry(c, value); err != nil {
-		return nil, err
-	}
-	return redirect("/tables/" + url.PathEscape(c.table) + "/entry?" + url.Values{"key": {string(c.key)}}.Encode()), nil
+	return c.entryPage(), s.changeEntry(c, value)
+}
+
+func (s *Server) undoEntry(c *call) (any, error) {
+	_, err := s.undo(c)
+	return c.entryPage(), err
+}
+
+func (c *call) entryPage() redirect {
+	return redirect("/tables/" + url.PathEscape(c.table) + "/entry?" + url.Values{"key": {string(c.key)}}.Encode())
 }
 
 // showImport shows the form for an import, then what the import would change, and then does it.

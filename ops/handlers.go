@@ -244,10 +244,7 @@ func (s *Server) changeEntry(c *call, value []byte) error {
 		return err
 	}
 	c.warn(s.watchedWarnings(c.table))
-	key := c.key
-	if !c.flag("exact") {
-		key = c.node.Fold(c.table, key)
-	}
+	key := c.foldedKey()
 	if value != nil {
 		if err := dict.CheckUseful(key, value); err != nil {
 			return err
@@ -268,14 +265,6 @@ func (s *Server) changeEntry(c *call, value []byte) error {
 		err = c.noEntry()
 	}
 	return err
-}
-
-func (s *Server) history(c *call) (any, error) {
-	key := c.key
-	if !c.flag("exact") {
-		key = c.node.Fold(c.table, key)
-	}
-	return c.node.History(c.table, key)
 }
 
 // A watchLine is one line of the reply to a watch. It has one of the fields.

@@ -62,7 +62,7 @@ func describe(cmd *cobra.Command, err error) (line string, code int) {
 
 func exitCode(kind ops.Kind) int {
 	switch kind {
-	case ops.NotFound:
+	case ops.NotFound, ops.Changed:
 		return exitNotFound
 	case ops.Usage, ops.Refused:
 		return exitUsage

@@ -4,21 +4,27 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"postraft/dict"
 	"postraft/ops/tables"
 )
 
 func (a *app) historyCmd() *cobra.Command {
 	var exact bool
-	cmd := &cobra.Command{
-		Use:   "history TABLE [KEY]",
-		Short: "Print the changes of a key that this node remembers, or the versions of a table",
+	var filter tables.Filter
+	var cmd *cobra.Command
+	cmd = &cobra.Command{
+		Use:   "history [TABLE [KEY]]",
+		Short: "Print the changes of all tables or of a key, or the versions of a table",
 		Long: `Prints the changes of a key that this node remembers. Without a key it lists the former versions of the table, one for
 each time that it was imported, restored, renamed or dropped, and names the index from which on every version is known.
-"postraft table restore" can bring all these back.`,
-		Args:              argCount(1, 2),
+"postraft table restore" can bring all these back.
+
+Without a table, or with --by, --since, --no-caches or --limit, it lists changes, newest first.`,
+		Args:              argCount(0, 2),
 		ValidArgsFunction: a.completeTable,
 		RunE: action(func(ctx context.Context, args []string) error {
 			var key []byte
@@ -27,6 +33,12 @@ each time that it was imported, restored, renamed or dropped, and names the inde
 				if key, err = a.fold(ctx, args[0], args[1], exact); err != nil {
 					return err
 				}
+			}
+			if len(args) > 0 {
+				filter.Table, filter.Key = args[0], key
+			}
+			if len(args) == 0 || slices.ContainsFunc([]string{"by", "since", "no-caches", "limit"}, cmd.Flags().Changed) {
+				return a.printChanges(ctx, filter)
 			}
 			list, err := a.client().History(ctx, args[0], key)
 			if err != nil {
@@ -46,8 +58,34 @@ each time that it was imported, restored, renamed or dropped, and names the inde
 			return a.printVersions(list)
 		}),
 	}
+	cmd.Flags().StringVar(&filter.By, "by", "", "only changes made with the token or on the node of this `name`")
+	cmd.Flags().Func("since", "only changes within this `duration`, such as 7d", func(text string) (err error) {
+		filter.Since, err = dict.ParseDuration(text)
+		return err
+	})
+	cmd.Flags().BoolVar(&filter.NoCaches, "no-caches", false, "leave out what Postfix wrote and what expired")
+	cmd.Flags().UintVar(&filter.Limit, "limit", 0, "only this `number` of the newest changes")
 	foldFlag(cmd, &exact)
 	return a.withLocal(cmd)
+}
+
+func (a *app) printChanges(ctx context.Context, filter tables.Filter) error {
+	list, err := a.client().Changes(ctx, filter)
+	if err == nil && len(list) == 0 && filter.Table != "" { // fail if the table does not exist
+		_, err = a.client().Table(ctx, filter.Table)
+	}
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return printJSON(a.out, list)
+	}
+	rows := [][]any{{"INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY", "BEFORE", "AFTER"}}
+	for _, r := range list {
+		rows = append(rows, []any{r.Index, timeOrDash(r.Time), r.Op, cmp.Or(r.Way.String(), "-"), madeBy(r.Node, r.Token), r.Table,
+			cmp.Or(field(r.Key), "-"), valueOrDash(r.Old), valueOrDash(r.New)})
+	}
+	return columns(a.out, rows)
 }
 
 func (a *app) printEvents(list tables.History) error {
@@ -59,6 +97,9 @@ func (a *app) printEvents(list tables.History) error {
 	}
 	if err := columns(a.out, rows); err != nil || list.Begin == 0 {
 		return err
+	}
+	if len(list.Events) > 0 && list.Events[0].Index <= list.Begin {
+		return a.say("changes of index %d and before may be missing", list.Begin)
 	}
 	return a.say("nothing is known of index %d and before", list.Begin)
 }

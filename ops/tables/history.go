@@ -19,7 +19,7 @@ var ErrForgotten = errors.New("not in this node's history any more")
 type History struct {
 	Table  string  `json:"table"`
 	Events []Event `json:"events"` // changes of the key, oldest first
-	Begin  uint64  `json:"begin"`  // Events has all changes after this index; earlier ones are forgotten
+	Begin  uint64  `json:"begin"`  // Events has all changes after this index; earlier ones may be missing
 
 	Versions []Version `json:"versions"` // former versions that can be restored, oldest first
 	From     uint64    `json:"from"`     // the table as of any index from this one on can be restored too
@@ -42,22 +42,8 @@ func (n Node) History(table string, key []byte) (History, error) {
 	if err != nil {
 		return History{}, err
 	}
-	h := History{Table: table, Events: []Event{}, Versions: []Version{}}
-	records, begin := n.FSM().History().Since(s, table, 0)
-	now, _ := s.Table(table)
-	value := valueIn(now, key)
-	for _, r := range slices.Backward(records) {
-		if r.Whole {
-			r.Change = fsm.Change{Key: key, Old: valueIn(r.Before, key), New: value}
-			if string(r.Old) == string(r.New) && (r.Old == nil) == (r.New == nil) {
-				continue
-			}
-		} else if string(r.Key) != string(key) {
-			continue
-		}
-		h.Events, value = append(h.Events, r), r.Old
-	}
-	slices.Reverse(h.Events)
+	h := History{Table: table, Versions: []Version{}}
+	h.Events, h.Begin = n.eventsOf(s, table, key)
 	versions, from := n.FSM().History().Versions(s, table)
 	for _, r := range versions {
 		h.Versions = append(h.Versions, Version{r.Before.Version, r.Before.Len(), r.Time, r.Way.String(), r.Node, r.Token})
@@ -69,8 +55,28 @@ func (n Node) History(table string, key []byte) (History, error) {
 		}
 		slices.SortFunc(h.Versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
-	h.Begin, h.From = begin, from
+	h.From = from
 	return h, nil
+}
+
+// eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
+func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
+	records, begin := n.FSM().History().Records(s, table)
+	now, _ := s.Table(table)
+	events, value := []Event{}, valueIn(now, key)
+	for _, r := range slices.Backward(records) {
+		if r.Whole {
+			r.Change = fsm.Change{Key: key, Old: valueIn(r.Before, key), New: value}
+			if r.Index <= begin || sameValue(r.Old, r.New) { // up to begin, value may come from a forgotten change
+				continue
+			}
+		} else if string(r.Key) != string(key) {
+			continue
+		}
+		events, value = append(events, r), r.Old
+	}
+	slices.Reverse(events)
+	return events, begin
 }
 
 // Earliest returns the earliest version of a table that RestoreVersion can restore.
