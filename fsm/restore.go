@@ -65,6 +65,9 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 	} else if version[0] != snapshotVersion {
 		return nil, in.bad("version %d, this program reads version %d", version[0], snapshotVersion)
 	}
+	if in.nextKind() == header0 {
+		return readFormat0(in)
+	}
 	head, err := in.head()
 	if err != nil {
 		return nil, err

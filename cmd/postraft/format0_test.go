@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -14,6 +15,28 @@ import (
 
 // format0 has what commit 77ef1c0, the release before 1.0, has written.
 const format0 = "testdata/format0/"
+
+// TestFormat0_Snapshot ensures that a snapshot file is restored with its entries, rules and settings.
+func TestFormat0_Snapshot(t *testing.T) {
+	t.Parallel()
+	n := startAgent(t)
+	if got := n.object("snapshot", "inspect", format0+"snapshot"); got["node"] != "n1" || len(got["tables"].([]any)) != 5 {
+		t.Errorf("inspect: %v", got)
+	}
+	n.ok("snapshot", "restore", format0+"snapshot")
+	got := strings.Replace(n.everything(), "# no entries\n", "", 1) // the old export had no such comment
+	if want := string(readFile(t, format0+"tables")); got != want {
+		t.Errorf("tables:\n%s\nwant\n%s", got, want)
+	}
+	if got := n.ok("get", "clients", "192.0.2.7"); got != "OK\n" {
+		t.Errorf("a rule answers %q", got)
+	}
+	want := map[string]any{"max_entries": 3.0, "expire_after_ms": 3.6e9, "write_deadline_ms": 2e3, "max_staleness_ms": 6e4,
+		"max_removal_percent": 0.0}
+	if got := n.object("table", "info", "cache")["settings"]; !reflect.DeepEqual(got, want) {
+		t.Errorf("settings: %v", got)
+	}
+}
 
 // TestFormat0_DataDirectory ensures that a data directory of either log store stays untouched, and that the error says the way.
 func TestFormat0_DataDirectory(t *testing.T) {
