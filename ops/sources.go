@@ -62,7 +62,12 @@ const minReadTime = 2 * time.Minute
 // Lead reads all sources again and again until ctx ends with the leadership.
 func (s *Sources) Lead(ctx context.Context, n tables.Node) {
 	s.setStates(s.newStates())
-	defer s.setStates(nil)
+	defer func() {
+		s.setStates(nil)
+		for i := range s.List {
+			s.setNotices(&s.List[i], nil)
+		}
+	}()
 	if n.WaitReady(ctx) != nil {
 		return
 	}
@@ -189,6 +194,7 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	if err != nil {
 		return r, SourceError(err)
 	}
+	s.setNotices(t, content.Notices)
 	opts.MayBeEmpty, opts.UTF8 = !content.IsBlank(), true // a source folds its keys as Unicode
 	if !opts.NewVersion {                                 // Import would write to the raft log even if nothing differs
 		opts.Digest = packed.DigestOf(content.All()).String()

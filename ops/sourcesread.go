@@ -3,10 +3,12 @@ package ops
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
-	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/proxy"
 )
 
 const (
@@ -23,16 +25,16 @@ type reading struct {
 // read reads the source of a table. It returns soon after ctx ends, even if the reading goes on: a command may run as another
 // user or hang in the kernel, and so may the reading of a file. To await such a reading would hold up this node's next leadership
 // and the end of the agent. Its result is dropped.
-func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *atomic.Int64) (dict.Content, error) {
+func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *atomic.Int64) (*source.Reading, error) {
 	if n := s.countStuck(t.Table); n >= maxStuck {
 		return nil, Errorf(Config, "%d earlier readings cannot be stopped", n).
 			Advise("end their processes, or mend the file system that they wait for")
 	}
-	var content dict.Content
+	var content *source.Reading
 	var err error
 	r, endedCh := &reading{table: t.Table}, make(chan struct{})
 	go func() {
-		content, err = t.Source.Read(ctx, typ, rows)
+		content, err = t.Source.Read(ctx, typ, rows, PostmapFinder(proxy.Commands("")))
 		r.ended.Store(true)
 		close(endedCh)
 	}()
@@ -49,6 +51,19 @@ func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *at
 		s.stuck = append(s.stuck, r)
 	}
 	return nil, context.Cause(ctx)
+}
+
+// setNotices sets or removes the warning with the notices of a reading. Only the leader warns, since no later reading would
+// remove the warning of another node.
+func (s *Sources) setNotices(t *SourceTable, notices []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var err error
+	if len(notices) > 0 && s.states != nil {
+		err = Errorf(Config, "%s", strings.Join(notices, "; ")).Advise("mend that, or remove the setting from the source's file")
+	}
+	// The name does not begin with "source:", which would count as a source that cannot be followed.
+	s.Warnings.Set("table "+t.Table+" follows "+t.Source.String()+", but not all of its settings", err)
 }
 
 // countStuck returns how many stopped readings of a table still go on.

@@ -105,6 +105,9 @@ A key that the query for all entries misses is only noticed if you name it.`,
 				err = printJSON(a.out, r)
 			} else {
 				_, err = fmt.Fprintf(a.out, "%s: %d entries\n", r.Source, r.Entries)
+				for _, text := range r.Notices {
+					fmt.Fprintln(a.out, oneLine("notice: %s", text))
+				}
 				a.printCheck("the source", "Postfix", r.Check, r.Differ)
 			}
 			if err == nil && !r.Equal() {

@@ -10,6 +10,7 @@ import (
 )
 
 // TestSource_Check ensures that source check names the keys for which a source and Postfix answer differently by the same file.
+// It also ensures that the check, the status and the log name a setting that has no effect.
 func TestSource_Check(t *testing.T) {
 	t.Parallel()
 	site, pg, n := newSite(t), startPostgreSQL(t), startAgent(t)
@@ -33,6 +34,22 @@ func TestSource_Check(t *testing.T) {
 	}
 	n.fails(exitUsage, []string{"mysql:FILE"}, "source", "check", "command:/bin/true")
 	n.fails(exitConfig, []string{"no such file"}, "source", "check", "--config-dir", site, "ldap:"+site+"/none")
+
+	const exceeds = "dump_query = SELECT 'hidden@x', goto FROM alias WHERE address IN ('u1@x', 'u2@x')\nexpansion_limit = "
+	args := check(exceeds + "1")
+	has(t, n.run(args...).out, "notice: expansion_limit = 1")
+	n = startAgent(t, "--source", "t="+args[len(args)-1])
+	n.finds("t", "hidden@x", "box1,box2")
+	for _, told := range []string{n.ok("status"), n.child.out.String()} {
+		if !strings.Contains(told, "expansion_limit = 1") || strings.Contains(told, "hidden@x") {
+			t.Errorf("want the setting and no key: %s", told)
+		}
+	}
+	check(exceeds + "2")
+	n.ok("source", "sync", "t")
+	if out := n.ok("status"); strings.Contains(out, "expansion_limit") {
+		t.Errorf("with a higher limit: %s", out)
+	}
 }
 
 // TestSource_Loss ensures that the status and the log warn when a reading removes more than a tenth of a table, and that the

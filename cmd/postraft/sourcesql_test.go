@@ -16,6 +16,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/dict/testkit"
+	"postraft/ops"
 	"postraft/proxy"
 )
 
@@ -29,7 +30,8 @@ const (
 type sqlCase struct {
 	lines   string
 	refused string // part of the source's error
-	want    string // the value of the key "bare", where versions of Postfix differ
+	notice  string // part of the notices; empty if there must be none
+	want    string // the only entry, where Postfix fails or its versions differ
 }
 
 // An sqlFile is a file that works for both Postfix and a source.
@@ -40,6 +42,7 @@ type sqlFile struct {
 
 // common returns cases for the parameters that both mysql_table(5) and pgsql_table(5) have.
 func (f sqlFile) common() []sqlCase {
+	const two = "\ndump_query = SELECT 'bare', goto FROM alias WHERE address = 'a@example.com'"
 	return []sqlCase{
 		{lines: "hosts = unix:" + f.dir + "/none, inet:" + f.address},
 		{lines: "user = stranger", refused: "stranger"},
@@ -53,10 +56,14 @@ func (f sqlFile) common() []sqlCase {
 		{lines: "result_filter = only for LDAP"},
 		{lines: "domain = Example.COM, example.org"},
 		{lines: "domain = !example.com " + f.write("domains", "# ours\nexample.com, sub.example.org\n")},
-		{lines: "domain = hash:" + f.dir + "/domains", refused: "domain"},
+		{lines: "domain = inline:{ Example.com=1, other=1 } !example.com"},
+		{lines: "domain = inline:{other=1} !example.com static:all"},
+		{lines: "domain = !inline:{example.com=1} example.com sub.example.org"},
+		{lines: "domain = hash:" + f.dir + "/none\ndump_query = SELECT 'a@b', 'c'", notice: "domain", want: "a@b\tc"},
+		{lines: "domain = " + f.dir + "/none" + two, notice: "domain", want: "bare\tx@y,z"},
 		{lines: "expansion_limit = 2"},
 		{lines: "expansion_limit = 1\nresult_format = %d"},
-		{lines: "expansion_limit = 1", refused: "expansion_limit"},
+		{lines: "expansion_limit = 1" + two, notice: "expansion_limit", want: "bare\tx@y,z"},
 	}
 }
 
@@ -70,7 +77,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		if err != nil || strings.Contains(text, "dump_query") {
 			s, _ = source.Parse(f.kind + ":" + f.write("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
 		}
-		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64))
+		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), ops.PostmapFinder(proxy.Commands(f.site)))
 		if c.refused != "" {
 			if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), f.dir, ""), c.refused) {
 				t.Errorf("%q: error %v, want %s", c.lines, err, c.refused)
@@ -79,11 +86,14 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		}
 		var got, said strings.Builder
 		if err == nil {
+			if all := strings.Join(content.Notices, "\n"); (all == "") != (c.notice == "") || !strings.Contains(all, c.notice) {
+				t.Errorf("%q: notices %q, want %q", c.lines, all, c.notice)
+			}
 			for key, value := range content.All() {
 				got.WriteString(string(key) + "\t" + string(value) + "\n")
 			}
 		}
-		want := []byte("bare\t" + c.want + "\n")
+		want := []byte(c.want + "\n")
 		if c.want == "" {
 			if err := os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour)); err != nil { // Postfix waits for new files
 				t.Fatal(err)
@@ -100,7 +110,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 	}
 }
 
-// TestSource_MySQLParameters ensures that each parameter of mysql_table(5) has its effect, or is refused by its name.
+// TestSource_MySQLParameters ensures that each parameter of mysql_table(5) has its effect, or that the source names it.
 func TestSource_MySQLParameters(t *testing.T) {
 	t.Parallel()
 	f := sqlFile{startMariaDB(t), newSite(t), "mysql", "mail"}
@@ -115,14 +125,14 @@ func TestSource_MySQLParameters(t *testing.T) {
 	f.compare(t, []sqlCase{
 		{lines: "hosts = " + f.address + " unix:" + f.dir + "/sock" +
 			both("(SELECT INSTR(host, ':') > 0 FROM information_schema.processlist WHERE id = CONNECTION_ID())")},
-		{lines: "charset = latin1\ndump_query = SELECT 'bare', @@character_set_results", want: "latin1"},
+		{lines: "charset = latin1\ndump_query = SELECT 'bare', @@character_set_results", want: "bare\tlatin1"},
 		{lines: "require_result_set = no"},
-		{lines: "dump_query = CALL two()", refused: "several"},
+		{lines: "dump_query = CALL two()", notice: "several", want: "a\tb"},
 		{lines: "dump_query = CALL late()", refused: "gone"},
 		{lines: options},
 		{lines: options + "\noption_group = ours\nuser ="},
 		{lines: "option_file = " + f.dir + "/none", refused: "option_file"},
-		{lines: "tls_ciphers = HIGH"}, // the server has no TLS yet
+		{lines: "tls_ciphers = HIGH", notice: "tls_ciphers"}, // the server has no TLS yet
 		{lines: "tls_verify_cert = yes", refused: "TLS"},
 	}...)
 
@@ -146,7 +156,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 	cas := caPath(ca)
 	encrypted := both("(SELECT variable_value <> '' FROM information_schema.session_status WHERE variable_name = 'ssl_cipher')")
 	f.compare(t, []sqlCase{
-		{lines: "tls_ciphers = HIGH" + encrypted},
+		{lines: "tls_ciphers = HIGH" + encrypted, notice: "tls_ciphers"},
 		{lines: "tls_CApath = " + cas + encrypted},
 		{lines: "tls_CAfile = " + cas + "/ca.pem" + encrypted},
 		{lines: "tls_cert_file = " + cert + "\ntls_key_file = " + key + encrypted},
@@ -174,14 +184,16 @@ func TestSource_MySQLParameters(t *testing.T) {
 			must(os.WriteFile("/etc/mysql/conf.d/my.cnf", []byte(text+"\n"), 0o644))
 			f.compare(t, sqlCase{lines: "hosts = localhost"}, sqlCase{lines: "hosts =\noption_group =", refused: "no such file"})
 		}
+		must(os.WriteFile("/etc/mysql/my.cnf", []byte("[client]\nssl-cert = /run/none\n"), 0o644))
+		f.compare(t, sqlCase{lines: "dump_query = SELECT 'a', 'b'", notice: "ssl-cert", want: "a\tb"})
 		must(os.Remove("/etc/mysql/my.cnf"))
 		must(os.Mkdir("/var/lib/mysql", 0o755))
 		must(os.Symlink(filepath.Join(f.dir, "sock"), "/var/lib/mysql/mysql.sock"))
-		f.compare(t, sqlCase{lines: "hosts = localhost\ndump_query = SELECT 'bare', 'Red Hat'", want: "Red Hat"})
+		f.compare(t, sqlCase{lines: "hosts = localhost\ndump_query = SELECT 'bare', 'Red Hat'", want: "bare\tRed Hat"})
 	})
 }
 
-// TestSource_PgSQLParameters ensures that each parameter of pgsql_table(5) has its effect, or is refused by its name.
+// TestSource_PgSQLParameters ensures that each parameter of pgsql_table(5) has its effect, or that the source names it.
 func TestSource_PgSQLParameters(t *testing.T) {
 	t.Parallel()
 	f := sqlFile{startPostgreSQL(t), newSite(t), "pgsql", "postgres"}
@@ -194,7 +206,8 @@ func TestSource_PgSQLParameters(t *testing.T) {
 	f.compare(t, []sqlCase{
 		{lines: "dbname = ascii" + bytes},
 		{lines: "dbname = latin\nencoding = LATIN1" + bytes},
-		{lines: "dbname = latin\ndump_query = SELECT 'bare', chr(233)", want: "é"},
+		{lines: "dbname = latin\ndump_query = SELECT 'bare', chr(233)", want: "bare\té"},
+		{lines: "encoding = LATIN1\ndump_query = SELECT 'bare', chr(8364)", notice: "encoding", want: "bare\t€"},
 		{lines: "encoding = none", refused: "encoding"},
 		{lines: "dbname = dbname=postgres sslmode=disable user=other keepalives=1 gssencmode=disable"},
 		{lines: "dbname = dbname=postgres sslmode=require", refused: "TLS"},
@@ -204,6 +217,6 @@ func TestSource_PgSQLParameters(t *testing.T) {
 		{lines: "hosts = " + uri + "/latin " + uri + "/postgres"}, // the query fails on the first
 		{lines: "query =\nselect_function = find"},
 		{lines: "dump_query = SET search_path = public; SELECT address, goto FROM alias"},
-		{lines: "dump_query = SELECT 'a', 'b'; SELECT 'c', 'd'", refused: "several"},
+		{lines: "dump_query = SELECT 'a', 'b'; SELECT 'c', 'd'", notice: "several", want: "a\tb"},
 	}...)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -20,7 +21,11 @@ type file struct {
 	settings map[string]string
 	template string   // result_format
 	secrets  []string // must not be in errors
-	limits   *limits  // nil before the first row
+
+	// These belong to one reading.
+	domains   *domainList
+	expansion *limit
+	notices   []string
 }
 
 // open returns the file of a source.
@@ -67,6 +72,22 @@ func (f *file) words(name, fallback string) []string {
 }
 
 func (f *file) isYes(name string) bool { return strings.EqualFold(f.settings[name], "yes") }
+
+// notice adds to Reading.Notices.
+func (f *file) notice(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(f.notices, text) {
+		f.notices = append(f.notices, text)
+	}
+}
+
+// noticeIgnored adds a notice for each of these settings that the file has.
+func (f *file) noticeIgnored(why string, names ...string) {
+	for _, name := range names {
+		if f.settings[name] != "" {
+			f.notice("%s has no effect: %s", name, why)
+		}
+	}
+}
 
 // hideSecrets returns an error with the text of err, without the passwords. It does not wrap err, whose text has them.
 func (f *file) hideSecrets(err error) error {
@@ -125,12 +146,7 @@ func verifySigner(cas *x509.CertPool) func(tls.ConnectionState) error {
 // format formats a value by result_format, and counts it for expansion_limit. It returns nil if domain excludes the key, or if
 // the value lacks a part that result_format uses.
 func (f *file) format(key, value []byte) (_ []byte, err error) {
-	if f.limits == nil {
-		if f.limits, err = f.newLimits(); err != nil {
-			return nil, err
-		}
-	}
-	if len(key) == 0 || len(value) == 0 || !f.limits.allows(key) {
+	if len(key) == 0 || len(value) == 0 || !f.domains.allows(key) {
 		return nil, nil
 	}
 	if f.template != "%s" {
@@ -139,7 +155,8 @@ func (f *file) format(key, value []byte) (_ []byte, err error) {
 			return nil, err
 		}
 	}
-	return value, f.limits.count(key)
+	f.expansion.count(key)
+	return value, nil
 }
 
 // expand replaces %s, %u and %d in a template by the value, its local part and its domain, and %S, %U and %D by those of the

@@ -2,7 +2,6 @@ package source
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,9 +30,6 @@ func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) e
 		return errors.New("want key_attribute, and a search_base without a part of the key")
 	}
 	var failed error
-	if f.limits, failed = f.newLimits(); failed != nil {
-		return failed
-	}
 	for _, server := range f.words("server_host", "localhost") {
 		conn, err := f.dialLDAP(ctx, server)
 		if err != nil {
@@ -78,16 +74,15 @@ func (f *file) ldapRequest(filter string) *ldap.SearchRequest {
 // ldapRows returns a function that passes the keys and values of an entry to add.
 func (f *file) ldapRows(add func(key, value []byte) error) func(*ldap.Entry) error {
 	results := f.ldapResults()
-	limit, _ := strconv.Atoi(cmp.Or(f.settings["size_limit"], f.settings["expansion_limit"]))
-	entries := map[string]int{} // by key; empty without a limit
+	entries := f.newLimit("size_limit")
+	if f.settings["size_limit"] == "" {
+		entries = f.newLimit("expansion_limit")
+	}
 	return func(entry *ldap.Entry) error {
 		values := attributeValues(entry, results...)
 		for _, key := range f.ldapKeys(entry) {
-			if limit > 0 && f.limits.allows(key) {
-				if entries[string(key)]++; entries[string(key)] > limit {
-					return fmt.Errorf("%s shares a key with other entries, and size_limit (or else expansion_limit) allows only %d: "+
-						"change the entries or the limit", entry.DN, limit)
-				}
+			if f.domains.allows(key) {
+				entries.count(key)
 			}
 			for _, value := range values {
 				value, _, _ = bytes.Cut(value, []byte{0}) // Postfix reads a C string

@@ -117,7 +117,10 @@ func writeSettled(t *testing.T, path, text string) {
 	}
 }
 
-// An ldapCase has lines that are added to a simple file.
+const simpleLDAP = "server_host = <address>\nversion = 3\nsearch_base = cn=few,o=x\nbind_dn = cn=reader,o=x\n" +
+	"bind_pw = secret\nquery_filter = (mail=%s)\ndump_filter = (mail=*)\nkey_attribute = mail\n"
+
+// An ldapCase has lines that are added to simpleLDAP.
 type ldapCase struct {
 	settings string
 	refusal  string // part of the source's error; empty if the source must have the answers of Postfix
@@ -128,9 +131,8 @@ type ldapCase struct {
 func (c ldapCase) compare(t *testing.T, fill *strings.Replacer, keys ...string) int {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "ldap.cf")
-	writeSettled(t, path, fill.Replace("server_host = <address>\nversion = 3\nsearch_base = cn=few,o=x\nbind_dn = cn=reader,o=x\n"+
-		"bind_pw = secret\nquery_filter = (mail=%s)\ndump_filter = (mail=*)\nkey_attribute = mail\n"+c.settings+"\n"))
-	content, err := Source{kind: "ldap", what: path}.Read(t.Context(), dict.TypeHash, new(atomic.Int64))
+	writeSettled(t, path, fill.Replace(simpleLDAP+c.settings+"\n"))
+	content, err := Source{kind: "ldap", what: path}.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
 	if (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 		t.Errorf("%q: error %v, want %q", c.settings, err, c.refusal)
 		return 0
@@ -149,7 +151,7 @@ func (c ldapCase) compare(t *testing.T, fill *strings.Replacer, keys ...string) 
 		return 0
 	}
 	got, want := map[string]string{}, map[string]string{}
-	for key, value := range content.(*dict.Source).All() {
+	for key, value := range content.All() {
 		got[string(key)] = string(value)
 	}
 	for line := range strings.Lines(string(out)) {
@@ -203,14 +205,28 @@ func TestLDAP_Parameters(t *testing.T) {
 		{"terminal_result_attribute = sn", "terminal_result_attribute", false},
 		{"bind = SASL\n" + sasl, "bind = sasl", false},
 		{"search_base = cn=few,o=%d", "search_base", false},
-		{"chase_referrals = yes\nsearch_base = cn=far,o=x", "chase_referrals", false},
-		{"size_limit = 1", "size_limit", true},
-		{"expansion_limit = 1", "expansion_limit", true},
 		{"bind_pw = wrong", "Invalid Credentials", true},
 		{"search_base = cn=none,o=x", "No Such Object", true},
 		{verified + "tls_ca_cert_file = <otherca>", "unknown authority", true},
 	} {
 		c.compare(t, fill, "b@x")
+	}
+	for settings, notice := range map[string]string{
+		"chase_referrals = yes\nsearch_base = cn=far,o=x": "chase_referrals",
+		"size_limit = 1": "size_limit", "expansion_limit = 1": "expansion_limit",
+		"start_tls = yes\ntls_cipher_suite = NORMAL":                                     "tls_cipher_suite",
+		"start_tls = yes\ntls_ca_cert_file = <otherca>":                                  "tls_ca_cert_file",
+		verified + "tls_ca_cert_file = <ca>\nchase_referrals = yes\nexpansion_limit = 2": "",
+	} {
+		s := Source{kind: "ldap", what: "/x", Text: fill.Replace(simpleLDAP + settings + "\n")}
+		r, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
+		if err != nil {
+			t.Fatalf("%q: %v", settings, err)
+		}
+		name, rest, _ := strings.Cut(strings.Join(r.Notices, "\n"), " ")
+		if r.Len() == 0 || name != notice || strings.ContainsAny(rest, "@\n") || strings.Contains(rest, "cn=") {
+			t.Errorf("%q: %d entries, notices %q", settings, r.Len(), r.Notices)
+		}
 	}
 }
 
@@ -256,7 +272,7 @@ func TestLDAP_Timeout(t *testing.T) {
 	defer cancel()
 	text := fill.Replace("server_host = " + silent.Addr().String() + " <address>\ntimeout = 2\nstart_tls = yes\n" +
 		"search_base = cn=few,o=x\ndump_filter = (mail=*)\nkey_attribute = mail\n")
-	if _, err := (Source{kind: "ldap", what: "/x", Text: text}).Read(ctx, dict.TypeHash, new(atomic.Int64)); err != nil {
+	if _, err := (Source{kind: "ldap", what: "/x", Text: text}).Read(ctx, dict.TypeHash, new(atomic.Int64), nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -71,8 +71,10 @@ func (f *file) bindLDAP(ctx context.Context, conn *ldap.Conn, config *tls.Config
 // ldapTLS returns the TLS settings for a host. Like libldap, it verifies nothing without tls_require_cert, and accepts the common
 // name of a certificate that has no other names.
 func (f *file) ldapTLS(host string) (*tls.Config, error) {
+	f.noticeIgnored("the source chooses the cipher", "tls_cipher_suite")
 	config, err := f.tls("", "tls_cert", "tls_key", host, false)
 	if err != nil || !f.isYes("tls_require_cert") {
+		f.noticeIgnored("the server's certificate is only checked with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
 		return config, err
 	}
 	roots, err := f.ldapCAs()

@@ -111,8 +111,7 @@ func (s *ldapSearch) search(conditions string, controls ...ldap.Control) (*ldap.
 		return nil, err
 	}
 	if len(found.Referrals) > 0 && s.file.isYes("chase_referrals") {
-		return nil, fmt.Errorf("chase_referrals = yes cannot be followed to %q: set it to no, and give that server a table of its own",
-			found.Referrals[0])
+		s.file.notice("chase_referrals has no effect: the entries behind a referral are missing, and need a table of their own")
 	}
 	for _, entry := range found.Entries {
 		if s.added[entry.DN] {

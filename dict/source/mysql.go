@@ -39,7 +39,7 @@ func readMySQL(ctx context.Context, f *file, add addFunc) error {
 		login, cancel := context.WithTimeout(ctx, connectTimeout)
 		defer cancel()
 		if err = db.PingContext(login); err == nil {
-			err = addRows(ctx, db, f.settings["dump_query"], add)
+			err = f.addRows(ctx, db, add)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", host, err)
@@ -108,6 +108,20 @@ func (f *file) setMySQLTLS(c *mysql.Config, host string, options mysqlOptions) (
 	if !wanted {
 		return nil
 	}
+	if merged.settings["tls_ciphers"] != "" {
+		f.notice("tls_ciphers (or ssl-cipher in my.cnf) only turns TLS on: the source chooses the cipher")
+	}
+	for _, option := range []string{"ssl-crl", "ssl-crlpath", "tls-version"} {
+		if options[option] != "" {
+			f.notice("%s in my.cnf has no effect", option)
+		}
+	}
+	if f.settings["tls_cert_file"]+f.settings["option_file"] == "" { // the key in the system's my.cnf may be for root alone
+		if _, err := merged.tls("", "tls_cert_file", "tls_key_file", host, verify); err != nil {
+			f.notice("ssl-cert in my.cnf has no effect: %v", err)
+			delete(merged.settings, "tls_cert_file")
+		}
+	}
 	if c.TLS, err = merged.tls("tls_CAfile", "tls_cert_file", "tls_key_file", host, verify); err != nil {
 		return err
 	}
@@ -132,9 +146,10 @@ func (f *file) setMySQLTLS(c *mysql.Config, host string, options mysqlOptions) (
 	return nil
 }
 
-// addRows adds all rows of a query. The slices are valid only during the call of add. Keys lose the blanks at their end if the
-// server ignores these when it compares: Postfix asks for a key without them, and finds the row.
-func addRows(ctx context.Context, db *sql.DB, query string, add addFunc) error {
+// addRows adds all rows of dump_query. The slices are valid only during the call of add. Keys lose the blanks at their end if
+// the server ignores these when it compares: Postfix asks for a key without them, and finds the row.
+func (f *file) addRows(ctx context.Context, db *sql.DB, add addFunc) error {
+	query := f.settings["dump_query"]
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
 		return err
@@ -170,8 +185,8 @@ func addRows(ctx context.Context, db *sql.DB, query string, add addFunc) error {
 			}
 		}
 	}
-	if rows.NextResultSet() { // this also finds the error of a procedure that fails after its rows
-		return errSeveralResults
+	for rows.NextResultSet() { // this also finds the error of a procedure that fails after its rows
+		f.notice(severalResults)
 	}
 	return rows.Err()
 }

@@ -32,7 +32,7 @@ func readPgSQL(ctx context.Context, f *file, add addFunc) error {
 			err = conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close()
 		}
 		if err == nil {
-			err = addResults(conn.Exec(ctx, f.settings["dump_query"]), add)
+			err = f.addResults(conn.Exec(ctx, f.settings["dump_query"]), add)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", config.Host, err)
@@ -42,14 +42,15 @@ func readPgSQL(ctx context.Context, f *file, add addFunc) error {
 }
 
 // addResults adds the rows of a query. The query may have further statements that return no entries, such as SET.
-func addResults(results *pgconn.MultiResultReader, add addFunc) error {
+func (f *file) addResults(results *pgconn.MultiResultReader, add addFunc) error {
 	found := false
 	for results.NextResult() {
 		rows := results.ResultReader()
 		columns := rows.FieldDescriptions()
 		hasEntries := len(columns) >= 2
 		if found && hasEntries {
-			return errSeveralResults
+			f.notice(severalResults)
+			hasEntries = false
 		}
 		found = found || hasEntries
 		for hasEntries && rows.NextRow() {
@@ -119,6 +120,12 @@ func (f *file) connectionString(host string) string {
 		}
 	}
 	return text
+}
+
+// isUnconvertible reports whether the client's encoding lacks a character of a row.
+func isUnconvertible(err error) bool {
+	var refused *pgconn.PgError
+	return errors.As(err, &refused) && refused.Code == "22P05" // untranslatable_character
 }
 
 func isPgURI(text string) bool {

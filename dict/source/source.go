@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -88,8 +89,15 @@ func (s Source) AsksForAll() bool {
 	return f != nil && f.settings[servers[s.kind].query] != ""
 }
 
+// A Reading is the content of a source.
+type Reading struct {
+	dict.Content
+	Notices []string // each names a setting of the file that lacks the effect which it has in Postfix; they hold no keys
+}
+
 // Read returns the content for a table of this type. It adds to rows while it reads. If anything is missing, it returns an error.
-func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64) (dict.Content, error) {
+// find asks the tables in the setting domain.
+func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find Finder) (*Reading, error) {
 	if err := s.Check(); err != nil {
 		return nil, err
 	}
@@ -103,27 +111,43 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64) (dict.
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	entries, err := dict.LoadRows(func(add func(key, value []byte) error) error {
-		return f.hideSecrets(servers[s.kind].read(ctx, f, func(key, value []byte) error {
+	f.domains = f.newDomainList()
+	entries, err := f.load(ctx, servers[s.kind].read, rows)
+	if isUnconvertible(err) && f.settings["encoding"] != "" { // Postfix fails only for the key of that row
+		f.noticeIgnored("it lacks a character of a row, so all rows are read as UTF8", "encoding")
+		delete(f.settings, "encoding")
+		entries, err = f.load(ctx, servers[s.kind].read, rows)
+	}
+	if err == nil {
+		entries, err = f.applyDomainTables(ctx, find, entries)
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, f.hideSecrets(err)
+	}
+	slices.Sort(f.notices)
+	return &Reading{entries, f.notices}, nil
+}
+
+// load returns the entries of the rows that read finds.
+func (f *file) load(ctx context.Context, read reader, rows *atomic.Int64) (*dict.Source, error) {
+	f.expansion = f.newLimit("expansion_limit")
+	return dict.LoadRows(func(add addFunc) error {
+		return read(ctx, f, func(key, value []byte) error {
 			rows.Add(1)
 			value, err := f.format(key, value)
 			if err == nil {
 				err = add(key, value)
 			}
 			return err
-		}))
+		})
 	})
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return entries, nil
 }
 
 // run returns the content in the output of a command.
-func (s Source) run(ctx context.Context, typ string, rows *atomic.Int64) (dict.Content, error) {
+func (s Source) run(ctx context.Context, typ string, rows *atomic.Int64) (*Reading, error) {
 	args := strings.Fields(s.what)
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.WaitDelay = time.Second // then a process that it has left behind and that keeps its output open is an error
@@ -150,7 +174,7 @@ func (s Source) run(ctx context.Context, typ string, rows *atomic.Int64) (dict.C
 	case bad != nil:
 		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, args[0], bad)
 	}
-	return content, nil
+	return &Reading{Content: content}, nil
 }
 
 // A lineCounter is an io.Writer that counts lines.

@@ -126,7 +126,7 @@ func TestSource_CommandLeavesChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64)); !errors.Is(err, exec.ErrWaitDelay) {
+	if _, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil); !errors.Is(err, exec.ErrWaitDelay) {
 		t.Error(err)
 	}
 }
@@ -153,7 +153,7 @@ func TestSource_SilentServer(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			_, err := Source{kind: kind, what: "/x", Text: text + "\n"}.Read(t.Context(), dict.TypeHash, new(atomic.Int64))
+			_, err := Source{kind: kind, what: "/x", Text: text + "\n"}.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
 			if !strings.Contains(err.Error(), "refused") {
 				t.Errorf("the second server was not asked: %v", err)
 			}

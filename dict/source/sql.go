@@ -10,10 +10,9 @@ import (
 
 const connectTimeout = 10 * time.Second // until a server has accepted the login; then the next one is asked
 
-var (
-	errOneColumn      = errors.New("dump_query returns one column: want the key, then the value")
-	errSeveralResults = errors.New("dump_query returns several sets of rows: join them with UNION ALL")
-)
+var errOneColumn = errors.New("dump_query returns one column: want the key, then the value")
+
+const severalResults = "dump_query returns several sets of rows, and only the first is read: join them with UNION ALL"
 
 // An addFunc takes one value of a key.
 type addFunc = func(key, value []byte) error

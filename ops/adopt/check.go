@@ -15,8 +15,9 @@ const sampleKeys = 5000
 
 // A SourceCheck is the result of CheckSource. In its differences, Raft is the answer of the source.
 type SourceCheck struct {
-	Source  string `json:"source"`  // what was read
-	Entries int    `json:"entries"` // in the reading
+	Source  string   `json:"source"`  // what was read
+	Entries int      `json:"entries"` // in the reading
+	Notices []string `json:"notices"` // see source.Reading
 	*Check
 }
 
@@ -37,18 +38,21 @@ func CheckSource(ctx context.Context, postfix proxy.Postfix, table string, moreK
 			return nil, ops.Errorf(ops.Config, "%v", err)
 		}
 	}
-	s, err := readServer(ctx, from)
+	s, err := readServer(ctx, postfix, from)
 	if err != nil {
 		return nil, ops.SourceError(err)
 	}
 	s.textKeys, s.skipKeys = moreKeys, (s.Entries-1)/sampleKeys
-	result := &SourceCheck{Source: table, Entries: s.Entries}
+	result := &SourceCheck{Source: table, Entries: s.Entries, Notices: append([]string{}, s.notices...)}
 	if s.copy == "" {
 		result.Source = from.String()
 	}
 	result.Check, err = compare(s, nil,
 		func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, table, keys) },
 		func(keys []string) ([]Answer, error) { return s.lookup(keys, settings.UTF8()) })
+	if err != nil && s.note != "" { // postmap gives up at a key that exceeds a limit
+		return nil, ops.Errorf(ops.Config, "%v; in the source, %s", err, s.note)
+	}
 	if err != nil {
 		return nil, ops.Errorf(ops.Config, "%v", err).
 			Advise("Postfix needs its driver for %s, and the query for one key in the file", kind)

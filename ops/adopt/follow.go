@@ -12,6 +12,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops"
+	"postraft/proxy"
 )
 
 // copySuffix is added to the name of a file for an SQL or LDAP server, for a copy that the agent reads. The copy also says how to
@@ -25,12 +27,12 @@ func canFollow(name dict.Name) bool {
 }
 
 // loadServer reads all entries of a table on an SQL or LDAP server, as the agent will.
-func loadServer(ctx context.Context, name dict.Name) (*Source, error) {
+func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*Source, error) {
 	from, err := copyOf(name)
 	if err != nil {
 		return nil, err
 	}
-	return readServer(ctx, from)
+	return readServer(ctx, postfix, from)
 }
 
 // copyOf returns the source for the copy of a table's file. If there is no copy yet, the source has the text for it.
@@ -42,14 +44,15 @@ func copyOf(name dict.Name) (source.Source, error) {
 	return source.Parse(name.Type + ":" + path)
 }
 
-func readServer(ctx context.Context, from source.Source) (*Source, error) {
+func readServer(ctx context.Context, postfix proxy.Postfix, from source.Source) (*Source, error) {
 	_, file, _ := strings.Cut(from.String(), ":")
 	s := &Source{Kind: SourceServer, File: file, Type: dict.TypeHash, copy: from.Text}
-	content, err := from.Read(ctx, s.Type, new(atomic.Int64))
+	content, err := from.Read(ctx, s.Type, new(atomic.Int64), ops.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}
 	s.all, s.Entries, s.Bytes = content.All(), content.Len(), content.Bytes()
+	s.notices, s.note = content.Notices, strings.Join(content.Notices, "; ")
 	return s, nil
 }
 

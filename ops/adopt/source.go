@@ -40,6 +40,7 @@ type Source struct {
 
 	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
 	textKeys []string // the first word of each line of the text, also of the lines that gave no entry
+	notices  []string // see source.Reading
 	skipKeys int      // a comparison leaves out this many keys after each that it asks for
 
 	all   iter.Seq2[[]byte, []byte] // entries of the raft table
@@ -67,7 +68,7 @@ func load(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool)
 		return nil, errors.New("its name is relative, and the directory depends on the program; write it with the whole path")
 	}
 	if canFollow(name) {
-		return loadServer(ctx, name)
+		return loadServer(ctx, postfix, name)
 	}
 	var s *Source
 	var err error
