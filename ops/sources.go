@@ -27,6 +27,7 @@ type Sources struct {
 	Logger   *slog.Logger
 	Warnings *Warnings
 
+	ConfigDir    string        // of the Postfix instance whose postmap is asked; empty means the default
 	CompareEvery time.Duration // interval between comparisons of the nodes' settings; 0 means 10 s
 
 	mu            sync.Mutex        // guards the fields below

@@ -28,7 +28,8 @@ func PostmapFinder(postfix proxy.Postfix) source.Finder {
 		ctx, cancel := context.WithTimeout(ctx, findTime)
 		defer cancel()
 		table = dict.TrimProxy(table) // only Postfix's own user can reach proxymap
-		out, said, err := postfix(ctx, "postmap", strings.NewReader(strings.Join(keys, "\n")+"\n"), "-q", "-", table)
+		// Postfix folds the domain, but not the keys of the table: hence -f.
+		out, said, err := postfix(ctx, "postmap", strings.NewReader(strings.Join(keys, "\n")+"\n"), "-fq", "-", table)
 		var exit *exec.ExitError
 		hasNone := errors.As(err, &exit) && exit.ExitCode() == 1 && len(out) == 0 && !postmapFailure.MatchString(said)
 		if err != nil && !hasNone {

@@ -34,7 +34,7 @@ func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *at
 	var err error
 	r, endedCh := &reading{table: t.Table}, make(chan struct{})
 	go func() {
-		content, err = t.Source.Read(ctx, typ, rows, PostmapFinder(proxy.Commands("")))
+		content, err = t.Source.Read(ctx, typ, rows, PostmapFinder(proxy.Commands(s.ConfigDir)))
 		r.ended.Store(true)
 		close(endedCh)
 	}()

@@ -56,7 +56,7 @@ func (f sqlFile) common() []sqlCase {
 		{lines: "result_filter = only for LDAP"},
 		{lines: "domain = Example.COM, example.org"},
 		{lines: "domain = !example.com " + f.write("domains", "# ours\nexample.com, sub.example.org\n")},
-		{lines: "domain = inline:{ Example.com=1, other=1 } !example.com"},
+		{lines: "domain = inline:{ example.com=1, Sub.example.org=1 } !example.com"},
 		{lines: "domain = inline:{other=1} !example.com static:all"},
 		{lines: "domain = !inline:{example.com=1} example.com sub.example.org"},
 		{lines: "domain = hash:" + f.dir + "/none\ndump_query = SELECT 'a@b', 'c'", notice: "domain", want: "a@b\tc"},

@@ -107,7 +107,8 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 	for {
 		g := &agent{Options: o, settings: s, level: level, log: log, syslog: syslog, failed: make(chan error, 8),
 			warnings: &ops.Warnings{Logger: log}, web: watch.New(watch.Config{Version: o.Version, Logger: log})}
-		g.sources = &ops.Sources{List: s.sourceTables(), Logger: log, Warnings: g.warnings, CompareEvery: o.WatchPoll}
+		g.sources = &ops.Sources{List: s.sourceTables(), Logger: log, Warnings: g.warnings, CompareEvery: o.WatchPoll,
+			ConfigDir: s.postfixConfig}
 		err := g.run(ctx, hup)
 		if !errors.Is(err, cluster.ErrRestart) || ctx.Err() != nil {
 			return err
