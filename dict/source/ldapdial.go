@@ -74,7 +74,7 @@ func (f *file) ldapTLS(host string) (*tls.Config, error) {
 	f.noticeIgnored("the source chooses the cipher", "tls_cipher_suite")
 	config, err := f.tls("", "tls_cert", "tls_key", host, false)
 	if err != nil || !f.isYes("tls_require_cert") {
-		f.noticeIgnored("the server's certificate is only checked with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
+		f.noticeIgnored("the server is only verified with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
 		return config, err
 	}
 	roots, err := f.ldapCAs()

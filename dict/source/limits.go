@@ -34,7 +34,7 @@ func (l *limit) count(key []byte) {
 	l.folded = dict.AppendFold(l.folded[:0], key)
 	hash := maphash.Bytes(l.seed, l.folded)
 	if l.counts[hash]++; l.counts[hash] > l.max {
-		l.file.notice("%s = %d has no effect: a key exceeds it and keeps all its values, where Postfix defers its mail", l.name, l.max)
+		l.file.notice("%s = %d has no effect: a key over it keeps all its values, where Postfix defers its mail", l.name, l.max)
 		l.max, l.counts = 0, nil
 	}
 }
