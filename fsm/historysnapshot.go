@@ -11,7 +11,7 @@ import (
 )
 
 // In raft's snapshots the history follows the JSON of the head, within the first frame. Version 1.0 reads that frame only up to
-// the end of the JSON, so it takes such a snapshot and ignores the history. Numbers are varints, and texts have their length first:
+// the end of the JSON, so it ignores the history. Numbers are varints, and a text has its length first:
 //
 //	historyMagic  completeSince  table...
 //	table:  name  completeSince  number of records  record...

@@ -21,7 +21,7 @@ import (
 //
 //	length uint32 (of the payload)  payload  CRC-32C uint32 (of length and payload)
 //
-// The first frame is a snapshotHead in JSON; see historyMagic for what may follow it. The other frames are the blocks of the tables
+// The first frame is a snapshotHead in JSON; see historyMagic for what may follow it. The others are the blocks of the tables
 // that the head lists, in that order.
 //
 // An older version would take what it cannot read for a damaged snapshot. So a change here also needs a new dataFormat of the
