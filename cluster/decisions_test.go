@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 )
 
-// TestView_Check ensures that lookups are answered from tables that had every entry a moment ago, or while no better ones will come.
+// TestView_Check ensures that lookups are answered from current tables, or while no better ones will come.
 func TestView_Check(t *testing.T) {
 	// A story has a letter for each event. L: a second with a leader. a: a second alone. z: the process is stopped for three
 	// seconds. s: the node learns that it was suspended. p: a proof whose entries the tables have. o: such a proof, two seconds

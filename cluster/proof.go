@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file is how a leader makes proofs (read.go). So a node learns that its tables are current without having to reach the leader.
+// This file is how a leader makes proofs (read.go). So a node learns that its tables are current without reaching the leader.
 //
 //  1. The leader asks each server for its status, again and again. The answer has a statement: a reading of the server's clock.
 //  2. A majority of the voters answers later requests in the leader's own term. So no newer leader had been elected at the time

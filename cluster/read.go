@@ -16,8 +16,8 @@ import (
 //     node first waits leaderWait for another leader. This is a deliberate risk: else a lost majority would stop all mail.
 //     Operators limit the risk with max-staleness.
 //
-// All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0 when the
-// node is opened.
+// All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0
+// when the node is opened.
 
 const (
 	leaderWait   = 5 * time.Second
