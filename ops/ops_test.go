@@ -89,6 +89,12 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("history", fmt.Sprint(len(h.Events), h.Events[0].Old == nil, h.Events[0].New == nil), "1 true false", err)
 	found, err := c.Delete(ctx, "t", []byte("k\xff"), false)
 	check("delete", found, true, err)
+	newest, err := c.Changes(ctx, tables.Filter{Limit: 1})
+	check("changes of all tables", fmt.Sprint(len(newest), newest[0].Table, newest[0].Op), "1tdelete", err)
+	undone, err := c.Undo(ctx, "t", []byte("k\xff"), 0, false)
+	check("undo", string(undone.Old), "\xfe", err)
+	found, err = c.Delete(ctx, "t", []byte("k\xff"), false)
+	check("delete what undo has put back", found, true, err)
 	found, err = c.Delete(ctx, "t", []byte("k\xff"), false)
 	check("delete again", found, false, err)
 	var entries []string
