@@ -198,8 +198,8 @@ func TestLoadSource_ManyWarnings(t *testing.T) {
 	}
 }
 
-// roundTrip writes entries and reads them back.
-func roundTrip(t *testing.T, entries map[string]string) {
+// roundTrip writes entries and reads them back. It returns the warnings about entries that look like mistakes.
+func roundTrip(t *testing.T, entries map[string]string) []Problem {
 	t.Helper()
 	var text bytes.Buffer
 	w := NewSourceWriter(&text)
@@ -209,7 +209,7 @@ func roundTrip(t *testing.T, entries map[string]string) {
 		}
 	}
 	s, warnings, err := LoadSource(&text, SourceOptions{})
-	if err != nil || len(warnings) > 0 || s.Len() != len(entries) {
+	if err != nil || s.Len() != len(entries) {
 		t.Fatalf("%v %v", warnings, err)
 	}
 	var last []byte
@@ -226,15 +226,19 @@ func roundTrip(t *testing.T, entries map[string]string) {
 	if s.Bytes() != int64(size) {
 		t.Errorf("Bytes is %d, want %d", s.Bytes(), size)
 	}
+	return warnings
 }
 
 // TestSourceWriter ensures that any table comes back exactly, and that what postmap can read is plain text.
 func TestSourceWriter(t *testing.T) {
-	roundTrip(t, map[string]string{
+	warnings := roundTrip(t, map[string]string{
 		"plain": "value with  blanks", "": "x", "empty": "", "Upper": "v", "two words": "v", "#hash": "v", " lead": "v",
 		"\"open": "v", "\"q k\"": "v", "nl": "a\nb", "trail": "v ", "lead": " v", "latin": "caf\xe9", "caf\xe9": "v",
 		"cr": "a\r", "back\\": "v", "colon:": "v",
 	})
+	if len(warnings) != 1 || !strings.Contains(warnings[0].Text, "key with a colon") { // as postmap warns
+		t.Errorf("warnings: %v", warnings)
+	}
 	var text bytes.Buffer
 	w := NewSourceWriter(&text)
 	w.Entry([]byte("a@b"), []byte("c d"))

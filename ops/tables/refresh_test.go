@@ -18,7 +18,7 @@ func pass(t *testing.T, n *clustertest.Node, name string, hours int) {
 	t.Helper()
 	for range hours {
 		table, _ := n.FSM().State().Table(name)
-		r, err := on(n).Apply(t.Context(), &fsm.Command{
+		r, err := on(n).Apply(patient(t), &fsm.Command{
 			Body: &fsm.Expire{Table: name, From: table.Clock(), To: table.Clock() + time.Hour}})
 		if err != nil || r.Status != fsm.Applied {
 			t.Fatalf("%+v, %v", r, err)
