@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -203,8 +204,8 @@ func roundTrip(t *testing.T, entries map[string]string) []Problem {
 	t.Helper()
 	var text bytes.Buffer
 	w := NewSourceWriter(&text)
-	for k, v := range entries {
-		if err := w.Entry([]byte(k), []byte(v)); err != nil {
+	for _, k := range slices.Sorted(maps.Keys(entries)) { // as an export does
+		if err := w.Entry([]byte(k), []byte(entries[k])); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -114,7 +114,7 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 	}
 	ours = slices.Compact(ours)
 	if theirs := warnedLines(said); !slices.Equal(theirs, ours) {
-		return nil, fmt.Errorf("Postfix ignores the lines %v of %s, and postraft %v: see PATTERN TABLES in postraft(1)",
+		return nil, fmt.Errorf("this Postfix ignores the lines %v of %s, and postraft %v: see PATTERN TABLES in postraft(1)",
 			theirs, name.Map, ours)
 	}
 	return &Source{
