@@ -32,7 +32,7 @@ func TestNode_SlowStateMachine(t *testing.T) {
 		if _, _, err := n.Table("t").Lookup([]byte("new")); errors.Is(err, dict.ErrRetry) {
 			return nil
 		}
-		if late > 2500*time.Millisecond+3*n.Config.HeartbeatTimeout {
+		if late > 3*time.Second+2*n.Config.HeartbeatTimeout {
 			t.Fatalf("not found, %v after the write", late)
 		}
 		return errors.New("not found")

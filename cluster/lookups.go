@@ -30,8 +30,7 @@ func newLookupGuard(r *raftNode) *lookupGuard {
 		tables = tablesReceived
 		close(g.received)
 	}
-	// The last proof of a leader that dies must outlast the three heartbeat timeouts that raft may need to notice the loss.
-	g.view.Store(new(newView(tables, untoldAfter+statusPause+3*g.cfg.HeartbeatTimeout)))
+	g.view.Store(new(newView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
 	return g
 }
 

@@ -51,9 +51,9 @@ func TestSnapshot_NoRoom(t *testing.T) {
 	const mb, tables = 1 << 20, 40 << 20
 	// onFullDisk puts a node on a disk with room for the log, but not for the snapshot. makeRoom does what an operator does.
 	onFullDisk := func(log int) (edit func(*cluster.Config), makeRoom func()) {
-		disk := smallDisk(t, 3*tables)
+		disk := smallDisk(t, 7*tables) // for the log and three snapshots, each with the history
 		mail := filepath.Join(disk, "mail")
-		if err := os.WriteFile(mail, make([]byte, 5*tables/2-log), 0o600); err != nil {
+		if err := os.WriteFile(mail, make([]byte, 13*tables/2-log), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return func(cfg *cluster.Config) { cfg.DataDir = filepath.Join(disk, cfg.Name) }, func() { os.Remove(mail) }
