@@ -50,7 +50,7 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", api)
 	for pattern, e := range map[string]endpoint{
-		"GET /{$}":                    {newest: true, answer: s.showCluster},
+		"GET /{$}":                    {needs: anyToken, newest: true, answer: s.showCluster},
 		"GET /tables/{table}":         {needs: readTable, newest: true, answer: s.showTable},
 		"GET /tables/{table}/entry":   {needs: readTable, newest: true, answer: s.showEntry},
 		"POST /tables/{table}/entry":  {needs: writeTable, stream: true, answer: s.saveEntry},

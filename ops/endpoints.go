@@ -1,0 +1,62 @@
+package ops
+
+import "encoding/json"
+
+// An endpoint answers one kind of request.
+type endpoint struct {
+	needs  right
+	newest bool // the tables must have every change that was answered before
+	stream bool // answer reads the body
+	answer func(c *call) (result any, err error)
+
+	// domains says that answer shows and changes only what Token.seesKey allows. Otherwise a token for domains is refused.
+	domains bool
+}
+
+// written is the result of an endpoint that has written its reply.
+type written struct{}
+
+// endpoints returns all endpoints of the API, by their patterns for http.ServeMux. openapi.json describes them.
+func (s *Server) endpoints() map[string]endpoint {
+	remove := func(c *call) (any, error) { return nil, s.Node.Remove(c.Context(), c.PathValue("name")) }
+	lead := func(c *call) (any, error) { return nil, s.Node.TransferLeader(c.Context(), c.query("name")) }
+	sources := func(c *call) (any, error) { return s.Sources.AskLeader(c.Context(), s.Node) }
+	return map[string]endpoint{
+		"/v1/": {needs: anyToken, stream: true, answer: func(c *call) (any, error) {
+			return nil, Errorf(Usage, "%s %s is not part of version %s of the API", c.Method, c.URL.Path, apiVersion)
+		}},
+		"GET /v1/openapi.json": {needs: anyToken, answer: func(*call) (any, error) { return json.RawMessage(openAPI), nil }},
+		"GET /v1/status":       {needs: anyToken, answer: func(c *call) (any, error) { return s.visibleStatus(c), nil }},
+		"GET /v1/members":      {needs: anyToken, answer: func(c *call) (any, error) { return c.node.Members(c.Context()) }},
+
+		"GET /v1/history":                            {needs: anyToken, newest: true, answer: s.listChanges},
+		"GET /v1/tables":                             {needs: anyToken, newest: true, answer: s.listTables},
+		"GET /v1/tables/{table}":                     {needs: readTable, newest: true, answer: s.getTable},
+		"PUT /v1/tables/{table}":                     {needs: writeTable, stream: true, answer: s.importTable},
+		"POST /v1/tables/{table}/diff":               {needs: readTable, newest: true, stream: true, answer: s.diff},
+		"POST /v1/tables/{table}/restore":            {needs: writeTable, answer: s.restoreVersion},
+		"POST /v1/tables/{table}/undo":               {needs: writeTable, answer: s.undo},
+		"GET /v1/tables/{table}/history":             {needs: readTable, newest: true, answer: s.history},
+		"GET /v1/tables/{table}/uses":                {needs: operator, answer: s.tableUses},
+		"GET /v1/tables/{table}/watch":               {needs: readTable, newest: true, answer: s.watch},
+		"GET /v1/tables/{table}/entries":             {needs: readTable, newest: true, answer: s.listEntries},
+		"POST /v1/tables/{table}/entries":            {needs: readTable, newest: true, answer: s.lookup},
+		"GET /v1/tables/{table}/entries/{key...}":    {needs: readTable, newest: true, answer: s.get},
+		"PUT /v1/tables/{table}/entries/{key...}":    {needs: writeTable, answer: s.put},
+		"DELETE /v1/tables/{table}/entries/{key...}": {needs: writeTable, answer: s.delete},
+
+		"POST /v1/commands":         {needs: operator, answer: s.changeTable},
+		"POST /v1/join":             {needs: operator, answer: s.join},
+		"POST /v1/leave":            {needs: operator, answer: func(c *call) (any, error) { return nil, s.Node.Leave(c.Context()) }},
+		"DELETE /v1/members/{name}": {needs: operator, answer: remove},
+		"POST /v1/leader":           {needs: operator, answer: lead},
+		"POST /v1/keyring":          {needs: operator, answer: s.keyring},
+		"GET /v1/sources":           {needs: operator, answer: sources},
+		"POST /v1/sources/{table}":  {needs: operator, newest: true, answer: s.syncSource},
+		"GET /v1/snapshot":          {needs: operator, newest: true, answer: s.saveSnapshot},
+		"PUT /v1/snapshot":          {needs: operator, stream: true, answer: s.restoreSnapshot},
+		"GET /v1/tokens":            {needs: operator, newest: true, answer: s.listTokens},
+		"POST /v1/tokens":           {needs: operator, answer: s.createToken},
+		"DELETE /v1/tokens/{name}":  {needs: operator, answer: s.revokeToken},
+	}
+}
