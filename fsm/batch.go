@@ -30,6 +30,7 @@ type batch struct {
 	tail         *uncommittedTail
 	time         time.Time // when the leader appended the entry, by its clock; only for the history
 	origin       Origin    // of the command being applied
+	together     uint32    // see Record.Together
 	removalsLeft int       // how many entries removeDue may still remove for this command
 }
 
@@ -62,7 +63,7 @@ func (b *batch) applyOnce(c *Command) Result {
 	case !known && len(b.f.sessions) >= maxSessions:
 		b.forgetSession()
 	}
-	b.origin, b.removalsLeft = c.Origin, maxRemovals
+	b.origin, b.together, b.removalsLeft = c.Origin, 0, maxRemovals
 	r := c.Body.apply(b)
 	r.Index = b.index
 	b.f.sessions[c.ID.Session] = session{c.ID.Seq, b.index, r}
@@ -104,7 +105,7 @@ func (b *batch) store(name string, t *Table) {
 // replace is store for a table whose entries change as a whole. The history keeps the former version, which is nil for
 // a new table, without its compiled rules: they take many times the memory of the entries.
 func (b *batch) replace(name string, former, t *Table) {
-	r := Record{Index: b.index, Time: b.time, Origin: b.origin, Whole: true, Dropped: t == nil}
+	r := Record{Index: b.index, Time: b.time, Origin: b.origin, Whole: true, Dropped: t == nil, Together: b.together}
 	version := uint64(0)
 	if former != nil {
 		r.Before = newTable(former.Table, former.Type, former.Version, former.Settings)
@@ -161,7 +162,7 @@ func (e *editor) record(c Change, source Way) {
 			*part = memory[from:len(memory):len(memory)]
 		}
 	}
-	e.b.f.history.add(e.name, e.next.Version,
-		Record{Index: e.b.index, Time: e.b.time, Origin: Origin{e.b.origin.Node, source, e.b.origin.Token}, Change: c})
+	e.b.f.history.add(e.name, e.next.Version, Record{Index: e.b.index, Time: e.b.time, Together: e.b.together,
+		Origin: Origin{e.b.origin.Node, source, e.b.origin.Token}, Change: c})
 	e.next.Version = e.b.index
 }

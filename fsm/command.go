@@ -49,7 +49,7 @@ type Body interface {
 // Nodes of an older version stop at a type or a field that they do not know. So a type that was released gets no new
 // field, unless CommandLevel returns a new level for commands that use the field.
 var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(nil), (*Set)(nil), (*Expire)(nil),
-	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil)}
+	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil)}
 
 // firstTypes is how many types of Body the first release has. Do not change it for a new type.
 const firstTypes = 9

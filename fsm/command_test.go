@@ -50,6 +50,12 @@ func examples(t *testing.T) []example {
 		{&Create{"w", dict.TypeHash, false, dict.Settings{NoUTF8: true}}, `{"Table":"w","Type":"hash","Settings":{"no_utf8":true}}`},
 		{&StageChunk{ID{4}, 1, []StagePart{{"w", dict.TypeHash, dict.Settings{NoUTF8: true}, nil}}},
 			"\x04" + id + "\x01\x01w\x04hash\x10" + `{"no_utf8":true}` + "\x00"},
+		{&StageChunk{ID{5}, 1, []StagePart{{Table: "other", Type: "hash"}, {Table: "other", Type: "hash"},
+			{Table: "other", Type: "hash", Blocks: block}}},
+			"\x05" + id + "\x01\x05other\x04hash\x02{}\x00\x05other\x04hash\x02{}\x00" +
+				"\x05other\x04hash\x02{}\x01\n\x01\x00\x04\x00\x01\x03knew"},
+		{&Create{Table: "other", Type: dict.TypeHash}, `{"Table":"other","Type":"hash"}`},
+		{&StageEdit{ID{5}}, `{"ID":[5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 	}
 }
 

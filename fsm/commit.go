@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"maps"
+
 	"postraft/dict"
 	"postraft/fsm/packed"
 )
@@ -65,9 +67,15 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 		return r
 	}
 	delete(b.f.stages, c.ID)
-	staged := map[string]bool{}
+	others := map[string]*Table{}
+	if c.DropOthers {
+		others = maps.Clone(b.tables)
+	}
 	for _, s := range stage.tables {
-		staged[s.name] = true
+		delete(others, s.name)
+	}
+	b.together = uint32(len(stage.tables) + len(others))
+	for _, s := range stage.tables {
 		t, entries, settings := b.table(s.name), s.blocks.Table(), s.settings
 		if t != nil && c.Merge {
 			entries = merge(t.Table, entries)
@@ -77,24 +85,26 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 		}
 		b.replace(s.name, t, newTable(entries, s.typ, b.index, settings))
 	}
-	for name := range b.tables {
-		if c.DropOthers && !staged[name] {
-			b.replace(name, b.table(name), nil)
-		}
+	for name := range others {
+		b.replace(name, b.table(name), nil)
 	}
 	return r
 }
 
 // applyDifference applies a StageCommit with IfVersion to a table of fixed keys.
 func (c *StageCommit) applyDifference(b *batch, staged []stagedTable) {
-	name := staged[0].name
-	t := b.table(name)
 	delete(b.f.stages, c.ID)
 	added, removed := staged[0].blocks.Table(), &packed.Table{}
 	if len(staged) > 1 {
 		removed = staged[1].blocks.Table()
 	}
-	if added.Len()+removed.Len() > maxDifference {
+	b.changeEntries(staged[0].name, added, removed, added.Len()+removed.Len() > maxDifference)
+}
+
+// changeEntries writes and deletes entries of a hash table. With whole, the history has one record for all of them.
+func (b *batch) changeEntries(name string, added, removed *packed.Table, whole bool) {
+	if whole {
+		t := b.table(name)
 		e := merge(t.Table, added).Edit()
 		for key := range removed.All() {
 			e.Delete(key)

@@ -21,6 +21,10 @@ type Record struct {
 
 	Change // of one entry
 
+	// Together is how many tables the command has changed in one step, so that an undo notices when the history has lost one of
+	// them. It is 0 for separate writes, and may be 0 for one table.
+	Together uint32
+
 	Whole   bool   // the table was created, dropped, imported or renamed
 	Dropped bool   // with Whole: no table has the name afterwards
 	Before  *Table `json:"-"` // with Whole: the former version of the table, nil if it was created

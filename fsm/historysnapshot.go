@@ -28,6 +28,8 @@ const (
 	hasBefore
 	isWhole
 	isDropped
+
+	togetherShift = 8 // the bits from here on have Record.Together
 )
 
 // maxSavedHistory limits the history in a snapshot, in bytes of memory, because a reader holds the whole frame.
@@ -72,7 +74,7 @@ func (h *History) encode(emit func([]byte)) {
 
 // encode appends the record without its blocks.
 func (r *Record) encode(dst []byte) []byte {
-	flags := uint64(0)
+	flags := uint64(r.Together) << togetherShift
 	for bit, set := range []bool{r.Key != nil, r.Old != nil, r.New != nil, r.Before != nil, r.Whole, r.Dropped} {
 		if set {
 			flags |= 1 << bit
@@ -119,6 +121,7 @@ func (d *decoder) record() Record {
 	flags := d.uint()
 	r := Record{Index: d.uint(), Time: time.Unix(int64(d.uint()), int64(d.uint())), Whole: flags&isWhole != 0,
 		Dropped: flags&isDropped != 0, Origin: Origin{Way: Way(d.uint()), Node: string(d.bytes()), Token: string(d.bytes())}}
+	r.Together = uint32(flags >> togetherShift)
 	text := func(flag uint64) []byte {
 		if flags&flag == 0 {
 			return nil

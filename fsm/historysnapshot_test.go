@@ -41,7 +41,7 @@ func historyText(f *FSM, table string) string {
 	text := fmt.Sprintf("%d changes after %d: %s", len(records), begin, toJSON(records))
 	for _, r := range records {
 		if t := r.Before; t != nil {
-			text += fmt.Sprint(t.Digest(), t.Type, t.Version, t.Settings)
+			text += fmt.Sprint(t.Digest(), t.Type, t.Version, t.Settings, r.Together)
 		}
 	}
 	return text

@@ -105,7 +105,7 @@ func (s *Server) serve(e endpoint, c *call) (result any, err error) {
 			if level != slog.LevelDebug { // else err may have a key
 				log = log.With("err", err)
 			}
-		} else if c.token != nil && e.needs != anyToken && e.needs != readTable {
+		} else if c.token != nil && (e.needs != anyToken || c.Method == http.MethodPost) && e.needs != readTable {
 			level = slog.LevelInfo
 		}
 		log.Log(ctx, level, text)
@@ -194,4 +194,5 @@ func checkUser(uid int) error {
 
 // logLevels has the level at which a failed request is logged, if that is not INFO. It is DEBUG for mistakes of the caller.
 var logLevels = map[Kind]slog.Level{Internal: slog.LevelError, Denied: slog.LevelWarn, NoToken: slog.LevelWarn,
-	NotFound: slog.LevelDebug, NoTable: slog.LevelDebug, Exists: slog.LevelDebug, BadData: slog.LevelDebug, Usage: slog.LevelDebug}
+	NotFound: slog.LevelDebug, NoTable: slog.LevelDebug, Exists: slog.LevelDebug, BadData: slog.LevelDebug, Usage: slog.LevelDebug,
+	Changed: slog.LevelDebug}

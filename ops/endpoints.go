@@ -45,6 +45,11 @@ func (s *Server) endpoints() map[string]endpoint {
 		"PUT /v1/tables/{table}/entries/{key...}":    {needs: writeTable, answer: s.put},
 		"DELETE /v1/tables/{table}/entries/{key...}": {needs: writeTable, answer: s.delete},
 
+		"GET /v1/find":     {needs: anyToken, domains: true, newest: true, answer: s.find},
+		"POST /v1/replace": {needs: anyToken, domains: true, answer: s.replace},
+		"POST /v1/batch":   {needs: anyToken, domains: true, answer: s.batch},
+		"POST /v1/undo":    {needs: anyToken, domains: true, answer: s.undoStep},
+
 		"POST /v1/commands":         {needs: operator, answer: s.changeTable},
 		"POST /v1/join":             {needs: operator, answer: s.join},
 		"POST /v1/leave":            {needs: operator, answer: func(c *call) (any, error) { return nil, s.Node.Leave(c.Context()) }},

@@ -97,6 +97,13 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("delete what undo has put back", found, true, err)
 	found, err = c.Delete(ctx, "t", []byte("k\xff"), false)
 	check("delete again", found, false, err)
+	_, err = c.Batch(ctx, []BatchChange{{Table: "t", Entry: fsm.Entry{Key: "a"}, Delete: true, IfValue: new("0")}})
+	refused("batch", err, Changed)
+	replaced, err := c.Replace(ctx, tables.Replacement{Old: "2", New: "two"})
+	check("replace", len(replaced.Changes), 1, err)
+	check("find", c.Find(ctx, "two", nil, func(h tables.Hit) error { return errors.New(h.Key) }), "b", nil)
+	step, err := c.UndoStep(ctx, replaced.Index, false)
+	check("undo of a step", step.Entries, 1, err)
 	var entries []string
 	err = c.Entries(ctx, "t", []byte("b"), func(k, v []byte) error { entries = append(entries, string(k)+string(v)); return nil })
 	check("entries", entries, "[b2 ba3]", err)

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -10,11 +12,19 @@ func (a *app) undoCmd() *cobra.Command {
 	var exact, force bool
 	var index uint64
 	cmd := &cobra.Command{
-		Use:               "undo TABLE KEY",
-		Short:             "Put back what one change of an entry replaced; exit 1 if the entry has changed since",
-		Args:              argCount(2, 2),
+		Use:   "undo [TABLE KEY]",
+		Short: "Put back what one change replaced, in one entry or in all; exit 1 if an entry has changed since",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 2 || len(args) == 0 && index != 0 {
+				return nil
+			}
+			return errors.New("want TABLE KEY, or --index N, or both")
+		},
 		ValidArgsFunction: a.completeTable,
 		RunE: action(func(ctx context.Context, args []string) error {
+			if len(args) == 0 {
+				return a.undoStep(ctx, index, force)
+			}
 			key, err := a.fold(ctx, args[0], args[1], exact)
 			if err != nil {
 				return err
@@ -40,4 +50,16 @@ func (a *app) undoCmd() *cobra.Command {
 	foldFlag(cmd, &exact)
 	forceWriteFlag(cmd, &force)
 	return cmd
+}
+
+// undoStep undoes all changes that have an index.
+func (a *app) undoStep(ctx context.Context, index uint64, force bool) error {
+	u, err := a.client().UndoStep(ctx, index, force)
+	if err != nil {
+		return err
+	}
+	if err := a.answer(u, "%s: undid change %d in %s", strings.Join(u.Tables, ", "), index, countEntries(u.Entries)); err != nil {
+		return err
+	}
+	return a.waitAllIfAsked(ctx, u.Index)
 }

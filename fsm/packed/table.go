@@ -103,6 +103,23 @@ func (t *Table) Prefix(prefix []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// After returns the entries whose keys are greater than after, or all if after is nil. It is faster than All, but a key is only
+// valid until the next one is yielded.
+func (t *Table) After(after []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		key := []byte{}
+		for l, at := range t.leavesFrom(after, after != nil) {
+			key = append(key[:0], l.prefix()...)
+			for prefix, suffix := len(key), l.suffix(); at < l.count(); at++ {
+				middle, value := l.entry(at)
+				if key = append(append(key[:prefix], middle...), suffix...); !yield(key, value) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // leavesFrom yields the leaves that have keys not less than key, each with the index of the first such entry. If after
 // is set, the keys must be greater than key.
 func (t *Table) leavesFrom(key []byte, after bool) iter.Seq2[leaf, int] {

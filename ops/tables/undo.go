@@ -35,15 +35,20 @@ func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) 
 	if !errors.Is(err, ErrChanged) {
 		return e, err
 	}
+	return e, fmt.Errorf("%w: %s", err, n.whoChanged(table, key, e.Index))
+}
+
+// whoChanged says who has made the last change of an entry, which has changed since index.
+func (n Node) whoChanged(table string, key []byte, index uint64) string {
 	last, unknown := n.findChange(table, key, 0)
-	if unknown != nil || last.Index == e.Index {
-		return e, fmt.Errorf("%w: the history has forgotten by whom", err)
+	if unknown != nil || last.Index == index {
+		return "the history has forgotten by whom"
 	}
 	who := cmp.Or(last.Node, "an unknown node")
 	if last.Token != "" {
 		who = last.Token + " on " + who
 	}
-	return e, fmt.Errorf("%w: last by %s (%s) at %s, index %d", err, who, last.Way, last.Time.UTC().Format(time.RFC3339), last.Index)
+	return fmt.Sprintf("last by %s (%s) at %s, index %d", who, last.Way, last.Time.UTC().Format(time.RFC3339), last.Index)
 }
 
 // CanUndo reports whether e has changed its entry, and the entry is still as e left it. now is nil if there is no entry.
