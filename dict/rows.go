@@ -9,16 +9,18 @@ import (
 // LoadRows returns the entries of an SQL or LDAP server. read passes each row to add, in any order. Keys are folded. The
 // values of one key become one value with commas between them, as in mysql_table(5). They are sorted, because a server may
 // return them in another order each time. Rows with an empty key or value are left out, as Postfix does.
+// Errors have no keys, because the agent logs them.
 func LoadRows(read func(add func(key, value []byte) error) error) (*Source, error) {
-	s, n := &Source{}, 0
+	s, n, row := &Source{}, 0, 0
 	var folded []byte
 	err := read(func(key, value []byte) error {
+		row++
 		if len(key) == 0 || len(value) == 0 {
 			return nil
 		}
 		folded = AppendFold(folded[:0], key)
 		if err := CheckEntry(folded, value); err != nil {
-			return fmt.Errorf("key %s: %w", quoteShort(key), err)
+			return fmt.Errorf("row %d: %w", row, err)
 		}
 		s.add(sourceEntry{key: folded, value: value})
 		n++
@@ -50,7 +52,7 @@ func (s *Source) joinValues() error {
 			slices.SortFunc(values, bytes.Compare)
 			first.value = bytes.Join(values, []byte(","))
 			if err := CheckEntry(first.key, first.value); err != nil {
-				return fmt.Errorf("key %s: %w", quoteShort(first.key), err)
+				return fmt.Errorf("join the %d rows of one key: %w", len(values), err)
 			}
 			r.at = s.add(first)
 		}

@@ -46,3 +46,17 @@ func TestLoadRows(t *testing.T) {
 		}
 	}
 }
+
+// TestLoadRows_ErrorHasNoKey ensures that the error for a bad entry, which the agent logs, tells the row and not the key.
+func TestLoadRows_ErrorHasNoKey(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("v", dict.MaxValueLen)
+	for want, value := range map[string]string{"row 2: value of": long + "v", "row 2: entry with a NUL": "\x00", "2 rows": long} {
+		_, err := dict.LoadRows(func(add func(key, value []byte) error) error {
+			return errors.Join(add([]byte("alice@example.com"), []byte("v")), add([]byte("alice@example.com"), []byte(value)))
+		})
+		if !errors.Is(err, dict.ErrBadSource) || strings.Contains(err.Error(), "alice") || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q and no key: %v", want, err)
+		}
+	}
+}
