@@ -108,3 +108,19 @@ func TestFormat0_Adopt(t *testing.T) {
 	has(t, strings.Join(strings.Fields(out.String()), " "), `"raft": "virtual"`, `"entries": 0`, `"warnings": []`,
 		`"shared": true, "added": 1, "changed": 2, "removed": 3`)
 }
+
+// TestFormat0_CacheOrder ensures that a cache loses its oldest entries first after a restore. Only raft's own snapshots have
+// the order: here it is c, a, b. The second restore replaces a cache that has the same entries in another order.
+func TestFormat0_CacheOrder(t *testing.T) {
+	t.Parallel()
+	n := startAgent(t)
+	for range 2 {
+		n.ok("snapshot", "restore", "../../fsm/testdata/format0.snapshot")
+		for _, step := range [][2]string{{"x", "abx"}, {"a", "abx"}, {"y", "axy"}, {"b", "aby"}, {"a", "aby"}, {"c", "abc"}} {
+			n.ok("put", "cache", step[0], "seen")
+			if got := strings.ReplaceAll(n.ok("list", "cache"), "\tseen\n", ""); got != step[1] {
+				t.Fatalf("after a put of %s the keys are %s, want %s", step[0], got, step[1])
+			}
+		}
+	}
+}
