@@ -58,7 +58,7 @@ func Listen(cfg ServerConfig) (*Server, error) {
 	for pattern, e := range s.endpoints() {
 		api.Handle(pattern, s.serveAPI(e))
 	}
-	s.local = s.newHTTP(api)
+	s.local = s.newHTTP(s.withFormer(api))
 	s.local.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		uid, _, _ := master.Peer(conn) // -1 if it is not known
 		return context.WithValue(ctx, uidKey{}, uid)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/ops"
 )
 
 // TestKeyring_Objections ensures that a key is neither used nor removed as long as that would cut off a member, unless forced,
@@ -42,11 +43,11 @@ func TestKeyring_Objections(t *testing.T) {
 			"used again, as the first in the secret file, by n2", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := checkKeyring("n1", c.members, c.do, c.key, false)
+			err := ops.CheckKeyring("n1", c.members, c.do, c.key, false)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
-			if err := checkKeyring("n1", c.members, c.do, c.key, true); (err != nil) != c.always {
+			if err := ops.CheckKeyring("n1", c.members, c.do, c.key, true); (err != nil) != c.always {
 				t.Errorf("with force: %v", err)
 			}
 		})
