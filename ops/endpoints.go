@@ -45,6 +45,7 @@ func (s *Server) endpoints() map[string]endpoint {
 		"PUT /v1/tables/{table}/entries/{key...}":    {needs: writeTable, answer: s.put},
 		"DELETE /v1/tables/{table}/entries/{key...}": {needs: writeTable, answer: s.delete},
 
+		"GET /v1/route":    {needs: anyToken, domains: true, newest: true, answer: s.route},
 		"GET /v1/find":     {needs: anyToken, domains: true, newest: true, answer: s.find},
 		"POST /v1/replace": {needs: anyToken, domains: true, answer: s.replace},
 		"POST /v1/batch":   {needs: anyToken, domains: true, answer: s.batch},

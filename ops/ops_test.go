@@ -23,6 +23,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/route"
 	"postraft/ops/tables"
 )
 
@@ -53,6 +54,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	members, err := c.Members(ctx)
 	check("members", len(members), 1, err)
 	refused("join", c.WithTimeout(100*time.Millisecond).Join(ctx, []string{testkit.FreePort(t)}), Retry)
+	_, err = c.Route(ctx, route.Mail{})
+	refused("route without an address", err, Usage)
 	refused("leave", c.Leave(ctx), Refused)
 	refused("remove", c.Remove(ctx, "n3"), NotFound)
 	refused("transfer", c.TransferLeader(ctx, "n3"), NotFound)

@@ -31,6 +31,7 @@ type ServerConfig struct {
 	MaxUpload int64         // bytes that a request from another host may have, which need memory; 0 means 256 MB
 	Silence   time.Duration // after which a client there that neither sends nor takes anything is cut off; 0 means 1 min
 	Sources   *Sources      // nil means none
+	Postfix   *Postfix      // nil means postconf's own instance
 }
 
 // A Server serves the API: to operators on a unix socket, and to the holders of tokens over HTTPS.

@@ -137,3 +137,32 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 	err = cmd.Run()
 	return stderr.String(), cmp.Or(ctx.Err(), err)
 }
+
+// Postconf returns the lines "name = value" that postconf(1) prints with these arguments.
+func Postconf(ctx context.Context, configDir string, args ...string) (map[string]string, error) {
+	var out strings.Builder
+	if said, err := RunPostfix(ctx, configDir, "postconf", nil, &out, args...); err != nil {
+		return nil, CommandError("postconf", said, err)
+	}
+	values := map[string]string{}
+	for line := range strings.Lines(out.String()) {
+		name, value, _ := strings.Cut(line, " =")
+		values[name] = strings.TrimSpace(value)
+	}
+	return values, nil
+}
+
+// Postmap looks up a key with postmap(1). The key goes to standard input, so it cannot be taken for an option.
+func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
+	if strings.ContainsAny(key, "\n\x00") {
+		return "", false, errors.New("postmap takes no key with a line break or NUL")
+	}
+	var out strings.Builder
+	said, err := RunPostfix(ctx, configDir, "postmap", strings.NewReader(key+"\n"), &out, "-q", "-", "--", table)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && !failure.MatchString(said) {
+		return "", false, nil
+	} else if err != nil {
+		return "", false, CommandError("postmap", said, err)
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(out.String(), key+"\t"), "\n"), true, nil
+}

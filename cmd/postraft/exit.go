@@ -27,6 +27,9 @@ const (
 // errQuiet makes a command exit with exitNotFound and without an error message.
 var errQuiet = errors.New("nothing more to say")
 
+// errQuietLater is like errQuiet, with exitTempFail.
+var errQuietLater = errors.New("nothing more to say now")
+
 // A commandError is the error of a command that has run. All other errors are about the command line.
 type commandError struct {
 	what string // name and first argument of the command
@@ -48,6 +51,9 @@ func describe(cmd *cobra.Command, err error) (line string, code int) {
 	}
 	if errors.Is(err, errQuiet) {
 		return "", exitNotFound
+	}
+	if errors.Is(err, errQuietLater) {
+		return "", exitTempFail
 	}
 	e := *ops.Classify(f.err)
 	switch e.Kind {

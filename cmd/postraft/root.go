@@ -95,7 +95,7 @@ Exit codes: 0 done; 1 not found, or differences found; 64 usage; 65 bad input da
 	}
 	group("cluster", a.statusCmd(), a.membersCmd(), a.joinCmd(), a.leaveCmd(), a.removeCmd(), a.transferCmd(), a.tokenCmd())
 	group("table", a.tableCmd(), a.getCmd(), a.putCmd(), a.deleteCmd(), a.listCmd(), a.watchCmd(), a.historyCmd(),
-		a.undoCmd(), a.findCmd(), a.replaceCmd(), a.sourceCmd(), a.snapshotCmd(), a.adoptCmd())
+		a.undoCmd(), a.findCmd(), a.replaceCmd(), a.sourceCmd(), a.snapshotCmd(), a.adoptCmd(), a.routeCmd())
 	group("run", a.agentCmd(), a.devCmd(), a.keygenCmd(), a.keyringCmd(), a.recoverCmd(), a.versionCmd())
 	checkHelpTopic(root)
 	root.InitDefaultCompletionCmd()

@@ -67,6 +67,7 @@ type agent struct {
 	frontEnds     *master.FrontEnds
 	proxy         *proxy.Server
 	instance      proxy.Instance // what postconf(1) has said last
+	postfix       ops.Postfix
 	services      []*socketService
 	autoSnapshots *ops.AutoSnapshots // nil if switched off
 	mirrors       []*ops.Mirror
@@ -170,12 +171,15 @@ func (g *agent) open(ctx context.Context) (err error) {
 	}
 	g.certificate = cmp.Or(s.apiCertificate, ops.OwnCertificate(s.Node.DataDir))
 	if g.admin, err = ops.Listen(ops.ServerConfig{Path: filepath.Join(s.runDir, ops.AdminSocket), Node: g.node, Status: g.Status,
-		Sources: g.sources, Logger: g.log}); err != nil {
+		Sources: g.sources, Postfix: &g.postfix, Logger: g.log}); err != nil {
 		return directoryError(s.runDir, err)
 	}
 	// Every user may connect, because a front end that has given up root waits here for the agent. Sockets are accepted
 	// from root only.
-	g.frontEnds = &master.FrontEnds{Serve: g.proxy.ServeFrontEnd, Logger: g.log}
+	g.frontEnds = &master.FrontEnds{Logger: g.log, Serve: func(ctx context.Context, front *master.FrontEnd) {
+		g.postfix.AddFrontEnd(front)
+		g.proxy.ServeFrontEnd(ctx, front)
+	}}
 	if g.handoff, err = ops.ListenUnix(filepath.Join(s.runDir, handoffSocket), 0o666); err != nil {
 		return configError("listen for front ends: %v", err)
 	}
@@ -196,6 +200,7 @@ func (g *agent) configure(s *Settings, instance proxy.Instance) {
 	aliases, _ := s.proxyAliases() // Load has checked them
 	g.level.Set(s.logLevel)
 	g.proxy.SetAliases(aliases)
+	g.postfix.Configure(ops.PostfixSettings{ConfigDir: s.postfixConfig, Stock: g.settings.passthroughRead, Aliases: aliases})
 	for _, svc := range g.services {
 		if !svc.approve(s, g.instance) && len(svc.sockets) > 0 {
 			g.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",

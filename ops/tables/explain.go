@@ -31,7 +31,15 @@ func (e *Explanation) ValueBytes() []byte { return fsm.ToBytes(e.Value, e.ValueB
 
 // Explain looks up a key in the tables of this node. Unless exact is set or the table is a pattern table, it folds the
 // key as Postfix does.
-func (n Node) Explain(table string, key []byte, exact bool) (e Explanation, err error) {
+func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error) {
+	if exact {
+		return n.ExplainFlags(table, key, 0)
+	}
+	return n.ExplainFlags(table, key, dict.FoldFix)
+}
+
+// ExplainFlags is like Explain, for a lookup with the flags FoldFix and NoRegSub of Postfix.
+func (n Node) ExplainFlags(table string, key []byte, flags dict.Flags) (e Explanation, err error) {
 	if err := n.CheckServing(table); err != nil {
 		return e, err
 	}
@@ -41,15 +49,29 @@ func (n Node) Explain(table string, key []byte, exact bool) (e Explanation, err 
 		return e, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
 	}
 	asked := key
-	if !exact && !dict.IsPattern(t.Type) {
+	if flags&dict.FoldFix != 0 && !dict.IsPattern(t.Type) {
 		asked = dict.AppendFoldAs(nil, key, t.Settings.NoUTF8)
 	}
 	if _, _, err := s.Lookup(table, asked); err != nil { // returns dict.ErrRetry if an uncommitted log entry may change the key
 		return e, err
 	}
-	m, err := t.Match(asked, 0)
+	m, err := t.Match(asked, flags&dict.NoRegSub)
 	status := n.Status()
 	return Explanation{Table: table, Type: t.Type, Key: string(key), Asked: string(asked), Found: m.Found, Value: string(m.Value),
 		Line: m.Line, Rule: m.Rule, Version: t.Version, Index: s.Index, Node: status.Name, Leader: status.Leader,
 		AgeMS: status.Staleness.Milliseconds(), ValueBase64: fsm.Base64IfBinary(m.Value)}, err
+}
+
+// LastChange returns the newest change of the entry that a lookup has found. For a rule it is the newest change of the table.
+// The Event is empty if the history may lack the newest change.
+func (n Node) LastChange(e Explanation) Event {
+	s := n.FSM().State()
+	events, begin := n.FSM().History().Records(s, e.Table)
+	if !dict.IsPattern(e.Type) {
+		events, _ = n.eventsOf(s, e.Table, []byte(e.Asked))
+	}
+	if len(events) == 0 || events[len(events)-1].Index < begin {
+		return Event{}
+	}
+	return events[len(events)-1]
 }

@@ -1,0 +1,142 @@
+package ops
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/ops/route"
+	"postraft/ops/tables"
+	"postraft/proxy"
+)
+
+// relayCF is the main.cf of Debian with the tables of a relay.
+const relayCF = `compatibility_level = 3.6
+myhostname = mx.example.com
+mynetworks = 127.0.0.0/8 [::ffff:127.0.0.0]/104 [::1]/128
+recipient_delimiter = +
+alias_maps = inline:{root=admin}
+smtpd_relay_restrictions = permit_mynetworks permit_sasl_authenticated defer_unauth_destination
+virtual_alias_domains = example.com
+virtual_alias_maps = proxy:raft:virtual
+relay_domains = example.org
+transport_maps = proxy:raft:transport
+`
+
+// newRelay returns a node with the tables of relayCF, and a function that writes that main.cf with more lines, and a master.cf
+// with options for the SMTP server.
+func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func(lines, options string)) {
+	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil && os.Getenv("CI") != "true" {
+		t.Skip("NOT RUN: route without Postfix")
+	}
+	n, dir, p := newNode(t, nil), t.TempDir(), &Postfix{}
+	for name, entries := range map[string][]string{
+		"virtual":   {"ann@example.com", "ann@example.org", "bob@example.com", "bob@example.org", "bob@example.org", "private@example.net"},
+		"transport": {"example.org", "smtp:[inside]", "gone@example.org", "error:inside no more"},
+	} {
+		if _, err := n.Import(t.Context(), name, tables.ImportOptions{}, pairs(entries...)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.Configure(PostfixSettings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
+	return n, func(cfg *ServerConfig) { cfg.Postfix = p }, func(lines, options string) {
+		for name, text := range map[string]string{"main.cf": relayCF + lines + "\n",
+			"master.cf": "587 inet n - y - - smtpd -o smtpd_client_restrictions=reject\nsmtp inet n - y - - smtpd " + options + "\n"} {
+			path, old := filepath.Join(dir, name), time.Now().Add(-time.Hour) // postconf waits for a new file
+			if os.WriteFile(path, []byte(text), 0o644) != nil || os.Chtimes(path, old, old) != nil {
+				t.Fatal("cannot write", path)
+			}
+		}
+	}
+}
+
+// TestRoute_NeverGuesses ensures that an ordinary relay gets a definite outcome, and that what is not known is said.
+func TestRoute_NeverGuesses(t *testing.T) {
+	t.Parallel()
+	n, edit, write := newRelay(t)
+	c := serve(t, n, edit)
+	const ann, list, policy = "ann@example.com", "smtpd_recipient_restrictions = ", "check_policy_service unix:grey"
+	if _, err := c.Route(t.Context(), route.Mail{To: ann}); err == nil || Classify(err).Kind != Config {
+		t.Errorf("without main.cf: %v", err)
+	}
+	for _, x := range []struct{ main, master, to, client, outcome, has string }{
+		{"", "", "Ann+x@example.com", "", "accepted", "[{ann+x@example.org smtp:[inside]}]"},
+		{"", "", "root@localhost", "", "accepted", "root is a local alias for admin"},
+		{"", "", "no.such@localhost", "", "rejected", "User unknown in local recipient table"},
+		{"", "", "a@example.net", "", "deferred", "454 4.7.1"},
+		{"", "", "a@example.net", "::1", "accepted", "smtp:example.net"},
+		{"", "", "a%example.net@localhost", "", "unknown", "plain form"},
+		{list + policy, "", ann, "", "unknown", "accepts the mail, unless " + policy},
+		{list + policy, "", "nobody@example.com", "", "rejected", "unless " + policy},
+		{list + policy + " reject", "", ann, "", "unknown", "rejects the mail, unless"},
+		{list + "reject_rbl_client list.test", "", ann, "", "accepted", "unless reject_rbl_client"},
+		{list + "reject_rbl_client list.test", "", ann, "192.0.2.1", "unknown", "unless reject_rbl_client"},
+		{list + "check_sender_access static:REJECT", "", ann, "", "accepted", "unless check_sender_access"},
+		{list + "check_client_access inline:{2001:db8=REJECT}", "", ann, "2001:DB8::1", "rejected", "the name of the client"},
+		{list + "reject_unverified_recipient", "", ann, "", "unknown", "unless reject_unverified_recipient"},
+		{"smtpd_milters = unix:dkim", "", ann, "", "accepted", "unless smtpd_milters"},
+		{"canonical_maps = texthash:/no/such", "", ann, "", "unknown", "What texthash:/no/such has"},
+		{"canonical_maps = proxy:raft:missing", "", ann, "", "deferred", "451 4.3.0"},
+		{"canonical_maps = proxy:raft:postraft.tokens", "", ann, "", "unknown", "does not approve"},
+		{"virtual_alias_maps = proxy:hash:/old", "", ann, "", "accepted", "ann@example.org"},
+		{"transport_maps = regexp:{{/(ann)/ smtp:$$1}}", "", ann, "", "unknown", "$number"},
+		{"allow_min_user = yes\nlocal_recipient_maps = inline:{-s=x}", "", "-s@localhost", "", "accepted", "is a known address"},
+		{list + "$mine\nmine =", "-o { mine = sleep 1, reject }", ann, "", "rejected", "Access denied"},
+		{"", "-o virtual_alias_maps=", ann, "", "unknown", "option -o of the service smtp/inet"},
+	} {
+		write(x.main, x.master)
+		r, err := c.Route(t.Context(), route.Mail{To: x.to, Client: x.client})
+		if err != nil || string(r.Outcome) != x.outcome || !strings.Contains(fmt.Sprint(r), x.has) {
+			t.Errorf("%+v: %v, %v", x, r, err)
+		}
+	}
+	for _, m := range []route.Mail{{To: "a\nb"}, {To: "<>"}, {To: ann, Client: "host"}, {To: ann, From: "\x00"}} {
+		if _, err := c.Route(t.Context(), m); err == nil || Classify(err).Kind != BadData {
+			t.Errorf("%q: %v", m, err)
+		}
+	}
+}
+
+// TestRoute_Tokens ensures that a step names who changed its entry, and that a token learns no entry outside its rights.
+func TestRoute_Tokens(t *testing.T) {
+	t.Parallel()
+	n, edit, write := newRelay(t)
+	local, r := serveRemote(t, n, edit)
+	write("", "")
+	all := token(t, local, Token{Name: "all", Write: true})
+	table := token(t, local, Token{Name: "table", Tables: []string{"virtual"}})
+	other := token(t, local, Token{Name: "other", Tables: []string{"transport"}})
+	domain := token(t, local, Token{Name: "domain", Domains: []string{"example.com"}})
+	r.token = all
+	r.wants(200, "", "PUT", "/v1/tables/virtual/entries/cy@example.com", `{"value": "cy@example.org"}`)
+	_, reply, _ := r.do("GET", "/v1/route?address=CY@example.com", "")
+	var result route.Result
+	if err := json.Unmarshal([]byte(reply), &result); err != nil || len(result.Steps) < 2 {
+		t.Fatal(reply, err)
+	}
+	if e := result.Steps[1].Entry; e == nil || e.Table != "virtual" || e.Key != "cy@example.com" || e.Token != "all" {
+		t.Errorf("the entry and its last change: %s", reply)
+	}
+	for _, x := range []struct{ token, query, has, secret string }{
+		{table, "ann@example.com", `"outcome":"accepted"`, "inside"},
+		{table, "gone@example.org", `"outcome":"unknown"`, "inside"},
+		{table, "root@localhost", `"outcome":"accepted"`, "admin"},
+		{table, "ann@example.com&from=a@example.net", "denied", "inside"},
+		{other, "bob@example.com", `"outcome":"unknown"`, "bob@example.org"},
+		{domain, "bob@example.com", `"address":"bob@example.org"`, "private"},
+		{domain, "ann@example.com", `"outcome":"accepted"`, "inside"},
+		{domain, "bob@example.org", "denied", "private"},
+	} {
+		r.token = all
+		r.wants(200, x.secret, "GET", "/v1/route?address="+x.query, "")
+		r.token = x.token
+		if _, reply, _ := r.do("GET", "/v1/route?address="+x.query, ""); !strings.Contains(reply, x.has) ||
+			strings.Contains(reply, x.secret) {
+			t.Errorf("%+v: %s", x, reply)
+		}
+	}
+}

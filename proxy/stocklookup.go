@@ -1,0 +1,38 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"postraft/dict"
+)
+
+// Lookup asks the service for a key, as a daemon of this version of Postfix does. It returns dict.ErrRetry if the service says
+// that the table has failed. flags are added to those of an address table. The key must have no NUL.
+func (s *Stock) Lookup(ctx context.Context, mailVersion, table, key string, flags dict.Flags) (value string, found bool, err error) {
+	const lock = 1 << 6 // DICT_FLAG_LOCK
+	flags |= lock | dict.FoldFix | dict.UTF8Request
+	request := appendBytes(appendBytes(nil, "request", []byte("lookup")), "table", []byte(table))
+	if AtLeast(mailVersion, 3, 11) {
+		request = appendUint(request, "instance_flags", uint32(flags))
+		flags |= dict.Try0Null | dict.Try1Null // the flags of a request replace those of the table
+	}
+	reply, err := s.Forward(ctx, nil, appendEnd(appendBytes(appendUint(request, "flags", uint32(flags)), "key", []byte(key))))
+	if err != nil {
+		return "", false, err
+	}
+	var l attrList
+	l.parse(reply)
+	code, ok := parseUint(l.attrs[0].value)
+	if !ok || !l.has(0, "status") || !l.has(l.count-1, "value") {
+		return "", false, errors.New("the reply of the stock service is malformed")
+	}
+	switch status(code) {
+	case statusOK, statusNoKey:
+		return string(l.attrs[l.count-1].value), status(code) == statusOK, nil
+	case statusRetry, statusConfig:
+		return "", false, fmt.Errorf("proxymap(8) cannot use the table, see the mail log: %w", dict.ErrRetry)
+	}
+	return "", false, errors.New("the stock service refuses the table")
+}
