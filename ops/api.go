@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -35,7 +34,7 @@ const (
 type call struct {
 	*http.Request
 	w     http.ResponseWriter
-	node  tables.Node // the history names the token of what is changed with it
+	node  tables.Node // with the name and the domains of the token
 	token *Token      // nil for an operator
 	table string      // in the path
 	key   []byte      // in the path or the query; nil if there is none
@@ -51,16 +50,6 @@ func (c *call) flag(name string) bool {
 	return c.URL.Query().Has(name) && (yes || err != nil)
 }
 
-// decode reads the JSON in the body.
-func (c *call) decode(into any) error {
-	in := json.NewDecoder(bytes.NewReader(c.body))
-	in.DisallowUnknownFields()
-	if err := in.Decode(into); err != nil {
-		return Errorf(Usage, "read request: %v", err)
-	}
-	return nil
-}
-
 // serveAPI answers a request of the API.
 func (s *Server) serveAPI(e endpoint) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -69,26 +58,13 @@ func (s *Server) serveAPI(e endpoint) http.HandlerFunc {
 		result, err := s.serve(e, c)
 		switch {
 		case err != nil:
-			writeProblem(c.w, Classify(err))
+			c.writeProblem(Classify(err))
 		case result != written{}:
 			w.Header().Set("Content-Type", "application/json")
 			w.Header().Set(indexHeader, strconv.FormatUint(s.Node.FSM().State().Index, 10))
 			json.NewEncoder(c.w).Encode(result) // an error means that the client has disconnected
 		}
 	}
-}
-
-// writeProblem sends an error as RFC 9457 wants it.
-func writeProblem(w http.ResponseWriter, e *Error) {
-	status := e.status()
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.Header().Set("Connection", "close") // the body of the request may not have been read
-	w.WriteHeader(status)
-	json.NewEncoder(w).Encode(struct {
-		Title  string `json:"title"`
-		Status int    `json:"status"`
-		*Error
-	}{http.StatusText(status), status, e})
 }
 
 // serve does what an endpoint is for, if the caller may ask for it. It logs each failure, and each change from another host.
@@ -115,6 +91,9 @@ func (s *Server) serve(e endpoint, c *call) (result any, err error) {
 	}
 	if strings.Contains(c.Pattern, "{key") || c.URL.Query().Has("key") {
 		c.key = []byte(c.PathValue("key") + c.query("key"))
+	}
+	if err := c.checkKey(); err != nil {
+		return nil, err
 	}
 	timeout, err := time.ParseDuration(c.Header.Get(timeoutHeader))
 	if err != nil {
@@ -143,12 +122,12 @@ func (s *Server) serve(e endpoint, c *call) (result any, err error) {
 	}
 	c.node = s.Node
 	if c.token != nil {
-		c.node.Token = c.token.Name
+		c.node.Token, c.node.Domains = c.token.Name, c.token.Domains
 	}
 	result, err = e.answer(c)
 	if err != nil && c.key == nil { // the request is about a table, not about a key
 		if e := Classify(err); e.Kind == NoTable {
-			return nil, &Error{NotFound, e.Text, e.Next}
+			return nil, &Error{Kind: NotFound, Text: e.Text, Next: e.Next}
 		}
 	}
 	return result, err

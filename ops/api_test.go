@@ -116,9 +116,10 @@ func TestAPI_Rights(t *testing.T) {
 				t.Errorf("%s may read %s: %s", token, path, reply)
 			}
 		}
-		for _, path := range []string{"/v1/leave", "/v1/tokens", "/v1/keyring?do=reload", "/v1/commands", "/v1/join?address=x"} {
+		for _, path := range []string{"/v1/leave", "/v1/keyring?do=reload", "/v1/commands", "/v1/join?address=x"} {
 			r.wants(403, "no token allows this", "POST", path, "{}")
 		}
+		r.wants(403, "without --admin", "POST", "/v1/tokens", "{}")
 		r.wants(403, dict.TokenTable, "PUT", "/v1/tables/"+dict.TokenTable+"/entries/me", `{"value":"{}"}`)
 	}
 	r.token = writer
@@ -177,7 +178,13 @@ func TestAPI_Tables(t *testing.T) {
 func TestAPI_Description(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, nil)
-	local, r := serveRemote(t, n, nil)
+	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
+		cfg.Status = func() Status {
+			s := NewStatus(n)
+			s.APIFingerprint, s.APICertificate = "00", &CertificateState{}
+			return s
+		}
+	})
 	r.token = token(t, local, Token{Name: "script", Write: true})
 	var description struct {
 		Paths      map[string]map[string]json.RawMessage

@@ -50,13 +50,13 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", api)
 	for pattern, e := range map[string]endpoint{
-		"GET /{$}":                    {needs: anyToken, newest: true, answer: s.showCluster},
-		"GET /tables/{table}":         {needs: readTable, newest: true, answer: s.showTable},
-		"GET /tables/{table}/entry":   {needs: readTable, newest: true, answer: s.showEntry},
-		"POST /tables/{table}/entry":  {needs: writeTable, stream: true, answer: s.saveEntry},
-		"POST /tables/{table}/undo":   {needs: writeTable, answer: s.undoEntry},
-		"GET /tables/{table}/import":  {needs: writeTable, answer: s.showImport},
-		"POST /tables/{table}/import": {needs: writeTable, stream: true, answer: s.showImport},
+		"GET /{$}":                    {needs: anyToken, domains: true, newest: true, answer: s.showCluster},
+		"GET /tables/{table}":         {needs: readTable, domains: true, newest: true, answer: s.showTable},
+		"GET /tables/{table}/entry":   {needs: readTable, domains: true, newest: true, answer: s.showEntry},
+		"POST /tables/{table}/entry":  {needs: writeTable, domains: true, stream: true, answer: s.saveEntry},
+		"POST /tables/{table}/undo":   {needs: writeTable, domains: true, answer: s.undoEntry},
+		"GET /tables/{table}/import":  {needs: writeTable, domains: true, answer: s.showImport},
+		"POST /tables/{table}/import": {needs: writeTable, domains: true, stream: true, answer: s.showImport},
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			c := &call{Request: r, w: w}
@@ -283,7 +283,7 @@ func (s *Server) showImport(c *call) (any, error) {
 	}
 	shown.Result = &result
 	if t, ok := c.node.FSM().State().Table(c.table); ok {
-		shown.Seen = t.Digest().String()
+		shown.Seen = c.node.Part(c.table, t).Digest().String()
 	}
 	changes, err := c.node.Diff(c.Context(), c.table, content.All())
 	if err != nil {

@@ -22,28 +22,29 @@ func (s *Server) endpoints() map[string]endpoint {
 	lead := func(c *call) (any, error) { return nil, s.Node.TransferLeader(c.Context(), c.query("name")) }
 	sources := func(c *call) (any, error) { return s.Sources.AskLeader(c.Context(), s.Node) }
 	return map[string]endpoint{
-		"/v1/": {needs: anyToken, stream: true, answer: func(c *call) (any, error) {
+		"/v1/": {needs: anyToken, domains: true, stream: true, answer: func(c *call) (any, error) {
 			return nil, Errorf(Usage, "%s %s is not part of version %s of the API", c.Method, c.URL.Path, apiVersion)
 		}},
-		"GET /v1/openapi.json": {needs: anyToken, answer: func(*call) (any, error) { return json.RawMessage(openAPI), nil }},
-		"GET /v1/status":       {needs: anyToken, answer: func(c *call) (any, error) { return s.visibleStatus(c), nil }},
-		"GET /v1/members":      {needs: anyToken, answer: func(c *call) (any, error) { return c.node.Members(c.Context()) }},
+		"GET /v1/openapi.json": {needs: anyToken, domains: true, answer: func(*call) (any, error) { return json.RawMessage(openAPI), nil }},
+		"GET /v1/status":       {needs: anyToken, domains: true, answer: func(c *call) (any, error) { return s.visibleStatus(c), nil }},
+		"GET /v1/members":      {needs: anyToken, domains: true, answer: func(c *call) (any, error) { return c.node.Members(c.Context()) }},
 
-		"GET /v1/history":                            {needs: anyToken, newest: true, answer: s.listChanges},
-		"GET /v1/tables":                             {needs: anyToken, newest: true, answer: s.listTables},
-		"GET /v1/tables/{table}":                     {needs: readTable, newest: true, answer: s.getTable},
-		"PUT /v1/tables/{table}":                     {needs: writeTable, stream: true, answer: s.importTable},
-		"POST /v1/tables/{table}/diff":               {needs: readTable, newest: true, stream: true, answer: s.diff},
-		"POST /v1/tables/{table}/restore":            {needs: writeTable, answer: s.restoreVersion},
-		"POST /v1/tables/{table}/undo":               {needs: writeTable, answer: s.undo},
-		"GET /v1/tables/{table}/history":             {needs: readTable, newest: true, answer: s.history},
-		"GET /v1/tables/{table}/uses":                {needs: operator, answer: s.tableUses},
-		"GET /v1/tables/{table}/watch":               {needs: readTable, newest: true, answer: s.watch},
-		"GET /v1/tables/{table}/entries":             {needs: readTable, newest: true, answer: s.listEntries},
-		"POST /v1/tables/{table}/entries":            {needs: readTable, newest: true, answer: s.lookup},
-		"GET /v1/tables/{table}/entries/{key...}":    {needs: readTable, newest: true, answer: s.get},
-		"PUT /v1/tables/{table}/entries/{key...}":    {needs: writeTable, answer: s.put},
-		"DELETE /v1/tables/{table}/entries/{key...}": {needs: writeTable, answer: s.delete},
+		"GET /v1/history":                 {needs: anyToken, domains: true, newest: true, answer: s.listChanges},
+		"GET /v1/tables":                  {needs: anyToken, domains: true, newest: true, answer: s.listTables},
+		"GET /v1/tables/{table}":          {needs: readTable, domains: true, newest: true, answer: s.getTable},
+		"PUT /v1/tables/{table}":          {needs: writeTable, domains: true, stream: true, answer: s.importTable},
+		"POST /v1/tables/{table}/diff":    {needs: readTable, domains: true, newest: true, stream: true, answer: s.diff},
+		"POST /v1/tables/{table}/restore": {needs: writeTable, domains: true, answer: s.restoreVersion},
+		"POST /v1/tables/{table}/undo":    {needs: writeTable, domains: true, answer: s.undo},
+		"GET /v1/tables/{table}/history":  {needs: readTable, domains: true, newest: true, answer: s.history},
+		"GET /v1/tables/{table}/uses":     {needs: operator, answer: s.tableUses},
+		"GET /v1/tables/{table}/watch":    {needs: readTable, domains: true, newest: true, answer: s.watch},
+
+		"GET /v1/tables/{table}/entries":             {needs: readTable, domains: true, newest: true, answer: s.listEntries},
+		"POST /v1/tables/{table}/entries":            {needs: readTable, domains: true, newest: true, answer: s.lookup},
+		"GET /v1/tables/{table}/entries/{key...}":    {needs: readTable, domains: true, newest: true, answer: s.get},
+		"PUT /v1/tables/{table}/entries/{key...}":    {needs: writeTable, domains: true, answer: s.put},
+		"DELETE /v1/tables/{table}/entries/{key...}": {needs: writeTable, domains: true, answer: s.delete},
 
 		"GET /v1/route":    {needs: anyToken, domains: true, newest: true, answer: s.route},
 		"GET /v1/find":     {needs: anyToken, domains: true, newest: true, answer: s.find},
@@ -61,8 +62,9 @@ func (s *Server) endpoints() map[string]endpoint {
 		"POST /v1/sources/{table}":  {needs: operator, newest: true, answer: s.syncSource},
 		"GET /v1/snapshot":          {needs: operator, newest: true, answer: s.saveSnapshot},
 		"PUT /v1/snapshot":          {needs: operator, stream: true, answer: s.restoreSnapshot},
-		"GET /v1/tokens":            {needs: operator, newest: true, answer: s.listTokens},
-		"POST /v1/tokens":           {needs: operator, answer: s.createToken},
-		"DELETE /v1/tokens/{name}":  {needs: operator, answer: s.revokeToken},
+
+		"GET /v1/tokens":           {needs: admin, domains: true, newest: true, answer: s.listTokens},
+		"POST /v1/tokens":          {needs: admin, domains: true, answer: s.createToken},
+		"DELETE /v1/tokens/{name}": {needs: admin, domains: true, answer: s.revokeToken},
 	}
 }

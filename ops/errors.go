@@ -43,6 +43,8 @@ type Error struct {
 	Kind Kind   `json:"kind"`
 	Text string `json:"detail"`         // what went wrong
 	Next string `json:"next,omitempty"` // what to do next, if known, or that nothing was changed
+
+	code int // HTTP status, if that is not the status of Kind
 }
 
 // statuses has the HTTP status of each Kind, if that is not 500.
@@ -54,7 +56,10 @@ var statuses = map[Kind]int{
 }
 
 // status returns the HTTP status for e.
-func (e *Error) status() int { return cmp.Or(statuses[e.Kind], http.StatusInternalServerError) }
+func (e *Error) status() int { return cmp.Or(e.code, statuses[e.Kind], http.StatusInternalServerError) }
+
+// withStatus returns a copy of e with another HTTP status. The kind stays, and with it the exit code of a command.
+func (e *Error) withStatus(code int) *Error { return &Error{e.Kind, e.Text, e.Next, code} }
 
 func (e *Error) Error() string {
 	if e.Next == "" {
@@ -70,7 +75,7 @@ func Errorf(kind Kind, format string, args ...any) *Error {
 
 // Advise returns a copy of e with a next step.
 func (e *Error) Advise(format string, args ...any) *Error {
-	return &Error{e.Kind, e.Text, fmt.Sprintf(format, args...)}
+	return &Error{e.Kind, e.Text, fmt.Sprintf(format, args...), e.code}
 }
 
 const seeStatus = "see: postraft status"
@@ -92,6 +97,7 @@ var classes = []struct {
 	{cluster.ErrNoMember, NotFound, "list the members with: postraft members"},
 	{fsm.ErrTooMuch, BadData, "nothing was changed"},
 	{tables.ErrNothing, BadData, ""},
+	{tables.ErrOtherDomain, Denied, ""},
 	{cluster.ErrRefused, Refused, ""},
 	{fsm.ErrExists, Exists, ""},
 	{tables.ErrChanged, Changed, "read it again"},
@@ -117,7 +123,7 @@ func Classify(err error) *Error {
 	}
 	for _, c := range classes {
 		if errors.Is(err, c.err) {
-			return &Error{c.kind, err.Error(), c.next}
+			return &Error{Kind: c.kind, Text: err.Error(), Next: c.next}
 		}
 	}
 	var file *fs.PathError

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -29,16 +28,22 @@ var openAPI []byte
 // entriesType is the media type of an entry stream.
 const entriesType = "application/vnd.postraft.entries"
 
-// visible returns the tables that the caller may read.
-func (c *call) visible(list []fsm.TableInfo) []fsm.TableInfo {
-	return slices.DeleteFunc(slices.Clone(list), func(t fsm.TableInfo) bool { return !c.token.sees(t.Name) })
+// visible returns the tables that the caller may read, with the figures of the caller's entries.
+func (c *call) visible(all []fsm.TableInfo) []fsm.TableInfo {
+	list := slices.DeleteFunc(slices.Clone(all), func(t fsm.TableInfo) bool { return !c.token.sees(t.Name) })
+	if c.token.hasDomains() {
+		for i, t := range list {
+			list[i] = c.node.PartInfo(c.node.FSM().State(), t)
+		}
+	}
+	return list
 }
 
 // visibleStatus returns the status without what the caller may not know of other tables.
 func (s *Server) visibleStatus(c *call) Status {
 	status := s.Status()
 	status.Tables = c.visible(status.Tables)
-	if c.token != nil && len(c.token.Tables) > 0 {
+	if c.token != nil && len(c.token.Tables)+len(c.token.Domains) > 0 {
 		status.Aliases, status.Mirrors, status.Warnings = []Alias{}, []MirrorState{}, slices.Clone(status.Warnings)
 		for i, text := range status.Warnings {
 			status.Warnings[i], _, _ = strings.Cut(text, ", since ") // the reason may have keys and values
@@ -63,16 +68,17 @@ func (s *Server) getTable(c *call) (any, error) {
 	if i < 0 {
 		return nil, Errorf(NotFound, "there is no table %s", c.table).Advise("list the tables with: postraft table list")
 	}
-	c.w.Header().Set("ETag", strconv.Quote(list[i].Digest))
+	info := c.node.PartInfo(state, list[i])
+	c.w.Header().Set("ETag", strconv.Quote(info.Digest))
 	if !strings.HasPrefix(c.Header.Get("Accept"), "text/plain") {
-		return list[i], nil
+		return info, nil
 	}
 	c.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	t, _ := state.Table(c.table)
 	if t.Settings.NoUTF8 {
 		c.w.Header().Set("Content-Type", "text/plain")
 	}
-	tables.WriteText(c.w, t) // an error means that the client has disconnected
+	tables.WriteText(c.w, c.node.Part(c.table, t)) // an error means that the client has disconnected
 	return written{}, nil
 }
 
@@ -94,6 +100,9 @@ func (s *Server) importTable(c *call) (any, error) {
 	}
 	result, err := c.node.Import(ctx, c.table, opts, entries)
 	logImport(s.Logger, c.table, opts, result, err)
+	if err == nil {
+		c.setTableETag(result.Version)
+	}
 	return result, err
 }
 
@@ -101,7 +110,7 @@ func (s *Server) importTable(c *call) (any, error) {
 // WayRename, the history would not count the memory of the former version.
 func (c *call) importOptions() tables.ImportOptions {
 	way, _ := strconv.ParseUint(c.query("way"), 10, 8)
-	return tables.ImportOptions{Type: c.query("type"), Merge: c.flag("merge"), IfDigest: strings.Trim(c.Header.Get("If-Match"), `"`),
+	return tables.ImportOptions{Type: c.query("type"), Merge: c.flag("merge"), Accept: c.condition(),
 		DryRun: c.flag("dry_run"), Force: c.flag("force"), MayBeEmpty: c.flag("may_be_empty"), Digest: c.query("digest"),
 		NoUTF8: c.flag("no_utf8"), UTF8: c.flag("utf8"), Way: min(fsm.Way(way), fsm.WayWatchFile)}
 }
@@ -191,7 +200,10 @@ func (s *Server) lookup(c *call) (any, error) {
 		if c.Context().Err() != nil {
 			return nil, context.Cause(c.Context())
 		}
-		var err error
+		err := c.token.checkKey(c.table, key)
+		if err != nil {
+			return nil, err
+		}
 		if values[i].Value, values[i].Found, err = table.Lookup(key); err != nil {
 			return nil, fmt.Errorf("table %s: %w", c.table, err)
 		}
@@ -206,18 +218,10 @@ func (s *Server) get(c *call) (any, error) {
 		return nil, err
 	}
 	if !e.Found && !c.flag("explain") {
-		return nil, c.noEntry()
+		return nil, cmp.Or(checkKeyLength(c.key), c.noEntry())
 	}
 	c.w.Header().Set("ETag", etag([]byte(e.Value)))
 	return e, nil
-}
-
-// etag returns the ETag of an entry. The one of an entry that does not exist fits none.
-func etag(value []byte) string {
-	if value == nil {
-		return ""
-	}
-	return fmt.Sprintf(`"%x"`, sha256.Sum256(value))
 }
 
 // put writes an entry, whose value is in the body.
@@ -229,13 +233,25 @@ func (s *Server) put(c *call) (any, error) {
 	if err := c.decode(&e); err != nil || e.Value == nil {
 		return nil, cmp.Or(err, error(Errorf(Usage, `want {"value": "..."}`)))
 	}
-	return nil, s.changeEntry(c, fsm.ToBytes(*e.Value, e.ValueBase64))
+	value := fsm.ToBytes(*e.Value, e.ValueBase64)
+	if err := s.changeEntry(c, value); err != nil {
+		return nil, err
+	}
+	c.w.Header().Set("ETag", etag(value))
+	return nil, nil
 }
 
 func (s *Server) delete(c *call) (any, error) { return nil, s.changeEntry(c, nil) }
 
 func (c *call) noEntry() error {
 	return Errorf(NotFound, "table %s has no entry for %q", c.table, c.key)
+}
+
+func checkKeyLength(key []byte) error {
+	if len(key) > dict.MaxKeyLen {
+		return Classify(dict.CheckEntry(key, nil)).withStatus(http.StatusBadRequest)
+	}
+	return nil
 }
 
 // changeEntry updates an entry, or deletes it if value is nil, if it is what the headers If-Match and If-None-Match say.
@@ -245,18 +261,18 @@ func (s *Server) changeEntry(c *call, value []byte) error {
 	}
 	c.warn(s.watchedWarnings(c.table))
 	key := c.foldedKey()
+	if err := cmp.Or(c.token.checkKey(c.table, key), checkKeyLength(key), dict.CheckEntry(key, value)); err != nil {
+		return err
+	}
 	if value != nil {
 		if err := dict.CheckUseful(key, value); err != nil {
 			return err
 		}
 	}
 	table := c.node.Table(c.table, fsm.WayCommand)
-	match, none := c.Header.Get("If-Match"), c.Header.Get("If-None-Match")
-	switch {
-	case match+none != "":
-		return table.ChangeIf(c.Context(), key, value, func(now []byte) bool {
-			return (match == "" || now != nil && (match == "*" || match == etag(now))) && (none == "" || now == nil)
-		})
+	switch accept := c.condition(); {
+	case accept != nil:
+		return table.ChangeIf(c.Context(), key, value, func(now []byte) bool { return accept(etag(now)) })
 	case value != nil:
 		return table.Update(c.Context(), key, value)
 	}

@@ -22,6 +22,14 @@ func (c *call) foldedKey() []byte {
 	return c.node.Fold(c.table, c.key)
 }
 
+// checkKey returns an error if the request names a table and a key that the caller may not read.
+func (c *call) checkKey() error {
+	if c.table == "" || len(c.key) == 0 {
+		return nil
+	}
+	return c.token.checkKey(c.table, c.key)
+}
+
 func (s *Server) history(c *call) (any, error) { return c.node.History(c.table, c.foldedKey()) }
 
 // listChanges sends the changes of the tables that the caller may read. It encodes one at a time, because there may be many.
@@ -52,7 +60,7 @@ func (s *Server) listChanges(c *call) (any, error) {
 // filter returns the filter in the query, see Client.Changes.
 func (c *call) filter() (f tables.Filter, err error) {
 	if c.table = c.query("table"); c.table != "" {
-		if err := cmp.Or(dict.CheckTableName(c.table), c.token.check(readTable, c.table)); err != nil {
+		if err := cmp.Or(dict.CheckTableName(c.table), c.token.check(readTable, c.table), c.checkKey()); err != nil {
 			return f, err
 		}
 	} else if c.key != nil {

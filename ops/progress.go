@@ -20,6 +20,7 @@ type timeLimit struct {
 	timer   *time.Timer
 	began   time.Time
 	end     atomic.Int64 // of the context, in nanoseconds after began
+	err     error        // of the last Read
 }
 
 // limitTime returns the timeLimit of a request. The caller must call stop at the end.
@@ -43,6 +44,7 @@ func (l *timeLimit) Deadline() (time.Time, bool) {
 func (l *timeLimit) Read(b []byte) (int, error) {
 	l.timer.Stop()
 	n, err := l.ReadCloser.Read(b)
+	l.err = err
 	l.end.Store(int64(time.Since(l.began) + l.timeout))
 	l.timer.Reset(l.timeout)
 	return n, err

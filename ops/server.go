@@ -56,7 +56,7 @@ func Listen(cfg ServerConfig) (*Server, error) {
 	s := &Server{ServerConfig: cfg, ln: ln, started: time.Now()}
 	s.running, s.cancel = context.WithCancel(context.Background())
 	api := http.NewServeMux()
-	for pattern, e := range s.endpoints() {
+	for pattern, e := range withOtherMethods(s.endpoints()) {
 		api.Handle(pattern, s.serveAPI(e))
 	}
 	s.local = s.newHTTP(s.withFormer(api))

@@ -1,12 +1,9 @@
 package ops
 
 import (
-	"bytes"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,6 +23,7 @@ type Token struct {
 	Write   bool      `json:"write"`
 	Admin   bool      `json:"admin,omitempty"` // it may list, make and revoke tokens that have no more rights
 	Created time.Time `json:"created"`
+	By      string    `json:"by,omitempty"` // name of the token that made it; empty for an operator
 	Expires time.Time `json:"expires,omitzero"`
 	Hash    []byte    `json:"hash,omitempty"` // see hashOf; only in the table
 
@@ -58,6 +56,8 @@ func (t *Token) check(needs right, table string) error {
 		return Errorf(Denied, "the token %s is not for table %s", t.Name, table)
 	case needs == writeTable && !t.Write:
 		return Errorf(Denied, "the token %s may only read", t.Name)
+	case needs == writeTable && t.hasDomains() && t.settingsOf(table).MaxEntries > 0:
+		return Errorf(Denied, "table %s has max-entries, so the token %s could push out keys of other domains", table, t.Name)
 	}
 	return nil
 }
@@ -80,13 +80,14 @@ func (t *Token) sees(table string) bool {
 
 // seesKey reports whether t may read a key of a table. The key need not be folded.
 func (t *Token) seesKey(table string, key []byte) bool {
-	if sees := t.sees(table); !sees || !t.hasDomains() {
-		return sees
+	return t.sees(table) && (!t.hasDomains() || tables.InDomains(t.Domains, key, t.settingsOf(table).NoUTF8))
+}
+
+func (t *Token) settingsOf(table string) dict.Settings {
+	if now, ok := t.fsm.State().Table(table); ok {
+		return now.Settings
 	}
-	now, ok := t.fsm.State().Table(table)
-	noUTF8 := ok && now.Settings.NoUTF8
-	domain := dict.AppendFoldAs(nil, key[bytes.LastIndexByte(key, '@')+1:], noUTF8)
-	return slices.ContainsFunc(t.Domains, func(d string) bool { return bytes.Equal(domain, dict.AppendFoldAs(nil, []byte(d), noUTF8)) })
+	return dict.Settings{}
 }
 
 // checkKey returns an error unless t may read a key of a table. The error is logged, so it does not name the key.
@@ -122,77 +123,24 @@ func (s *Server) findToken(r *http.Request) (*Token, error) {
 		return nil, err
 	}
 	t := &Token{fsm: s.Node.FSM()}
-	if !found || json.Unmarshal(value, t) != nil || subtle.ConstantTimeCompare(t.Hash, t.hashOf(text)) == 0 ||
-		!t.Expires.IsZero() && time.Now().After(t.Expires) {
+	if !found || json.Unmarshal(value, t) != nil || subtle.ConstantTimeCompare(t.Hash, t.hashOf(text)) == 0 {
 		time.Sleep(wrongTokenDelay)
-		return nil, Errorf(NoToken, "the token is wrong, expired or revoked").Advise(makeToken)
+		return nil, Errorf(NoToken, "the token is wrong or revoked").Advise(makeToken)
+	}
+	if !t.Expires.IsZero() && time.Now().After(t.Expires) {
+		return nil, Errorf(NoToken, "the token %s has expired at %s", t.Name, t.Expires.UTC().Format(time.RFC3339)).Advise(makeToken)
 	}
 	return t, nil
 }
 
 // tokenOf returns the text of the token in a request: behind "Bearer", or in the cookie of the console.
 func tokenOf(r *http.Request) string {
-	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
-		return text
+	if scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(text)
 	}
 	cookie, err := r.Cookie(tokenCookie)
 	if err != nil {
 		return ""
 	}
 	return cookie.Value
-}
-
-// createToken stores a token and returns its text, which is not stored.
-func (s *Server) createToken(c *call) (any, error) {
-	var t Token
-	if err := c.decode(&t); err != nil {
-		return nil, err
-	}
-	for _, name := range append([]string{t.Name}, t.Tables...) {
-		if err := dict.CheckTableName(name); err != nil {
-			return nil, err
-		}
-	}
-	if err := c.node.ChangeTable(c.Context(), &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}); err != nil {
-		return nil, err
-	}
-	table := c.node.Table(dict.TokenTable, fsm.WayCommand)
-	text := t.Name + "." + rand.Text()
-	t.Created, t.Hash = time.Now().UTC().Truncate(time.Second), t.hashOf(text)
-	value, _ := json.Marshal(t) // cannot fail
-	err := table.ChangeIf(c.Context(), []byte(t.Name), value, func(now []byte) bool { return now == nil })
-	if errors.Is(err, tables.ErrChanged) {
-		err = Errorf(Exists, "there is a token %s already", t.Name).Advise("revoke it first: postraft token revoke %s", t.Name)
-	}
-	return text, err
-}
-
-// listTokens returns all tokens without their hashes.
-func (s *Server) listTokens(c *call) (any, error) {
-	list := []Token{}
-	entries, err := c.node.Entries(dict.TokenTable, nil)
-	if errors.Is(err, dict.ErrNoTable) {
-		return list, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, value := range entries {
-		var t Token
-		if err := json.Unmarshal(value, &t); err != nil {
-			return nil, Errorf(BadData, "table %s: %v", dict.TokenTable, err)
-		}
-		t.Hash = nil
-		list = append(list, t)
-	}
-	return list, nil
-}
-
-func (s *Server) revokeToken(c *call) (any, error) {
-	name := c.PathValue("name")
-	found, err := c.node.Table(dict.TokenTable, fsm.WayCommand).Delete(c.Context(), []byte(name))
-	if err == nil && !found {
-		err = Errorf(NotFound, "there is no token %s", name).Advise("see: postraft token list")
-	}
-	return nil, err
 }

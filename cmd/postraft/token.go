@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -29,10 +30,11 @@ func (a *app) tokenCreateCmd() *cobra.Command {
 	var t ops.Token
 	var lifetime string
 	cmd := &cobra.Command{
-		Use:     "create NAME",
-		Short:   "Make a token and print it, this once",
-		Example: "  postraft token create help-desk --table virtual_alias --write --expires 90d",
-		Args:    argCount(1, 1),
+		Use:   "create NAME",
+		Short: "Make a token and print it, this once",
+		Example: `  postraft token create help-desk --table virtual_alias --write --expires 90d
+  postraft token create anna --domain example.com --write --admin`,
+		Args: argCount(1, 1),
 		RunE: action(func(ctx context.Context, args []string) error {
 			t.Name = args[0]
 			if lifetime != "" {
@@ -54,6 +56,8 @@ func (a *app) tokenCreateCmd() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringArrayVar(&t.Tables, "table", nil, "only for this table; repeatable")
+	cmd.Flags().StringArrayVar(&t.Domains, "domain", nil, "only for the keys of this `domain`, without its subdomains; repeatable")
+	cmd.Flags().BoolVar(&t.Admin, "admin", false, "also to list, make and revoke tokens that have no more rights")
 	cmd.Flags().BoolVar(&t.Write, "write", false, "also to change the tables")
 	cmd.Flags().StringVar(&lifetime, "expires", "", "end it after this `time`, such as 90d or 12h")
 	return cmd
@@ -72,16 +76,17 @@ func (a *app) tokenListCmd() *cobra.Command {
 			if a.json {
 				return printJSON(a.out, list)
 			}
-			rows := [][]any{{"TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES"}}
+			rows := [][]any{{"TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY"}}
 			for _, t := range list {
-				may, tables := "read", "all"
+				may := "read"
 				if t.Write {
 					may = "write"
 				}
-				if len(t.Tables) > 0 {
-					tables = strings.Join(t.Tables, " ")
+				if t.Admin {
+					may += ",admin"
 				}
-				rows = append(rows, []any{t.Name, may, tables, timeOrDash(t.Created), timeOrDash(t.Expires)})
+				rows = append(rows, []any{t.Name, may, cmp.Or(strings.Join(t.Tables, " "), "all"), timeOrDash(t.Created),
+					timeOrDash(t.Expires), cmp.Or(strings.Join(t.Domains, " "), "all"), cmp.Or(t.By, "-")})
 			}
 			return columns(a.out, rows)
 		}),

@@ -39,9 +39,10 @@ func (n Node) Changes(f Filter, visible func(table string) bool) ([]fsm.TableRec
 		if f.Key != nil {
 			records, _ = n.eventsOf(s, table, f.Key)
 		}
+		owns := n.owner(table)
 		for i := range slices.Backward(records) {
 			r := &records[i]
-			if !f.matches(r, now) {
+			if !f.matches(r, now) || !r.Whole && !owns(r.Key) {
 				continue
 			}
 			change := r.In(table)

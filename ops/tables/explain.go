@@ -48,6 +48,9 @@ func (n Node) ExplainFlags(table string, key []byte, flags dict.Flags) (e Explan
 	if !ok {
 		return e, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
 	}
+	if !n.owner(table)(key) || n.limited() && dict.IsPattern(t.Type) {
+		return e, n.otherDomain("this key is not among them")
+	}
 	asked := key
 	if flags&dict.FoldFix != 0 && !dict.IsPattern(t.Type) {
 		asked = dict.AppendFoldAs(nil, key, t.Settings.NoUTF8)

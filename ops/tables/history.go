@@ -55,13 +55,16 @@ func (n Node) History(table string, key []byte) (History, error) {
 		}
 		slices.SortFunc(h.Versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
-	h.From = from
+	h.Versions, h.From = n.ownVersions(s, table, h.Versions), from
 	return h, nil
 }
 
 // eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
 func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
 	records, begin := n.FSM().History().Records(s, table)
+	if !n.owner(table)(key) {
+		records = nil
+	}
 	now, _ := s.Table(table)
 	events, value := []Event{}, valueIn(now, key)
 	for _, r := range slices.Backward(records) {

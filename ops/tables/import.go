@@ -50,6 +50,9 @@ type ImportOptions struct {
 
 	IfDigest string // the digest that the table must have now; empty means any. Otherwise the error is ErrChanged
 
+	// Accept gets the digest that the table has now, or "" if there is no table. If it returns false, the error is ErrChanged.
+	Accept func(digest string) bool
+
 	// IfVersion is the version that the table must have now, 0 if it must not exist; nil means any. Otherwise the error is
 	// ErrChanged. If somebody else creates the table during the import, the import may replace it. ImportResult.Was then has its
 	// version.
@@ -64,7 +67,19 @@ type ImportOptions struct {
 	settings dict.Settings // used if the import creates the table
 }
 
-func (o ImportOptions) conditional() bool { return o.IfDigest != "" || o.IfVersion != nil }
+func (o ImportOptions) conditional() bool {
+	return o.IfDigest != "" || o.IfVersion != nil || o.Accept != nil
+}
+
+// accepts reports whether a table, or nil for none, meets the conditions of the import.
+func (o ImportOptions) accepts(t *fsm.Table) bool {
+	digest, version := "", uint64(0)
+	if t != nil {
+		digest, version = t.Digest().String(), t.Version
+	}
+	return (o.IfDigest == "" || o.IfDigest == digest) && (o.IfVersion == nil || *o.IfVersion == version) &&
+		(o.Accept == nil || o.Accept(digest))
+}
 
 // refolds reports whether the import changes how the keys of a table are folded.
 func (o ImportOptions) refolds(t *fsm.Table) bool {
@@ -119,7 +134,10 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 	if opts.Merge && dict.IsPattern(opts.Type) {
 		return result, fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
 	}
-	if opts.Digest != "" {
+	if n.limited() && opts.Accept == nil { // an import with a condition sends only the difference, so other keys stay
+		opts.Accept = func(string) bool { return true }
+	}
+	if opts.Digest != "" && opts.Accept == nil {
 		if err := n.Barrier(ctx); err != nil {
 			return result, err
 		}
@@ -130,6 +148,9 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 			return ImportResult{Unchanged: t.Len(), Version: t.Version, Was: t.Version}, err
 		}
 	}
+	if opts.Way == fsm.WayRestore { // a former version has the keys of all domains
+		entries = n.own(name, entries)
+	}
 	next, err := build(ctx, entries)
 	switch {
 	case err != nil:
@@ -137,6 +158,9 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 		err = pattern.CheckEntries(opts.Type, next.All())
 	case !opts.Force:
 		err = dict.CheckNoRules(next.All(), next.Len())
+	}
+	if err == nil {
+		err = n.checkOwn(name, next)
 	}
 	if err != nil {
 		return result, err
@@ -166,7 +190,10 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 		return result, err
 	}
 	table, exists := n.FSM().State().Table(name)
-	if opts.IfDigest != "" && (!exists || table.Digest().String() != opts.IfDigest) {
+	if n.limited() && (!exists || dict.IsPattern(table.Type) || opts.refolds(table)) {
+		return result, n.otherDomain("it cannot create a table, or change how a table folds its keys")
+	}
+	if table = n.Part(name, table); !opts.accepts(table) {
 		return result, ErrChanged
 	}
 	var old *packed.Table // nil means an empty table
@@ -175,9 +202,6 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 			return result, fmt.Errorf("%w: it is of type %s", fsm.ErrExists, table.Type)
 		}
 		old, result.Version, result.Was = table.Table, table.Version, table.Version
-	}
-	if opts.IfVersion != nil && result.Was != *opts.IfVersion {
-		return result, ErrChanged
 	}
 	refold := exists && opts.refolds(table)
 	if refold && opts.Merge {

@@ -20,6 +20,10 @@ import (
 type Node struct {
 	*cluster.Node
 	Token string // name of the caller's token, for the history; empty for an operator
+
+	// Domains, if there are any, limit entries, pages, explanations, histories, watches, diffs, imports and restores to their keys.
+	// They do not limit State, Tables and the methods of a Table.
+	Domains []string
 }
 
 // Apply calls cluster.Node.Apply, and adds the token to the command.
@@ -47,7 +51,7 @@ func (n Node) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte], e
 	if !ok {
 		return nil, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
 	}
-	return t.Prefix(prefix), nil
+	return n.own(table, t.Prefix(prefix)), nil
 }
 
 // Page returns up to limit entries whose keys begin with prefix and are greater than after, ordered by key. An empty after means
@@ -60,6 +64,9 @@ func (n Node) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, 
 	t, ok := s.Table(table)
 	if !ok {
 		return nil, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
+	}
+	if n.limited() {
+		return n.ownPage(table, t.Prefix(prefix), after, limit), nil
 	}
 	list := []fsm.Entry{}
 	if len(after) == 0 {
@@ -130,7 +137,7 @@ func (n Node) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, 
 		return nil, err
 	}
 	t, _ := s.Table(table)
-	return fsm.Diff(entriesOf(t), next), nil
+	return fsm.Diff(entriesOf(n.Part(table, t)), next), n.checkOwn(table, next)
 }
 
 // build packs entries. It fails if ctx has ended, because then entries may be missing.

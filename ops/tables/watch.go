@@ -22,8 +22,7 @@ type Event = fsm.Record
 // node restores a raft snapshot meanwhile, Watch yields the difference to the table before, with the index of the
 // snapshot. Changes in between are lost.
 //
-// Watch calls idle at the start, and about once a second while nothing changes. All changes up to index at have then been
-// yielded.
+// Watch calls idle at the start, and about once a second. All changes up to index at have then been yielded.
 //
 // If the history of this node lacks changes after from, the error is ErrForgotten.
 func (n Node) Watch(ctx context.Context, table string, from *uint64, yield func(Event) error, idle func(at uint64) error) error {
@@ -45,28 +44,35 @@ func (n Node) Watch(ctx context.Context, table string, from *uint64, yield func(
 	if err := idle(at); err != nil {
 		return err
 	}
-	for {
+	for due := time.Now().Add(time.Second); ; {
+		owns := n.owner(table)
+		yieldOwn := func(e Event) error {
+			if !owns(e.Key) {
+				return nil
+			}
+			return yield(e)
+		}
 		now := n.FSM().State()
 		next, _ := now.Table(table)
 		records, begin := n.FSM().History().Since(now, table, at)
 		renamed := last == nil && slices.ContainsFunc(records, func(r fsm.Record) bool { return r.Way == fsm.WayRename })
 		if begin > at || renamed { // another table has got this name, and brought its history along
-			err = yieldDiff(Event{Index: now.Index}, last, next, yield)
+			err = yieldDiff(Event{Index: now.Index}, last, next, yieldOwn)
 		} else {
-			err = yieldRecords(records, next, yield)
+			err = yieldRecords(records, next, yieldOwn)
 		}
 		if err != nil {
 			return err
 		}
 		at, last = now.Index, next
-		waiting, cancel := context.WithTimeout(ctx, time.Second)
+		waiting, cancel := context.WithDeadline(ctx, due)
 		err = n.FSM().WaitIndex(waiting, at+1)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case errors.Is(err, context.DeadlineExceeded):
-			err = idle(at)
+		case errors.Is(err, context.DeadlineExceeded), err == nil && time.Now().After(due):
+			err, due = idle(at), time.Now().Add(time.Second)
 		}
 		if err != nil {
 			return err

@@ -1,0 +1,127 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"postraft/dict"
+)
+
+// TestAPI_HTTP ensures that the API behaves as libraries for HTTP expect it.
+func TestAPI_HTTP(t *testing.T) {
+	t.Parallel()
+	local, shared := serveRemote(t, newNode(t, nil), nil)
+	shared.token = token(t, local, Token{Name: "script", Write: true, Admin: true})
+	for name, test := range map[string]func(*testing.T, *Client, *remote){"conditions": testConditions, "methods": testMethods,
+		"login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
+		t.Run(name, func(t *testing.T) { test(t, local, &remote{t, shared.url, shared.http, shared.token}) })
+	}
+}
+
+func testConditions(t *testing.T, _ *Client, r *remote) {
+	for path, format := range map[string]string{"/v1/tables/new": "k %d\n", "/v1/tables/t/entries/new": `{"value":"%d"}`} {
+		count := 0
+		put := func(status int, header ...string) (etag string) {
+			t.Helper()
+			count++
+			sent := r.wants(status, "", "PUT", path, fmt.Sprintf(format, count), header...).Get("ETag")
+			_, _, now := r.do("GET", path, "")
+			if status == 200 && (sent == "" || sent != now.Get("ETag")) {
+				t.Errorf("PUT %s has the ETag %q, and GET %s", path, sent, now.Get("ETag"))
+			}
+			return now.Get("ETag")
+		}
+		put(412, "If-Match", "*")
+		put(200, "If-None-Match", "*")
+		put(412, "If-None-Match", "*")
+		etag := put(200, "If-Match", "*")
+		etag = put(200, "If-Match", `"x", `+etag)
+		etag = put(200, "If-Match", strings.Trim(etag, `"`))
+		put(412, "If-Match", `"x", "*", "y,*,z", W/`+etag)
+		put(412, "If-None-Match", `"x",W/`+etag)
+		put(200, "If-None-Match", `"x", "y"`)
+	}
+	etag := r.wants(200, "", "PUT", "/v1/tables/new?merge", "l 1\n").Get("ETag")
+	r.wants(412, "", "PUT", "/v1/tables/new?digest="+strings.Trim(etag, `"`), "l 1\n", "If-None-Match", "*")
+	r.wants(200, "", "PUT", "/v1/tables/new?merge", "m 1\n", "If-Match", etag)
+}
+
+func testMethods(t *testing.T, _ *Client, r *remote) {
+	for request, want := range map[string]string{"POST /v1/status": "GET, HEAD", "DELETE /v1/tables/t": "GET, HEAD, PUT",
+		"PATCH /v1/tables/t/entries/a": "DELETE, GET, HEAD, PUT", "DELETE /v1/tables/t/entries": "GET, HEAD, POST"} {
+		method, path, _ := strings.Cut(request, " ")
+		if got := r.wants(405, `"kind":"usage"`, method, path, "").Get("Allow"); got != want {
+			t.Errorf("%s: Allow is %q, want %s", request, got, want)
+		}
+	}
+}
+
+func testLogin(t *testing.T, local *Client, r *remote) {
+	for _, scheme := range []string{"bearer ", "BEARER  "} {
+		r.wants(200, "", "GET", "/v1/tables", "", "Authorization", scheme+r.token)
+	}
+	late := token(t, local, Token{Name: "late", Expires: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)})
+	for _, c := range []struct{ token, text, challenge string }{
+		{"", "needs a token", `Bearer realm="postraft"`},
+		{late, "has expired at 2020-01-02T03:04:05Z", `Bearer realm="postraft", error="invalid_token"`},
+		{late + "X", "is wrong or revoked", `Bearer realm="postraft", error="invalid_token"`},
+	} {
+		r.token = c.token
+		if got := r.wants(401, c.text, "GET", "/v1/tables", "").Get("WWW-Authenticate"); got != c.challenge {
+			t.Errorf("WWW-Authenticate is %q, want %s", got, c.challenge)
+		}
+	}
+}
+
+func testBadInput(t *testing.T, _ *Client, r *remote) {
+	const path = "/v1/tables/t/entries/bad"
+	for body, want := range map[string]string{
+		"{\"value\":\"m\xfcller\"}":       "not UTF-8",
+		`{"value":"m\udcfcller"}`:         "not UTF-8",
+		`{"value":"\ud83d \ude00"}`:       "not UTF-8",
+		`{"value":5}`:                     "request: the field value has a JSON number in the place of a string",
+		`{"value":"x","value_base64":[]}`: "request: the field value_base64 has a JSON array",
+		`["x"]`:                           "request: the body has a JSON array in the place of an object",
+		`{"valeu":"x"}`:                   `request: unknown field \"valeu\"`,
+		``:                                "empty or ends too early",
+	} {
+		r.wants(400, want, "PUT", path, body)
+	}
+	r.wants(404, "", "GET", path, "")
+	r.wants(200, "", "PUT", path, `{"value":"\ud83d\uDE00 \\ud83d \ufffd"}`)
+	r.wants(200, "\U0001F600 \\\\ud83d \ufffd", "GET", path, "")
+	for _, when := range []string{`5`, `"soon"`} {
+		r.wants(400, "the field expires ", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
+	}
+	for _, method := range []string{"PUT", "DELETE", "GET"} {
+		status, reply, _ := r.do(method, path+strings.Repeat("k", dict.MaxKeyLen), `{"value":"x"}`)
+		if status != 400 || !strings.Contains(reply, "at most") {
+			t.Errorf("%s of a key that is too long: %d %.150s", method, status, reply)
+		}
+	}
+}
+
+func testOneConnection(t *testing.T, _ *Client, r *remote) {
+	var connections atomic.Int32
+	transport := r.http.Transport.(*http.Transport).Clone()
+	transport.ExpectContinueTimeout = time.Hour
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		connections.Add(1)
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	r.http = &http.Client{Transport: transport, Timeout: r.http.Timeout}
+	r.wants(412, "", "PUT", "/v1/tables/t/entries/a", `{"value":"x"}`, "If-None-Match", "*")
+	r.wants(412, "", "PUT", "/v1/tables/t", "a 1\n", "If-Match", `"x"`, "Expect", "100-continue")
+	r.wants(404, "", "GET", "/v1/tables/t/entries/none", "")
+	r.wants(403, "", "PUT", "/v1/snapshot", "unread")
+	r.wants(403, "", "PUT", "/v1/snapshot", "never sent", "Expect", "100-continue")
+	if connections.Load() != 1 {
+		t.Errorf("5 errors took %d connections", connections.Load())
+	}
+}

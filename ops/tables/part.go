@@ -1,0 +1,147 @@
+package tables
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// ErrOtherDomain means that a request reaches beyond Node.Domains. Its texts name no key, because they are logged.
+var ErrOtherDomain = errors.New("the token is only for keys of")
+
+// InDomains reports whether a key is user@DOMAIN, @DOMAIN or DOMAIN for one of the domains. The domain of a key begins after
+// its last @, as for Postfix. A subdomain is another domain. Both sides are folded as the keys of a table with noUTF8 are.
+// The domains must not have the letters A to Z.
+func InDomains(domains []string, key []byte, noUTF8 bool) bool {
+	var a, b [64]byte // a search asks for each key of a table
+	folded := dict.AppendFoldAs(a[:0], key[bytes.LastIndexByte(key, '@')+1:], noUTF8)
+	for _, domain := range domains {
+		if domain == string(folded) {
+			return true
+		}
+		if hasOnlyASCII := utf8.RuneCountInString(domain) == len(domain); !hasOnlyASCII &&
+			bytes.Equal(folded, dict.AppendFoldAs(b[:0], []byte(domain), noUTF8)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (n Node) limited() bool { return len(n.Domains) > 0 }
+
+// owner returns a function that reports whether a key of a table is the caller's.
+func (n Node) owner(table string) func(key []byte) bool {
+	if !n.limited() {
+		return func([]byte) bool { return true }
+	}
+	noUTF8 := n.SettingsOf(table).NoUTF8
+	return func(key []byte) bool { return InDomains(n.Domains, key, noUTF8) }
+}
+
+func (n Node) otherDomain(why string) error {
+	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
+}
+
+// own returns the caller's entries among those of a table.
+func (n Node) own(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		owns := n.owner(table)
+		entries(func(key, value []byte) bool { return !owns(key) || yield(key, value) })
+	}
+}
+
+func (n Node) countOwn(table string, t *packed.Table) (count int) {
+	if t != nil {
+		for range n.own(table, t.All()) {
+			count++
+		}
+	}
+	return count
+}
+
+// Part returns a version of a table with only the caller's entries. It returns nil for nil.
+func (n Node) Part(table string, t *fsm.Table) *fsm.Table {
+	if !n.limited() || t == nil {
+		return t
+	}
+	entries, _ := packed.Build(n.own(table, t.All())) // cannot fail for the entries of a table
+	return &fsm.Table{Table: entries, Type: t.Type, Version: t.Version, Settings: t.Settings}
+}
+
+// PartInfo changes the description of a table in s to that of the caller's part.
+func (n Node) PartInfo(s *fsm.State, info fsm.TableInfo) fsm.TableInfo {
+	if !n.limited() {
+		return info
+	}
+	part := &packed.Table{}
+	if t, ok := s.Table(info.Name); ok {
+		part = n.Part(info.Name, t).Table
+	}
+	info.Entries, info.Bytes, info.Digest, info.Expired, info.Evicted = part.Len(), part.Bytes(), part.Digest().String(), 0, 0
+	return info
+}
+
+// checkOwn returns an error unless all entries of an import are the caller's.
+func (n Node) checkOwn(table string, next *packed.Table) error {
+	if n.limited() {
+		if others := next.Len() - n.countOwn(table, next); others > 0 {
+			return n.otherDomain(fmt.Sprintf("keys of other domains in the text: %d of %d", others, next.Len()))
+		}
+	}
+	return nil
+}
+
+// ownPage is Page for a caller with domains.
+func (n Node) ownPage(table string, entries iter.Seq2[[]byte, []byte], after []byte, limit int) []fsm.Entry {
+	list := []fsm.Entry{}
+	for key, value := range n.own(table, entries) {
+		if len(list) == limit {
+			break
+		}
+		if bytes.Compare(key, after) > 0 {
+			list = append(list, fsm.NewEntry(key, value))
+		}
+	}
+	return list
+}
+
+// ownVersions returns versions with the numbers of the caller's entries. It leaves out those before an import that changed only
+// some entries, and none of the caller's.
+func (n Node) ownVersions(s *fsm.State, table string, versions []Version) []Version {
+	if !n.limited() || len(versions) == 0 {
+		return versions
+	}
+	records, _ := n.FSM().History().Records(s, table)
+	now, _ := s.Table(table)
+	owns, count, counts := n.owner(table), n.countOwn(table, entriesOf(now)), map[uint64]int{}
+	for _, r := range slices.Backward(records) {
+		version := r.Index - 1
+		switch {
+		case r.Before != nil:
+			version, count = r.Before.Version, n.countOwn(table, r.Before.Table)
+		case r.Whole || !owns(r.Key):
+			continue
+		case r.Old == nil:
+			count--
+		case r.New == nil:
+			count++
+		}
+		counts[version] = count
+	}
+	list := []Version{}
+	for _, v := range versions {
+		if count, ok := counts[v.Version]; ok {
+			v.Entries = count
+			list = append(list, v)
+		}
+	}
+	return list
+}
