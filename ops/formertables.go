@@ -173,6 +173,9 @@ func (s *Server) formerRestoreVersion(c *call) (any, error) {
 
 // formerSaveSnapshot sends a snapshot in format 0, because the old command verifies what it saves.
 func formerSaveSnapshot(c *call) (any, error) {
+	if err := c.node.Barrier(c.Context()); err != nil {
+		return nil, fmt.Errorf("save snapshot: %w", err)
+	}
 	state, err := c.node.State()
 	if err != nil {
 		return nil, err

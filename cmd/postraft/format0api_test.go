@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,9 +14,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"postraft/cluster"
+	"postraft/dict/testkit"
 	"postraft/ops"
 )
 
@@ -132,4 +135,22 @@ func TestFormat0_SaveSnapshot(t *testing.T) {
 		t.Errorf("tables:\n%s\nwant\n%s", got, tables)
 	}
 	has(t, n.ok("--json", "table", "info", "virtual"), `"max_removal_percent": 10`)
+}
+
+// TestFormat0_NoLeader ensures that the old command still reads without a leader, but saves no snapshot that may lack changes.
+func TestFormat0_NoLeader(t *testing.T) {
+	t.Parallel()
+	leader := startAgent(t)
+	n := joinAgent(t, leader, "--name", "n2")
+	n.ok("table", "create", "t")
+	leader.end(syscall.SIGKILL)
+	testkit.Eventually(t, "the tables", func() error {
+		if resp := n.askFormer("GET", "/v1/tables", "", "100ms"); resp.StatusCode != http.StatusOK {
+			return errors.New(replyText(resp))
+		}
+		return nil
+	})
+	if resp := n.askFormer("GET", "/v1/snapshot", "", "100ms"); resp.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("snapshot: %s", resp.Status)
+	}
 }
