@@ -60,11 +60,7 @@ func receiveAnswer(r io.Reader) (outcome byte, body []byte, err error) {
 // identity makes one from the secret of a cluster, for a node that a test plays.
 func identity(t *testing.T, secret, id, protocol string) *trust.Identity {
 	t.Helper()
-	secrets, err := trust.ParseSecrets([]byte(secret))
-	if err != nil {
-		t.Fatal(err)
-	}
-	made, err := trust.New(trust.Config{ID: id, Protocols: []string{protocol}, Secrets: secrets})
+	made, err := trust.New(trust.Config{ID: id, Protocols: []string{protocol}, Secrets: trust.Secrets{secret}})
 	if err != nil {
 		t.Fatal(err)
 	}

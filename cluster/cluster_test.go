@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/dict/testkit"
@@ -268,7 +269,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 	if err := tryStart(leader); err == nil || !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "--reset") {
 		t.Fatalf("a node that has left starts with its old tables: %v", err)
 	}
-	if err := cluster.Discard(leader.Config.DataDir, "to join again"); err != nil {
+	if err := store.Dir(leader.Config.DataDir).Discard("to join again"); err != nil {
 		t.Fatal(err)
 	}
 	leader.Config.Join = []string{n4.Config.Gossip}
@@ -282,7 +283,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 func TestNode_WrongSecret(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 1)
-	stranger := c.Add(func(cfg *cluster.Config) { cfg.SecretFile = clustertest.SecretFile(t, trust.NewSecret()) })
+	stranger := c.Add(func(cfg *cluster.Config) { cfg.Secrets = trust.Secrets{trust.NewSecret()} })
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	if err := stranger.Join(ctx, []string{c.Nodes[0].Config.Gossip}); err == nil {
@@ -291,15 +292,14 @@ func TestNode_WrongSecret(t *testing.T) {
 	if members, _ := c.Nodes[0].Members(ctx); len(members) != 1 {
 		t.Errorf("members: %+v", members)
 	}
-	for node, want := range map[*clustertest.Node]string{
-		c.Nodes[0]: "a connection from 127.0.0.1 was refused", stranger: "the same secret",
-	} {
-		c.Eventually(node.Config.Name+" warns", func() error {
-			if warnings := node.Status().Warnings; !strings.Contains(strings.Join(warnings, "\n"), want) {
-				return fmt.Errorf("%q", warnings)
-			}
-			return nil
-		})
+	c.Eventually("the member names the stranger", func() error {
+		if s := c.Nodes[0].Status().Strangers; s.From != "127.0.0.1" || s.Last.IsZero() {
+			return fmt.Errorf("%+v", s)
+		}
+		return nil
+	})
+	if voters := stranger.Status().Voters; len(voters) > 0 {
+		t.Errorf("the stranger knows the voters %v", voters)
 	}
 }
 

@@ -33,10 +33,8 @@ type Config struct {
 	// is how long a nonvoter must have been healthy before it may be promoted; 0 is five seconds.
 	DeadAfter, StableFor time.Duration
 
-	// SecretFile has the cluster's secrets, one per line (package trust). It is read at the start and at each Reload, and
-	// KeyringUse and KeyringRemove write their changes to it. Certificates are the operator's, if there are any.
-	SecretFile   string
-	Certificates trust.Files
+	Secrets      trust.Secrets // at least one
+	Certificates trust.Files   // the operator's, if there are any
 
 	WatchedFiles []WatchedFile // of this node; see Node.WatchedFiles
 
@@ -60,11 +58,7 @@ type Config struct {
 	// leadership, and Lead must return then. Nil means there is no such work.
 	Lead func(ctx context.Context, n *Node)
 
-	// Answer answers the questions of AskLeader while this node leads. from is the name of the node that asks.
-	Answer func(from string, question []byte) []byte
-
-	// AnswerMember answers the questions of AskMembers, on every node. The answer is JSON.
-	AnswerMember func(question []byte) []byte
+	Answerers map[Topic]Answerer // for the questions of AskLeader and AskMembers
 
 	// CheckEvery is how often the leader compares the table digests of all nodes; 0 is one minute.
 	CheckEvery time.Duration

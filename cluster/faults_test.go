@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -79,9 +78,9 @@ func TestNode_DiskFull(t *testing.T) {
 		t.Error("a write was answered on a full disk")
 	}
 	c.Eventually("the node warns of its disk", func() error {
-		warned := slices.ContainsFunc(old.Status().Warnings, func(w string) bool { return strings.Contains(w, "no room") })
-		if !warned || old.Events()[cluster.EventDiskFailing] == 0 {
-			return fmt.Errorf("warnings: %q, events %v", old.Status().Warnings, old.Events())
+		warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no room")
+		if !warned || old.Status().Events[cluster.EventDiskFailing] == 0 {
+			return fmt.Errorf("warnings: %q, events %v", troubles(old), old.Status().Events)
 		}
 		return nil
 	})
@@ -90,7 +89,7 @@ func TestNode_DiskFull(t *testing.T) {
 	old.Put("t", "after", "1")
 	old.Want("t", "during", "1")
 	c.Eventually("the warnings end", func() error {
-		if w := old.Status().Warnings; len(w) > 0 {
+		if w := troubles(old); len(w) > 0 {
 			return fmt.Errorf("%q", w)
 		}
 		return nil
@@ -177,7 +176,7 @@ func TestNode_SlowDisk(t *testing.T) {
 			follower.Put("t", "k2", "v")
 			disks[old].Heal()
 			c.Agree()
-			e := old.Events()
+			e := old.Status().Events
 			if e[cluster.EventDiskSlow]+e[cluster.EventDiskStuck] == 0 {
 				t.Errorf("events: %v", e)
 			}
@@ -206,7 +205,7 @@ func TestNode_Diverged(t *testing.T) {
 	if err := bad.Err(); !errors.Is(err, cluster.ErrRestart) {
 		t.Fatalf("it ended because: %v", err)
 	}
-	if c.Leader().Events()[cluster.EventDigestMismatch] == 0 {
+	if c.Leader().Status().Events[cluster.EventDigestMismatch] == 0 {
 		t.Error("not counted")
 	}
 	bad.Start()
@@ -297,7 +296,7 @@ func TestNode_Damage(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), bad.Config.DataDir) || !strings.Contains(err.Error(), "agent --reset") {
 		t.Fatalf("start on a damaged log: %v", err)
 	}
-	if err := cluster.Discard(bad.Config.DataDir, "asked for"); err != nil {
+	if err := store.Dir(bad.Config.DataDir).Discard("asked for"); err != nil {
 		t.Fatal(err)
 	}
 	bad.Start()
@@ -321,7 +320,7 @@ func TestDiscard_FormsNothing(t *testing.T) {
 	c := clustertest.New(t, 1)
 	n := c.Nodes[0]
 	n.Kill()
-	if err := cluster.Discard(n.Config.DataDir, "asked for"); err != nil {
+	if err := store.Dir(n.Config.DataDir).Discard("asked for"); err != nil {
 		t.Fatal(err)
 	}
 	n.Start()
@@ -330,8 +329,8 @@ func TestDiscard_FormsNothing(t *testing.T) {
 	if err := n.Node.WaitReady(ctx); err == nil {
 		t.Fatal("a cluster without tables was formed")
 	}
-	if s := n.Status(); len(s.Warnings) == 0 || !strings.Contains(s.Warnings[0], "discarded") {
-		t.Errorf("warnings: %q", s.Warnings)
+	if s := n.Status(); !s.Rejoins {
+		t.Errorf("status: %+v", s)
 	}
 }
 
@@ -344,7 +343,7 @@ func TestDiscard_Twice(t *testing.T) {
 	id := n.Status().ID
 	for range 2 {
 		n.Kill()
-		if err := cluster.Discard(n.Config.DataDir, "asked for"); err != nil {
+		if err := store.Dir(n.Config.DataDir).Discard("asked for"); err != nil {
 			t.Fatal(err)
 		}
 		n.Start()
@@ -362,7 +361,7 @@ func TestDiscard_PledgesNothing(t *testing.T) {
 	c := clustertest.New(t, 1)
 	n := c.Nodes[0]
 	n.Kill()
-	if err := cluster.Discard(n.Config.DataDir, "asked for"); err != nil {
+	if err := store.Dir(n.Config.DataDir).Discard("asked for"); err != nil {
 		t.Fatal(err)
 	}
 	n.Config.BootstrapExpect = 2

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/store"
 )
 
 // A new node finds other nodes by gossip. If there is a cluster, its leader adds the node (admitMembers). If there is none, the
@@ -22,8 +23,8 @@ import (
 // newMembers returns the gossip of this node, which is not started yet.
 func (n *Node) newMembers() (*gossip.Members, error) {
 	return gossip.New(gossip.Config{
-		ID: n.id, Bind: n.cfg.Gossip, Advertise: n.cfg.GossipIP, Keys: n.keys.GossipKeys(), Join: n.cfg.Join,
-		KnownFile: n.disk.dir.path(knownMembers), Logger: n.logger,
+		ID: n.id, Bind: n.cfg.Gossip, Advertise: n.cfg.GossipIP, Keys: n.identity.GossipKeys(), Join: n.cfg.Join,
+		KnownFile: n.disk.dir.Path(store.KnownMembers), Logger: n.logger,
 		Library: log.New(gossipWriter{n.logger, n.port.CountStranger}, "", 0),
 		Self: func() gossip.Meta {
 			return gossip.Meta{Address: n.port.Address(), Version: n.cfg.Version, Expect: n.cfg.BootstrapExpect, Formed: n.raft.formed(),
@@ -73,7 +74,7 @@ func (n *Node) formCluster() {
 	if n.cfg.BootstrapExpect == 0 {
 		return
 	}
-	for !n.raft.formed() && !n.disk.dir.has(rejoinMark) {
+	for !n.raft.formed() && !n.disk.dir.Has(store.RejoinMark) {
 		if err := n.tryToForm(); err != nil {
 			n.logger.Info("cluster not formed yet", "reason", err)
 		}
@@ -122,17 +123,17 @@ func (n *Node) tryToForm() error {
 func (n *Node) pledgeTo(ctx context.Context, coordinator string) error {
 	n.forming.pledging.Lock()
 	defer n.forming.pledging.Unlock()
-	if n.raft.formed() || n.disk.dir.has(rejoinMark) {
+	if n.raft.formed() || n.disk.dir.Has(store.RejoinMark) {
 		return fmt.Errorf("%w: %s belongs to a cluster, or waits for the one that it was a member of", ErrRefused, n.cfg.Name)
 	}
-	before, err := n.disk.dir.read(pledgeFile)
+	before, err := n.disk.dir.Read(store.PledgeFile)
 	if err != nil {
 		return err
 	}
 	if before != coordinator && n.mayRelyOnPledge(ctx, before) {
 		return fmt.Errorf("%w: %s is pledged to %s", ErrRefused, n.cfg.Name, nameOf(before))
 	}
-	return n.disk.dir.write(pledgeFile, coordinator)
+	return n.disk.dir.Write(store.PledgeFile, coordinator)
 }
 
 // mayRelyOnPledge reports whether gossip calls a coordinator alive, and the coordinator does not release its pledges.

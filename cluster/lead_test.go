@@ -94,7 +94,7 @@ func TestNode_TransferToSilent(t *testing.T) {
 	if err := leader.TransferLeader(t.Context(), ""); err != nil {
 		t.Errorf("to any voter: %v", err)
 	}
-	if events := leader.Events(); events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
+	if events := leader.Status().Events; events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
 		t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
 	}
 }

@@ -7,44 +7,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
 
-// repeatAfter is how long the same warning is not logged again.
-const repeatAfter = time.Minute
-
-// A throttle is a slog.Handler that drops a warning or an error if the same one, about the same member, was logged less than
-// repeatAfter ago.
-type throttle struct {
-	slog.Handler
-	written *sync.Map // when each warning was logged
-}
-
-// Handle implements slog.Handler.
-func (t throttle) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level >= slog.LevelWarn {
-		warning := r.Message
-		r.Attrs(func(a slog.Attr) bool {
-			if a.Key == "member" {
-				warning += a.Value.String()
-			}
-			return true
-		})
-		if last, ok := t.written.Load(warning); ok && r.Time.Sub(last.(time.Time)) < repeatAfter {
-			return nil
-		}
-		t.written.Store(warning, r.Time)
-	}
-	return t.Handler.Handle(ctx, r)
-}
-
-// WithAttrs implements slog.Handler.
-func (t throttle) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return throttle{t.Handler.WithAttrs(attrs), t.written}
-}
+// maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.
+const maxWarnings = 2000
 
 // raftLogger returns a logger for raft and its stores that writes to a slog.Logger.
 func raftLogger(to *slog.Logger) hclog.Logger {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"postraft/cluster/store"
 )
 
 // A lookupGuard keeps the view of a node (read.go) up to date with the clock, with raft and with the leader's notices.
@@ -26,7 +28,7 @@ type lookupGuard struct {
 func newLookupGuard(r *raftNode) *lookupGuard {
 	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied(), received: make(chan struct{})}
 	tables := tablesIncomplete
-	if r.disk.dir.has(readyMark) {
+	if r.disk.dir.Has(store.ReadyMark) {
 		tables = tablesReceived
 		close(g.received)
 	}
@@ -108,7 +110,7 @@ func (g *lookupGuard) setWrong() {
 // discardAndRestart stops the node because its tables are wrong. When it is opened again, it gets them from the cluster.
 func (g *lookupGuard) discardAndRestart(reason string) error {
 	g.setWrong()
-	if err := Discard(g.cfg.DataDir, reason); err != nil {
+	if err := store.Dir(g.cfg.DataDir).Discard(reason); err != nil {
 		return err
 	}
 	g.fail(fmt.Errorf("%s: %w", reason, ErrRestart))

@@ -13,26 +13,28 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
+	"postraft/cluster/trust"
+	"postraft/dict/throttle"
 	"postraft/fsm"
 )
 
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk    *disk                  // data directory, with raft's log and snapshots
-	keys    *keys                  // secrets and certificates
-	fsm     *fsm.FSM               // the replicated tables
-	port    *peer.Port             // TCP port for the other nodes
-	members *gossip.Members        // the nodes that gossip knows
-	raft    *raftNode              // this node's server in the raft cluster
-	peers   *peers                 // sends requests to other nodes
-	queue   *writeQueue            // this node's writes, on their way to the leader
-	lookups *lookupGuard           // decides whether lookups may be answered
-	survey  *survey                // finds conflicts with other agents
-	forming forming                // of a new cluster
-	leader  atomic.Pointer[leader] // nil while this node does not lead
-	tasks   sync.WaitGroup
-	done    chan struct{} // closed when the node has ended
+	disk     *disk                  // data directory, with raft's log and snapshots
+	identity *trust.Identity        // secrets and certificates
+	fsm      *fsm.FSM               // the replicated tables
+	port     *peer.Port             // TCP port for the other nodes
+	members  *gossip.Members        // the nodes that gossip knows
+	raft     *raftNode              // this node's server in the raft cluster
+	peers    *peers                 // sends requests to other nodes
+	queue    *writeQueue            // this node's writes, on their way to the leader
+	lookups  *lookupGuard           // decides whether lookups may be answered
+	survey   *survey                // finds conflicts with other agents
+	forming  forming                // of a new cluster
+	leader   atomic.Pointer[leader] // nil while this node does not lead
+	tasks    sync.WaitGroup
+	done     chan struct{} // closed when the node has ended
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.
@@ -61,7 +63,7 @@ func Open(cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
 	}
-	logger := slog.New(throttle{cfg.Logger.Handler(), new(sync.Map)}).With("node", cfg.Name)
+	logger := throttle.New(maxWarnings).Logger(cfg.Logger, "member").With("node", cfg.Name)
 	p := &nodeBase{cfg: cfg, openedAt: time.Now(), logger: logger, events: newEvents()}
 	p.report.Store(&report{AllWatched: cfg.WatchedFiles})
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
@@ -86,14 +88,13 @@ func (n *Node) start() (err error) {
 	if n.disk, err = openDisk(n.nodeBase); err != nil {
 		return err
 	}
-	if n.keys, err = newKeys(n.nodeBase); err != nil {
-		return err
-	}
+	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
+	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
 	n.newFSM()
 	if err := n.disk.replay(n.fsm); err != nil {
 		return err
 	}
-	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.keys.Identity, Logger: n.logger,
+	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.identity, Logger: n.logger,
 		Dial: n.cfg.Dial}); err != nil {
 		return err
 	}
@@ -112,7 +113,7 @@ func (n *Node) start() (err error) {
 	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch,
-		n.keys.watchCertificate, n.formCluster, n.raft.limitLog,
+		n.Keys().watchCertificate, n.formCluster, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
@@ -149,19 +150,18 @@ func (n *Node) connectParts() {
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
 	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
-	n.keys.members, n.keys.port = n.members, n.port
 }
 
 // markReady waits until a new node has caught up. It notes that in the data directory, and tells the other nodes.
 func (n *Node) markReady() {
-	if n.disk.dir.has(readyMark) {
+	if n.disk.dir.Has(store.ReadyMark) {
 		return
 	}
 	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
 	if n.lookups.tables() != tablesReceived {
 		return
 	}
-	if err := n.disk.dir.setReady(); err != nil {
+	if err := n.disk.dir.SetReady(); err != nil {
 		n.logger.Error("data directory not marked as ready", "err", err)
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)

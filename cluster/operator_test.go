@@ -62,7 +62,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 			install(t, n.Config.Certificates, issue(n.Config.Name), cas...)
 		}
 		for _, n := range c.Nodes {
-			if err := n.Reload(); err != nil {
+			if err := n.Keys().ReloadCertificates(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -77,7 +77,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 	if s := c.Leader().Status(); s.Term != term {
 		t.Errorf("term %d, at first %d", s.Term, term)
 	}
-	if w := c.Nodes[0].Status().Warnings; len(w) > 0 {
+	if w := troubles(c.Nodes[0]); len(w) > 0 {
 		t.Errorf("after the renewal: %q", w)
 	}
 
@@ -86,7 +86,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 		"a certificate of the former CA": func(cfg *cluster.Config) { cfg.Certificates = oldCA.Issue(cfg.Name, nil) },
 		"a certificate alone": func(cfg *cluster.Config) {
 			cfg.Certificates = newCA.Issue(cfg.Name, nil)
-			cfg.SecretFile = clustertest.SecretFile(t, trust.NewSecret())
+			cfg.Secrets = trust.Secrets{trust.NewSecret()}
 		},
 	} {
 		stranger := c.Add(edit)

@@ -43,6 +43,7 @@ func warnsOf(n *clustertest.Node, others ...string) func() error {
 // TestRecovery_LostServersReturn ensures that a recovered node keeps what was written to it when the servers that were given
 // up for lost run again with their old disks, and that each of the three says that there are two clusters.
 func TestRecovery_LostServersReturn(t *testing.T) {
+	t.Parallel()
 	c := clustertest.New(t, 3)
 	c.Leader().Create("t")
 	c.Agree()
@@ -80,6 +81,7 @@ func TestRecovery_LostServersReturn(t *testing.T) {
 
 // TestRecovery_Two ensures that two survivors that were both recovered say so.
 func TestRecovery_Two(t *testing.T) {
+	t.Parallel()
 	c := clustertest.New(t, 2)
 	for _, n := range c.Nodes {
 		n.Kill()
@@ -93,6 +95,7 @@ func TestRecovery_Two(t *testing.T) {
 
 // TestRecovery_Killed ensures that a node whose recovery was killed goes on, as the old server or as the new one.
 func TestRecovery_Killed(t *testing.T) {
+	t.Parallel()
 	c := clustertest.New(t, 1)
 	n := c.Nodes[0]
 	n.Create("t")

@@ -19,7 +19,7 @@ import (
 
 const (
 	askTimeout     = time.Second     // for one request to one node
-	keyringTimeout = 5 * time.Second // the same for askKeyring, which may write a file
+	keyringTimeout = 5 * time.Second // the same for TopicKeyring, which may write a file
 
 	transferTimeout = 3 * time.Second // for all attempts of one leadership transfer
 )
@@ -75,7 +75,7 @@ func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 // must prove that it is the server id.
 func (p *peers) ask(ctx context.Context, id, address string, kind byte, payload []byte, answer any) error {
 	timeout := askTimeout
-	if kind == askKeyring {
+	if Topic(kind) == TopicKeyring {
 		timeout = keyringTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

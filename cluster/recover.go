@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -27,15 +26,15 @@ type Recovery struct {
 	Last         uint64   // index of the last entry in the log or snapshot
 	Applied      uint64   // watermark: entries up to it are committed, later ones may not be
 
-	dir    dataDir
+	dir    store.Dir
 	stores *store.Stores
 	self   raft.Server
 }
 
 // OpenRecovery opens the data directory of the stopped node with this name. The caller must call Close.
 func OpenRecovery(dir, name string) (r *Recovery, err error) {
-	r = &Recovery{dir: dataDir(dir)}
-	r.ID, err = r.dir.read(idFile)
+	r = &Recovery{dir: store.Dir(dir)}
+	r.ID, err = r.dir.Read(store.IDFile)
 	switch {
 	case err != nil:
 		return nil, err
@@ -55,9 +54,9 @@ func OpenRecovery(dir, name string) (r *Recovery, err error) {
 
 // inspect reads what the directory contains.
 func (r *Recovery) inspect() error {
-	err := r.dir.finishRecovery(r.stores.Snapshots) // an earlier recovery may have been interrupted
+	err := r.dir.FinishRecovery(r.stores.Snapshots) // an earlier recovery may have been interrupted
 	if err == nil {
-		r.ID, err = r.dir.read(idFile)
+		r.ID, err = r.dir.Read(store.IDFile)
 	}
 	if err != nil {
 		return err
@@ -104,10 +103,10 @@ func (r *Recovery) config() *raft.Config {
 // The node gets a new server id, so that servers of the old cluster that come back cannot connect to it. After a crash
 // during Run, the directory belongs either to the old cluster or to the new one.
 func (r *Recovery) Run() ([]fsm.TableInfo, error) {
-	r.self.ID, r.self.Suffrage = raft.ServerID(newServerID(nameOf(r.ID))), raft.Voter
+	r.self.ID, r.self.Suffrage = raft.ServerID(store.NewServerID(nameOf(r.ID))), raft.Voter
 	if err := errors.Join(
-		os.RemoveAll(r.dir.path(leftMark)), os.RemoveAll(r.dir.path(discardMark)), // an agent does not use data with these marks
-		r.dir.write(recoveredID, string(r.self.ID)),
+		os.RemoveAll(r.dir.Path(store.LeftMark)), os.RemoveAll(r.dir.Path(store.DiscardMark)), // an agent does not use data with these marks
+		r.dir.Write(store.RecoveredID, string(r.self.ID)),
 	); err != nil {
 		return nil, err
 	}
@@ -118,31 +117,8 @@ func (r *Recovery) Run() ([]fsm.TableInfo, error) {
 	if err = errors.Join(err, machine.Err()); err != nil {
 		return nil, fmt.Errorf("recover %s: %w", r.dir, err)
 	}
-	return machine.State().Tables(), errors.Join(r.stores.Watermark.Raise(machine.State().Index), r.dir.write(readyMark, "1"),
-		r.dir.finishRecovery(r.stores.Snapshots))
-}
-
-// recoveredID is the file with the new server id of a node during its recovery.
-const recoveredID = "id.recovered"
-
-// finishRecovery makes the new server id of a recovery the id of the node, if raft's state already contains it. Otherwise a
-// crash interrupted the recovery before that, and the node keeps its old id.
-func (d dataDir) finishRecovery(snapshots raft.SnapshotStore) error {
-	id, err := d.read(recoveredID)
-	if err != nil || id == "" {
-		return err
-	}
-	list, err := snapshots.List()
-	if err != nil {
-		return fmt.Errorf("list snapshots: %w", err)
-	}
-	isNew := func(s raft.Server) bool { return string(s.ID) == id }
-	if len(list) > 0 && slices.ContainsFunc(list[0].Configuration.Servers, isNew) {
-		if err := d.write(idFile, id); err != nil {
-			return err
-		}
-	}
-	return os.Remove(d.path(recoveredID))
+	return machine.State().Tables(), errors.Join(r.stores.Watermark.Raise(machine.State().Index), r.dir.Write(store.ReadyMark, "1"),
+		r.dir.FinishRecovery(r.stores.Snapshots))
 }
 
 // Close closes the data directory.

@@ -15,19 +15,16 @@ import (
 	"postraft/fsm"
 )
 
-// Kinds of requests between nodes, each with its payload and its answer.
+// Kinds of requests between nodes, each with its payload and its answer. Each Topic is one more kind.
 const (
-	askPropose     = 1  // encoded command; answer: JSON position
-	askApplied     = 2  // JSON position of the newest entry in the asking node's tables; answer: why they are wrong, or empty
-	askStatus      = 3  // from a leader a JSON notice, else empty; answer: JSON peerStatus
-	askPledge      = 4  // empty; answer: empty
-	askRemove      = 5  // server id; answer: empty
-	askTransfer    = 6  // server id, or empty for any voter; answer: empty
-	askCheckpoints = 7  // empty; answer: JSON []fsm.Checkpoint
-	askDiscard     = 8  // why the tables are wrong; answer: empty
-	askKeyring     = 16 // JSON keyringRequest; answer: JSON KeyringMember
-	askQuestion    = 17 // question for Config.Answer; answer: what it returns
-	askMember      = 18 // question for Config.AnswerMember; answer: what it returns
+	askPropose     = 1 // encoded command; answer: JSON position
+	askApplied     = 2 // JSON position of the newest entry in the asking node's tables; answer: why they are wrong, or empty
+	askStatus      = 3 // from a leader a JSON notice, else empty; answer: JSON peerStatus
+	askPledge      = 4 // empty; answer: empty
+	askRemove      = 5 // server id; answer: empty
+	askTransfer    = 6 // server id, or empty for any voter; answer: empty
+	askCheckpoints = 7 // empty; answer: JSON []fsm.Checkpoint
+	askDiscard     = 8 // why the tables are wrong; answer: empty
 )
 
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a
@@ -58,45 +55,8 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 			return nil, fmt.Errorf("%w: %s does not lead", ErrRefused, nameOf(from))
 		}
 		return nil, n.lookups.discardAndRestart(string(payload))
-	case askKeyring:
-		return n.keys.serve(from, payload)
-	case askQuestion:
-		if n.cfg.Answer == nil || n.leader.Load() == nil {
-			return nil, errNotLeader
-		}
-		return n.cfg.Answer(nameOf(from), payload), nil
-	case askMember:
-		if n.cfg.AnswerMember == nil {
-			return nil, fmt.Errorf("%w: this node answers no questions", ErrRefused)
-		}
-		return n.cfg.AnswerMember(payload), nil
-	default:
-		return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
 	}
-}
-
-// AskLeader returns what Config.Answer of the leader, which may be this node, answers to a question.
-func (n *Node) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
-	answer, err := n.peers.askLeader(ctx, askQuestion, question)
-	if err != nil && !errors.Is(err, ErrRefused) {
-		err = fmt.Errorf("%w: %w", ErrNoLeader, err)
-	}
-	return answer, err
-}
-
-// AskMembers asks every server, this node too. It returns what Config.AnswerMember of each one has answered, and the names of
-// those that did not answer. Both are sorted by name.
-func (n *Node) AskMembers(ctx context.Context, question []byte) (answers []json.RawMessage, silent []string) {
-	ids := n.peers.servers()
-	found := askAll[json.RawMessage](ctx, n.peers, ids, askMember, question)
-	for _, id := range ids {
-		if a := found[id]; a.err == nil {
-			answers = append(answers, a.value)
-		} else {
-			silent = append(silent, nameOf(id))
-		}
-	}
-	return answers, silent
+	return n.answer(nameOf(from), Topic(kind), payload)
 }
 
 // servePropose appends a command to the log. It works on the leader only.

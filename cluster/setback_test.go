@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -76,10 +75,10 @@ func TestNode_AppliedEntriesReplaced(t *testing.T) {
 	heal(t, c)
 	said := ""
 	for _, n := range c.Nodes { // who has to give way depends on who was elected
-		said += strings.Join(n.Status().Warnings, "\n")
+		said += n.Status().Discarded
 	}
-	if !strings.Contains(said, "to take all tables from the cluster again") {
-		t.Errorf("status says nothing of it: %q", said)
+	if said == "" {
+		t.Error("no status says that data were discarded")
 	}
 }
 

@@ -68,7 +68,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 		}
 		c.Eventually("every node says so, and nothing is left behind", func() error {
 			for _, n := range c.Nodes {
-				if w := strings.Join(n.Status().Warnings, "\n"); !strings.Contains(w, "snapshots fail on "+full.Config.Name+": no room in") {
+				if w := troubles(n); !strings.Contains(w, "snapshots fail on "+full.Config.Name+": no room in") {
 					return fmt.Errorf("%s warns of %q, there are %q", n.Config.Name, w, snapshots())
 				}
 			}

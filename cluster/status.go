@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,11 +11,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/peer"
+	"postraft/cluster/store"
 	"postraft/fsm"
 )
-
-// strangerWarningTime is how long the warnings mention a refused connection.
-const strangerWarningTime = 5 * time.Minute
 
 // Status is what a node reports about itself.
 type Status struct {
@@ -38,7 +36,8 @@ type Status struct {
 	Staleness    time.Duration   `json:"-"`                   // since contact with a leader, or since the start; 0 on the leader
 	Tables       []fsm.TableInfo `json:"tables"`
 	TableMemory  TableMemory     `json:"-"`
-	Warnings     []string        `json:"warnings"`
+	TooSmall     []TableMemory   `json:"-"`        // of the nonvoters whose limit the tables exceed
+	Warnings     []string        `json:"warnings"` // about certificates and other clusters; the packages above add more
 
 	Voters       []string `json:"voters"`        // names
 	VotersWanted int      `json:"voters_wanted"` // how many voters the cluster keeps, at most the number of members that may vote
@@ -46,8 +45,14 @@ type Status struct {
 	Failed       []string `json:"failed"`        // names of the other servers
 	GossipHealth int      `json:"-"`             // memberlist's health score of this node: 0 is healthy, 8 is the worst
 
-	// Faults are what the leader has found wrong with members, by server id. The warnings contain them too.
+	// Faults are what the leader has found wrong with members, by server id.
 	Faults map[string]string `json:"-"`
+
+	Started   time.Time         `json:"-"`
+	Discarded string            `json:"-"` // why the node discarded its data at the start; empty if it did not
+	Rejoins   bool              `json:"-"` // the node has discarded its data, and waits for its old cluster
+	Strangers peer.Strangers    `json:"-"`
+	Events    map[string]uint64 `json:"-"` // how often each event has happened since the start
 
 	Disk        error         `json:"-"` // why this node cannot write; nil if it can
 	DiskBusy    time.Duration `json:"-"` // how long the oldest unfinished write has taken so far
@@ -64,15 +69,16 @@ func (n *Node) Status() Status {
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
 		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
 		Tables: state.Tables(), TableMemory: n.tableMemory(), GossipHealth: n.members.HealthScore(),
-		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.keys.CertificateEnd(),
+		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
+		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
+		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: append(n.survey.warnings(), n.identity.Warnings()...),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
 	if err := n.CheckServing(""); err != nil {
 		s.Ready, s.NotReady = false, err.Error()
 	}
-	s.Behind = s.CommitIndex - s.AppliedIndex
+	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	n.addServers(&s)
-	s.Warnings = append(n.warnings(&s), s.Warnings...)
 	return s
 }
 
@@ -92,8 +98,7 @@ func (n *Node) addServers(s *Status) {
 			s.Voters = append(s.Voters, nameOf(id))
 		}
 		if taken := s.TableMemory.Taken; !votes && m.TooSmallFor(taken) {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("%s has too little memory for the tables: %v; it goes on answering and gets no "+
-				"vote, but may run out of memory: give it more, or raise that limit", nameOf(id), TableMemory{taken, m.MaxBytes, nameOf(id)}))
+			s.TooSmall = append(s.TooSmall, TableMemory{taken, m.MaxBytes, nameOf(id)})
 		} else if votes || alive && !m.Nonvoter {
 			mayVote++
 		}
@@ -102,67 +107,6 @@ func (n *Node) addServers(s *Status) {
 		}
 	}
 	s.VotersWanted = min(n.cfg.Voters, mayVote)
-}
-
-// warnings returns what an operator should know.
-func (n *Node) warnings(s *Status) []string {
-	list := []string{}
-	warn := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
-	switch formed := n.raft.formed(); {
-	case !formed && n.disk.dir.has(rejoinMark):
-		warn("this node has discarded its data and waits for a member of its cluster to answer; name one: postraft join HOST")
-	case !formed:
-		warn("this node belongs to no cluster yet: check that the members in join answer, and have a leader and the same secret")
-	case s.Leader == "":
-		warn("no leader: lookups go on, writes are deferred; if the majority is lost for good, see postraft-operations(7)")
-	}
-	if n.fsm.State().HasUncommittedTail() {
-		warn("the newest log entries may be uncommitted: lookups of the keys that they change wait for a leader")
-	}
-	for _, t := range s.Tables {
-		if t.Settings.MaxStaleness > 0 && n.raft.sinceContact() > t.Settings.MaxStaleness {
-			warn("no leader for longer than max-staleness of table %s: lookups in it are deferred", t.Name)
-		}
-	}
-	if s.Disk != nil {
-		warn("%v", s.Disk)
-	}
-	if n.disk.discarded != "" && n.disk.discarded != AskedReason && n.uptime() < 24*time.Hour {
-		warn("at %s this node discarded its data, to take all tables from the cluster again: %s",
-			n.openedAt.Format(time.DateTime), n.disk.discarded)
-	}
-	if w := n.survey.otherClusterWarning(); w != "" {
-		warn("%s", w)
-	}
-	for _, id := range slices.Sorted(maps.Keys(s.Faults)) {
-		if id != n.id || s.Disk == nil { // this node warns of its own disk above
-			warn("%s", s.Faults[id])
-		}
-	}
-	list = append(list, n.keys.Warnings()...)
-	if len(s.Failed) > 0 {
-		warn("members that do not answer: %s", strings.Join(s.Failed, ", "))
-	}
-	switch voters := len(s.Voters); {
-	case voters < s.VotersWanted:
-		warn("%d voters, %d are wanted: the cluster waits for a healthy nonvoter to promote", voters, s.VotersWanted)
-	case voters == 2:
-		warn("2 voters: no change is possible while one of them is away; add a third member")
-	case voters > 0 && voters%2 == 0:
-		warn("%d voters: no more of them may be away than with %d; one more member, or --voters %d, would be better", voters, voters-1,
-			voters-1)
-	}
-	if m := s.TableMemory; m.Limit > 0 && m.Taken >= m.Limit/5*4 {
-		warn("the tables are nearly full: %v; writes beyond the limit are refused", m)
-	}
-	if from := n.port.Strangers(); time.Since(from.Last) < strangerWarningTime {
-		warn("a connection from %s was refused at %s: the other end does not have this cluster's secret, or its certificate is "+
-			"not accepted here", from.From, from.Last.Format(time.TimeOnly))
-	}
-	if err := n.fsm.Err(); err != nil {
-		warn("%v", err)
-	}
-	return list
 }
 
 // Values of Member.Role and Member.Alive.
@@ -245,12 +189,10 @@ func newEvents() events {
 
 func (e events) add(name string) { e[name].Add(1) }
 
-// Events returns how often each event has happened since the node was opened.
-func (n *Node) Events() map[string]uint64 {
+func (e events) counts() map[string]uint64 {
 	counts := map[string]uint64{}
-	for name, count := range n.events {
+	for name, count := range e {
 		counts[name] = count.Load()
 	}
-	counts[EventStranger] = n.port.Strangers().Count
 	return counts
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -17,7 +18,17 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestStatus_MemberAway ensures that a member that was killed is called failed, and that the status warns of it.
+// troubles returns what is wrong in the status of a node, or "" if all is well.
+func troubles(n *clustertest.Node) string {
+	s := n.Status()
+	all := slices.Concat(s.Warnings, s.Failed, slices.Collect(maps.Values(s.Faults)))
+	if s.Disk != nil || s.Leader == "" || s.Strangers.Count > 0 || len(s.Voters) < s.VotersWanted {
+		all = append(all, fmt.Sprintf("disk %v, leader %q, strangers %v, voters %v", s.Disk, s.Leader, s.Strangers, s.Voters))
+	}
+	return strings.Join(all, "\n")
+}
+
+// TestStatus_MemberAway ensures that a member that was killed is called failed.
 func TestStatus_MemberAway(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)
@@ -25,8 +36,7 @@ func TestStatus_MemberAway(t *testing.T) {
 	away.Kill()
 	testkit.Eventually(t, "the member that is away is called failed", func() error {
 		s := asked.Status()
-		if len(s.Failed) != 1 || s.Failed[0] != away.Config.Name ||
-			!strings.Contains(strings.Join(s.Warnings, "\n"), "members that do not answer: "+away.Config.Name) {
+		if len(s.Failed) != 1 || s.Failed[0] != away.Config.Name {
 			return fmt.Errorf("failed %v, warnings %q", s.Failed, s.Warnings)
 		}
 		return nil
@@ -40,7 +50,7 @@ func TestStatus(t *testing.T) {
 	for _, n := range c.Nodes {
 		testkit.Eventually(t, "no warnings", func() error {
 			s := n.Status()
-			if len(s.Warnings) > 0 || len(s.Alive) != 3 || len(s.Failed) > 0 || s.Role != cluster.RoleVoter ||
+			if troubles(n) != "" || len(s.Alive) != 3 || len(s.Failed) > 0 || s.Role != cluster.RoleVoter ||
 				s.VotersWanted != 3 || s.Behind > 0 || s.Disk != nil {
 				return fmt.Errorf("%+v", s)
 			}
@@ -56,7 +66,7 @@ func TestStatus(t *testing.T) {
 	}
 	testkit.Eventually(t, "warnings and staleness", func() error {
 		s := rest.Status()
-		if !strings.Contains(strings.Join(s.Warnings, "\n"), "no leader") || len(s.Failed) != 2 || s.Staleness == 0 {
+		if s.Leader != "" || len(s.Failed) != 2 || s.Staleness == 0 {
 			return fmt.Errorf("%q, failed %v, stale for %v", s.Warnings, s.Failed, s.Staleness)
 		}
 		return nil
@@ -68,7 +78,7 @@ func TestStatus(t *testing.T) {
 func showFault(c *clustertest.Cluster, nodes []*clustertest.Node, member, text string) func() error {
 	return func() error {
 		for _, n := range nodes {
-			warnings := strings.Join(n.Status().Warnings, "\n")
+			warnings := troubles(n)
 			members, err := n.Members(context.Background())
 			at := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Name == member })
 			switch {

@@ -51,7 +51,7 @@ func (s *survey) run() {
 		if leader != s.id {
 			s.storeReport(answers)
 		}
-		if warning := s.otherClusterWarning(); warning != "" { // a throttle drops repeated warnings
+		for _, warning := range s.warnings() { // a throttle drops repeated warnings
 			s.logger.Warn(warning)
 		}
 		if s.raft.formed() && s.raft.leaderID() == "" && min(s.raft.sinceContact(), s.uptime()) > leaderWait {
@@ -164,15 +164,15 @@ func (s *survey) foreignMembers() []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return age(s.foreignSince[id]) < otherClusterAfter })
 }
 
-// otherClusterWarning tells the operator what to do about other clusters. It is "" if there are none.
-func (s *survey) otherClusterWarning() string {
+// warnings tells the operator what to do about other clusters, if there are any.
+func (s *survey) warnings() []string {
 	var names []string
 	for _, id := range s.foreignMembers() {
 		names = append(names, nameOf(id))
 	}
 	if names == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("another cluster with this secret runs on %s and has tables of its own: decide which cluster has the "+
-		"right ones; stop all agents of the other one, and start each once with: postraft agent --reset", strings.Join(names, ", "))
+	return []string{fmt.Sprintf("another cluster with this secret runs on %s and has tables of its own: decide which cluster has the "+
+		"right ones; stop all agents of the other one, and start each once with: postraft agent --reset", strings.Join(names, ", "))}
 }

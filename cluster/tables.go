@@ -20,7 +20,8 @@ const (
 	opOverhead   = 64               // estimated memory of a waiting op, without key and value
 )
 
-var errStale = fmt.Errorf("node has not heard of a leader for longer than max-staleness: %w", dict.ErrRetry)
+// ErrStale says that lookups are deferred because of max-staleness.
+var ErrStale = fmt.Errorf("node has not heard of a leader for longer than max-staleness: %w", dict.ErrRetry)
 
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
 // max-staleness of their own.
@@ -30,7 +31,7 @@ func (n *Node) CheckServing(table string) error {
 	}
 	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
 	if t, ok := n.fsm.State().Table(table); isStale(n.cfg.MaxStaleness) || ok && isStale(t.Settings.MaxStaleness) {
-		return errStale
+		return ErrStale
 	}
 	return nil
 }

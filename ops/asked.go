@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -69,7 +70,7 @@ type TableUse struct {
 	Ago     int64  `json:"ago"`     // seconds since then
 }
 
-// UsesHere returns the uses of a table on one node, as JSON. It is for Config.AnswerMember of package cluster.
+// UsesHere returns the uses of a table on one node, as JSON. It is the answer for cluster.TopicUses.
 func UsesHere(node, table string, counts proxy.Counts) []byte {
 	uses := []TableUse{}
 	for _, service := range counts.Services {
@@ -85,11 +86,17 @@ func UsesHere(node, table string, counts proxy.Counts) []byte {
 
 // tableUses asks all members who asks for a table.
 func (s *Server) tableUses(c *call) (any, error) {
-	answers, silent := s.Node.AskMembers(c.Context(), []byte(c.table))
-	all := TableUses{Uses: []TableUse{}, Silent: append([]string{}, silent...)} // in JSON, an empty list is not null
-	for _, answer := range answers {
+	all := TableUses{Uses: []TableUse{}, Silent: []string{}} // in JSON, an empty list is not null
+	for _, reply := range s.Node.AskMembers(c.Context(), cluster.TopicUses, []byte(c.table)) {
+		if !reply.Server {
+			continue
+		}
+		if reply.Err != nil {
+			all.Silent = append(all.Silent, reply.Name)
+			continue
+		}
 		var uses []TableUse
-		if err := json.Unmarshal(answer, &uses); err != nil {
+		if err := json.Unmarshal(reply.Answer, &uses); err != nil {
 			return nil, fmt.Errorf("read who asks for table %s: %w", c.table, err)
 		}
 		all.Uses = append(all.Uses, uses...)

@@ -15,6 +15,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
+	"postraft/ops/keyring"
 	"postraft/ops/tables"
 )
 
@@ -100,7 +101,7 @@ func (c *Client) TransferLeader(ctx context.Context, name string) error {
 }
 
 // Keyring makes each member do something with its secrets, see cluster.Node.Keyring.
-func (c *Client) Keyring(ctx context.Context, do, key string) (members []cluster.KeyringMember, err error) {
+func (c *Client) Keyring(ctx context.Context, do, key string) (members []keyring.Member, err error) {
 	return members, c.do(ctx, request{method: "POST", path: apiPath("keyring"), into: &members, effect: acts,
 		query: url.Values{"do": {do}, "fingerprint": {key}}})
 }

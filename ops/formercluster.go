@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/ops/keyring"
 )
 
 type formerJoinRequest struct {
@@ -79,11 +80,11 @@ func (s *Server) formerReach(c *call) (any, error) {
 
 // formerKeyring lists or reloads the secrets of all members.
 func (s *Server) formerKeyring(c *call) (any, error) {
-	do := cluster.KeyringList
+	do := keyring.List
 	if c.Method == "POST" {
-		do = cluster.KeyringReload
+		do = keyring.Reload
 	}
-	return withFileWarnings(s.Node.Keyring(c.Context(), do, "")), nil
+	return withFileWarnings(keyring.Order(c.Context(), s.Node.Node, do, "")), nil
 }
 
 type formerKeyRequest struct {
@@ -96,15 +97,15 @@ func (s *Server) formerChangeKey(c *call, request formerKeyRequest) (any, error)
 	if request.Key == "" {
 		return nil, Errorf(Usage, "no fingerprint of a key")
 	}
-	do, members := path.Base(c.URL.Path), s.Node.Keyring(c.Context(), cluster.KeyringList, "")
+	do, members := path.Base(c.URL.Path), keyring.Order(c.Context(), s.Node.Node, keyring.List, "")
 	if err := CheckKeyring(s.Node.Status().ID, members, do, request.Key, request.Force); err != nil {
 		return nil, err
 	}
-	return withFileWarnings(s.Node.Keyring(c.Context(), do, request.Key)), nil
+	return withFileWarnings(keyring.Order(c.Context(), s.Node.Node, do, request.Key)), nil
 }
 
 // withFileWarnings gives a warning to each member whose secret file differs from the secrets that it has.
-func withFileWarnings(members []cluster.KeyringMember) []cluster.KeyringMember {
+func withFileWarnings(members []keyring.Member) []keyring.Member {
 	for i, m := range members {
 		_, next := CompareSecretFile(m)
 		members[i].Warning = cmp.Or(m.Warning, next)

@@ -19,6 +19,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/keyring"
 	"postraft/ops/tables"
 )
 
@@ -340,7 +341,7 @@ func (s *Server) join(c *call) (any, error) {
 // keyring makes all members do something with their secrets. It returns the secrets that each has then. Secrets are identified by
 // fingerprints, and are never sent.
 func (s *Server) keyring(c *call) (any, error) {
-	return s.Node.Keyring(c.Context(), c.query("do"), c.query("fingerprint")), nil
+	return keyring.Order(c.Context(), s.Node.Node, c.query("do"), c.query("fingerprint")), nil
 }
 
 func (s *Server) saveSnapshot(c *call) (any, error) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
 
@@ -43,17 +42,9 @@ func ListenTLS(ctx context.Context, address string, c Certificate) (net.Listener
 
 // Load reads the certificate and its key.
 func (c Certificate) Load() (*tls.Certificate, error) {
-	cert, err := os.ReadFile(c.Cert)
+	pair, err := private.ReadKeyPair(c.Cert, c.Key)
 	if err != nil {
 		return nil, Errorf(Config, "certificate of the API: %v", err)
-	}
-	key, _, err := private.ReadFile(c.Key)
-	if err != nil {
-		return nil, Errorf(Config, "key of the API: %v", err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		return nil, Errorf(Config, "certificate %s with key %s: %v", c.Cert, c.Key, err)
 	}
 	return &pair, nil
 }

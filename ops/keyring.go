@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/cluster"
+	"postraft/ops/keyring"
 )
 
 // CompareSecretFile compares the secret file of a member with the keys that the member has. If they differ, next says what to do.
-func CompareSecretFile(m cluster.KeyringMember) (state, next string) {
+func CompareSecretFile(m keyring.Member) (state, next string) {
 	sorted := func(keys []string) []string { return slices.Sorted(slices.Values(keys)) }
 	switch {
 	case m.Silent != "":
@@ -46,16 +46,16 @@ func CompareSecretFile(m cluster.KeyringMember) (state, next string) {
 
 // CheckKeyring returns an error if the members should not use or remove a key now. self is the id of this node. With force, the
 // needs of the other members do not count.
-func CheckKeyring(self string, members []cluster.KeyringMember, do, key string, force bool) error {
-	own := members[slices.IndexFunc(members, func(m cluster.KeyringMember) bool { return m.ID == self })]
-	known := func(m cluster.KeyringMember) bool {
+func CheckKeyring(self string, members []keyring.Member, do, key string, force bool) error {
+	own := members[slices.IndexFunc(members, func(m keyring.Member) bool { return m.ID == self })]
+	known := func(m keyring.Member) bool {
 		return slices.Contains(m.Accepts, key) || slices.Contains(m.InFile, key)
 	}
 	next := "add it to the secret file there and reload, or use --force"
 	switch {
-	case do == cluster.KeyringUse && !slices.Contains(own.Accepts, key):
+	case do == keyring.Use && !slices.Contains(own.Accepts, key):
 		return Errorf(Refused, "this node has no key %s", key).Advise("see: postraft keyring list")
-	case do == cluster.KeyringUse:
+	case do == keyring.Use:
 	case own.Uses == key:
 		return Errorf(Refused, "remove key %s: it is in use", key).Advise("use another one first: postraft keyring use")
 	case !slices.ContainsFunc(members, known):
@@ -70,9 +70,9 @@ func CheckKeyring(self string, members []cluster.KeyringMember, do, key string, 
 		case m.Silent != "" && m.Server:
 			why = "no answer (" + m.Silent + ") from "
 		case m.Silent != "": // it has not proved that it belongs to the cluster
-		case do == cluster.KeyringUse && !slices.Contains(m.Accepts, key):
+		case do == keyring.Use && !slices.Contains(m.Accepts, key):
 			why = "it is not accepted by "
-		case do == cluster.KeyringUse:
+		case do == keyring.Use:
 		case m.Uses == key:
 			why = "it is still used by "
 		case !slices.Contains(m.Accepts, own.Uses):

@@ -23,6 +23,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/keyring"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -30,7 +31,9 @@ import (
 // TestClient_EveryRequest ensures that each request does on a node what its client asks for, and that its answer comes back.
 func TestClient_EveryRequest(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := newNode(t, func(cfg *cluster.Config) {
+		cfg.Answerers = map[cluster.Topic]cluster.Answerer{cluster.TopicKeyring: (&keyring.Ring{Logger: cfg.Logger}).Answer}
+	})
 	log := &logLines{}
 	c := serve(t, n, func(cfg *ServerConfig) {
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -59,9 +62,9 @@ func TestClient_EveryRequest(t *testing.T) {
 	refused("leave", c.Leave(ctx), Refused)
 	refused("remove", c.Remove(ctx, "n3"), NotFound)
 	refused("transfer", c.TransferLeader(ctx, "n3"), NotFound)
-	keys, err := c.Keyring(ctx, cluster.KeyringList, "")
+	keys, err := c.Keyring(ctx, keyring.List, "")
 	check("keyring", len(keys), 1, err)
-	keys, err = c.Keyring(ctx, cluster.KeyringUse, "none")
+	keys, err = c.Keyring(ctx, keyring.Use, "none")
 	check("use of an unknown key", keys[0].Refused != "", true, err)
 
 	check("index before a change", c.Index(), 0, nil)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/fsm"
@@ -252,8 +253,8 @@ func (s *Sources) settings() string {
 	return fmt.Sprintf("%q", list)
 }
 
-// Answer answers AskLeader on the leader. It is the value for Config.Answer of package cluster.
-func (s *Sources) Answer(from string, settings []byte) []byte {
+// Answer answers AskLeader on the leader. It is the cluster.Answerer for cluster.TopicLeader.
+func (s *Sources) Answer(_ *cluster.Node, from string, settings []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.otherSettings == nil {

@@ -21,11 +21,10 @@ type Status struct {
 	TablesIndex        uint64  `json:"tables_index"`         // AppliedIndex
 
 	// The rest is for metrics.
-	Events    map[string]uint64 `json:"-"` // number of occurrences of each event, see cluster.Node.Events
-	Proxymap  proxy.Counts      `json:"-"`
-	Missing   []string          `json:"-"` // tables that Postfix asks for and that do not exist; see AddProxymap
-	Snapshots *SnapshotState    `json:"-"` // nil if automatic snapshots are off
-	Sources   []SourceState     `json:"-"` // nil if this node does not lead
+	Proxymap  proxy.Counts   `json:"-"`
+	Missing   []string       `json:"-"` // tables that Postfix asks for and that do not exist; see AddProxymap
+	Snapshots *SnapshotState `json:"-"` // nil if automatic snapshots are off
+	Sources   []SourceState  `json:"-"` // nil if this node does not lead
 }
 
 // An Alias is the name of a Postfix table for which the agent answers from a raft table.
@@ -36,11 +35,12 @@ type Alias struct {
 
 // NewStatus returns the status of a node, without the fields that depend on the rest of its agent.
 func NewStatus(n tables.Node) Status {
-	s := Status{Status: n.Status(), Aliases: []Alias{}, Mirrors: []MirrorState{}, Events: n.Events()}
+	s := Status{Status: n.Status(), Aliases: []Alias{}, Mirrors: []MirrorState{}}
 	s.LastContactMS = s.Staleness.Milliseconds()
 	s.LastContactSeconds, s.TablesIndex = s.Staleness.Seconds(), s.AppliedIndex
 	for i := range s.Tables {
 		s.Tables[i].Earliest = n.Earliest(s.Tables[i].Name)
 	}
+	s.Warnings = append(nodeWarnings(s.Status), s.Warnings...)
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/throttle"
 )
 
 // Tables gives access to the raft tables. Table may be called from any goroutine at any time and must not block.
@@ -93,7 +94,7 @@ type Server struct {
 	patterns patterns
 	clients  clients
 	cursors  cursors
-	warnings throttle
+	warnings *throttle.Throttle
 	counters counters
 }
 
@@ -106,7 +107,7 @@ func New(cfg Config) *Server {
 	cfg.MaxClients, cfg.MaxMemory = cmp.Or(cfg.MaxClients, maxClients()), cmp.Or(cfg.MaxMemory, 64<<20)
 	s := &Server{cfg: cfg, clients: clients{maxConns: cfg.MaxClients, maxMemory: cfg.MaxMemory, conns: map[*conn]struct{}{}},
 		cursors:  cursors{byKey: map[cursorKey]*list.Element{}},
-		warnings: throttle{lastWarned: map[string]time.Time{}},
+		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}},
 		patterns: patterns{file: cfg.PatternsFile}}
 	s.patterns.load()

@@ -68,7 +68,7 @@ func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
 	node := &Node{c: c, Config: cluster.Config{
 		Name: name, DataDir: filepath.Join(c.t.TempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
-		SecretFile:       SecretFile(c.t, c.Secret),
+		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: time.Second, // twice the default, as the machine may be busy
 		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
@@ -83,16 +83,6 @@ func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
 	node.Start()
 	c.t.Cleanup(node.Kill)
 	return node
-}
-
-// SecretFile returns the path of a new secret file with this secret.
-func SecretFile(t testing.TB, secret string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(path, []byte(secret+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }
 
 // Start starts the node again on the same directory and addresses.
@@ -130,7 +120,7 @@ func (n *Node) Put(table, key, value string) {
 func (n *Node) TryPut(table, key, value string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	_, err := n.Table(table).write(ctx, fsm.Op{Kind: fsm.OpUpdate, Key: []byte(key), Value: []byte(value)})
+	_, err := n.Table(table).write(ctx, fsm.Op{Table: table, Kind: fsm.OpUpdate, Key: []byte(key), Value: []byte(value)})
 	return err
 }
 
@@ -227,15 +217,14 @@ func (t Table) Lookup(key []byte) (value []byte, found bool, err error) {
 
 // Delete removes an entry.
 func (t Table) Delete(ctx context.Context, key []byte) (found bool, err error) {
-	status, err := t.write(ctx, fsm.Op{Kind: fsm.OpDelete, Key: key})
-	return err == nil && status == fsm.OpDone, err
+	return t.write(ctx, fsm.Op{Table: t.name, Kind: fsm.OpDelete, Key: key})
 }
 
-func (t Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
-	op.Table = t.name
+func (t Table) write(ctx context.Context, op fsm.Op) (done bool, err error) {
 	r, err := t.node.Write(ctx, op)
 	if err != nil {
-		return 0, err
+		return false, err
 	}
-	return r.OpStatus(t.name)
+	status, err := r.OpStatus(t.name)
+	return err == nil && status == fsm.OpDone, err
 }

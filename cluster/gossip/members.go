@@ -297,11 +297,8 @@ func (m *Members) update(known map[string]string) {
 	if len(known) == 0 {
 		return
 	}
-	b, err := json.Marshal(known)
-	if err == nil {
-		err = private.WriteFile(m.cfg.KnownFile, b)
-	}
-	if err != nil {
+	b, _ := json.Marshal(known) // cannot fail
+	if err := private.WriteFile(m.cfg.KnownFile, b); err != nil {
 		m.cfg.Logger.Warn("known members not written", "err", err)
 	}
 }

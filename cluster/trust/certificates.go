@@ -2,13 +2,13 @@ package trust
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -37,28 +37,12 @@ func (f Files) load(name string) (*certificates, error) {
 	if f.Cert == "" || f.Key == "" || f.CA == "" {
 		return nil, errors.New("certificate, key and CA go together: give all three or none")
 	}
-	cert, err := os.ReadFile(f.Cert)
-	if err != nil {
-		return nil, fmt.Errorf("read certificate: %w", err)
+	own, ownErr := private.ReadKeyPair(f.Cert, f.Key)
+	ca, caErr := private.ReadCA(f.CA)
+	if err := cmp.Or(ownErr, caErr); err != nil {
+		return nil, err
 	}
-	key, _, err := private.ReadFile(f.Key)
-	if err != nil {
-		return nil, fmt.Errorf("read key of the certificate: %w", err)
-	}
-	c := &certificates{ca: x509.NewCertPool(), file: f.Cert}
-	if c.own, err = tls.X509KeyPair(cert, key); err != nil {
-		return nil, fmt.Errorf("certificate %s with key %s: %w", f.Cert, f.Key, err)
-	}
-	ca, err := os.ReadFile(f.CA)
-	if err != nil {
-		return nil, fmt.Errorf("read CA: %w", err)
-	}
-	if info, err := os.Stat(f.CA); err == nil && info.Mode().Perm()&0o002 != 0 {
-		return nil, fmt.Errorf("all users can write to the CA %s; run: chmod o-w %s", f.CA, f.CA)
-	}
-	if !c.ca.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("CA %s contains no certificate in PEM", f.CA)
-	}
+	c := &certificates{own: own, ca: ca, file: f.Cert}
 	chain, err := x509.ParseCertificates(bytes.Join(c.own.Certificate, nil))
 	if err != nil {
 		return nil, fmt.Errorf("certificate %s: %w", f.Cert, err)

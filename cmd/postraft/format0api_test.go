@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/ops"
+	"postraft/ops/keyring"
 )
 
 // askFormer sends a request to admin.sock. With a timeout it looks like the command of commit 77ef1c0, without like a script.
@@ -72,7 +72,7 @@ func includesJSON(got, want any) bool {
 func TestFormat0_API(t *testing.T) {
 	t.Parallel()
 	n := startAgent(t)
-	var keys []cluster.KeyringMember
+	var keys []keyring.Member
 	n.document(&keys, "keyring", "list")
 	index := ""
 	for pair := range slices.Chunk(listedIn(t, format0+"requests"), 2) {

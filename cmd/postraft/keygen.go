@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cluster/trust"
+	"postraft/ops/keyring"
 )
 
 func (a *app) keygenCmd() *cobra.Command {
@@ -28,7 +29,7 @@ a secret while the cluster runs. See: postraft keyring --help`,
 				secret := trust.NewSecret()
 				return a.answer(map[string]string{"secret": secret}, "%s", secret)
 			}
-			added, err := trust.AddToFile(add)
+			added, err := keyring.AddToFile(add)
 			if err != nil {
 				return err
 			}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/cluster"
 	"postraft/ops"
+	"postraft/ops/keyring"
 )
 
 func (a *app) keyringCmd() *cobra.Command {
@@ -31,12 +31,12 @@ exit 1 while the members do not agree.`,
 	add := func(use, do, short string) *cobra.Command {
 		c := &cobra.Command{Use: use, Short: short, RunE: action(func(ctx context.Context, args []string) error {
 			c, key := a.client(), strings.Join(args, "")
-			if do == cluster.KeyringUse || do == cluster.KeyringRemove {
+			if do == keyring.Use || do == keyring.Remove {
 				self, err := c.Status(ctx)
 				if err != nil {
 					return err
 				}
-				members, err := c.Keyring(ctx, cluster.KeyringList, "")
+				members, err := c.Keyring(ctx, keyring.List, "")
 				if err == nil {
 					err = ops.CheckKeyring(self.ID, members, do, key, force)
 				}
@@ -55,11 +55,11 @@ exit 1 while the members do not agree.`,
 		cmd.AddCommand(c)
 		return c
 	}
-	add("list", cluster.KeyringList, "Show which keys each member uses and accepts")
-	add("reload", cluster.KeyringReload, "Let every member read its secret file and certificates again")
+	add("list", keyring.List, "Show which keys each member uses and accepts")
+	add("reload", keyring.Reload, "Let every member read its secret file and certificates again")
 	for _, c := range []*cobra.Command{
-		add("use FINGERPRINT", cluster.KeyringUse, "Let every member use a key that all accept"),
-		add("remove FINGERPRINT", cluster.KeyringRemove, "Let every member forget a key that none uses"),
+		add("use FINGERPRINT", keyring.Use, "Let every member use a key that all accept"),
+		add("remove FINGERPRINT", keyring.Remove, "Let every member forget a key that none uses"),
 	} {
 		c.Flags().BoolVar(&force, "force", false, "also where a member would be cut off by it, or does not answer")
 	}
@@ -68,7 +68,7 @@ exit 1 while the members do not agree.`,
 
 // printKeyring prints the keys of all members. It fails if a member did not answer or refused, or, except for the list, if the
 // members do not agree.
-func (a *app) printKeyring(members []cluster.KeyringMember, do string) error {
+func (a *app) printKeyring(members []keyring.Member, do string) error {
 	rows := [][]any{{"MEMBER", "USES", "ACCEPTS", "FILE"}}
 	var notes [][]any
 	var failed []string
@@ -106,7 +106,7 @@ func (a *app) printKeyring(members []cluster.KeyringMember, do string) error {
 	case failed != nil:
 		return ops.Errorf(ops.Retry, "not done or not known on %s",
 			strings.Join(failed, ", ")).Advise("mend that and repeat the command")
-	case differences != "" && do != cluster.KeyringList:
+	case differences != "" && do != keyring.List:
 		return errQuiet
 	}
 	return nil
@@ -114,8 +114,8 @@ func (a *app) printKeyring(members []cluster.KeyringMember, do string) error {
 
 // keyDifferences returns which members use other keys than the rest, or do not accept a key that others accept. It is empty if
 // all agree.
-func keyDifferences(members []cluster.KeyringMember) string {
-	var answered []cluster.KeyringMember
+func keyDifferences(members []keyring.Member) string {
+	var answered []keyring.Member
 	var keys []string // of all members
 	for _, m := range members {
 		if m.Silent == "" {

@@ -13,13 +13,14 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
+	"postraft/ops/keyring"
 )
 
 // TestKeyring replaces the secret of an agent as an operator does, and ensures that no output tells a secret.
 func TestKeyring(t *testing.T) {
 	n := startAgent(t)
 	file := filepath.Join(n.dir, "secret")
-	before, err := trust.ReadSecretFile(file)
+	before, err := keyring.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func TestKeyring(t *testing.T) {
 	if err := uses(newKey); err != nil {
 		t.Error(err)
 	}
-	after, err := trust.ReadSecretFile(file)
+	after, err := keyring.ReadFile(file)
 	if err != nil || len(after) != 1 || after.Fingerprints()[0] != newKey {
 		t.Fatalf("file: %v %v", after, err)
 	}

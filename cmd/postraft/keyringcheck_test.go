@@ -4,22 +4,22 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
 	"postraft/ops"
+	"postraft/ops/keyring"
 )
 
 // TestKeyring_Objections ensures that a key is neither used nor removed as long as that would cut off a member, unless forced,
 // and that the error says which member, and why.
 func TestKeyring_Objections(t *testing.T) {
-	const use, remove = cluster.KeyringUse, cluster.KeyringRemove
-	type members = []cluster.KeyringMember
-	member := func(name string, inFile string, accepts ...string) cluster.KeyringMember {
-		return cluster.KeyringMember{Name: name, ID: name, Uses: accepts[0], Accepts: accepts, InFile: []string{inFile}, Server: true}
+	const use, remove = keyring.Use, keyring.Remove
+	type members = []keyring.Member
+	member := func(name string, inFile string, accepts ...string) keyring.Member {
+		return keyring.Member{Name: name, ID: name, Uses: accepts[0], Accepts: accepts, InFile: []string{inFile}, Server: true}
 	}
-	usesOld := func(name string) cluster.KeyringMember { return member(name, "old", "old", "new") }
-	usesNew := func(name string) cluster.KeyringMember { return member(name, "new", "new", "old") }
-	silent := cluster.KeyringMember{Name: "n2", ID: "n2", Silent: "no route", Server: true}
-	stranger := cluster.KeyringMember{Name: "n3", ID: "n3", Silent: "no route"}
+	usesOld := func(name string) keyring.Member { return member(name, "old", "old", "new") }
+	usesNew := func(name string) keyring.Member { return member(name, "new", "new", "old") }
+	silent := keyring.Member{Name: "n2", ID: "n2", Silent: "no route", Server: true}
+	stranger := keyring.Member{Name: "n3", ID: "n3", Silent: "no route"}
 	for name, c := range map[string]struct {
 		do      string
 		members members

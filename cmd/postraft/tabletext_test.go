@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/ops/keyring"
 )
 
 // saveText writes a file and dates it back, because Postfix waits while main.cf is new.
@@ -96,7 +97,7 @@ func TestAgent_FilesAsSaved(t *testing.T) {
 	}
 	has(t, fmt.Sprint(check("sql", clean["sql"]+"\u00a0WHERE active = 1\n")), "no-break space")
 	has(t, fmt.Sprint(check("secret", "\ufeff"+secret)), "byte order mark")
-	if got, err := trust.ReadSecretFile(dir + "/secret"); err != nil || got[0] != "\ufeff"+secret {
+	if got, err := keyring.ReadFile(dir + "/secret"); err != nil || got[0] != "\ufeff"+secret {
 		t.Errorf("the secret is not that of version 1.0: %v", err)
 	}
 }

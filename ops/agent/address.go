@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/gossip"
+	"postraft/cluster/store"
 )
 
 // resolveTimeout is how long the start waits for DNS. Then the node starts with what it has found.
@@ -115,7 +116,8 @@ func findAddress(ctx context.Context, c *cluster.Config) (net.IP, error) {
 			targets = append(targets, net.JoinHostPort(ip.String(), gossip.DefaultPort))
 		}
 	}
-	targets = append(targets, slices.Sorted(maps.Values(cluster.KnownMembers(c.DataDir)))...)
+	known, _ := gossip.ReadKnown(store.Dir(c.DataDir).Path(store.KnownMembers))
+	targets = append(targets, slices.Sorted(maps.Values(known))...)
 	targets = append(targets, "192.0.2.1:7951", "[2001:db8::1]:7951") // reserved for documentation: the default route leads there
 	for _, target := range targets {
 		conn, err := net.Dial("udp", target) // sends nothing, but lets the kernel choose the local address

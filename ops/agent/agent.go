@@ -18,9 +18,10 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/cluster/trust"
+	"postraft/cluster/store"
 	"postraft/fsm"
 	"postraft/ops"
+	"postraft/ops/keyring"
 	"postraft/ops/tables"
 	"postraft/ops/watch"
 	"postraft/proxy"
@@ -59,6 +60,7 @@ type agent struct {
 	syslog   *syslogWriter // nil if the log goes to standard error
 
 	node          tables.Node
+	ring          *keyring.Ring
 	address       nodeAddress
 	web           *watch.Server // metrics and the status page
 	admin         *ops.Server
@@ -101,7 +103,7 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
 	if s.reset {
-		if err := cluster.Discard(s.Node.DataDir, cluster.AskedReason); err != nil {
+		if err := store.Dir(s.Node.DataDir).Discard(ops.AskedReason); err != nil {
 			return configError("%v", err)
 		}
 	}
@@ -110,6 +112,7 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 			warnings: &ops.Warnings{Logger: log}, web: watch.New(watch.Config{Version: o.Version, Logger: log})}
 		g.sources = &ops.Sources{List: s.sourceTables(), Logger: log, Warnings: g.warnings, CompareEvery: o.WatchPoll,
 			ConfigDir: s.postfixConfig}
+		g.ring = &keyring.Ring{File: s.secretFile, Logger: log}
 		err := g.run(ctx, hup)
 		if !errors.Is(err, cluster.ErrRestart) || ctx.Err() != nil {
 			return err
@@ -145,7 +148,7 @@ func (g *agent) run(ctx context.Context, hup <-chan os.Signal) error {
 // open starts the node and opens all sockets. It accepts no connections yet.
 func (g *agent) open(ctx context.Context) (err error) {
 	s := g.settings
-	if _, err := trust.ReadSecretFile(s.Node.SecretFile); err != nil {
+	if _, err := keyring.ReadFile(s.secretFile); err != nil {
 		return configError("%v", err)
 	}
 	if err := makeRunDir(s.runDir); err != nil {
@@ -274,7 +277,7 @@ func (g *agent) wait(ctx context.Context, hup <-chan os.Signal) error {
 			}
 			return ops.Errorf(ops.Internal, "%v", err)
 		case <-hup:
-			if err := g.node.Reload(); err != nil { // before the configuration, which may have errors: a new secret may be urgent
+			if err := g.ring.Reload(g.node.Node); err != nil { // before the configuration, which may have errors: a new secret may be urgent
 				g.log.Error("secret file or certificates not reloaded", "err", err)
 			}
 			if err := g.reload(ctx); err != nil {

@@ -17,10 +17,11 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
-	"postraft/cluster"
+	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/ops"
+	"postraft/ops/keyring"
 	"postraft/proxy"
 )
 
@@ -99,7 +100,7 @@ func (r *Report) add(err error) {
 // checkKeys checks the secret file and the certificates.
 func (r *Report) checkKeys() {
 	node := r.s.Node
-	secrets, err := trust.ReadSecretFile(node.SecretFile)
+	secrets, err := keyring.ReadFile(r.s.secretFile)
 	if err != nil {
 		r.add(err)
 		secrets = trust.Secrets{trust.NewSecret()} // go on with any secret to check the certificates too
@@ -121,7 +122,7 @@ func (r *Report) checkKeys() {
 func (r *Report) checkDirectories() {
 	r.checkDirectory("data_dir", r.s.Node.DataDir, true)
 	// checkDirectory has reported missing permissions.
-	if err := cluster.CheckDataDir(r.s.Node.DataDir, r.s.Node.Name); !errors.Is(err, fs.ErrPermission) {
+	if _, err := store.Dir(r.s.Node.DataDir).ReadID(r.s.Node.Name); !errors.Is(err, fs.ErrPermission) {
 		r.add(err)
 	}
 	r.checkDirectory("run_dir", r.s.runDir, true)

@@ -64,10 +64,9 @@ func (s *Settings) Load(environ []string) error {
 	if where, given := s.origin["log-store"]; given {
 		s.warnings = append(s.warnings, where+": log_store has no effect, as there is only one kind of log; remove the setting")
 	}
-	secretFile := s.Flags.Lookup("secret-file").Value.String()
-	if odd := private.Hidden(secretFile); odd != "" {
+	if odd := private.Hidden(s.secretFile); odd != "" {
 		s.warnings = append(s.warnings, fmt.Sprintf("secret file %s: the %s counts as a part of the secret, so only nodes with "+
-			"the same bytes can join; copy the file of a member byte for byte", secretFile, odd))
+			"the same bytes can join; copy the file of a member byte for byte", s.secretFile, odd))
 	}
 	slices.Sort(s.warnings)
 	if s.Node.MaxTableBytes == 0 {

@@ -143,6 +143,6 @@ func (g *agent) keepCertificate(ctx context.Context) {
 		if !g.node.Status().Certificate.IsZero() {
 			return nil
 		}
-		return g.node.Reload()
+		return g.ring.Reload(g.node.Node)
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"postraft/dict/private"
 	"postraft/fsm"
 	"postraft/ops"
+	"postraft/ops/keyring"
 	"postraft/ops/tables"
 )
 
@@ -70,8 +71,17 @@ func RefuseFormat0(dir string) error {
 func (g *agent) openOnDisk(ctx context.Context) (err error) {
 	for try := 0; ; try++ {
 		config := g.settings.Node
-		config.Lead, config.Answer, config.Version, config.Logger = g.lead, g.sources.Answer, g.Version, g.log
-		config.AnswerMember = func(table []byte) []byte { return ops.UsesHere(g.settings.Node.Name, string(table), g.proxy.Counts()) }
+		if config.Secrets, err = keyring.ReadFile(g.ring.File); err != nil {
+			return configError("%v", err)
+		}
+		config.Lead, config.Version, config.Logger = g.lead, g.Version, g.log
+		config.Answerers = map[cluster.Topic]cluster.Answerer{
+			cluster.TopicKeyring: g.ring.Answer,
+			cluster.TopicLeader:  g.sources.Answer,
+			cluster.TopicUses: func(n *cluster.Node, _ string, table []byte) []byte {
+				return ops.UsesHere(n.Name(), string(table), g.proxy.Counts())
+			},
+		}
 		for _, f := range g.settings.watchFiles {
 			config.WatchedFiles = append(config.WatchedFiles, cluster.WatchedFile{Node: config.Name, Table: f.table, Path: f.path})
 		}

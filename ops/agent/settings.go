@@ -25,9 +25,10 @@ type Settings struct {
 	Node        cluster.Config // as far as there are settings
 	CheckConfig bool
 
-	config string
-	runDir string
-	reset  bool
+	config     string
+	runDir     string
+	secretFile string
+	reset      bool
 
 	snapshotDir   string
 	snapshotEvery time.Duration
@@ -139,7 +140,7 @@ func NewSettings() *Settings {
 		"form a new cluster once `N` such nodes see each other; 1 forms it alone")
 	flag(&n.Nonvoter, "nonvoter", "a read replica: never votes")
 	add(f, &n.Voters, "voters", "N", "5", number(1), "how many voters the cluster keeps")
-	add(f, &n.SecretFile, "secret-file", "FILE", "/etc/postraft/secret", text(notEmpty), "the cluster secret (postraft keygen)")
+	add(f, &s.secretFile, "secret-file", "FILE", "/etc/postraft/secret", text(notEmpty), "the cluster secret (postraft keygen)")
 	add(f, &n.Certificates.Cert, "tls-cert", "FILE", "", text(),
 		"the operator's certificate for this node, needed besides the secret; with --tls-key and --tls-ca")
 	add(f, &n.Certificates.Key, "tls-key", "FILE", "", text(), "the key of that certificate")

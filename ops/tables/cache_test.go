@@ -262,7 +262,7 @@ func TestTable_MaxStaleness(t *testing.T) {
 		if _, _, _, err := on(alone).Table("strict", fsm.WayCommand).Next(nil); !errors.Is(err, dict.ErrRetry) {
 			return fmt.Errorf("sequence: %v", err)
 		}
-		if s := alone.Status(); !slices.ContainsFunc(s.Warnings,
+		if s := on(alone).Status(); !slices.ContainsFunc(s.Warnings,
 			func(w string) bool { return strings.Contains(w, "max-staleness of table strict:") }) {
 			return fmt.Errorf("warnings %q", s.Warnings)
 		}

@@ -18,8 +18,8 @@ import (
 
 // warns returns an error if no warning of a node has this text.
 func warns(n *clustertest.Node, text string) error {
-	if !slices.ContainsFunc(n.Status().Warnings, func(w string) bool { return strings.Contains(w, text) }) {
-		return fmt.Errorf("%s warns of %q", n.Config.Name, n.Status().Warnings)
+	if !slices.ContainsFunc(on(n).Status().Warnings, func(w string) bool { return strings.Contains(w, text) }) {
+		return fmt.Errorf("%s warns of %q", n.Config.Name, on(n).Status().Warnings)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func TestNode_TableLimit(t *testing.T) {
 
 	accepted("import of 3 MB", load("t", 300, value("a", 10_000), false))
 	if warns(n, "max_table_bytes") == nil {
-		t.Errorf("warned at 3 of 4 MB: %q", n.Status().Warnings)
+		t.Errorf("warned at 3 of 4 MB: %q", on(n).Status().Warnings)
 	}
 	refused("import of 5 MB", load("t", 500, value("b", 10_000), false))
 	refused("import of 2 MB into another table", load("other", 200, value("b", 10_000), false))
@@ -81,7 +81,7 @@ func TestNode_TableLimit(t *testing.T) {
 	accepted("a drop", on(n).ChangeTable(ctx, &fsm.Drop{Table: "t"}))
 	accepted("an import into the empty cluster", load("t", 50, value("h", 10_000), false))
 	if warns(n, "max_table_bytes") == nil {
-		t.Errorf("warned at 0.5 of 1 MB: %q", n.Status().Warnings)
+		t.Errorf("warned at 0.5 of 1 MB: %q", on(n).Status().Warnings)
 	}
 	c.Agree()
 }

@@ -38,12 +38,12 @@ func well() *fake {
 	return &fake{
 		status: ops.Status{
 			Status: cluster.Status{
-				Name: "n1", State: "follower", Role: "voter", Leader: "n2", Term: 3, AppliedIndex: 10, CommitIndex: 10, LastLogIndex: 11,
+				Events: map[string]uint64{"election": 2},
+				Name:   "n1", State: "follower", Role: "voter", Leader: "n2", Term: 3, AppliedIndex: 10, CommitIndex: 10, LastLogIndex: 11,
 				Ready: true, Voters: []string{"n1", "n2", "n3"}, VotersWanted: 3, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},
 				Staleness: 1500 * time.Millisecond, Address: "192.0.2.1:7950", Gossip: "192.0.2.1:7951", Certificate: time.Unix(1e9, 0),
 				Tables: []fsm.TableInfo{{Name: "virtual", Type: "hash", Entries: 4, Bytes: 144, Version: 9}},
 			},
-			Events:    map[string]uint64{"election": 2},
 			Snapshots: &ops.SnapshotState{Saved: 3, Failed: 1, Every: time.Hour, Current: time.Unix(1e9, 0)},
 			Proxymap: proxy.Counts{Services: []proxy.ServiceCounts{{Name: "proxymap", Open: 2, Connections: 7, Tables: []proxy.TableCounts{
 				{Name: "virtual", Lookups: proxy.Results{OK: 5, NoKey: 6, Retry: 7, Config: 8}, Denied: 9},

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"postraft/cluster/gossip"
+	"postraft/cluster/peer"
+	"postraft/cluster/trust"
+)
+
+// Keys are the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open
+// connections are closed only if the secret or CA that they were opened with was removed. Make one change at a time.
+type Keys struct {
+	*nodeBase
+	identity *trust.Identity
+	members  *gossip.Members
+	port     *peer.Port
+}
+
+// Keys returns the keys of the node.
+func (n *Node) Keys() Keys { return Keys{n.nodeBase, n.identity, n.members, n.port} }
+
+// Secrets returns the secrets. The caller must not change them.
+func (k Keys) Secrets() trust.Secrets { return k.identity.Secrets() }
+
+// SetSecrets replaces the secrets.
+func (k Keys) SetSecrets(secrets trust.Secrets) error {
+	before := k.Secrets()
+	if err := k.identity.SetSecrets(secrets); err != nil {
+		return err
+	}
+	if closed := k.port.Distrust(); !slices.Equal(before, secrets) {
+		k.logger.Info("keys changed", "uses", secrets.Fingerprints()[0], "accepts", secrets, "connections_closed", closed)
+	}
+	return k.members.SetKeys(k.identity.GossipKeys())
+}
+
+// ReloadCertificates reads the operator's certificates again. If they cannot be used, the old ones stay in use.
+func (k Keys) ReloadCertificates() error {
+	if err := k.identity.Reload(); err != nil {
+		return fmt.Errorf("read certificates again: %w", err)
+	}
+	k.port.Distrust()
+	return nil
+}
+
+// watchCertificate warns once a day while the operator's certificate is about to expire, until the node ends.
+func (k Keys) watchCertificate() {
+	for ; k.ctx.Err() == nil; sleep(k.ctx, 24*time.Hour) {
+		for _, w := range k.identity.Warnings() {
+			k.logger.Warn("certificate", "warning", w)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict/private"
+
+	"github.com/hashicorp/raft"
+)
+
+// A Dir is the data directory of a node.
+type Dir string
+
+// Files and directories in a Dir, beside those of the Stores.
+const (
+	IDFile        = "id"           // server id
+	RecoveredID   = "id.recovered" // new server id of the node during its recovery
+	KnownMembers  = "peers"        // gossip addresses of the other members
+	PledgeFile    = "pledge"       // server id of the node with which this one is to form a cluster
+	ReadyMark     = "ready"        // the node has caught up with its cluster at least once
+	LeftMark      = "left"         // the node has left its cluster or was removed: its tables are outdated and must not be used
+	DiscardMark   = "discard"      // why the data must be discarded at the next start
+	RejoinMark    = "rejoin"       // data was discarded: the node waits for its old cluster, and must not form a new one
+	discardedData = "discarded"    // directory with the discarded data
+)
+
+// Path returns the path of a file.
+func (d Dir) Path(file string) string { return filepath.Join(string(d), file) }
+
+// Has reports whether a file exists.
+func (d Dir) Has(file string) bool {
+	_, err := os.Stat(d.Path(file))
+	return err == nil
+}
+
+// Write replaces a file by one line of text, atomically.
+func (d Dir) Write(file, text string) error {
+	return private.WriteFile(d.Path(file), []byte(text+"\n"))
+}
+
+// Read returns the text of a file, "" if it does not exist.
+func (d Dir) Read(file string) (string, error) {
+	b, err := os.ReadFile(d.Path(file))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return strings.TrimSpace(string(b)), err
+}
+
+// Prepare makes the directory, and discards the data in it if Discard was called. It returns the reason for that, "" if
+// nothing was discarded.
+func (d Dir) Prepare(logger *slog.Logger) (discardedFor string, err error) {
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return "", fmt.Errorf("make data directory: %w", err)
+	}
+	// The log contains all table entries, and its files rely on the mode of the directory.
+	if info, err := os.Stat(string(d)); err == nil && info.Mode().Perm()&0o007 != 0 {
+		if err := os.Chmod(string(d), info.Mode().Perm()&^0o007); err != nil {
+			logger.Warn("other users may read what is in the tables", "err", err)
+		}
+	}
+	if d.Has(DiscardMark) {
+		if discardedFor, err = d.discard(logger); err != nil {
+			return "", fmt.Errorf("discard data: %w", err)
+		}
+	}
+	return discardedFor, nil
+}
+
+// ServerID returns the server id of the node with this name, and creates it at the first start. A host with a new disk gets
+// a new id, so that it cannot vote twice in one term under the same id.
+func (d Dir) ServerID(name string) (string, error) {
+	if id, err := d.ReadID(name); err != nil || id != "" {
+		return id, err
+	}
+	id := NewServerID(name)
+	return id, d.Write(IDFile, id)
+}
+
+// NewServerID returns a new server id for a node: NAME/RANDOM.
+func NewServerID(name string) string { return fmt.Sprintf("%s/%016x", name, rand.Uint64()) }
+
+// ReadID returns the server id, or "" if there is none yet. It fails if the directory belongs to a node of another name.
+func (d Dir) ReadID(name string) (string, error) {
+	id, err := d.Read(IDFile)
+	if id != "" && !strings.HasPrefix(id, name+"/") {
+		err = fmt.Errorf("%s says %q, this node is called %q: use its own data directory, or its old name", d.Path(IDFile), id, name)
+	}
+	return id, err
+}
+
+// Discard makes the next Prepare discard the node's data. The node then keeps its name, gets a new server id and
+// receives all tables from the cluster. The old files are kept in the directory "discarded" until the node has caught up. The agent
+// must not be running.
+//
+// The node contacts the members that it knew before. If it knew none, it must be told whom to join.
+func (d Dir) Discard(reason string) error {
+	if d.Has(IDFile) {
+		return d.Write(DiscardMark, reason)
+	}
+	return nil // nothing to discard
+}
+
+// discard moves the data away, and returns the reason. It changes the mark last, so that the next start continues after a crash.
+func (d Dir) discard(logger *slog.Logger) (reason string, err error) {
+	if reason, err = d.Read(DiscardMark); err != nil {
+		return "", err
+	}
+	logger.Warn("own data is discarded, to be taken from the cluster again", "reason", reason, "kept_in", d.Path(discardedData))
+	// Before the node has caught up, what was discarded earlier is the only copy of its tables: it stays.
+	if d.Has(ReadyMark) {
+		if err := os.RemoveAll(d.Path(discardedData)); err != nil {
+			return "", err
+		}
+	}
+	if err := os.MkdirAll(d.Path(discardedData), 0o700); err != nil {
+		return "", err
+	}
+	for _, file := range []string{LeftMark, ReadyMark, "applied", PledgeFile, "snapshots", "wal", "stable.db", IDFile} { // id last
+		kept := filepath.Join(d.Path(discardedData), file)
+		_, err := os.Lstat(kept)
+		if err == nil {
+			err = os.RemoveAll(d.Path(file))
+		} else if errors.Is(err, fs.ErrNotExist) {
+			err = os.Rename(d.Path(file), kept)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
+	}
+	return reason, os.Rename(d.Path(DiscardMark), d.Path(RejoinMark))
+}
+
+// SetReady is called when the node has caught up with its cluster for the first time. It deletes the discarded data.
+func (d Dir) SetReady() error {
+	return errors.Join(d.Write(ReadyMark, "1"), os.RemoveAll(d.Path(discardedData)), os.RemoveAll(d.Path(RejoinMark)))
+}
+
+// FinishRecovery makes the new server id of a recovery the id of the node, if raft's state already contains it. Otherwise a
+// crash interrupted the recovery before that, and the node keeps its old id.
+func (d Dir) FinishRecovery(snapshots raft.SnapshotStore) error {
+	id, err := d.Read(RecoveredID)
+	if err != nil || id == "" {
+		return err
+	}
+	list, err := snapshots.List()
+	if err != nil {
+		return fmt.Errorf("list snapshots: %w", err)
+	}
+	isNew := func(s raft.Server) bool { return string(s.ID) == id }
+	if len(list) > 0 && slices.ContainsFunc(list[0].Configuration.Servers, isNew) {
+		if err := d.Write(IDFile, id); err != nil {
+			return err
+		}
+	}
+	return os.Remove(d.Path(RecoveredID))
+}

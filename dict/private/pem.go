@@ -1,0 +1,40 @@
+package private
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+)
+
+// ReadKeyPair reads a certificate and its key, both in PEM. It fails if others can access the key.
+func ReadKeyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
+	cert, err := os.ReadFile(certFile)
+	if err != nil {
+		return pair, fmt.Errorf("read certificate: %w", err)
+	}
+	key, _, err := ReadFile(keyFile)
+	if err != nil {
+		return pair, fmt.Errorf("read key of the certificate: %w", err)
+	}
+	if pair, err = tls.X509KeyPair(cert, key); err != nil {
+		return pair, fmt.Errorf("certificate %s with key %s: %w", certFile, keyFile, err)
+	}
+	return pair, nil
+}
+
+// ReadCA reads the certificates of a CA, in PEM. It fails if others can change the file.
+func ReadCA(path string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read CA: %w", err)
+	}
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o002 != 0 {
+		return nil, fmt.Errorf("all users can write to the CA %s; run: chmod o-w %s", path, path)
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("CA %s contains no certificate in PEM", path)
+	}
+	return pool, nil
+}
