@@ -157,7 +157,7 @@ func (s *Server) admit(e endpoint, c *call, log *slog.Logger) (_ *slog.Logger, e
 			return log, err
 		}
 	}
-	if c.token.hasDomains() && !e.domains {
+	if c.token.hasDomains() && !e.domains && e.needs != operator {
 		return log, Errorf(Denied, "the token %s is only for some domains, and this request is about all", c.token.Name)
 	}
 	return log, c.token.check(e.needs, c.table)

@@ -103,7 +103,8 @@ func TestDomains_Keys(t *testing.T) {
 	put(200, "bytes", "a@Straße.example")
 	put(403, "bytes", "a@strasse.example")
 
-	if err := n.ChangeTable(t.Context(), &fsm.Create{Table: "cache", Type: "hash", Settings: dict.Settings{MaxEntries: 1}}); err != nil {
+	cache := &fsm.Create{Table: "cache", Type: "hash", Settings: dict.Settings{MaxEntries: 1}}
+	if err := n.ChangeTable(t.Context(), cache); err != nil {
 		t.Fatal(err)
 	}
 	put(403, "cache", "a@bücher.example")
@@ -200,7 +201,8 @@ func TestTokens_Admin(t *testing.T) {
 	}
 	const limits, end = `"tables":["t"],"domains":["example.com"]`, `"expires":"2999-01-01T00:00:00Z"`
 	r := all.issue(`{"name":"boss","admin":true,` + limits + `,` + end + `}`)
-	for more, why := range map[string]string{`"write":true`: "only read", `"tables":[]`: "tables t", `"tables":["t","u"]`: "tables t",
+	for more, why := range map[string]string{
+		`"write":true`: "only read", `"tables":[]`: "tables t", `"tables":["t","u"]`: "tables t",
 		`"domains":[]`: "domains", `"domains":["sub.example.com"]`: "domains", `"expires":"2999-01-01T00:00:01Z"`: "ends at"} {
 		r.wants(403, why, "POST", "/v1/tokens", `{"name":"x",`+limits+`,`+more+`}`)
 	}

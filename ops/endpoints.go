@@ -18,6 +18,9 @@ type written struct{}
 
 // endpoints returns all endpoints of the API, by their patterns for http.ServeMux. openapi.json describes them.
 func (s *Server) endpoints() map[string]endpoint {
+	describe := func(*call) (any, error) { return json.RawMessage(openAPI), nil }
+	status := func(c *call) (any, error) { return s.visibleStatus(c), nil }
+	members := func(c *call) (any, error) { return c.node.Members(c.Context()) }
 	remove := func(c *call) (any, error) { return nil, s.Node.Remove(c.Context(), c.PathValue("name")) }
 	lead := func(c *call) (any, error) { return nil, s.Node.TransferLeader(c.Context(), c.query("name")) }
 	sources := func(c *call) (any, error) { return s.Sources.AskLeader(c.Context(), s.Node) }
@@ -25,9 +28,9 @@ func (s *Server) endpoints() map[string]endpoint {
 		"/v1/": {needs: anyToken, domains: true, stream: true, answer: func(c *call) (any, error) {
 			return nil, Errorf(Usage, "%s %s is not part of version %s of the API", c.Method, c.URL.Path, apiVersion)
 		}},
-		"GET /v1/openapi.json": {needs: anyToken, domains: true, answer: func(*call) (any, error) { return json.RawMessage(openAPI), nil }},
-		"GET /v1/status":       {needs: anyToken, domains: true, answer: func(c *call) (any, error) { return s.visibleStatus(c), nil }},
-		"GET /v1/members":      {needs: anyToken, domains: true, answer: func(c *call) (any, error) { return c.node.Members(c.Context()) }},
+		"GET /v1/openapi.json": {needs: anyToken, domains: true, answer: describe},
+		"GET /v1/status":       {needs: anyToken, domains: true, answer: status},
+		"GET /v1/members":      {needs: anyToken, domains: true, answer: members},
 
 		"GET /v1/history":                 {needs: anyToken, domains: true, newest: true, answer: s.listChanges},
 		"GET /v1/tables":                  {needs: anyToken, domains: true, newest: true, answer: s.listTables},

@@ -98,6 +98,10 @@ func (s *Server) importTable(c *call) (any, error) {
 			return nil, Errorf(BadData, "%v", err).Advise("nothing was changed; correct the text")
 		}
 		entries, opts.MayBeEmpty = content.All(), !content.IsBlank()
+		if c.Header.Get("If-None-Match") != "" {
+			s.creating.Lock()
+			defer s.creating.Unlock()
+		}
 	}
 	result, err := c.node.Import(ctx, c.table, opts, entries)
 	logImport(s.Logger, c.table, opts, result, err)

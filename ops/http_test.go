@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ func TestAPI_HTTP(t *testing.T) {
 	local, shared := serveRemote(t, newNode(t, nil), nil)
 	shared.token = token(t, local, Token{Name: "script", Write: true, Admin: true})
 	for name, test := range map[string]func(*testing.T, *Client, *remote){"conditions": testConditions, "methods": testMethods,
-		"login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
+		"one creator": testOneCreator, "login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
 		t.Run(name, func(t *testing.T) { test(t, local, &remote{t, shared.url, shared.http, shared.token}) })
 	}
 }
@@ -50,6 +51,23 @@ func testConditions(t *testing.T, _ *Client, r *remote) {
 	etag := r.wants(200, "", "PUT", "/v1/tables/new?merge", "l 1\n").Get("ETag")
 	r.wants(412, "", "PUT", "/v1/tables/new?digest="+strings.Trim(etag, `"`), "l 1\n", "If-None-Match", "*")
 	r.wants(200, "", "PUT", "/v1/tables/new?merge", "m 1\n", "If-Match", etag)
+}
+
+func testOneCreator(t *testing.T, _ *Client, r *remote) {
+	for table := range 5 {
+		var creators sync.WaitGroup
+		var refused atomic.Int32
+		for i := range 4 {
+			creators.Go(func() {
+				if status, _, _ := r.do("PUT", fmt.Sprint("/v1/tables/once", table), fmt.Sprint("k ", i), "If-None-Match", "*"); status == 412 {
+					refused.Add(1)
+				}
+			})
+		}
+		if creators.Wait(); refused.Load() != 3 {
+			t.Fatalf("%d of 4 creations of one table were refused", refused.Load())
+		}
+	}
 }
 
 func testMethods(t *testing.T, _ *Client, r *remote) {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
 	"time"
 
 	"postraft/ops/tables"
@@ -40,6 +41,7 @@ type Server struct {
 	ln            net.Listener
 	local, remote *http.Server
 	started       time.Time
+	creating      sync.Mutex // held by an import with If-None-Match, because the log has no such condition for a new table
 
 	running context.Context // ends when Shutdown is called
 	cancel  context.CancelFunc

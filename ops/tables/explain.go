@@ -32,13 +32,16 @@ func (e *Explanation) ValueBytes() []byte { return fsm.ToBytes(e.Value, e.ValueB
 // Explain looks up a key in the tables of this node. Unless exact is set or the table is a pattern table, it folds the
 // key as Postfix does.
 func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error) {
+	if n.limited() && (!n.owner(table)(key) || dict.IsPattern(n.TypeOf(table, ""))) {
+		return Explanation{}, n.otherDomain("this key is not among them")
+	}
 	if exact {
 		return n.ExplainFlags(table, key, 0)
 	}
 	return n.ExplainFlags(table, key, dict.FoldFix)
 }
 
-// ExplainFlags is like Explain, for a lookup with the flags FoldFix and NoRegSub of Postfix.
+// ExplainFlags is like Explain, for a lookup with the flags FoldFix and NoRegSub of Postfix. It ignores Node.Domains.
 func (n Node) ExplainFlags(table string, key []byte, flags dict.Flags) (e Explanation, err error) {
 	if err := n.CheckServing(table); err != nil {
 		return e, err
@@ -47,9 +50,6 @@ func (n Node) ExplainFlags(table string, key []byte, flags dict.Flags) (e Explan
 	t, ok := s.Table(table)
 	if !ok {
 		return e, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
-	}
-	if !n.owner(table)(key) || n.limited() && dict.IsPattern(t.Type) {
-		return e, n.otherDomain("this key is not among them")
 	}
 	asked := key
 	if flags&dict.FoldFix != 0 && !dict.IsPattern(t.Type) {
