@@ -41,7 +41,8 @@ func (a *app) replaceCmd() *cobra.Command {
 			case r.DryRun:
 				return a.say("%s would change", countEntries(len(r.Changes)))
 			}
-			if err := a.say("%s changed; take it back with: postraft undo --index %d", countEntries(len(r.Changes)), r.Index); err != nil {
+			err = a.say("%s changed; take it back with: postraft undo --index %d", countEntries(len(r.Changes)), r.Index)
+			if err != nil {
 				return err
 			}
 			return a.waitAllIfAsked(ctx, r.Index)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -54,6 +55,9 @@ func (a *app) undoCmd() *cobra.Command {
 
 // undoStep undoes all changes that have an index.
 func (a *app) undoStep(ctx context.Context, index uint64, force bool) error {
+	if !a.timeoutSet {
+		a.timeout = time.Minute // the step may be the import of a million entries
+	}
 	u, err := a.client().UndoStep(ctx, index, force)
 	if err != nil {
 		return err

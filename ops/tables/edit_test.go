@@ -126,9 +126,10 @@ func TestFind_Pages(t *testing.T) {
 	t.Parallel()
 	n := on(newCluster(t, 1).Leader())
 	importAliases(t, n, "t", testkit.Size(1000, 1_000_000), "ann.miller@example.com, Bob.Smith@example.org")
-	importAliases(t, n, "u", 3, "JÖRG@example.com")
+	importAliases(t, n, "u", 3, "JÖRG@example.com, Straße\xe4")
 	importAliases(t, n, "v", 4, "@AZ[`{.AZ")
-	for text, want := range map[string]int{"LIST00000": 107, "jörg": 3, "@az[`{.az": 4, "`az": 0, "z{": 0, "eve@example.com": 0} {
+	for text, want := range map[string]int{"LIST00000": 107, "jörg": 3, "SSE\xe4": 3, "\xc4": 0,
+		"@az[`{.az": 4, "`az": 0, "z{": 0, "eve@example.com": 0} {
 		q, hits, count, began := tables.Search{Text: text, Limit: 2}, map[tables.Hit]bool{}, 0, time.Now()
 		for more := true; more; more = q.After != "" {
 			page, err := n.Find(t.Context(), q)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -98,29 +97,4 @@ func (n Node) Find(ctx context.Context, q Search) (Found, error) {
 		}
 	}
 	return found, err
-}
-
-// A matcher looks for one text in many others, in any case.
-type matcher struct{ folded, buffer []byte }
-
-func newMatcher(text []byte) *matcher { return &matcher{folded: dict.AppendFold(nil, text)} }
-
-// isIn folds ASCII eight bytes at a time, because folding is most of the work of a search.
-func (m *matcher) isIn(text []byte) bool {
-	const ones, highBits = 0x0101010101010101, 0x8080808080808080
-	if len(m.buffer) < len(text) {
-		m.buffer = make([]byte, 2*len(text))
-	}
-	var seen uint64
-	for i := 0; i < len(text) && len(text) >= 8; i += 8 {
-		at := min(i, len(text)-8) // the last word may overlap the one before
-		word := binary.LittleEndian.Uint64(text[at:])
-		capitals := (word + (0x80-'A')*ones) &^ (word + (0x7f-'Z')*ones) & highBits
-		binary.LittleEndian.PutUint64(m.buffer[at:], word|capitals>>2)
-		seen |= word
-	}
-	if len(text) < 8 || seen&highBits != 0 {
-		return bytes.Contains(dict.AppendFold(m.buffer[:0], text), m.folded)
-	}
-	return bytes.Contains(m.buffer[:len(text)], m.folded)
 }

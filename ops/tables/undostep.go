@@ -57,7 +57,7 @@ func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, 
 		case len(steps) == 1 && steps[0].records[0].Whole:
 			u.Index, err = n.undoWhole(ctx, steps[0])
 		case u.Entries > maxEdits || slices.ContainsFunc(steps, tableStep.isIndivisible):
-			err = fmt.Errorf("%w: change %d has restored several tables; take back each with: postraft table restore NAME --at-version %d",
+			err = fmt.Errorf("%w: change %d has restored several tables; for each, run: postraft table restore NAME --at-version %d",
 				cluster.ErrRefused, index, index-1)
 		default:
 			u.Index, err = n.undoEntries(ctx, steps)
@@ -96,7 +96,7 @@ func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error
 	}
 	switch first := steps[0].records[0]; {
 	case first.Way == fsm.WayRename:
-		return nil, fmt.Errorf("%w: change %d has renamed a table; take it back with: postraft table rename", cluster.ErrRefused, index)
+		return nil, fmt.Errorf("%w: change %d has renamed a table; see: postraft table rename", cluster.ErrRefused, index)
 	case !complete || len(steps) < int(first.Together):
 		return nil, fmt.Errorf("a part of change %d is %w", index, ErrForgotten)
 	case first.Way == fsm.WayCommand && first.Together == 0 && (len(steps) > 1 || len(steps[0].records) > 1):
