@@ -24,14 +24,20 @@ type Config struct {
 	Advertise string // name or address by which other nodes reach Bind; empty is the host of Bind
 	GossipIP  net.IP // by which other nodes reach Gossip; nil is Advertise
 
-	Join            []string // gossip addresses, HOST or HOST:PORT; tried until one answers
+	Join            []string // gossip addresses, see gossip.Resolve; tried until there is a leader
 	BootstrapExpect int      // form a cluster once this many nodes see each other; 0: never form one
 	Nonvoter        bool     // this node must not vote
+	Zone            string   // where this node is; the voters are spread over the zones
 	Voters          int      // how many voters the leader tries to keep; 0 is 5
 
 	// DeadAfter is how long a voter may be silent before a nonvoter is promoted in its place; 0 is ten minutes. StableFor
 	// is how long a nonvoter must have been healthy before it may be promoted; 0 is five seconds.
 	DeadAfter, StableFor time.Duration
+
+	// RemoveAfter is how long a server may be silent before the leader removes it; 0 is for ever. With Rejoin, a node that finds
+	// itself removed discards its data and joins anew.
+	RemoveAfter time.Duration
+	Rejoin      bool
 
 	Secrets      trust.Secrets // at least one
 	Certificates trust.Files   // the operator's, if there are any
@@ -98,6 +104,7 @@ func (c *Config) setDefaults() error {
 	}
 	c.Voters = cmp.Or(c.Voters, 5)
 	c.DeadAfter = cmp.Or(c.DeadAfter, 10*time.Minute)
+	c.DeadAfter = min(c.DeadAfter, cmp.Or(c.RemoveAfter, c.DeadAfter))
 	c.CheckEvery = cmp.Or(c.CheckEvery, time.Minute)
 	c.StableFor = cmp.Or(c.StableFor, 5*time.Second)
 	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 500*time.Millisecond)

@@ -16,7 +16,7 @@ type serverHealth struct {
 	answered   bool       // it has answered this leader at least once
 	err        error      // why it did not answer the latest request; nil if it did
 	behind     uint64     // how many committed entries it lacked then
-	lastAnswer time.Time  // when it answered last; before its first answer, when the leader began to ask it
+	lastAnswer time.Time  // when it answered last; before its first answer, see leader.newHealth
 	// healthySince is since when it has answered every time, been caught up and been able to write; zero if it is not healthy.
 	healthySince time.Time
 	beingAsked   bool // a request is under way
@@ -43,6 +43,14 @@ func (s serverHealth) answersNow() bool {
 	return s.answered && (s.err == nil || time.Since(s.lastAnswer) < silentAfter)
 }
 
+// silentFor returns for how long the server has not answered, 0 if it answers or was not asked yet.
+func (s serverHealth) silentFor() time.Duration {
+	if s.err == nil || s.answersNow() {
+		return 0
+	}
+	return time.Since(s.lastAnswer)
+}
+
 // update takes the answer of a round. commit is the commit index from before the server was asked.
 func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
 	s.err, s.behind = a.err, commit-min(commit, a.value.AppliedIndex)
@@ -60,7 +68,13 @@ func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
 func (l *leader) healthOf(id string) serverHealth {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return *cmp.Or(l.health[id], &serverHealth{lastAnswer: time.Now()})
+	return *cmp.Or(l.health[id], l.newHealth(id))
+}
+
+// newHealth returns what is known about a server before its first answer. Its silence under earlier leaders counts: where
+// relays are replaced often, no leader lasts for RemoveAfter.
+func (l *leader) newHealth(id string) *serverHealth {
+	return &serverHealth{lastAnswer: time.Now().Add(-l.silentBefore[id])}
 }
 
 // setWrongTables records how the tables of a server differ from the majority's.
@@ -105,7 +119,8 @@ type report struct {
 	Faults    map[string]string `json:"faults,omitempty"`    // what is wrong with members, in words for an operator, by server id
 	Answering []string          `json:"answering,omitempty"` // ids of the servers that answer the leader
 
-	AllWatched []WatchedFile `json:"all_watched,omitempty"` // of all servers
+	AllWatched []WatchedFile            `json:"all_watched,omitempty"` // of all servers
+	Silent     map[string]time.Duration `json:"silent,omitempty"`      // for how long the other servers have not answered, by id
 }
 
 // publishFaults replaces the faults by those that the leader has found in this round. It shows and logs those that have
@@ -123,12 +138,17 @@ func (l *leader) publishFaults(found map[string]string) {
 		}
 	}
 	l.faultySince = since
-	answering := slices.DeleteFunc(l.peers.servers(), func(id string) bool { return !l.healthOf(id).answersNow() })
-	var watched []WatchedFile
+	r := &report{Faults: shown, Silent: map[string]time.Duration{}}
 	for _, id := range l.peers.servers() {
-		watched = append(watched, l.healthOf(id).status.Watched...)
+		s := l.healthOf(id)
+		r.AllWatched = append(r.AllWatched, s.status.Watched...)
+		if s.answersNow() {
+			r.Answering = append(r.Answering, id)
+		} else {
+			r.Silent[id] = time.Since(s.lastAnswer)
+		}
 	}
-	l.report.Store(&report{shown, answering, watched})
+	l.report.Store(r)
 }
 
 // serverFaults returns what is wrong with the servers as of the latest round. It leaves out those that gossip calls failed,

@@ -28,9 +28,10 @@ func (n *Node) newMembers() (*gossip.Members, error) {
 		Library: log.New(gossipWriter{n.logger, n.port.CountStranger}, "", 0),
 		Self: func() gossip.Meta {
 			return gossip.Meta{Address: n.port.Address(), Version: n.cfg.Version, Expect: n.cfg.BootstrapExpect, Formed: n.raft.formed(),
-				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes}
+				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes, Zone: n.cfg.Zone}
 		},
 		Servers: func() []string { return n.peers.servers() },
+		Led:     func() bool { return n.raft.leaderID() != "" },
 		Answers: func(id string) bool { return slices.Contains(n.report.Load().Answering, id) },
 		Changed: func(what, id string) {
 			_, isServer := n.raft.server(id)
@@ -44,7 +45,7 @@ func (n *Node) newMembers() (*gossip.Members, error) {
 	})
 }
 
-// Join contacts the gossip of the members at these addresses, HOST or HOST:PORT. One answer is enough. The leader then adds
+// Join contacts the gossip of the members at these addresses (see gossip.Resolve). One answer is enough. The leader then adds
 // this node to the cluster. If this node already belongs to another cluster, the error is ErrRefused.
 func (n *Node) Join(ctx context.Context, addresses []string) error {
 	if err := n.members.Join(addresses); err != nil {

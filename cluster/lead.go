@@ -24,11 +24,12 @@ const leaderRound = 500 * time.Millisecond
 // an earlier one.
 type leader struct {
 	*nodeBase
-	raft        *raftNode
-	peers       *peers
-	lookups     *lookupGuard
-	term        uint64
-	faultySince map[string]time.Time // when each fault of the latest round was found first, by member id
+	raft         *raftNode
+	peers        *peers
+	lookups      *lookupGuard
+	term         uint64
+	faultySince  map[string]time.Time     // when each fault of the latest round was found first, by member id
+	silentBefore map[string]time.Duration // report.Silent of the former leader
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
@@ -54,7 +55,7 @@ func (n *Node) leadWhenElected() {
 // lead does the work of a leader. It returns when ctx has ended with the leadership.
 func (n *Node) lead(ctx context.Context) {
 	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
-		health: map[string]*serverHealth{}}
+		health: map[string]*serverHealth{}, silentBefore: n.report.Load().Silent}
 	if l.commitFirst(ctx) == nil {
 		n.leader.Store(l)
 		var work sync.WaitGroup
@@ -137,9 +138,9 @@ func (l *leader) isUnreachable() bool {
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
 func (l *leader) changeMembership(ctx context.Context, found map[string]string) {
 	v := &clusterView{
-		self: l.id, servers: l.raft.servers(), alive: l.peers.members.Alive(),
-		voters: l.cfg.Voters, deadAfter: l.cfg.DeadAfter, stableFor: l.cfg.StableFor, state: l.healthOf,
-		tableSize: l.raft.fsm.State().Size(),
+		self: l.id, servers: l.raft.servers(), alive: l.peers.members.Alive(), zone: l.peers.zone,
+		voters: l.peers.votersToKeep(), deadAfter: l.cfg.DeadAfter, stableFor: l.cfg.StableFor, state: l.healthOf,
+		tableSize: l.raft.fsm.State().Size(), removeAfter: l.cfg.RemoveAfter,
 	}
 	switch c := v.plan(); {
 	case c.kind == none:

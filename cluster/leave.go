@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -93,19 +95,38 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 	}
 }
 
-// serveRemove serves askRemove. It works on the leader only.
+// serveRemove serves askRemove. It works on the leader only. Raft would take a removal that the other voters cannot commit, and
+// the cluster would have no leader from then on.
 func (n *Node) serveRemove(ctx context.Context, id string) error {
 	if id == n.id && n.raft.leads() {
 		return fmt.Errorf("%w: the leader does not remove itself", ErrRefused)
 	}
 	n.raft.reconfiguring.Lock()
 	defer n.raft.reconfiguring.Unlock()
+	if voters := n.raft.voters(); slices.Contains(voters, id) && n.raft.leads() {
+		others := askAll[peerStatus](ctx, n.peers, slices.DeleteFunc(voters, func(v string) bool { return v == id }), askStatus, nil)
+		maps.DeleteFunc(others, func(_ string, a answer[peerStatus]) bool { return a.err != nil })
+		if len(others) <= (len(voters)-1)/2 {
+			return fmt.Errorf("%w: without %s no majority of the voters answers; start or remove the silent ones first", ErrRefused, nameOf(id))
+		}
+	}
 	return n.raft.await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout))
 }
 
 // Leave removes this node from the cluster for good and stops it. A leader transfers its leadership first. The only voter
 // cannot leave.
-func (n *Node) Leave(ctx context.Context) error {
+func (n *Node) Leave(ctx context.Context) error { return n.leave(ctx, n.disk.markLeft) }
+
+// LeaveUntilRestart is Leave, but at its next start the node discards its data for this reason, and joins anew.
+func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
+	return n.leave(ctx, func() {
+		if n.disk.dir.Discard(reason) != nil {
+			n.disk.markLeft()
+		}
+	})
+}
+
+func (n *Node) leave(ctx context.Context, markData func()) error {
 	if voters := n.raft.voters(); len(voters) == 1 && voters[0] == n.id {
 		return fmt.Errorf("leave: %w: this is the only voter; stop the agent and remove its data directory to end the "+
 			"cluster", ErrRefused)
@@ -122,7 +143,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		n.survey.leaving.Store(false)
 		return fmt.Errorf("leave: %w", err)
 	}
-	n.disk.markLeft()
+	markData()
 	if err := n.members.Leave(); err != nil {
 		n.logger.Warn("leaving not confirmed by gossip", "err", err)
 	}

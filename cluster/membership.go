@@ -15,14 +15,16 @@ const maxLag = 256 // a nonvoter that lacks more entries than this is not promot
 // A clusterView is everything that decides about changes of membership. The rules have no other input, so that tests can
 // set it.
 type clusterView struct {
-	self      string                   // server id of this node, the leader
-	servers   []raft.Server            // of the newest configuration
-	alive     map[string]gossip.Member // by id, as gossip reports it; not verified
-	state     func(id string) serverHealth
-	voters    int           // how many voters the cluster should have
-	deadAfter time.Duration // a voter that is silent for this long may be replaced
-	stableFor time.Duration // a nonvoter must be healthy for this long before it is promoted
-	tableSize int64         // in bytes; a nonvoter with a lower limit is not promoted, because the limits of voters apply to all
+	self        string                   // server id of this node, the leader
+	servers     []raft.Server            // of the newest configuration
+	alive       map[string]gossip.Member // by id, as gossip reports it; not verified
+	state       func(id string) serverHealth
+	zone        func(id string) string
+	voters      int           // how many voters the cluster should have
+	deadAfter   time.Duration // a voter that is silent for this long may be replaced
+	removeAfter time.Duration // a nonvoter that is silent for this long is removed; 0 is never
+	stableFor   time.Duration // a nonvoter must be healthy for this long before it is promoted
+	tableSize   int64         // in bytes; a nonvoter with a lower limit is not promoted, because the limits of voters apply to all
 }
 
 // A change is one change of the raft configuration.
@@ -50,8 +52,9 @@ const (
 //     server's. The nodes find it in any case, because they prefer the address in gossip.
 //   - A voter is demoted if it was started with --nonvoter, if there are too many voters, or if it was silent for deadAfter and a
 //     nonvoter can take its place. The remaining voters must be a quorum.
-//   - If there are too few voters, the nonvoter with the highest applied index is promoted. It must have been healthy for
-//     stableFor.
+//   - A nonvoter is promoted if there are too few voters, or if that spreads the voters better over the zones. Then there is one
+//     too many, in another zone.
+//   - A nonvoter is removed if it was silent for removeAfter. So a silent voter goes only after another has got its vote.
 //
 // So a dead voter is demoted before a nonvoter is promoted in its place: the other way round, more voters would have to run in
 // between. It remains a server, and can be promoted again when it is back. Members that are not servers yet are handled by admit.
@@ -73,8 +76,17 @@ func (v *clusterView) plan() change {
 	if c := v.planDemotion(voters, dead); c.kind != none {
 		return c
 	}
-	if id, address := v.nextVoter(); id != "" && len(voters) < v.voters {
+	switch id, address := v.nextVoter(voters); {
+	case id != "" && len(voters) < v.voters:
 		return change{addVoter, id, address, "the cluster keeps more voters than it has", EventVoterPromoted}
+	case id != "" && len(voters) == v.voters && v.spreadsBetter(id, voters):
+		return change{addVoter, id, address, "its zone has too few voters", EventVoterPromoted}
+	}
+	for _, s := range v.servers {
+		id := string(s.ID)
+		if _, there := v.alive[id]; !there && s.Suffrage != raft.Voter && v.removeAfter > 0 && v.state(id).silentFor() >= v.removeAfter {
+			return change{kind: remove, id: id, why: fmt.Sprintf("it was silent for %v", v.removeAfter)}
+		}
 	}
 	return change{}
 }
@@ -87,7 +99,7 @@ func (v *clusterView) voterIDs() (voters, dead []string) {
 		}
 		id := string(s.ID)
 		voters = append(voters, id)
-		if state := v.state(id); id != v.self && !state.answersNow() && time.Since(state.lastAnswer) >= v.deadAfter {
+		if id != v.self && v.state(id).silentFor() >= v.deadAfter {
 			dead = append(dead, id)
 		}
 	}
@@ -99,7 +111,7 @@ func (v *clusterView) voterIDs() (voters, dead []string) {
 func (v *clusterView) planDemotion(voters, dead []string) change {
 	c := change{kind: demote}
 	tooMany := len(voters) > v.voters
-	spare, _ := v.nextVoter()
+	spare, _ := v.nextVoter(voters)
 	switch nonvoter := slices.IndexFunc(voters, func(id string) bool { return v.alive[id].Nonvoter }); {
 	case len(dead) > 0 && (tooMany || spare != "" && len(voters) == v.voters):
 		c.id, c.why, c.event = dead[0], fmt.Sprintf("it was silent for %v and is replaced", v.deadAfter), EventVoterReplaced
@@ -116,12 +128,14 @@ func (v *clusterView) planDemotion(voters, dead []string) change {
 	return c
 }
 
-// leastUseful returns a voter that does not answer, or else the last one. It never returns the leader.
+// leastUseful returns a voter that does not answer, or else the last one of the zone with the most voters.
+// It never returns the leader.
 func (v *clusterView) leastUseful(voters []string) string {
 	others := slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return id == v.self })
 	if silent := slices.IndexFunc(others, func(id string) bool { return !v.state(id).answersNow() }); silent >= 0 {
 		return others[silent]
 	}
+	slices.SortStableFunc(others, func(a, b string) int { return v.inZoneOf(a, voters) - v.inZoneOf(b, voters) })
 	return others[len(others)-1]
 }
 
@@ -133,8 +147,9 @@ func (v *clusterView) quorumWithout(voters []string, out string) bool {
 	return len(answering) >= (len(voters)-1)/2+1
 }
 
-// nextVoter returns the nonvoter to promote next, or "" if there is none.
-func (v *clusterView) nextVoter() (id, address string) {
+// nextVoter returns the nonvoter to promote next, or "" if there is none. It must have been healthy for stableFor. The zone
+// with the fewest voters comes first, and then the highest applied index.
+func (v *clusterView) nextVoter(voters []string) (id, address string) {
 	best := uint64(0)
 	for _, s := range v.servers {
 		m, there := v.alive[string(s.ID)]
@@ -145,7 +160,8 @@ func (v *clusterView) nextVoter() (id, address string) {
 		if age(server.healthySince) < v.stableFor || !server.answersNow() || server.wrongTables != "" || server.status.Leaving {
 			continue
 		}
-		if id == "" || server.status.AppliedIndex > best {
+		fewer := v.inZoneOf(id, voters) - v.inZoneOf(string(s.ID), voters)
+		if id == "" || fewer > 0 || fewer == 0 && server.status.AppliedIndex > best {
 			id, address, best = string(s.ID), string(s.Address), server.status.AppliedIndex
 		}
 	}

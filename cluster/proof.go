@@ -91,7 +91,7 @@ func (l *leader) takeIdleServers() map[string]*serverHealth {
 	idle := map[string]*serverHealth{}
 	for _, id := range ids {
 		if l.health[id] == nil {
-			l.health[id] = &serverHealth{lastAnswer: time.Now()}
+			l.health[id] = l.newHealth(id)
 		}
 		if s := l.health[id]; !s.beingAsked {
 			s.beingAsked, idle[id] = true, s

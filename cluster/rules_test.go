@@ -51,6 +51,7 @@ func viewOf(voters int, servers ...aServer) *clusterView {
 		v.alive[id], states[id] = member, state
 	}
 	v.state = func(id string) serverHealth { return states[id] }
+	v.zone = func(string) string { return "" }
 	return v
 }
 

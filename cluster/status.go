@@ -84,7 +84,6 @@ func (n *Node) Status() Status {
 
 // addServers sets the fields of s that depend on the servers of the cluster.
 func (n *Node) addServers(s *Status) {
-	mayVote := 0
 	for _, id := range n.peers.servers() {
 		server, _ := n.raft.server(id)
 		votes := server.Suffrage == raft.Voter
@@ -99,14 +98,12 @@ func (n *Node) addServers(s *Status) {
 		}
 		if taken := s.TableMemory.Taken; !votes && m.TooSmallFor(taken) {
 			s.TooSmall = append(s.TooSmall, TableMemory{taken, m.MaxBytes, nameOf(id)})
-		} else if votes || alive && !m.Nonvoter {
-			mayVote++
 		}
 		if id == n.id {
 			s.Role = strings.ToLower(server.Suffrage.String()) // RoleVoter or RoleNonvoter
 		}
 	}
-	s.VotersWanted = min(n.cfg.Voters, mayVote)
+	s.VotersWanted = min(n.peers.votersToKeep(), len(n.peers.mayVote()))
 }
 
 // Values of Member.Role and Member.Alive.
@@ -127,6 +124,7 @@ type Member struct {
 	Alive        string `json:"alive"` // Alive or Failed
 	Version      string `json:"version"`
 	AppliedIndex uint64 `json:"applied_index"` // 0 when the member did not answer
+	Zone         string `json:"zone,omitempty"`
 	Fault        string `json:"fault,omitempty"`
 }
 
@@ -143,7 +141,7 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	for _, id := range n.peers.servers(toAsk...) {
 		server, isServer := n.raft.server(id)
 		m := Member{Name: nameOf(id), ID: id, Address: cmp.Or(alive[id].Address, n.peers.address(id)), Role: RoleNonvoter,
-			Leader: id == n.raft.leaderID(), Alive: Failed, Version: alive[id].Version,
+			Leader: id == n.raft.leaderID(), Alive: Failed, Version: alive[id].Version, Zone: n.peers.zone(id),
 			AppliedIndex: answers[id].value.AppliedIndex, Fault: n.report.Load().Faults[id]}
 		if isServer && server.Suffrage == raft.Voter {
 			m.Role = RoleVoter

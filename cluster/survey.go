@@ -106,8 +106,9 @@ func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 // stopNode stops this node because of a conflict.
 func (s *survey) stopNode(conflict error) {
 	switch {
-	case errors.Is(conflict, errAdmissionLost):
-		if err := s.lookups.discardAndRestart(conflict.Error()); err != nil {
+	case errors.Is(conflict, errAdmissionLost), errors.Is(conflict, errRemoved) && s.cfg.Rejoin:
+		reason := cmp.Or(errors.Unwrap(conflict), conflict) // without the advice
+		if err := s.lookups.discardAndRestart(reason.Error()); err != nil {
 			s.fail(err)
 		}
 		return
@@ -137,14 +138,14 @@ func (s *survey) remember(leader string, answers map[string]peerStatus) {
 
 // storeReport takes the report of the leader from the answers. If the leader does not answer, that is a fault too.
 func (s *survey) storeReport(answers map[string]peerStatus) {
-	found := report{AllWatched: s.report.Load().AllWatched}
+	found := report{AllWatched: s.report.Load().AllWatched, Silent: s.report.Load().Silent}
 	for id, a := range answers {
 		if len(a.Servers) > 0 && !s.peers.excludes(id) {
 			found, s.reporter = a.report, id
 		}
 	}
 	if s.isLeaderSilent() {
-		found.Faults = map[string]string{s.id: describeLeaderSilence(s.id)}
+		found.Faults, found.Silent = map[string]string{s.id: describeLeaderSilence(s.id)}, nil
 	}
 	s.report.Store(&found)
 }

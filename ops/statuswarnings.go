@@ -11,8 +11,8 @@ import (
 	"postraft/dict"
 )
 
-// AskedReason is the reason for which a node discards its data when an operator has asked for it.
-const AskedReason = "asked for with --reset"
+// AskedWith begins the reason for which a node discards its data when an operator has asked for it.
+const AskedWith = "asked for with "
 
 // strangerWarningTime is how long the warnings mention a refused connection.
 const strangerWarningTime = 5 * time.Minute
@@ -32,7 +32,7 @@ func nodeWarnings(s cluster.Status) []string {
 	if s.Disk != nil {
 		warn("%v", s.Disk)
 	}
-	if s.Discarded != "" && s.Discarded != AskedReason && time.Since(s.Started) < dict.Day {
+	if s.Discarded != "" && !strings.HasPrefix(s.Discarded, AskedWith) && time.Since(s.Started) < dict.Day {
 		warn("at %s this node discarded its data, to take all tables from the cluster again: %s",
 			s.Started.Format(time.DateTime), s.Discarded)
 	}
@@ -56,7 +56,11 @@ func nodeWarnings(s cluster.Status) []string {
 
 // votersWarning says why the cluster tolerates fewer failures than it could. It is "" if there is no such reason.
 func votersWarning(s cluster.Status) string {
+	silent := slices.DeleteFunc(slices.Clone(s.Voters), func(name string) bool { return !slices.Contains(s.Failed, name) })
 	switch voters := len(s.Voters); {
+	case len(silent) > 0 && voters-len(silent) == voters/2+1:
+		return fmt.Sprintf("one more failure stops all changes: only %d of %d voters answer; start %s again, or run for each one that "+
+			"will not come back: postraft remove NAME", voters-len(silent), voters, strings.Join(silent, ", "))
 	case voters < s.VotersWanted:
 		return fmt.Sprintf("%d voters, %d are wanted: the cluster waits for a healthy nonvoter to promote", voters, s.VotersWanted)
 	case voters == 2:

@@ -6,24 +6,18 @@ package gossip
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log"
 	"log/slog"
 	"maps"
 	"net"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
-
-	"postraft/dict/private"
 )
 
 // DefaultPort is the gossip port of addresses without a port.
@@ -43,6 +37,7 @@ type Meta struct {
 	Formed   bool   `json:"f,omitempty"` // the member belongs to a cluster
 	Nonvoter bool   `json:"n,omitempty"` // the member must not vote
 	MaxBytes int64  `json:"m,omitempty"` // limit of its table memory
+	Zone     string `json:"z,omitempty"`
 }
 
 // TooSmallFor reports whether tables of this size are beyond the member's limit.
@@ -66,11 +61,12 @@ type Config struct {
 	Bind      string   // HOST:PORT; port 0 chooses one
 	Advertise net.IP   // address at which other members reach this one's gossip
 	Keys      [][]byte // encryption keys; the first one is used for sending
-	Join      []string // HOST or HOST:PORT; contacted again and again while this member is alone
+	Join      []string // see Resolve; contacted again and again while this member is alone or has no leader
 	KnownFile string   // keeps the addresses of the other members for the next start
 
 	Self     func() Meta              // returns what this member tells the others about itself
 	Servers  func() []string          // returns the ids of the cluster's servers; missing ones are contacted again and again
+	Led      func() bool              // reports whether this member knows a leader
 	Answers  func(id string) bool     // reports whether a member answers at its TCP port, as far as is known
 	Changed  func(what, id string)    // called when a member has joined or gone
 	Conflict func(id, address string) // called when two agents use the same id; address is the TCP port of one of them
@@ -241,103 +237,4 @@ func (m *Members) onChange(what string, n *memberlist.Node, encoded []byte) {
 	case m.changes <- struct{}{}:
 	default:
 	}
-}
-
-// rejoinEvery is how often missing members are contacted. Memberlist forgets dead members. Without this, the two sides of a
-// long network partition would not find each other again.
-const rejoinEvery = 5 * time.Second
-
-// enoughKnown is how many saved addresses suffice to find the cluster again. Further changes wait for the next round of Run.
-const enoughKnown = 8
-
-// Run contacts missing members, and those in Config.Join while this member is alone. It saves the addresses of the others for
-// the next start. It returns when ctx ends.
-func (m *Members) Run(ctx context.Context) {
-	known, err := ReadKnown(m.cfg.KnownFile)
-	if err != nil {
-		m.cfg.Logger.Warn("known members not read", "err", err)
-	}
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, rejoinEvery) {
-		m.update(known)
-		away := maps.Clone(known)
-		maps.DeleteFunc(away, func(id, _ string) bool { member, _ := m.Member(id); return !member.heardSince.IsZero() })
-		missing := slices.Collect(maps.Values(away))
-		alone := len(m.Alive()) < 2
-		if alone {
-			missing = append(missing, m.cfg.Join...)
-		}
-		err := m.Join(missing)
-		if err != nil && alone && len(m.cfg.Servers()) == 0 && pause == rejoinEvery { // others may start a little later
-			m.cfg.Logger.Warn("no member to join answers yet: they have to run, be at this address and have the same secret",
-				"join", strings.Join(missing, ","), "err", err)
-		}
-		changes := m.changes
-		if len(known) >= enoughKnown {
-			changes = nil
-		}
-		select {
-		case <-time.After(pause):
-		case <-changes:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// update adds the addresses of alive members to known, removes those that are not servers if there are any servers, and saves
-// the result.
-func (m *Members) update(known map[string]string) {
-	for id, member := range m.Alive() {
-		known[id] = member.Gossip
-	}
-	servers := m.cfg.Servers()
-	maps.DeleteFunc(known, func(id, _ string) bool {
-		return id == m.cfg.ID || len(servers) > 0 && !slices.Contains(servers, id)
-	})
-	if len(known) == 0 {
-		return
-	}
-	b, _ := json.Marshal(known) // cannot fail
-	if err := private.WriteFile(m.cfg.KnownFile, b); err != nil {
-		m.cfg.Logger.Warn("known members not written", "err", err)
-	}
-}
-
-// ReadKnown returns the gossip addresses that a member knew when it stopped, by id. So a member that once joined by command
-// finds its cluster again without Config.Join.
-func ReadKnown(file string) (map[string]string, error) {
-	known := map[string]string{}
-	b, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return known, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &known)
-	}
-	return known, err
-}
-
-// Join contacts the gossip of the members at these addresses, HOST or HOST:PORT. One answer is enough. A host that is silent
-// takes joinTimeout. Join resolves names itself, because memberlist asks the first name server before /etc/hosts.
-func (m *Members) Join(addresses []string) error {
-	var failed error
-	reached := 0
-	for _, a := range addresses {
-		host, port, err := net.SplitHostPort(a)
-		if err != nil {
-			host, port = strings.Trim(a, "[]"), DefaultPort
-		}
-		ips, err := net.DefaultResolver.LookupHost(m.port.ctx, host)
-		failed = errors.Join(failed, err)
-		for _, ip := range ips {
-			if target := net.JoinHostPort(ip, port); target != m.address {
-				n, err := m.list.Join([]string{target})
-				reached, failed = reached+n, errors.Join(failed, errors.Unwrap(err)) // without "1 error occurred"
-			}
-		}
-	}
-	if reached == 0 && failed != nil {
-		return errors.New(strings.ReplaceAll(failed.Error(), "\n", "; "))
-	}
-	return nil
 }

@@ -25,6 +25,7 @@ func start(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) (
 		KnownFile: filepath.Join(dir, id),
 		Self:      func() gossip.Meta { return gossip.Meta{Address: id + ":1", Expect: int(expect.Load())} },
 		Servers:   func() []string { return []string{"a", "b"} },
+		Led:       func() bool { return true },
 		Answers:   func(string) bool { return false },
 		Changed:   func(string, string) {},
 		Conflict:  func(string, string) {},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,13 +34,17 @@ func (a *app) membersCmd() *cobra.Command {
 
 func (a *app) printMembers(members []cluster.Member) error {
 	rows := [][]any{{"NAME", "ROLE", "LEADER", "ALIVE", "APPLIED", "ADDRESS", "VERSION", "ID"}}
+	if slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Zone != "" }) {
+		rows[0] = append(rows[0], "ZONE")
+	}
 	var warnings strings.Builder
 	for _, m := range members {
 		leader := ""
 		if m.Leader {
 			leader = "leader"
 		}
-		rows = append(rows, []any{m.Name, m.Role, leader, m.Alive, m.AppliedIndex, m.Address, m.Version, m.ID})
+		row := []any{m.Name, m.Role, leader, m.Alive, m.AppliedIndex, m.Address, m.Version, m.ID, m.Zone}
+		rows = append(rows, row[:len(rows[0])])
 		if m.Fault != "" {
 			fmt.Fprintf(&warnings, "WARNING: %s\n", m.Fault)
 		}

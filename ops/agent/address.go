@@ -111,10 +111,9 @@ func lookup(ctx context.Context, host string) ([]net.IP, error) {
 func findAddress(ctx context.Context, c *cluster.Config) (net.IP, error) {
 	var targets []string
 	for _, member := range c.Join {
-		ips, _ := lookup(ctx, hostOf(member))
-		for _, ip := range ips {
-			targets = append(targets, net.JoinHostPort(ip.String(), gossip.DefaultPort))
-		}
+		found, _ := gossip.Resolve(ctx, member)
+		slices.SortStableFunc(found, func(a, b string) int { return strings.Count(a, "[") - strings.Count(b, "[") }) // IPv4 first, see lookup
+		targets = append(targets, found...)
 	}
 	known, _ := gossip.ReadKnown(store.Dir(c.DataDir).Path(store.KnownMembers))
 	targets = append(targets, slices.Sorted(maps.Values(known))...)

@@ -103,7 +103,7 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
 	if s.reset {
-		if err := store.Dir(s.Node.DataDir).Discard(ops.AskedReason); err != nil {
+		if err := store.Dir(s.Node.DataDir).Discard(ops.AskedWith + "--reset"); err != nil {
 			return configError("%v", err)
 		}
 	}
@@ -141,7 +141,7 @@ func (g *agent) run(ctx context.Context, hup <-chan os.Signal) error {
 		g.notify("STOPPING=1")
 		signal.Reset(os.Interrupt, syscall.SIGTERM) // a second signal ends the process at once
 	}
-	g.stop(stopServing)
+	g.stop(stopServing, g.settings.leaveOnStop && ctx.Err() != nil)
 	return err
 }
 
@@ -312,8 +312,8 @@ func (g *agent) reload(ctx context.Context) error {
 // stop ends all tasks and the node. The order keeps requests from failing:
 //  1. Transfer leadership, while lookups are still answered.
 //  2. Stop serving; running writes are answered first.
-//  3. Close the node.
-func (g *agent) stop(stopServing func()) {
+//  3. Leave the cluster, if leave is set, and close the node.
+func (g *agent) stop(stopServing func(), leave bool) {
 	done := make(chan struct{})
 	go func() { // the select below waits for it; if it takes too long, the process exits
 		defer close(done)
@@ -325,6 +325,9 @@ func (g *agent) stop(stopServing func()) {
 			g.log.Warn("requests of operators were interrupted", "err", err)
 		}
 		withTimeout(200*time.Millisecond, g.web.Shutdown)
+		if leave {
+			g.leaveCluster()
+		}
 		closing := time.AfterFunc(time.Second, func() { withTimeout(time.Second, g.node.Close) }) // ends writes that wait for a leader
 		g.tasks.Wait()
 		closing.Stop()

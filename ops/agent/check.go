@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
+	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
@@ -188,7 +189,7 @@ func (r *Report) checkAddresses(ctx context.Context) {
 	}
 	for _, member := range node.Join {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		if _, err := net.DefaultResolver.LookupHost(ctx, hostOf(member)); err != nil {
+		if _, err := gossip.Resolve(ctx, member); err != nil {
 			r.warn("join: no address of %s now: %v", hostOf(member), err)
 		}
 		cancel()

@@ -72,7 +72,8 @@ func (s *Settings) Load(environ []string) error {
 	if s.Node.MaxTableBytes == 0 {
 		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
 	}
-	if s.Node.Name == "" {
+	s.Node.Rejoin = s.leaveOnStop || s.Node.RemoveAfter > 0
+	if s.keepName(); s.Node.Name == "" {
 		errs = append(errs, configError("this host has no name; choose one with --name"))
 	}
 	_, err := s.proxyAliases()

@@ -25,10 +25,11 @@ type Settings struct {
 	Node        cluster.Config // as far as there are settings
 	CheckConfig bool
 
-	config     string
-	runDir     string
-	secretFile string
-	reset      bool
+	config      string
+	runDir      string
+	secretFile  string
+	reset       bool
+	leaveOnStop bool
 
 	snapshotDir   string
 	snapshotEvery time.Duration
@@ -135,11 +136,14 @@ func NewSettings() *Settings {
 	add(f, &n.Gossip, "gossip", "ADDR:PORT", "0.0.0.0:7951", text(checkAddress), "memberlist, TCP and UDP, encrypted")
 	add(f, &n.Advertise, "advertise", "ADDR", "", text(checkHost),
 		"address the other nodes use (default the one from which this host reaches the join hosts)")
-	addList(f, &n.Join, "join", "HOST[:PORT]", text(), "gossip address of any member, retried until it works")
+	addList(f, &n.Join, "join", "HOST[:PORT]", text(), "gossip address of any member, or an SRV name; retried until it works")
 	add(f, &n.BootstrapExpect, "bootstrap-expect", "N", "0", number(0),
 		"form a new cluster once `N` such nodes see each other; 1 forms it alone")
 	flag(&n.Nonvoter, "nonvoter", "a read replica: never votes")
 	add(f, &n.Voters, "voters", "N", "5", number(1), "how many voters the cluster keeps")
+	add(f, &n.Zone, "zone", "NAME", "", text(checkZone), "where this relay is; the voters are spread over the zones")
+	add(f, &n.RemoveAfter, "remove-after", "DURATION", "never", parseRemoveAfter, "a member that is silent for so long is removed")
+	flag(&s.leaveOnStop, "leave-on-stop", "leave the cluster at SIGTERM, as a container does whose disk ends with it")
 	add(f, &s.secretFile, "secret-file", "FILE", "/etc/postraft/secret", text(notEmpty), "the cluster secret (postraft keygen)")
 	add(f, &n.Certificates.Cert, "tls-cert", "FILE", "", text(),
 		"the operator's certificate for this node, needed besides the secret; with --tls-key and --tls-ca")

@@ -1,0 +1,94 @@
+package cluster_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+)
+
+// wantServers returns a check that the leader has these servers.
+func wantServers(c *clustertest.Cluster, names ...string) func() error {
+	return func() error {
+		s := c.Leader().Status()
+		if got := slices.Sorted(slices.Values(append(s.Alive, s.Failed...))); !slices.Equal(got, names) {
+			return fmt.Errorf("servers %v", got)
+		}
+		return nil
+	}
+}
+
+// TestNode_RemoveAfter ensures that a silent nonvoter is removed, although no leader lasts that long. A silent voter must stay
+// until another node has its vote. A removed node that comes back joins anew.
+func TestNode_RemoveAfter(t *testing.T) {
+	t.Parallel()
+	edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
+	c := clustertest.NewWith(t, 4, edit)
+	c.Leader().Create("t")
+	c.Leader().Put("t", "k", "v")
+	c.Nodes[2].Kill()
+	c.Nodes[3].Kill()
+	elected := time.Now()
+	c.Eventually("the nonvoter is removed", func() error {
+		if time.Since(elected) > 3*time.Second {
+			c.Leader().TransferLeader(t.Context(), "")
+			elected = time.Now()
+		}
+		return wantServers(c, "n1", "n2", "n3")()
+	})
+	c.Eventually("the silent voter keeps its vote", wantVoters(c, 3, "n1", "n2", "n3"))
+	back := c.Nodes[3]
+	back.Start()
+	c.Eventually("the removed node starts again", func() error {
+		if err := back.Err(); !errors.Is(err, cluster.ErrRestart) {
+			return fmt.Errorf("its error is %v", err)
+		}
+		return nil
+	})
+	back.Start()
+	back.WaitReady()
+	back.Want("t", "k", "v")
+	c.Eventually("the silent voter is removed", wantServers(c, "n1", "n2", "n4"))
+	c.Eventually("three vote", wantVoters(c, 3))
+}
+
+// TestNode_LeaveKeepsMajority ensures that a voter cannot leave if the others could not go on without it.
+func TestNode_LeaveKeepsMajority(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 3)
+	followers := c.Followers()
+	followers[0].Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	defer cancel()
+	if err := followers[1].Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
+		t.Fatalf("leave: %v", err)
+	}
+	followers[1].Create("t")
+}
+
+// TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes go on without that zone.
+func TestNode_Zones(t *testing.T) {
+	t.Parallel()
+	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
+	west := c.Add(func(cfg *cluster.Config) { cfg.Zone = "west" })
+	c.Add(func(cfg *cluster.Config) { cfg.Zone = "north" })
+	c.Add(func(cfg *cluster.Config) { cfg.Zone, cfg.Nonvoter = "home", true })
+	c.Eventually("each zone has one vote", func() error {
+		if s := west.Status(); len(s.Voters) != 3 || !slices.Equal(s.Voters[1:], []string{"n4", "n5"}) || s.VotersWanted != 3 {
+			return fmt.Errorf("voters %v, %d wanted", s.Voters, s.VotersWanted)
+		}
+		return nil
+	})
+	if m := mustMembers(t, west)[0]; m.Zone != "east" {
+		t.Errorf("%+v", m)
+	}
+	for _, n := range c.Nodes[:3] {
+		n.Kill()
+	}
+	west.Create("t")
+}
