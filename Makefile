@@ -26,7 +26,7 @@ DURATION    ?= 1h
 SEED        ?=
 BENCH       ?=
 
-.PHONY: help build packages packages-check cross run test vet lint unit installation testdata postfix bench chaos fuzz install clean
+.PHONY: help build packages packages-check cross run test vet lint unit installation testdata postfix bench chaos growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
@@ -36,6 +36,7 @@ help:
 	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
 	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
+	@echo 'growth   25, 50 and 100 agents, 20 ms apart: forming, an import, a killed leader, a restart of half'
 	@echo 'fuzz     each fuzz target for FUZZTIME (default 60s)'
 	@echo 'install  into DESTDIR and PREFIX (default /usr/local)'
 
@@ -96,6 +97,9 @@ bench: build
 # See cmd/chaos/doc.go for the other settings.
 chaos:
 	CHAOS_DURATION=$(DURATION) CHAOS_SEED=$(SEED) $(GO) test -v -count=1 -timeout 0 -run '^TestCluster_KeepsItsPromises$$' ./cmd/chaos
+
+growth:
+	$(GO) test -v -timeout 0 -run '^$$' -bench Growth -benchtime 1x ./cmd/chaos
 
 fuzz:
 	@set -e; for pkg in $$($(GO) list ./...); do \

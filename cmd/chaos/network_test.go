@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
+	"sort"
 	"sync"
 	"syscall"
 	"time"
@@ -72,6 +74,7 @@ func (n *network) close() {
 // forward forwards the packets of one node until its device is closed.
 func (n *network) forward(from int) {
 	buf := make([]byte, 64<<10)
+	var delayed delayLine
 	for {
 		size, err := n.taps[from].Read(buf)
 		if errors.Is(err, os.ErrClosed) {
@@ -91,10 +94,35 @@ func (n *network) forward(from int) {
 		case wait <= 0:
 			n.taps[to].Write(packet) // an error means that the packet is lost, as on a real network
 		default:
-			late := append([]byte(nil), packet...)
-			time.AfterFunc(wait, func() { n.taps[to].Write(late) })
+			delayed.add(wait, n.taps[to], packet)
 		}
 	}
+}
+
+// A delayLine delivers packets in the order in which they are due. Timers alone would mix up those that are due together.
+type delayLine struct {
+	mu      sync.Mutex
+	packets []latePacket // the earliest first
+}
+
+type latePacket struct {
+	due  time.Time
+	to   *os.File
+	data []byte
+}
+
+func (d *delayLine) add(wait time.Duration, to *os.File, packet []byte) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := latePacket{time.Now().Add(wait), to, slices.Clone(packet)}
+	d.packets = slices.Insert(d.packets, sort.Search(len(d.packets), func(i int) bool { return d.packets[i].due.After(p.due) }), p)
+	time.AfterFunc(wait, func() {
+		d.mu.Lock()
+		first := d.packets[0]
+		d.packets = d.packets[1:]
+		first.to.Write(first.data)
+		d.mu.Unlock()
+	})
 }
 
 // decide returns how long a packet has to wait on a link, or that it is lost.

@@ -123,7 +123,7 @@ func (s *site) configure(t *testing.T, namespaces bool) {
 }
 
 // build builds the agent, unless CHAOS_BINARY names one. It returns the path.
-func build(ctx context.Context, t *testing.T, dir string, clocks bool) string {
+func build(ctx context.Context, t testing.TB, dir string, clocks bool) string {
 	t.Helper()
 	if path := os.Getenv("CHAOS_BINARY"); path != "" {
 		return path

@@ -26,8 +26,8 @@ func ownNames(t *testing.T, hosts string) {
 	}
 }
 
-// serveNames runs a name server on the host that the test has entered. It gives every name this address.
-func serveNames(t *testing.T, address [4]byte) {
+// serveRecords runs a name server on the host that the test has entered. It answers each question with one record.
+func serveRecords(t *testing.T, record func(dnsmessage.Question) dnsmessage.ResourceBody) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:53")
 	if err != nil {
@@ -41,7 +41,7 @@ func serveNames(t *testing.T, address [4]byte) {
 			query := make([]byte, 512)
 			if n, _ := conn.Read(query); n > 2 && m.Unpack(query[2:n]) == nil {
 				m.Response, m.Authoritative = true, true
-				m.Answers = []dnsmessage.Resource{{Body: &dnsmessage.AResource{A: address},
+				m.Answers = []dnsmessage.Resource{{Body: record(m.Questions[0]),
 					Header: dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET}}}
 				reply, _ := m.Pack()
 				conn.Write(append([]byte{0, byte(len(reply))}, reply...))
@@ -62,7 +62,9 @@ func TestAgent_JoinByName(t *testing.T) {
 	enter(t, "n1")
 	addressAgent(t, "n1", secret, "--bootstrap-expect", "1")
 	enter(t, "n2")
-	serveNames(t, [4]byte{198, 51, 100, 1})
+	serveRecords(t, func(dnsmessage.Question) dnsmessage.ResourceBody {
+		return &dnsmessage.AResource{A: [4]byte{198, 51, 100, 1}}
+	})
 	second, _ := addressAgent(t, "n2", secret, "--join", "mx1.example.com")
 	second.fails(exitTempFail, []string{"198.51.100.1:7951"}, "join", "only-in-dns.example.com")
 }

@@ -1,0 +1,95 @@
+package chaos
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/ops"
+	"postraft/ops/tables"
+)
+
+// BenchmarkGrowth shows what a site notices as it grows, with round trips of 20 ms between all relays. For each step it logs the
+// time, and the processor time of all agents. "make growth" runs it.
+func BenchmarkGrowth(b *testing.B) {
+	for _, relays := range []int{25, 50, 100} {
+		b.Run(fmt.Sprint(relays), func(b *testing.B) { grow(b, relays) })
+	}
+}
+
+func grow(b *testing.B, relays int) {
+	f, ctx := newFleet(b, relays), b.Context()
+	f.network.change(func(int, int) bool { return true }, func(r *rule) { r.delay = 10 * time.Millisecond })
+	var nodes []*node
+	status := func() ops.Status {
+		s, err := nodes[relays-1].admin(time.Minute).Status(ctx)
+		f.must(err)
+		return s
+	}
+	step := func(name string, do func()) {
+		began, before := time.Now(), processorTime(nodes)
+		do()
+		took, used := time.Since(began), processorTime(nodes)-before
+		b.Logf("%-28s %6.2f s, processor %6.2f s, term %d", name, took.Seconds(), used.Seconds(), status().Term)
+		f.await("all are alive", nodes, whole(relays))
+	}
+	step("forming", func() {
+		for range relays {
+			nodes = append(nodes, f.add())
+		}
+		f.await("all are ready", nodes)
+	})
+	step("the next 30 s", func() { time.Sleep(30 * time.Second) })
+	step("10 s without work", func() { time.Sleep(10 * time.Second) })
+	admin := nodes[relays-1].admin(time.Minute)
+	applied := func(s ops.Status) bool { return s.AppliedIndex >= admin.Index() }
+	step("import of 100,000 lines", func() {
+		_, err := admin.Import(ctx, "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
+			for i := 0; i < 100_000 && yield(fmt.Appendf(nil, "user%06d@example.com", i), fmt.Appendf(nil, "box%d@example.org", i)); i++ {
+			}
+		})
+		f.must(err)
+		f.await("all have the table", nodes, applied)
+	})
+	name := status().Leader
+	leader := nodes[slices.IndexFunc(nodes, func(n *node) bool { return n.name == name })]
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n == leader })
+	admin = others[relays-2].admin(time.Minute)
+	step("killed leader, a write on all", func() {
+		f.must(leader.kill())
+		f.must(admin.Put(ctx, "t", []byte("k"), []byte("1"), false))
+		f.await("all have the write", others, applied)
+		f.must(leader.start())
+	})
+	step("half killed and started", func() {
+		for i := 0; i < relays; i += 2 {
+			f.must(nodes[i].kill())
+		}
+		for _, n := range nodes {
+			f.must(n.start())
+		}
+		f.await("all are ready", nodes)
+		f.must(admin.Put(ctx, "t", []byte("k"), []byte("2"), false))
+		f.await("all have the write", nodes, applied)
+	})
+}
+
+// processorTime returns what the running agents have used, and all ended children of this process.
+func processorTime(nodes []*node) time.Duration {
+	var ended syscall.Rusage
+	syscall.Getrusage(syscall.RUSAGE_CHILDREN, &ended)
+	sum := time.Duration(ended.Utime.Nano() + ended.Stime.Nano())
+	for _, n := range nodes {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.running().cmd.Process.Pid))
+		for _, field := range strings.Fields(string(stat))[13:15] { // utime and stime, see proc(5)
+			ticks, _ := strconv.Atoi(field)
+			sum += time.Duration(ticks) * 10 * time.Millisecond
+		}
+	}
+	return sum
+}
