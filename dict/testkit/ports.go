@@ -56,6 +56,9 @@ func reservePort(t testing.TB, dir string, port int) bool {
 	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
 		return false
 	}
+	// A child that another test forks now would keep the sockets open until it has started its program.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	at := fmt.Sprintf("127.0.0.1:%d", port)
 	ln, err := net.Listen("tcp", at)
 	if err != nil {

@@ -14,19 +14,20 @@ const Patience = 3 * time.Minute
 // slower.
 const Busy = 4
 
-// Eventually waits until check returns nil, and fails the test with its last error after Patience.
+// Eventually waits until check returns nil, and fails the test with its last error after Patience. The pauses between checks
+// grow to 100 ms, because a check that runs a command costs more than what it waits for.
 func Eventually(t testing.TB, what string, check func() error) {
 	t.Helper()
-	deadline := time.Now().Add(Patience)
+	began := time.Now()
 	for {
 		err := check()
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
+		if time.Since(began) > Patience {
 			t.Fatalf("not so after %v: %s: %v", Patience, what, err)
 		}
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(min(5*time.Millisecond+time.Since(began)/4, 100*time.Millisecond))
 	}
 }
 
