@@ -36,6 +36,10 @@ func mountDev(dir string) {
 	for _, name := range devices {
 		must(unix.Mount(filepath.Join("/dev", name), filepath.Join(dir, name), "", unix.MS_BIND, ""))
 	}
+	if strings.HasPrefix(dir, "/dev/shm/") { // the other files of the test are there too
+		must(os.MkdirAll(filepath.Join(dir, "shm"), 0o755))
+		must(unix.Mount("/dev/shm", filepath.Join(dir, "shm"), "", unix.MS_BIND, ""))
+	}
 	must(unix.Mount(dir, "/dev", "", unix.MS_BIND|unix.MS_REC, ""))
 }
 
@@ -121,6 +125,7 @@ func startWithSyslog(t *testing.T, dir, dev string) *child {
 // TestSyslog_DevLog ensures that an agent with --syslog writes each line to /dev/log in the facility of mail, at its
 // level and under its name and pid, and nothing to standard error.
 func TestSyslog_DevLog(t *testing.T) {
+	t.Parallel()
 	dir, dev := ownDev(t)
 	said := newDevLog(t, filepath.Join(dev, "log"))
 	c := startWithSyslog(t, dir, dev)
@@ -152,6 +157,7 @@ func TestSyslog_DevLog(t *testing.T) {
 // TestSyslog_Missing ensures that an agent starts without syslog, logs to standard error meanwhile, and goes over to syslog as
 // soon as that runs.
 func TestSyslog_Missing(t *testing.T) {
+	t.Parallel()
 	dir, dev := ownDev(t)
 	c := startWithSyslog(t, dir, dev)
 	n := cli{t, filepath.Join(dir, "run")}

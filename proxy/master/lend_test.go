@@ -43,7 +43,7 @@ type host struct {
 func newHost(t *testing.T) *host {
 	needRoot(t)
 	h := &host{t: t, dir: t.TempDir()}
-	for dir := h.dir; dir != "/" && dir != "/tmp"; dir = filepath.Dir(dir) { // another user goes there
+	for _, dir := range []string{h.dir, filepath.Dir(h.dir)} { // another user goes there
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -205,7 +205,7 @@ func TestDropPrivileges(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(root, "beacon"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for dir := root; dir != "/" && dir != "/tmp"; dir = filepath.Dir(dir) {
+	for _, dir := range []string{root, filepath.Dir(root)} {
 		if err := os.Chmod(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
