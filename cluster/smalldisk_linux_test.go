@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/fsm"
 )
 
 // smallDisk returns a directory on a file system of its own, which has this many bytes. Only this process sees it.
@@ -48,17 +51,18 @@ func free(t *testing.T, dir string) int {
 // from the first.
 func TestSnapshot_NoRoom(t *testing.T) {
 	t.Parallel()
-	const mb, tables = 1 << 20, 40 << 20
+	const mb, longLog = 1 << 20, 40 << 20 // a node makes a snapshot to shorten such a log
+	tables := testkit.Size(6*mb, longLog)
 	// onFullDisk puts a node on a disk with room for the log, but not for the snapshot. makeRoom does what an operator does.
 	onFullDisk := func(log int) (edit func(*cluster.Config), makeRoom func()) {
-		disk := smallDisk(t, 7*tables) // for the log and three snapshots, each with the history
+		disk := smallDisk(t, longLog+6*tables) // for the log and three snapshots, each with the history
 		mail := filepath.Join(disk, "mail")
-		if err := os.WriteFile(mail, make([]byte, 13*tables/2-log), 0o600); err != nil {
+		if err := os.WriteFile(mail, make([]byte, longLog+11*tables/2-log), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return func(cfg *cluster.Config) { cfg.DataDir = filepath.Join(disk, cfg.Name) }, func() { os.Remove(mail) }
 	}
-	edit, makeRoom := onFullDisk(tables)
+	edit, makeRoom := onFullDisk(longLog)
 	c := clustertest.NewWith(t, 1, edit)
 	check := func(full *clustertest.Node, makeRoom func()) {
 		t.Helper()
@@ -94,6 +98,14 @@ func TestSnapshot_NoRoom(t *testing.T) {
 	value := strings.Repeat("v", 240_000)
 	for i := range tables / len(value) {
 		first.Put("t", fmt.Sprint(i), value)
+	}
+	for range (longLog - tables) / len(value) { // entries that take room only in the log
+		chunk := &fsm.StageChunk{Number: 2, Parts: []fsm.StagePart{{Blocks: [][]byte{[]byte(value)}}}}
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+		r, err := first.Apply(ctx, &fsm.Command{Body: chunk})
+		if cancel(); err != nil || r.Status != fsm.NoStage {
+			t.Fatalf("%+v, %v", r, err)
+		}
 	}
 	check(first, makeRoom)
 	c.Eventually("the log is cut, so that another node needs the snapshot", func() error {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm/packed"
 )
 
@@ -307,7 +308,7 @@ func caches(t testing.TB, steps int) *machine {
 // TestFSM_CachesEqual ensures that nodes which apply the same log hold the same, in whatever portions they get it,
 // and also where they begin with a snapshot of another one; and that they go on so.
 func TestFSM_CachesEqual(t *testing.T) {
-	m := caches(t, 3000)
+	m := caches(t, testkit.Size(1000, 3000))
 	one := New(Options{})
 	for rest := m.logs; len(rest) > 0; {
 		n := min(1+len(rest)%37, len(rest))

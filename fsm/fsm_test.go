@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
@@ -147,12 +149,18 @@ func TestFSM_Once(t *testing.T) {
 
 func blocksOf(t testing.TB, entries map[string]string) [][]byte {
 	t.Helper()
-	e := new(packed.Table).Edit()
-	for k, v := range entries {
-		e.Put([]byte(k), []byte(v))
+	table, err := packed.Build(func(yield func(k, v []byte) bool) {
+		for _, k := range slices.Sorted(maps.Keys(entries)) {
+			if !yield([]byte(k), []byte(entries[k])) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	var blocks [][]byte
-	for b := range e.Table().Blocks() {
+	for b := range table.Blocks() {
 		blocks = append(blocks, bytes.Clone(b))
 	}
 	return blocks

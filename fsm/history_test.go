@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm/packed"
 )
 
@@ -102,7 +103,7 @@ func TestHistory_Changes(t *testing.T) {
 	m.put("busy", "k", "right")
 	right := m.index
 	wrong := m.replace("busy", 1)
-	for i := range 100 {
+	for i := range testkit.Size(15, 100) { // five of them reach the limit
 		w := Write{}
 		for j := range 1000 {
 			w.Ops = append(w.Ops, Op{Table: "busy", Key: fmt.Appendf(nil, "key%d", j), Value: fmt.Append(nil, i)})
@@ -168,8 +169,8 @@ func TestHistory_True(t *testing.T) {
 	}
 	var was []map[string]string // by index
 	random := rand.New(rand.NewPCG(1, 2))
-	known := 0
-	for range 3000 {
+	known, steps := 0, testkit.Size(500, 3000)
+	for range steps {
 		name := names[random.IntN(len(names))]
 		if _, ok := m.f.State().Table(name); !ok {
 			m.create(name)
@@ -220,7 +221,7 @@ func TestHistory_True(t *testing.T) {
 			}
 		}
 	}
-	if known < 3000 || known > 27000 {
-		t.Errorf("%d of 30000 versions were known", known)
+	if known < steps || known > 9*steps {
+		t.Errorf("%d of %d versions were known", known, 10*steps)
 	}
 }

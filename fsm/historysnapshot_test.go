@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/dict/testkit"
 )
 
 // restarted returns an FSM with the limits of f that has only a raft snapshot of f.
@@ -55,7 +57,7 @@ func TestHistory_EqualOnAllNodes(t *testing.T) {
 		f.history.maxChanges, f.history.maxOlder = 20_000, 40_000
 	}
 	names, random := []string{"a", "b", "c"}, rand.New(rand.NewPCG(1, 2))
-	for range 100 {
+	for range testkit.Size(40, 100) {
 		for range 30 {
 			switch name, n := names[random.IntN(3)], random.IntN(30); n {
 			case 0:

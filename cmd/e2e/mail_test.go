@@ -247,6 +247,7 @@ func TestMail_PostmapWrites(t *testing.T) {
 // TestMail_AgentStopped ensures that clients whose agent ends or dies get RETRY within 3 s and an answer again soon after it
 // is back, and never "not found"; and that new clients of one that is stopped by a signal are told the same.
 func TestMail_AgentStopped(t *testing.T) {
+	t.Parallel()
 	nodes, p, _ := newMailHost(t, nil)
 	agent := nodes[0]
 	c := p.client("proxymap")

@@ -7,7 +7,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
+
+// pace is the pause of a busy client between two requests. Without it, the clients take all processors from the other tests.
+var pace = testkit.Size(5*time.Millisecond, 0)
 
 // steadily looks an alias up.
 func steadily(c *client) error {
@@ -35,7 +40,7 @@ func TestRestart_UnderTraffic(t *testing.T) {
 			c := p.client("proxymap")
 			c.patient = 30 * time.Second
 			defer c.close()
-			for !stop.Load() {
+			for ; !stop.Load(); time.Sleep(4 * pace) {
 				switch status, value, err := c.lookup("raft:virtual", "alias@alias.test"); {
 				case err == nil && status == ok && value == "box@relay.test":
 					found.Add(1)
@@ -48,16 +53,17 @@ func TestRestart_UnderTraffic(t *testing.T) {
 			}
 		})
 	}
+	enough := testkit.Size[int64](500, 5000)
 	goesOn := func(what string) {
 		t.Helper()
 		before, began := found.Load(), time.Now()
 		within(t, 15*time.Second, "lookups after "+what, func() error {
-			if n := found.Load() - before; n < 5000 {
+			if n := found.Load() - before; n < enough {
 				return fmt.Errorf("%d", n)
 			}
 			return nil
 		})
-		t.Logf("%s: 5000 lookups after %v, %d clients were told to try again later so far", what,
+		t.Logf("%s: %d lookups after %v, %d clients were told to try again later so far", what, enough,
 			time.Since(began).Round(time.Millisecond), later.Load())
 	}
 	goesOn("the start")
@@ -92,7 +98,7 @@ func TestRestart_Rolling(t *testing.T) {
 		work.Go(func() {
 			c := p.client("proxymap")
 			defer c.close()
-			for !stop.Load() {
+			for ; !stop.Load(); time.Sleep(pace) {
 				began := time.Now()
 				if err := steadily(c); err != nil {
 					t.Error(err)
@@ -113,6 +119,7 @@ func TestRestart_Rolling(t *testing.T) {
 			c := newClient(n.socket("proxywrite"))
 			defer c.close()
 			for k := 0; !stop.Load(); k++ {
+				time.Sleep(2 * pace)
 				turn := turns[i].Load()
 				if turn%2 == 1 {
 					c.close()

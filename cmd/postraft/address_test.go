@@ -76,6 +76,7 @@ const withDocker0 = "ip -n $host link add docker0 up type bridge; ip -n $host ad
 
 // TestAgent_Address ensures that three hosts form a cluster without settings for their addresses, of whatever kind these are.
 func TestAgent_Address(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct{ address, script string }{
 		"public":                {"203.0.113.%d", "cable; ip -n $host address add %s/24 dev eth0"},
 		"public beside docker0": {"203.0.113.%d", withDocker0 + "cable; ip -n $host address add %s/24 dev eth0"},
@@ -122,6 +123,7 @@ func TestAgent_Address(t *testing.T) {
 // TestCheckConfig_Address ensures that the address that the other nodes use is printed, that one which they cannot reach is an
 // error, and that an agent starts with another one if there is any.
 func TestCheckConfig_Address(t *testing.T) {
+	t.Parallel()
 	ownHosts(t)
 	hosts := filepath.Join(shortDir(t), "hosts")
 	const text = "127.0.0.1 localhost\n127.0.1.1 mx1.example.com\n203.0.113.2 mx2.example.com\n"
@@ -216,6 +218,7 @@ const startsAgain = "agent starts its node again"
 // it goes back to the address that leads to them. An address that goes and comes back, and one that the host never had, make no
 // node start again.
 func TestAgent_AddressChanges(t *testing.T) {
+	t.Parallel()
 	ownHosts(t)
 	secret := trust.NewSecret()
 	for i, host := range []string{"n1", "n2", "nat"} {
@@ -263,6 +266,7 @@ func TestAgent_AddressChanges(t *testing.T) {
 // TestAgent_WithoutDNS ensures that an agent starts while nobody knows the host name in advertise, with a warning, and takes the
 // address of that name once it is known.
 func TestAgent_WithoutDNS(t *testing.T) {
+	t.Parallel()
 	ownHosts(t)
 	dir := shortDir(t)
 	hosts, resolver := filepath.Join(dir, "hosts"), filepath.Join(dir, "resolv.conf")

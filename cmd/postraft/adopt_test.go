@@ -64,6 +64,7 @@ func has(t *testing.T, text string, words ...string) {
 // TestAdopt_Plan ensures that a plan is shown without an agent and changes nothing, and that what needs the agent
 // says so.
 func TestAdopt_Plan(t *testing.T) {
+	t.Parallel()
 	site := newSite(t)
 	c := cli{t, filepath.Join(t.TempDir(), "run")} // no agent was ever there
 	before, err := os.ReadDir(site)

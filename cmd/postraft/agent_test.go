@@ -176,6 +176,7 @@ func TestAgent_Refused(t *testing.T) {
 
 // TestStatus_Fields ensures that the fields that scripts rely on are there, and that the only voter cannot go.
 func TestStatus_Fields(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	n.ok("table", "create", "a")
 	s := n.object("status")

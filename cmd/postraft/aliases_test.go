@@ -15,6 +15,7 @@ import (
 // TestAliases_Served ensures that an agent answers for a table of an unchanged main.cf, shows so, and takes over
 // other aliases on SIGHUP.
 func TestAliases_Served(t *testing.T) {
+	t.Parallel()
 	dir := shortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)

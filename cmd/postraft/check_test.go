@@ -230,6 +230,7 @@ func TestCheckConfig_FreshHost(t *testing.T) {
 // TestSIGHUP_WhatChanges ensures that the log level, the approved tables and the secrets change at run time, and that
 // the agent names what waits for a restart.
 func TestSIGHUP_WhatChanges(t *testing.T) {
+	t.Parallel()
 	dir := shortDir(t)
 	conf, socket := filepath.Join(dir, "postraft.cf"), filepath.Join(dir, "proxymap")
 	first, second := trust.NewSecret(), trust.NewSecret()

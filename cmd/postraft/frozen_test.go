@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestAgent_Frozen ensures that an agent which was stopped for some seconds, as a virtual machine can be, does not say "not
@@ -25,7 +27,7 @@ func TestAgent_Frozen(t *testing.T) {
 	if frozen.object("status")["state"] == "leader" {
 		frozen = relays[2]
 	}
-	for _, key := range []string{"a", "b", "c"} {
+	for _, key := range []string{"a", "b", "c"}[:testkit.Size(2, 3)] {
 		var clients []*proxymap
 		for range 20 {
 			clients = append(clients, dialProxymap(t, filepath.Join(frozen.runDir, "proxymap")))

@@ -23,6 +23,7 @@ func numbered(from, to int) string {
 // TestImport_Guard ensures that no import empties a table, or takes out more than the table's setting allows, unless it is
 // forced; and that the agent's log tells of each import.
 func TestImport_Guard(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	refused := func(in, table string, numbers string, args ...string) {
 		t.Helper()
@@ -87,6 +88,7 @@ func TestImport_Guard(t *testing.T) {
 
 // TestImport_Rules ensures that rules are not taken for keys, on any way into a table of fixed keys.
 func TestImport_Rules(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "headers")
 	if err := os.WriteFile(path, []byte("/^Subject:.*win/ REJECT\n/^List-Id:/ DUNNO\n"), 0o644); err != nil {
 		t.Fatal(err)

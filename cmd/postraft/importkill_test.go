@@ -102,10 +102,15 @@ func (g *generations) next(all bool) {
 	}
 }
 
+// valueOf returns the value of a generation. Fewer entries have longer values, so that they still fill several chunks.
+func valueOf(generation int) string {
+	return fmt.Sprintf("mailbox of generation %0*d", testkit.Size(150, 1), generation)
+}
+
 func (g *generations) text() string {
 	var b strings.Builder
 	for i, n := range g.of {
-		fmt.Fprintf(&b, "user%06d@example.com\tmailbox of generation %d\n", i, n)
+		fmt.Fprintf(&b, "user%06d@example.com\t%s\n", i, valueOf(n))
 	}
 	fmt.Fprintf(&b, "zz-only-%d\tyes\n", g.number)
 	return b.String()
@@ -148,7 +153,7 @@ func (s *sight) look(ctx context.Context) error {
 	return nil
 }
 
-// TestImport_Killed ensures that an import of 20,000 entries whose client, agent or leader is killed at any instant
+// TestImport_Killed ensures that an import of several chunks whose client, agent or leader is killed at any instant
 // leaves the old table or the new one on all nodes, that no reader sees a mixture, and that running it again finishes it.
 // POSTRAFT_KILL_ROUNDS and POSTRAFT_KILL_SEED choose how many times, and when.
 func TestImport_Killed(t *testing.T) {
@@ -165,7 +170,7 @@ func TestImport_Killed(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	relays := startRelays(t, 3)
 	file := filepath.Join(t.TempDir(), "source")
-	g := &generations{of: make([]int, 20_000)}
+	g := &generations{of: make([]int, testkit.Size(3000, 20_000))}
 	write := func() {
 		t.Helper()
 		if err := os.WriteFile(file, []byte(g.text()), 0o600); err != nil {
@@ -234,9 +239,9 @@ func TestImport_Killed(t *testing.T) {
 		var looking sync.WaitGroup
 		for _, r := range relays {
 			s := &sight{r: r, old: old, new: next, key: fmt.Appendf(nil, "user%06d@example.com", key),
-				value: fmt.Sprintf("mailbox of generation %d", g.number)}
+				value: valueOf(g.number)}
 			looking.Go(func() {
-				tick := time.NewTicker(5 * time.Millisecond) // three of them, and the agents, share the machine
+				tick := time.NewTicker(testkit.Size(25*time.Millisecond, 5*time.Millisecond)) // three of them, and the agents, share the machine
 				defer tick.Stop()
 				for ctx.Err() == nil {
 					<-tick.C

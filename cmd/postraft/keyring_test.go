@@ -18,6 +18,7 @@ import (
 
 // TestKeyring replaces the secret of an agent as an operator does, and ensures that no output tells a secret.
 func TestKeyring(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	file := filepath.Join(n.dir, "secret")
 	before, err := keyring.ReadFile(file)
@@ -151,6 +152,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 
 // TestAgent_Certificates ensures that an agent runs with the operator's certificates, and takes a renewed one over on SIGHUP.
 func TestAgent_Certificates(t *testing.T) {
+	t.Parallel()
 	ca := testkit.NewCA(t)
 	soon := func(c *x509.Certificate) { c.NotAfter = time.Now().Add(100 * time.Hour) }
 	f := ca.Issue("n1", soon)

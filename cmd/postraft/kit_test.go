@@ -178,6 +178,9 @@ func startChildWith(t *testing.T, attr *syscall.SysProcAttr, env []string, args 
 	t.Cleanup(func() {
 		c.cmd.Process.Kill()
 		<-c.done
+		if c.said("WARNING: DATA RACE") == nil { // a killed process has no exit code that says so
+			t.Error("the race detector has found something")
+		}
 		if t.Failed() {
 			t.Logf("postraft %s\n%s", strings.Join(args, " "), c.out.String())
 		}

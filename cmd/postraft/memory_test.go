@@ -10,6 +10,7 @@ import (
 
 // TestAgent_TableLimit ensures that commands and Postfix are told at once that the tables are full, and what to do.
 func TestAgent_TableLimit(t *testing.T) {
+	t.Parallel()
 	socket := filepath.Join(shortDir(t), "w")
 	n := startAgent(t, "--max-table-bytes", "1M", "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	source := func(entries int) (text string) {

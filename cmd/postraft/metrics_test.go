@@ -25,6 +25,7 @@ var (
 // TestMetrics_Described ensures that every metric of an agent that has all of them is in the manual and no other one is,
 // and that the alerts and the dashboard ask for metrics and labels that exist.
 func TestMetrics_Described(t *testing.T) {
+	t.Parallel()
 	exposed, body := everyMetric(t)
 	man := distFile(t, "man/postraft-metrics.7")
 	described := map[string]bool{}

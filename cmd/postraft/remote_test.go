@@ -13,6 +13,7 @@ import (
 
 // TestRemote_Token ensures that a token is never sent in clear, and that one that is refused is no bug.
 func TestRemote_Token(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("the token was sent in clear: %v", r.Header)
 	}))

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestImport_FirstStart ensures that an import waits for the cluster to form, for as long as it may take.
@@ -41,7 +43,7 @@ func TestCommands_WhileTheAgentRestarts(t *testing.T) {
 				select {
 				case <-stop:
 					return
-				default:
+				case <-time.After(testkit.Size(20*time.Millisecond, 0)):
 				}
 				key, value := fmt.Sprint("k", worker), fmt.Sprint(i)
 				if put := r.run("put", "t", key, value, "--timeout", "50s"); put.code != exitOK {
@@ -53,7 +55,7 @@ func TestCommands_WhileTheAgentRestarts(t *testing.T) {
 			}
 		})
 	}
-	for range 5 {
+	for range testkit.Size(3, 5) {
 		if code, _ := r.end(syscall.SIGTERM); code != 0 {
 			t.Errorf("the agent ended with %d", code)
 		}

@@ -9,6 +9,7 @@ import (
 
 // TestRules_Commands walks through the life of tables whose keys are patterns, on a node that runs for real.
 func TestRules_Commands(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	file := func(text string) string {
 		path := filepath.Join(t.TempDir(), "rules")
@@ -82,6 +83,7 @@ func TestRules_Commands(t *testing.T) {
 
 // TestExplain_Hash ensures that a lookup in a table of fixed keys is explained with its folding.
 func TestExplain_Hash(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	n.ok("table", "create", "h")
 	n.ok("put", "h", "info@example.com", "here")

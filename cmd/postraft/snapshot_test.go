@@ -12,6 +12,7 @@ import (
 // TestSnapshot_Commands ensures that a saved file is whole, can be inspected and restored, in all and in part,
 // and that a damaged one changes nothing.
 func TestSnapshot_Commands(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "all.snap")
@@ -92,6 +93,7 @@ func TestSnapshot_Commands(t *testing.T) {
 
 // TestSnapshot_RestoresAll ensures that a restored table is what the snapshot has, whatever became of it meanwhile.
 func TestSnapshot_RestoresAll(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	file := filepath.Join(t.TempDir(), "all.snap")
 	var source strings.Builder

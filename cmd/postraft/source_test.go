@@ -63,10 +63,12 @@ func (n *node) warns(words ...string) {
 // that is away, breaks off, is empty by mistake or refuses the password takes no entry away.
 func TestSource_MariaDB(t *testing.T) {
 	t.Parallel()
+	rows := testkit.Size(2000, 100_000)
+	lastKey, lastValue := fmt.Sprintf("user%06d@example.com", rows), fmt.Sprintf("box%d@example.org", rows)
 	server := startMariaDB(t)
 	server.exec("CREATE TABLE alias (address VARCHAR(99), goto TEXT, active INT, KEY (address))",
 		"INSERT INTO alias SELECT CONCAT('User', LPAD(seq, 6, '0'), '@example.com'), "+
-			"CONCAT('box', seq, '@example.org'), 1 FROM seq_1_to_100000",
+			"CONCAT('box', seq, '@example.org'), 1 FROM seq_1_to_"+fmt.Sprint(rows),
 		"INSERT INTO alias VALUES ('two@example.com', 'b@example.org', 1), "+
 			"('Two@example.com', 'a@example.org', 1), ('off@example.com', 'x', 0)")
 	link := startCutter(t, server.address)
@@ -74,7 +76,7 @@ func TestSource_MariaDB(t *testing.T) {
 		"dump_query = SELECT address, goto\n  FROM alias WHERE active = 1\n"
 	file := server.write("mysql.cf", settings)
 	n := startAgent(t, "--source", "virtual=mysql:"+file, "--source-interval", "9s virtual=1s")
-	n.finds("virtual", "user100000@example.com", "box100000@example.org")
+	n.finds("virtual", lastKey, lastValue)
 	n.finds("virtual", "two@example.com", "a@example.org,b@example.org")
 	n.finds("virtual", "off@example.com", "")
 
@@ -90,7 +92,7 @@ func TestSource_MariaDB(t *testing.T) {
 	}
 	before, index := read()
 	testkit.Eventually(t, "it is read again", func() error {
-		if now, at := read(); now.Read == before.Read || now.Entries != 100001 {
+		if now, at := read(); now.Read == before.Read || now.Entries != rows+1 {
 			return fmt.Errorf("%+v", now)
 		} else if at != index {
 			t.Errorf("a reading without changes has written to the log: %v, then %v", index, at)
@@ -120,22 +122,23 @@ func TestSource_MariaDB(t *testing.T) {
 			t.Errorf("it has %d entries, not %d", now.Entries, entries)
 		}
 	}
-	link.after.Store(1 << 20) // of about 4 MiB
+	link.after.Store(int64(10 * rows)) // a row has about 40 bytes
 	n.warns("table virtual does not follow mysql:" + file + ", since 2")
-	n.finds("virtual", "user100000@example.com", "box100000@example.org")
+	n.finds("virtual", lastKey, lastValue)
 	link.after.Store(0)
-	unharmed(100001)
+	unharmed(rows + 1)
 
 	server.exec("CREATE TABLE few LIKE alias", "RENAME TABLE alias TO full, few TO alias")
-	n.warns("100001 of 100001 entries", "postraft source sync virtual --force")
-	n.fails(exitData, []string{"100001 of 100001 entries"}, "source", "sync", "virtual")
-	if r := n.run("source", "sync", "virtual", "--dry-run"); !strings.Contains(r.out, "100001 removed") ||
+	all, removed := fmt.Sprintf("%d of %[1]d entries", rows+1), fmt.Sprint(rows+1, " removed")
+	n.warns(all, "postraft source sync virtual --force")
+	n.fails(exitData, []string{all}, "source", "sync", "virtual")
+	if r := n.run("source", "sync", "virtual", "--dry-run"); !strings.Contains(r.out, removed) ||
 		!strings.Contains(r.err, "refused") {
 		t.Errorf("dry run: %+v", r)
 	}
 	n.finds("virtual", "user000001@example.com", "new@example.org")
 	server.exec("INSERT INTO alias VALUES ('few@example.com', 'x@example.org', 1)")
-	if out := n.ok("source", "sync", "virtual", "--force"); out != "virtual: 1 added, 0 changed, 100001 removed, 0 unchanged\n" {
+	if out := n.ok("source", "sync", "virtual", "--force"); out != "virtual: 1 added, 0 changed, "+removed+", 0 unchanged\n" {
 		t.Errorf("sync: %s", out)
 	}
 	unharmed(1)
@@ -163,7 +166,8 @@ func TestSource_Kinds(t *testing.T) {
 
 	var ldif strings.Builder
 	ldif.WriteString(readerLDIF)
-	for i := range 2500 {
+	users := testkit.Size(1100, 2500) // more than the server returns at a time
+	for i := range users {
 		fmt.Fprintf(&ldif, "dn: cn=u%d,dc=example,dc=com\nobjectClass: user\ninstanceType: 4\nnTSecurityDescriptor: x\n"+
 			"objectCategory: dc=example,dc=com\ncn: u%[1]d\nsn: u\nmail: u%[1]d@example.com\nproxyAddresses: SMTP:U%[1]d@example.com\n"+
 			"proxyAddresses: smtp:alias%[1]d@example.com\nproxyAddresses: X400:c=us\n\n", i)
@@ -186,10 +190,11 @@ func TestSource_Kinds(t *testing.T) {
 		"--source-interval", "1s")
 	n.finds("boxes", "info@example.com", "virtual:[example.com]")
 	n.finds("boxes", "off", "")
-	n.finds("users", "u2499@example.com", "u2499@example.com")
+	last := fmt.Sprintf("u%d@example.com", users-1)
+	n.finds("users", last, last)
 	n.finds("users", "alias0@example.com", "u0@example.com")
 	n.finds("clients", "192.0.2.1", "REJECT")
-	if out := n.ok("source", "sync", "users"); out != "users: 0 added, 0 changed, 0 removed, 5000 unchanged\n" {
+	if out := n.ok("source", "sync", "users"); out != fmt.Sprintf("users: 0 added, 0 changed, 0 removed, %d unchanged\n", 2*users) {
 		t.Errorf("sync: %s", out)
 	}
 	n.warns()
@@ -215,9 +220,11 @@ func TestSource_Kinds(t *testing.T) {
 // answer Postfix with the last whole reading while the server has no space for its temporary files, or is away.
 func TestSource_Relays(t *testing.T) {
 	t.Parallel()
+	rows := testkit.Size("2500", "20000") // too many to sort in 64 kB
+	last := "user" + rows + "@example.com"
 	pg := startPostgreSQL(t)
 	pg.exec("CREATE TABLE alias (address text, goto text)",
-		"INSERT INTO alias SELECT 'user' || n || '@example.com', '0' FROM generate_series(1, 20000) n")
+		"INSERT INTO alias SELECT 'user' || n || '@example.com', '0' FROM generate_series(1, "+rows+") n")
 	file := pg.write("pgsql.cf", "hosts = "+pg.address+"\nuser = mail\npassword = "+serverPassword+"\ndbname = postgres\n"+
 		"dump_query = SELECT address, goto FROM alias UNION ALL (SELECT '.' || address, goto FROM alias ORDER BY goto, address)\n")
 	const interval = 2 * time.Second
@@ -243,7 +250,7 @@ func TestSource_Relays(t *testing.T) {
 		t.Helper()
 		for i, relay := range relays {
 			testkit.Eventually(t, fmt.Sprintf("relay %d has the value %s", i+1, value), func() error {
-				if got := relay.lookup("raft:alias", "user20000@example.com"); got != "status=0 value="+value {
+				if got := relay.lookup("raft:alias", last); got != "status=0 value="+value {
 					return errors.New(got)
 				}
 				return nil
@@ -264,7 +271,7 @@ func TestSource_Relays(t *testing.T) {
 	testkit.Promptly(t, "a change on the way to all relays", interval+time.Second, func() time.Duration {
 		changes++
 		began := time.Now()
-		pg.exec(fmt.Sprintf("UPDATE alias SET goto = '%d' WHERE address = 'user20000@example.com'", changes))
+		pg.exec(fmt.Sprintf("UPDATE alias SET goto = '%d' WHERE address = '%s'", changes, last))
 		shows(fmt.Sprint(changes))
 		took, began := time.Since(began), time.Now()
 		first.ok("source", "sync", "alias", "--dry-run")

@@ -106,6 +106,7 @@ WARNING: n2 gets no entries: why
 // TestIndex_OfEveryChange ensures that every command that changes tables prints an index that this node shows at once,
 // each greater than the one before, and that nobody waits for ever for one that does not come.
 func TestIndex_OfEveryChange(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	source, snapshot := filepath.Join(n.dir, "source"), filepath.Join(n.dir, "snapshot")
 	if err := os.WriteFile(source, []byte("b 2\n"), 0o644); err != nil {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/ops"
 )
 
@@ -30,6 +31,7 @@ func fields(v map[string]any) string {
 
 // TestTable_Commands walks through everything that can be done with tables on a node that runs for real.
 func TestTable_Commands(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	file := func(text string) string {
 		path := filepath.Join(t.TempDir(), "source")
@@ -402,6 +404,7 @@ max staleness   14d
 // TestTable_CutImport ensures that an upload which breaks off changes nothing on a node that runs for real,
 // though all of its frames up to then are good.
 func TestTable_CutImport(t *testing.T) {
+	t.Parallel()
 	n := startAgent(t)
 	n.runIn("a 1\nb 2\n", "table", "import", "t", "-")
 	for _, merge := range []string{"false", "true"} {
@@ -428,6 +431,7 @@ func (c cli) in(t *testing.T) cli { return cli{t, c.runDir} }
 // TestTable_DropAndBack ensures that the command which table drop names brings the table back, though other tables change on
 // other nodes meanwhile.
 func TestTable_DropAndBack(t *testing.T) {
+	t.Parallel()
 	relays := startRelays(t, 3)
 	n := cli{t, relays[0].runDir}
 	n.ok("table", "create", "busy")
@@ -446,7 +450,7 @@ func TestTable_DropAndBack(t *testing.T) {
 			}
 		})
 	}
-	for range 20 {
+	for range testkit.Size(5, 20) {
 		n.ok("table", "create", "t")
 		n.ok("put", "t", "k", "v")
 		_, command, _ := strings.Cut(n.ok("table", "drop", "t"), "to bring it back: postraft ")

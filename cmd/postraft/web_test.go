@@ -27,6 +27,7 @@ func fetch(t *testing.T, url string) string {
 
 // TestHTTP_OfAnAgent ensures that an agent shows its metrics where it is told to, and no keys and values.
 func TestHTTP_OfAnAgent(t *testing.T) {
+	t.Parallel()
 	address := testkit.FreePort(t)
 	socket := filepath.Join(shortDir(t), "proxywrite")
 	n := startAgent(t, "--http", address, "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")

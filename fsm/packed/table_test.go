@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+
+	"postraft/dict/testkit"
 )
 
 // model is what a Table has to equal.
@@ -69,7 +71,7 @@ func TestEditor_Model(t *testing.T) {
 			m, table := model{}, &Table{}
 			space := 10 + rng.IntN(5000)
 			old, oldModel := table, model{}
-			for round := range 60 {
+			for round := range testkit.Size(21, 60) {
 				e := table.Edit()
 				deletes := rng.IntN(100)
 				for range rng.IntN(400) {
@@ -192,7 +194,7 @@ func TestEditor_Ascending(t *testing.T) {
 // TestAssembler_OtherBlocks ensures that a block of any size, as another program may make it, is looked up in and edited like
 // any other.
 func TestAssembler_OtherBlocks(t *testing.T) {
-	for _, n := range []int{1, 80, 1500, 15000} { // up to more than two bytes can count
+	for _, n := range []int{1, 80, 1500, testkit.Size(3000, 15000)} { // up to more than two bytes can count
 		m, table := model{}, tableOf(t, n)
 		for k, v := range sample(n) {
 			m[string(k)] = string(v)

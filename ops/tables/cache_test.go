@@ -219,6 +219,7 @@ func TestNode_SettingsKept(t *testing.T) {
 // TestNode_RestoreBeforeLimit ensures that a dropped table comes back with all entries that it had at a version, also
 // where it got a limit for fewer of them later.
 func TestNode_RestoreBeforeLimit(t *testing.T) {
+	t.Parallel()
 	n, ctx := newCluster(t, 1).Nodes[0], t.Context()
 	n.Create("t")
 	n.Put("t", "a", "1")

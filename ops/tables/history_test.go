@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
 
@@ -34,7 +35,7 @@ func TestNode_VersionsBeforeImports(t *testing.T) {
 // neither this nor a busy table makes a node forget another table.
 func TestNode_UndoWrongImport(t *testing.T) {
 	t.Parallel()
-	const entries = 400_000
+	entries := testkit.Size(10_000, 400_000) // the tests of package fsm reach the limits of the history with less
 	c := newCluster(t, 3)
 	n := c.Followers()[0]
 	n.Create("small")
@@ -44,10 +45,10 @@ func TestNode_UndoWrongImport(t *testing.T) {
 	right := imported(t, n, tables.ImportOptions{}, numbered(entries, same)).Version
 	imported(t, n, tables.ImportOptions{Force: true}, numbered(1, same))
 	n.Create("busy")
-	for i := range 2 { // 100,000 changes of single entries
+	for i := range 2 { // changes of single entries
 		for j := range 25 {
 			if _, err := on(n).Import(patient(t), "busy", tables.ImportOptions{Merge: true},
-				generation(2000, fmt.Sprint(i, j))); err != nil {
+				generation(testkit.Size(20, 2000), fmt.Sprint(i, j))); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -36,37 +37,61 @@ func generation(count int, value string) iter.Seq2[[]byte, []byte] {
 	return numbered(count, func(int) string { return value })
 }
 
+// stretch says how many times fewer and longer the entries of a large table are. What an import does depends on their bytes, but
+// the time that it takes with the race detector depends on their number.
+var stretch = testkit.Size(10, 1)
+
+// stretchedKey returns the key of entry number i of stretched.
+func stretchedKey(i int) []byte {
+	const size = 26 // of a key of numbered in a block, with the lengths and the offset
+	return fmt.Appendf(nil, "user%06d@%sexample.com", i, strings.Repeat("x", size*(stretch-1)))
+}
+
+// stretched is like numbered, but each entry takes stretch times as many bytes in the log.
+func stretched(count int, value func(i int) string) iter.Seq2[[]byte, []byte] {
+	return func(yield func(k, v []byte) bool) {
+		for i := range count {
+			if v := value(i); v != "" && !yield(stretchedKey(i), []byte(strings.Repeat(v, stretch))) {
+				return
+			}
+		}
+	}
+}
+
 // TestNode_Import ensures that an import is seen as a whole on every node, that small and large ones
 // count rightly, and that an equal one writes nothing.
 func TestNode_Import(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	n := c.Followers()[0]
-	do := func(opts tables.ImportOptions, entries iter.Seq2[[]byte, []byte], want string) tables.ImportResult {
+	do := func(opts tables.ImportOptions, entries iter.Seq2[[]byte, []byte], want ...int) tables.ImportResult {
 		t.Helper()
 		r, err := on(n).Import(patient(t), "virtual", opts, entries)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(r.Added, r.Changed, r.Removed, r.Unchanged); got != want {
-			t.Fatalf("import: added, changed, removed, unchanged %s, want %s", got, want)
+		if got := []int{r.Added, r.Changed, r.Removed, r.Unchanged}; !slices.Equal(got, want) {
+			t.Fatalf("import: added, changed, removed, unchanged %v, want %v", got, want)
 		}
 		return r
 	}
-	const many = 20000
-	do(tables.ImportOptions{DryRun: true}, generation(many, "one"), "20000 0 0 0")
+	many := 20_000 / stretch
+	all := func(count int, value string) iter.Seq2[[]byte, []byte] {
+		return stretched(count, func(int) string { return value })
+	}
+	do(tables.ImportOptions{DryRun: true}, all(many, "one"), many, 0, 0, 0)
 	if len(n.Status().Tables) != 0 {
 		t.Fatal("a dry run changed something")
 	}
-	do(tables.ImportOptions{}, generation(many, "one"), "20000 0 0 0")
-	first := do(tables.ImportOptions{}, generation(many, "one"), "0 0 0 20000")
-	if again := do(tables.ImportOptions{}, generation(many, "one"), "0 0 0 20000"); again.Version != first.Version {
+	do(tables.ImportOptions{}, all(many, "one"), many, 0, 0, 0)
+	first := do(tables.ImportOptions{}, all(many, "one"), 0, 0, 0, many)
+	if again := do(tables.ImportOptions{}, all(many, "one"), 0, 0, 0, many); again.Version != first.Version {
 		t.Fatal("an equal import changed the table")
 	}
-	do(tables.ImportOptions{}, generation(many-10, "one"), "0 0 10 19990")
-	do(tables.ImportOptions{Merge: true}, generation(many, "one"), "10 0 0 19990")
-	do(tables.ImportOptions{Merge: true}, generation(5, "two"), "0 5 0 0")
-	do(tables.ImportOptions{}, generation(many, "one"), "0 5 0 19995")
+	do(tables.ImportOptions{}, all(many-10, "one"), 0, 0, 10, many-10)
+	do(tables.ImportOptions{Merge: true}, all(many, "one"), 10, 0, 0, many-10)
+	do(tables.ImportOptions{Merge: true}, all(5, "two"), 0, 5, 0, 0)
+	do(tables.ImportOptions{}, all(many, "one"), 0, 5, 0, many-5)
 	c.Agree()
 
 	stop := make(chan struct{})
@@ -97,7 +122,7 @@ func TestNode_Import(t *testing.T) {
 		})
 	}
 	for i := range 3 {
-		do(tables.ImportOptions{}, generation(many, fmt.Sprint("gen", i)), "0 20000 0 0")
+		do(tables.ImportOptions{}, all(many, fmt.Sprint("gen", i)), 0, many, 0, 0)
 	}
 	close(stop)
 	tasks.Wait()
@@ -140,11 +165,11 @@ func imported(t *testing.T, n *clustertest.Node, opts tables.ImportOptions,
 // nothing has.
 func TestNode_ImportMinimal(t *testing.T) {
 	t.Parallel()
-	const count = 50_000
+	count := 50_000 / stretch
 	c := newCluster(t, 3)
 	n := c.Nodes[0]
-	before := imported(t, n, tables.ImportOptions{}, numbered(count, same)).Version
-	r := imported(t, n, tables.ImportOptions{}, numbered(count, everyTenth))
+	before := imported(t, n, tables.ImportOptions{}, stretched(count, same)).Version
+	r := imported(t, n, tables.ImportOptions{}, stretched(count, everyTenth))
 	if want := (tables.ImportResult{Changed: count / 10, Removed: count / 10, Unchanged: count / 10 * 8, Version: r.Version,
 		Was: before}); r != want {
 		t.Errorf("result %+v, want %+v", r, want)
@@ -152,7 +177,7 @@ func TestNode_ImportMinimal(t *testing.T) {
 	if entries := r.Version - before; entries > 8 {
 		t.Errorf("it took %d entries of the log", entries)
 	}
-	digest := digestOf(numbered(count, everyTenth))
+	digest := digestOf(stretched(count, everyTenth))
 	c.Agree()
 	for _, n := range c.Nodes {
 		if got := n.Status().Tables[0].Digest; got != digest {
@@ -165,8 +190,8 @@ func TestNode_ImportMinimal(t *testing.T) {
 	if want := (tables.ImportResult{Unchanged: count / 10 * 9, Version: r.Version, Was: r.Version}); again != want {
 		t.Errorf("again: %+v, want %+v", again, want)
 	}
-	other := digestOf(numbered(10, same))
-	if r := imported(t, n, tables.ImportOptions{Digest: other, Merge: true}, numbered(10, same)); r.Added != 1 || r.Changed != 1 {
+	other := digestOf(stretched(10, same))
+	if r := imported(t, n, tables.ImportOptions{Digest: other, Merge: true}, stretched(10, same)); r.Added != 1 || r.Changed != 1 {
 		t.Errorf("merged: %+v", r)
 	}
 }
@@ -175,10 +200,10 @@ func TestNode_ImportMinimal(t *testing.T) {
 // it, and tells which version it took the place of.
 func TestNode_ImportContended(t *testing.T) {
 	t.Parallel()
-	const count = 20_000
+	count := 20_000 / stretch
 	c := newCluster(t, 3)
 	n := c.Nodes[0]
-	imported(t, n, tables.ImportOptions{}, numbered(count, same))
+	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 	ctx, cancel := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
 	for _, w := range c.Nodes[1:] {
@@ -188,7 +213,7 @@ func TestNode_ImportContended(t *testing.T) {
 			}
 		})
 	}
-	for _, entries := range []iter.Seq2[[]byte, []byte]{numbered(count, everyTenth), numbered(count, same)} {
+	for _, entries := range []iter.Seq2[[]byte, []byte]{stretched(count, everyTenth), stretched(count, same)} {
 		r := imported(t, n, tables.ImportOptions{}, entries)
 		at, err := tableAt(n, "t", r.Version)
 		if err != nil || at.Digest().String() != digestOf(entries) {
@@ -245,11 +270,11 @@ func TestNode_ImportNewTable(t *testing.T) {
 // TestNode_ImportMinimalFromFollower ensures that a node that does not lead sends only what has changed, too.
 func TestNode_ImportMinimalFromFollower(t *testing.T) {
 	t.Parallel()
-	const count = 50_000
+	count := 50_000 / stretch
 	c := newCluster(t, 2)
 	n := c.Followers()[0]
-	before := imported(t, n, tables.ImportOptions{}, numbered(count, same)).Version
-	r := imported(t, n, tables.ImportOptions{}, numbered(count, everyTenth))
+	before := imported(t, n, tables.ImportOptions{}, stretched(count, same)).Version
+	r := imported(t, n, tables.ImportOptions{}, stretched(count, everyTenth))
 	if entries := r.Version - before; entries > 8 {
 		t.Errorf("it took %d entries of the log", entries)
 	}
@@ -259,17 +284,17 @@ func TestNode_ImportMinimalFromFollower(t *testing.T) {
 // break off, are not in order, or are more than the table may have; and that the next one works.
 func TestNode_ImportIntoEmpty(t *testing.T) {
 	t.Parallel()
-	const count = 40_000
+	count := 40_000 / stretch
 	c := newCluster(t, 3)
 	n := c.Followers()[0]
-	limited := dict.Settings{MaxEntries: count - 1}
+	limited := dict.Settings{MaxEntries: int64(count - 1)}
 	if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "limited", Type: dict.TypeHash, Settings: limited}); err != nil {
 		t.Fatal(err)
 	}
 	// halfThen yields half of the entries and goes on with do.
 	halfThen := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
 		return func(yield func(k, v []byte) bool) {
-			for k, v := range numbered(count/2, same) {
+			for k, v := range stretched(count/2, same) {
 				if !yield(k, v) {
 					return
 				}
@@ -314,17 +339,17 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 		gone()
 	}
 	if _, err := on(n).Import(patient(t), "limited", tables.ImportOptions{},
-		numbered(count, same)); !errors.Is(err, cluster.ErrRefused) {
+		stretched(count, same)); !errors.Is(err, cluster.ErrRefused) {
 		t.Errorf("too many: %v", err)
 	}
 	gone()
-	r, err := on(n).Import(patient(t), "limited", tables.ImportOptions{}, numbered(count-1, same))
+	r, err := on(n).Import(patient(t), "limited", tables.ImportOptions{}, stretched(count-1, same))
 	if err != nil || r.Added != count-1 || r.Was == 0 || r.Version <= r.Was {
 		t.Errorf("as many as it may have: %+v, %v", r, err)
 	}
 	c.Agree()
 	for _, n := range c.Nodes {
-		if table := n.Status().Tables[0]; table.Digest != digestOf(numbered(count-1, same)) || table.Settings.Settings != limited {
+		if table := n.Status().Tables[0]; table.Digest != digestOf(stretched(count-1, same)) || table.Settings.Settings != limited {
 			t.Errorf("%s has another table: %+v", n.Config.Name, table)
 		}
 	}

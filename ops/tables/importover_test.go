@@ -32,10 +32,10 @@ func ascending(m map[string]string) iter.Seq2[[]byte, []byte] {
 // table it is that so much has changed that all is sent, and where it is never so much.
 func TestNode_ImportOver(t *testing.T) {
 	t.Parallel()
-	const count = 8000 // half a megabyte, so that half of it does not fit into one entry of the log
+	count := 8000 / stretch // half a megabyte, so that half of it does not fit into one entry of the log
 	c := newCluster(t, 1)
 	n := c.Nodes[0]
-	value := func(generation int) string { return fmt.Sprintf("%050d", generation) }
+	value := func(generation int) string { return strings.Repeat("0", 63*stretch-14) + fmt.Sprint(generation) }
 	full := func(generation int) map[string]string {
 		m := map[string]string{"": "of the empty key"}
 		for i := range count {
@@ -122,21 +122,21 @@ func TestNode_ImportOver(t *testing.T) {
 // more than it may.
 func TestNode_ImportOverFails(t *testing.T) {
 	t.Parallel()
-	const count = 20_000
+	count := 20_000 / stretch
 	c := newCluster(t, 2)
 	n := c.Nodes[0]
-	settings := dict.Settings{MaxEntries: count, MaxRemoval: 20}
+	settings := dict.Settings{MaxEntries: int64(count), MaxRemoval: 20}
 	if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "t", Type: dict.TypeHash, Settings: settings}); err != nil {
 		t.Fatal(err)
 	}
-	imported(t, n, tables.ImportOptions{}, numbered(count, same))
+	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 	was := n.Status().Tables[0]
 	another := func(int) string { return "another mailbox" }
 	for _, part := range []int{count / 100, count / 4 * 3} {
 		// then yields a part of the entries, all of them changed, and goes on with do.
 		then := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
 			return func(yield func(k, v []byte) bool) {
-				for k, v := range numbered(part, another) {
+				for k, v := range stretched(part, another) {
 					if !yield(k, v) {
 						return
 					}
@@ -152,14 +152,14 @@ func TestNode_ImportOverFails(t *testing.T) {
 			want    error
 		}{
 			"broken off": {entries: then(func(func(k, v []byte) bool) { cancel(broke) }), want: broke},
-			"not in order": {entries: then(func(yield func(k, v []byte) bool) { yield([]byte("user000000@example.com"), nil) }),
+			"not in order": {entries: then(func(yield func(k, v []byte) bool) { yield(stretchedKey(0), nil) }),
 				want: dict.ErrBadSource},
 			"twice": {entries: then(func(yield func(k, v []byte) bool) {
-				yield(fmt.Appendf(nil, "user%06d@example.com", part-1), nil)
+				yield(stretchedKey(part-1), nil)
 			}), want: dict.ErrBadSource},
 			"twice, unchanged": {entries: func(yield func(k, v []byte) bool) {
 				for range 2 {
-					if !yield([]byte("user000000@example.com"), []byte("mailbox")) {
+					if !yield(stretchedKey(0), []byte(strings.Repeat(same(0), stretch))) {
 						return
 					}
 				}
@@ -199,7 +199,7 @@ func TestNode_ImportOverFails(t *testing.T) {
 // what it has done when others have changed the table while its entries came.
 func TestNode_ImportOverMeanwhile(t *testing.T) {
 	t.Parallel()
-	const count = 20_000
+	count := 20_000 / stretch
 	c := newCluster(t, 2)
 	n, other := c.Nodes[0], c.Nodes[1]
 	another := func(int) string { return "another mailbox" }
@@ -207,7 +207,7 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 	during := func(value func(i int) string, do func()) iter.Seq2[[]byte, []byte] {
 		return func(yield func(k, v []byte) bool) {
 			i := 0
-			for k, v := range numbered(count, value) {
+			for k, v := range stretched(count, value) {
 				if i++; i == count/4*3 {
 					do()
 				}
@@ -219,7 +219,7 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 	}
 	is := func(value func(i int) string) {
 		t.Helper()
-		if got := n.Status().Tables[0]; got.Digest != digestOf(numbered(count, value)) {
+		if got := n.Status().Tables[0]; got.Digest != digestOf(stretched(count, value)) {
 			t.Errorf("the table is not what was imported: %+v", got)
 		}
 		if len(n.FSM().Stages()) != 0 {
@@ -232,13 +232,13 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 			t.Errorf("%+v, want %s", got, want)
 		}
 	}
-	imported(t, n, tables.ImportOptions{}, numbered(count, same))
+	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 
 	counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
-		if _, err := other.Table("t").Delete(t.Context(), []byte("user000007@example.com")); err != nil {
+		if _, err := other.Table("t").Delete(t.Context(), stretchedKey(7)); err != nil {
 			t.Error(err)
 		}
-	})), "1 0 0 19999")
+	})), fmt.Sprint(1, 0, 0, count-1))
 	is(same)
 
 	grow := func() {
@@ -251,60 +251,61 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 		})
 	}
 	_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, during(another, grow))
-	if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), "20001 of 40001 entries") {
+	if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), fmt.Sprintf("%d of %d entries", count+1, 2*count+1)) {
 		t.Errorf("with so much more to be removed: %v", err)
 	}
 	if got := n.Status().Tables[0]; got.Entries != 2*count+1 {
 		t.Errorf("it did something: %+v", got)
 	}
 	force := tables.ImportOptions{Force: true}
-	imported(t, n, force, numbered(count, same))
-	counted(imported(t, n, force, during(another, grow)), "0 20000 20001 0")
+	imported(t, n, force, stretched(count, same))
+	counted(imported(t, n, force, during(another, grow)), fmt.Sprint(0, count, count+1, 0))
 	is(another)
 
 	// Somebody else has imported the same meanwhile: nothing is written.
-	imported(t, n, tables.ImportOptions{}, numbered(count, same))
+	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 	if got := imported(t, n, tables.ImportOptions{}, during(another, func() {
-		imported(t, other, tables.ImportOptions{}, numbered(count, another))
+		imported(t, other, tables.ImportOptions{}, stretched(count, another))
 	})); got.Unchanged != count || got.Version != got.Was || got.Version != n.Status().Tables[0].Version {
 		t.Errorf("what the table has already: %+v, and the table %+v", got, n.Status().Tables[0])
 	}
 	is(another)
 	// A dry run tells of the table as it is in the end.
 	if got := imported(t, n, tables.ImportOptions{DryRun: true}, during(same, func() {
-		imported(t, other, force, numbered(10, same))
+		imported(t, other, force, stretched(10, same))
 	})); got.Added != count-10 || got.Unchanged != 10 || got.Version != n.Status().Tables[0].Version {
 		t.Errorf("a dry run: %+v", got)
 	}
-	imported(t, n, tables.ImportOptions{}, numbered(count, another))
+	imported(t, n, tables.ImportOptions{}, stretched(count, another))
 
 	counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
 		if err := on(other).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
 			t.Error(err)
 		}
-	})), "20000 0 0 0")
+	})), fmt.Sprint(count, 0, 0, 0))
 	is(same)
 	c.Agree()
 
 	// Where little is left, that is sent and not what goes, which is less than half of the table.
 	long := func(int) string { return strings.Repeat("mailbox", 9) }
-	imported(t, n, tables.ImportOptions{}, numbered(count, long))
+	imported(t, n, tables.ImportOptions{}, stretched(count, long))
 	before := n.Status().LastLogIndex
-	imported(t, n, force, numbered(10, long))
+	imported(t, n, force, stretched(10, long))
 	if sent := n.Status().LastLogIndex - before; sent > 5 { // two of them are for the reads before and after
 		t.Errorf("%d entries of the log for ten of the table", sent)
 	}
-	imported(t, n, tables.ImportOptions{}, numbered(count, same))
+	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 }
 
 // TestNode_ImportIntoFilledMeanwhile ensures that an import into a table that is not there does not empty the one that somebody
 // else has made and filled while its entries came.
 func TestNode_ImportIntoFilledMeanwhile(t *testing.T) {
-	const count = 20_000 // more than one chunk
+	t.Parallel()
+	count := 20_000 / stretch // more than one chunk
 	c := newCluster(t, 2)
 	n, other := c.Nodes[0], c.Nodes[1]
 	_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
-		for k, v := range numbered(count, same) {
+		for k, v := range stretched(count, same) {
 			if !yield(k, v) {
 				return
 			}

@@ -1,7 +1,6 @@
 package tables_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,10 +26,11 @@ func warns(n *clustertest.Node, text string) error {
 // TestNode_TableLimit ensures that the least limit of all voters counts on each node: what makes the tables grow beyond it is an
 // ErrRetry that says so, everything else works, and the status warns from 80 % on.
 func TestNode_TableLimit(t *testing.T) {
+	t.Parallel()
 	const mb = 1 << 20
 	limits := []int64{0, 1 << 40, 4 * mb}
 	c := newWith(t, 3, func(cfg *cluster.Config) { cfg.MaxTableBytes, limits = limits[0], limits[1:] })
-	n, ctx := c.Nodes[0], context.Background()
+	n, ctx := c.Nodes[0], patient(t)
 	value := func(letter string, size int) string { return strings.Repeat(letter, size) }
 	load := func(table string, entries int, value string, merge bool) error {
 		_, err := on(n).Import(ctx, table, tables.ImportOptions{Merge: merge}, generation(entries, value))
@@ -89,12 +89,13 @@ func TestNode_TableLimit(t *testing.T) {
 // TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes go on everywhere, it goes
 // on serving, and every node warns of it.
 func TestNode_SmallNonvoter(t *testing.T) {
+	t.Parallel()
 	const mb = 1 << 20
 	c := newWith(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, 100*mb })
 	small := c.Add(func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, mb })
 	small.WaitReady()
 	entries := generation(200, strings.Repeat("a", 10_000))
-	if _, err := on(c.Nodes[0]).Import(t.Context(), "t", tables.ImportOptions{}, entries); err != nil {
+	if _, err := on(c.Nodes[0]).Import(patient(t), "t", tables.ImportOptions{}, entries); err != nil {
 		t.Fatalf("import of 2 MB: %v", err)
 	}
 	for _, n := range c.Nodes {

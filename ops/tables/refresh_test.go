@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -32,7 +33,7 @@ func TestNode_ImportRefreshes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	n := c.Followers()[0]
-	const count = 2500 // more than are written again in one step
+	count := testkit.Size(1100, 2500) // more than are written again in one step
 	for name, again := range map[string]struct {
 		opts  tables.ImportOptions
 		count int // entries in the second import

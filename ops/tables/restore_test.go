@@ -48,6 +48,7 @@ func put(table, key, value string) fsm.Op {
 
 // TestNode_RestoreManyTables ensures that a snapshot of thousands of small tables is restored with few log entries.
 func TestNode_RestoreManyTables(t *testing.T) {
+	t.Parallel()
 	const count = 5000
 	n := newCluster(t, 1).Nodes[0]
 	var commands []fsm.Body
@@ -58,7 +59,7 @@ func TestNode_RestoreManyTables(t *testing.T) {
 	}
 	file := fileOf(t, append(commands, write)...)
 	before := n.Status().AppliedIndex
-	if names, err := on(n).RestoreSnapshot(t.Context(), file, nil); err != nil || len(names) != count {
+	if names, err := on(n).RestoreSnapshot(patient(t), file, nil); err != nil || len(names) != count {
 		t.Fatalf("%d tables: %v", len(names), err)
 	}
 	for i := range count {
@@ -119,6 +120,7 @@ func craftedFile(t *testing.T, typ, key, value string) []byte {
 
 // TestNode_RestoreCrafted ensures that a snapshot file brings in no entry that the cluster would not take by itself.
 func TestNode_RestoreCrafted(t *testing.T) {
+	t.Parallel()
 	n := newCluster(t, 1).Nodes[0]
 	for _, c := range []struct{ typ, key, value string }{
 		{dict.TypeHash, "k", "v"},

@@ -156,7 +156,8 @@ func TestNode_WatchBusy(t *testing.T) {
 	n := newCluster(t, 1).Nodes[0]
 	n.Create("t")
 	from := n.Status().AppliedIndex
-	const rounds, entries, watches = 1000, 10, 20
+	const entries, watches = 10, 20
+	rounds := testkit.Size(250, 1000)
 	go func() {
 		for i := range rounds {
 			if _, err := on(n).Import(t.Context(), "t", tables.ImportOptions{Merge: true},
