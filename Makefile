@@ -21,18 +21,25 @@ STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 NFPM         = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
+# With the settings of the build, the other tools find most packages compiled already.
+AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath"
+# The race detector leaves out the arithmetic of TLS handshakes, which shares no memory and would take much of the time.
+# Pointers are not checked, because this module does not use package unsafe.
+ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
+RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=false)
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
 BENCH       ?=
 
-.PHONY: help build packages packages-check cross run test vet lint unit installation testdata postfix bench chaos growth fuzz install clean
+.PHONY: help build packages packages-check cross run test long vet lint unit installation testdata postfix bench chaos growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
+	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
 	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
 	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
@@ -57,25 +64,31 @@ packages-check: packages
 
 # Whether the programs compile for other systems; the tests run on Linux.
 cross:
-	@$(GO) run .ci/typecheck/main.go '$(GO)' linux/arm64 freebsd/amd64 darwin/arm64
+	@$(AS_BUILT) $(GO) run .ci/typecheck/main.go '$(GO)' linux/arm64 freebsd/amd64 darwin/arm64
 
 run: build
 	@exec bin/postraft dev
 
-test: postfix vet cross lint unit installation
+# The compiler works while Debian's packages are installed.
+test:
+	@sh .ci/postfix & $(MAKE) --no-print-directory build vet cross lint; status=$$?; wait $$! && exit $$status
+	@$(MAKE) --no-print-directory -o build unit installation
+
+long: postfix build
+	@LONG=1 sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
 
 vet:
 	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
-	$(GO) vet ./...
+	$(AS_BUILT) $(GO) vet ./...
 	$(GO) mod verify >/dev/null
 	$(GO) mod tidy -diff
 
 lint:
-	@sh .ci/staticcheck '$(GO)' '$(STATICCHECK)'
+	@$(AS_BUILT) sh .ci/staticcheck '$(GO)' '$(STATICCHECK)'
 
 # Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
 unit: build
-	@sh .ci/test '$(GO)' -race -shuffle=on -parallel 4 -timeout 9m ./...
+	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -p 3 -parallel 4 -timeout 9m ./...
 
 # Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build
