@@ -56,5 +56,6 @@ func (s *Server) traceMail(c *call, m route.Mail) (r route.Result, err error) {
 // isForeign reports whether t is for domains, and the address is of none of them.
 func (t *Token) isForeign(address string) bool {
 	_, domain, _ := strings.Cut(string(dict.Fold([]byte(address))), "@")
-	return len(t.Domains) > 0 && !slices.ContainsFunc(t.Domains, func(d string) bool { return string(dict.Fold([]byte(d))) == domain })
+	same := func(d string) bool { return string(dict.Fold([]byte(d))) == domain }
+	return len(t.Domains) > 0 && !slices.ContainsFunc(t.Domains, same)
 }

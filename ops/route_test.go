@@ -35,7 +35,8 @@ func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func
 	}
 	n, dir, p := newNode(t, nil), t.TempDir(), &Postfix{}
 	for name, entries := range map[string][]string{
-		"virtual":   {"ann@example.com", "ann@example.org", "bob@example.com", "bob@example.org", "bob@example.org", "private@example.net"},
+		"virtual": {"ann@example.com", "ann@example.org", "bob@example.com", "bob@example.org",
+			"bob@example.org", "private@example.net"},
 		"transport": {"example.org", "smtp:[inside]", "gone@example.org", "error:inside no more"},
 	} {
 		if _, err := n.Import(t.Context(), name, tables.ImportOptions{}, pairs(entries...)); err != nil {
@@ -86,6 +87,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{"transport_maps = regexp:{{/(ann)/ smtp:$$1}}", "", ann, "", "unknown", "$number"},
 		{"allow_min_user = yes\nlocal_recipient_maps = inline:{-s=x}", "", "-s@localhost", "", "accepted", "is a known address"},
 		{list + "$mine\nmine =", "-o { mine = sleep 1, reject }", ann, "", "rejected", "Access denied"},
+		{"virtual_alias_maps = inline:{ann@example.com=b@b.test b@b.test=ann@example.com}", "", ann, "", "deferred", "form a loop"},
 		{"", "-o virtual_alias_maps=", ann, "", "unknown", "option -o of the service smtp/inet"},
 	} {
 		write(x.main, x.master)

@@ -192,5 +192,6 @@ func addOverrides(ctx context.Context, dir string, config *route.Postfix) error 
 	if err := add(smtpd); err != nil {
 		return err
 	}
-	return errors.Join(add(config.Parameters["cleanup_service_name"]+"/unix"), add(config.Parameters["rewrite_service_name"]+"/unix"))
+	return errors.Join(add(config.Parameters["cleanup_service_name"]+"/unix"),
+		add(config.Parameters["rewrite_service_name"]+"/unix"))
 }

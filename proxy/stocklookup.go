@@ -10,7 +10,8 @@ import (
 
 // Lookup asks the service for a key, as a daemon of this version of Postfix does. It returns dict.ErrRetry if the service says
 // that the table has failed. flags are added to those of an address table. The key must have no NUL.
-func (s *Stock) Lookup(ctx context.Context, mailVersion, table, key string, flags dict.Flags) (value string, found bool, err error) {
+func (s *Stock) Lookup(ctx context.Context, mailVersion, table, key string,
+	flags dict.Flags) (value string, found bool, err error) {
 	const lock = 1 << 6 // DICT_FLAG_LOCK
 	flags |= lock | dict.FoldFix | dict.UTF8Request
 	request := appendBytes(appendBytes(nil, "request", []byte("lookup")), "table", []byte(table))

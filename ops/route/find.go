@@ -9,8 +9,11 @@ import (
 	"postraft/dict"
 )
 
-// maxLookups limits the different lookups of a trace, and so its memory.
-const maxLookups = 100_000
+// The time and the memory of a trace are limited. A lookup costs the bytes of its key and value, and lookupCost.
+const (
+	maxCost    = 16 << 20
+	lookupCost = 64
+)
 
 // A key is one of the forms in which an address or a name is looked up.
 type key struct {
@@ -98,16 +101,15 @@ func (t *trace) ask(q Query) (a Answer, err error) {
 	switch {
 	case t.gaveUp != "":
 		return Answer{}, errGaveUp
+	case t.cost > maxCost:
+		return a, t.giveUp(Step{Why: "The mail needs too many or too large lookups to be followed."})
 	case known:
-		return a, nil
-	case len(t.answers) >= maxLookups:
-		return a, t.giveUp(Step{Why: fmt.Sprintf("The mail is not followed beyond %d lookups.", maxLookups)})
 	case typ == "unionmap" || typ == "pipemap":
 		a, err = t.askMembers(q, dict.Words(dict.Unbrace(members)), typ == "pipemap")
 	default:
 		a, err = t.Lookup(q)
 	}
-	if err == nil {
+	if t.cost += lookupCost + len(q.Key) + len(a.Value); err == nil {
 		t.answers[q] = a
 	}
 	return a, err

@@ -15,6 +15,8 @@ func (t *trace) enqueue() (refusal string) {
 		return "451 4.6.0 Alias expansion error"
 	} else if err != nil {
 		return "451 4.3.0 Error: queue file write error"
+	} else if t.discard { // cleanup learns of DISCARD only after the sender and the recipient
+		return ""
 	}
 	for _, check := range []string{"header_checks", "body_checks"} {
 		if t.get(check) != "" && !t.lists("receive_override_options", "no_header_body_checks") {
@@ -36,9 +38,12 @@ func (t *trace) enqueue() (refusal string) {
 	return ""
 }
 
-// cleanup returns the envelope of the queue file. Like cleanup(8), it goes on after an error.
+// cleanup returns the envelope of the queue file. Like cleanup(8), it finishes the current address after an error.
 func (t *trace) cleanup() (sender string, recipients []string, err error) {
-	given := append([]string{t.to}, t.bcc...)
+	given := []string{t.to}
+	if !t.discard {
+		given = append(given, t.bcc...)
+	}
 	if t.from != "" {
 		if sender = t.complete(t.from); t.fold(sender) == t.fold("mailer-daemon@"+t.origin()) {
 			sender = ""
@@ -70,11 +75,14 @@ func (t *trace) cleanup() (sender string, recipients []string, err error) {
 		t.passOver("sender_bcc_maps", "sender_bcc_maps", noSender)
 	}
 	for _, address := range given {
+		if err != nil {
+			break
+		}
 		if address = add(address); !t.foreign(address) {
 			addCopy("recipient_bcc_maps", address)
 		}
 	}
-	if always := t.get("always_bcc"); always != "" {
+	if always := t.get("always_bcc"); always != "" && err == nil && !t.discard {
 		t.tell("always_bcc", "%s gets a copy of all mail.", always)
 		add(always)
 	}

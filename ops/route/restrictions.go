@@ -18,8 +18,9 @@ const (
 
 // The restrictions of Postfix, by what they need.
 var (
-	hasArgument = regexp.MustCompile(`^(check_\w+_access|check_policy_service|sleep|reject_(rbl|rhsbl)\w*|permit_(dns|rhs)wl_client)$`)
-	aboutLogin  = regexp.MustCompile(`^(permit_sasl_authenticated|permit_tls_(all_)?clientcerts|check_(sasl|ccert)_access|` +
+	hasArgument = regexp.MustCompile(`^(check_\w+_access|check_policy_service|sleep|` +
+		`reject_(rbl|rhsbl)\w*|permit_(dns|rhs)wl_client)$`)
+	aboutLogin = regexp.MustCompile(`^(permit_sasl_authenticated|permit_tls_(all_)?clientcerts|check_(sasl|ccert)_access|` +
 		`reject_authenticated_sender_login_mismatch)$`)
 	aboutHelo = regexp.MustCompile(`^(check_helo_((a|mx|ns)_)?access|reject_(invalid|non_fqdn|unknown)_(helo_)?hostname|` +
 		`reject_rhsbl_helo|reject_plaintext_session)$`)

@@ -32,6 +32,14 @@ func (s subject) lookupFailure() verdict {
 	return verdict("451 4.3.0 <" + s.name + ">: Temporary lookup failure")
 }
 
+// unknownStatus returns the status for an address that does not exist.
+func (s subject) unknownStatus() string {
+	if s.kind == senderKind {
+		return "5.1.0"
+	}
+	return "5.1.1"
+}
+
 // A session is the state of smtpd(8) while it applies its restrictions (smtpd_check.c).
 type session struct {
 	*trace
@@ -228,7 +236,7 @@ func (s *session) checkListed(who subject) verdict {
 		return dunno
 	}
 	s.tell(d.class.recipients, "%s is not a known address.", address)
-	return s.refuse(who.reply(s.number(d.class.rejectCode), "5.1.1", s.userUnknown(d.class)))
+	return s.refuse(who.reply(s.number(d.class.rejectCode), who.unknownStatus(), s.userUnknown(d.class)))
 }
 
 func (s *session) refuseUndeliverable(who subject, d destination) verdict {
@@ -240,7 +248,7 @@ func (s *session) refuseUndeliverable(who subject, d destination) verdict {
 	} else if d.class == aliasClass {
 		code = s.number(d.class.rejectCode)
 	}
-	status, text := cutStatus(d.nexthop, "5.1.1")
+	status, text := cutStatus(d.nexthop, who.unknownStatus())
 	s.tell(d.parameter, "Mail for %s cannot be delivered: %s.", who.name, text)
 	return s.refuse(who.reply(code, status, text))
 }
@@ -270,7 +278,7 @@ func cutStatus(text, fallback string) (status, rest string) {
 // reply returns the reply that rejects s. A status X.1.Y is about an address, and is made to fit s (smtpd_dsn_fix.c).
 func (s subject) reply(code int, status, text string) verdict {
 	if detail, ok := strings.CutPrefix(status[1:], ".1."); ok {
-		fitting := map[string]string{senderKind: "008700078", recipientKind: "012345632"}[s.kind] // Y for the details 0 to 8
+		fitting := map[string]string{senderKind: "078770778", recipientKind: "012345632"}[s.kind] // Y for the details 0 to 8
 		switch {
 		case fitting == "":
 			status = "4.0.0"

@@ -21,6 +21,7 @@ type trace struct {
 	result Result
 
 	answers map[Query]Answer
+	cost    int           // of all lookups, see maxCost
 	told    map[Step]bool // steps in result, see add
 	quiet   bool          // only failures make steps
 	gaveUp  string        // why the mail cannot be followed further; empty while it can
@@ -42,7 +43,7 @@ func Trace(p Postfix, m Mail) (Result, error) {
 	t.result = Result{Address: m.To, Recipients: []Recipient{}, Steps: []Step{},
 		Assumes: fmt.Sprintf("The mail comes to %s from %s that has not logged in.", p.Service, client)}
 	refusal := (&session{trace: t}).receive()
-	if refusal == "" && !t.discard {
+	if refusal == "" {
 		refusal = t.enqueue()
 	}
 	t.conclude(refusal)
