@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,12 +47,7 @@ func TestNode_RemoveAfter(t *testing.T) {
 	c.Eventually("the silent voter keeps its vote", wantVoters(c, 3, "n1", "n2", "n3"))
 	back := c.Nodes[3]
 	back.Start()
-	c.Eventually("the removed node starts again", func() error {
-		if err := back.Err(); !errors.Is(err, cluster.ErrRestart) {
-			return fmt.Errorf("its error is %v", err)
-		}
-		return nil
-	})
+	c.Eventually("the removed node starts again", restarts(back))
 	back.Start()
 	back.WaitReady()
 	back.Want("t", "k", "v")
@@ -91,4 +89,60 @@ func TestNode_Zones(t *testing.T) {
 		n.Kill()
 	}
 	west.Create("t")
+}
+
+// TestNode_QuickReplacement ensures that a cluster lives on if each node leaves as soon as the next one is ready. A node that was
+// removed meanwhile knows none of the new ones, and must still find out that its tables are outdated.
+func TestNode_QuickReplacement(t *testing.T) {
+	t.Parallel()
+	edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
+	c := clustertest.NewWith(t, 1, edit)
+	last, away := c.Nodes[0], c.Add(edit)
+	last.Create("t")
+	c.Eventually("the node knows its cluster", func() error {
+		_, err := os.Stat(filepath.Join(away.Config.DataDir, "cluster"))
+		return err
+	})
+	away.WaitReady()
+	away.Kill()
+	c.Eventually("the node is removed", func() error { return last.Remove(t.Context(), away.Name()) })
+	for range 3 {
+		next := c.Add(edit)
+		next.WaitReady()
+		if err := last.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		last = next
+		last.Put("t", "k", "v")
+	}
+	away.Config.Join = []string{last.Config.Gossip}
+	away.Start()
+	c.Eventually("the removed node starts again", restarts(away))
+}
+
+// TestNode_LeaveTogether ensures that the leader and all other voters but one can leave at the same time.
+func TestNode_LeaveTogether(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 4)
+	followers := c.Followers()
+	var leaving sync.WaitGroup
+	for _, n := range append(followers[1:], c.Leader()) {
+		leaving.Go(func() {
+			if err := n.Leave(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	leaving.Wait()
+	followers[0].Create("t")
+}
+
+// restarts returns a check that a node has ended in order to start again.
+func restarts(n *clustertest.Node) func() error {
+	return func() error {
+		if err := n.Err(); !errors.Is(err, cluster.ErrRestart) {
+			return fmt.Errorf("its error is %v", err)
+		}
+		return nil
+	}
 }

@@ -15,7 +15,7 @@ import (
 
 // The conflicts for which a node stops.
 var (
-	// The node was removed while it was away. It marks its data as outdated, and does not start with that data again.
+	// The node was removed while it was away. It never uses its data again. If it is set to rejoin, it starts anew without them.
 	errRemoved = errors.New("this node was removed from its cluster")
 
 	// A leader began to add the node, and the next leader knows nothing of that. The node discards its data and joins anew.
@@ -31,6 +31,7 @@ var (
 // A claim is what an agent says about its place in a cluster.
 type claim struct {
 	id      string // server id
+	cluster string // id of its cluster; empty if it knows none
 	address string // only for messages
 	uptime  time.Duration
 	formed  bool     // the agent has a raft configuration: it is a server, not a newcomer
@@ -68,9 +69,10 @@ func (own ownClaim) conflictWith(other claim) error {
 }
 
 // isDisownedBy reports whether other leads this node's cluster and no longer counts this node as a server. This node believes only
-// a leader that it knows as a server: any other may lead another cluster. A node that still hears a leader was not removed.
+// a leader that it knows as a server, or that has the same cluster id. A node that still hears a leader was not removed.
 func (own ownClaim) isDisownedBy(other claim) bool {
-	return other.leads && own.lists(other.id) && !other.lists(own.id) && !own.hearsLeader && !own.leaving
+	sameCluster := own.lists(other.id) || own.formed && own.cluster != "" && own.cluster == other.cluster
+	return other.leads && sameCluster && !other.lists(own.id) && !own.hearsLeader && !own.leaving
 }
 
 // losesNameTo reports whether another agent of the same name has the better right to that name.

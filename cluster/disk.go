@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"postraft/cluster/store"
@@ -20,7 +21,8 @@ type disk struct {
 	*nodeBase
 	*store.Stores
 	dir       store.Dir
-	discarded string // why the data was discarded at the start; empty if it was not
+	discarded string                 // why the data was discarded at the start; empty if it was not
+	cluster   atomic.Pointer[string] // see setCluster
 }
 
 // openDisk opens the data directory, and sets the server id of the process. The error is ErrRefused if the node has left its
@@ -37,6 +39,8 @@ func openDisk(p *nodeBase) (d *disk, err error) {
 	if d.discarded != "" {
 		d.events.add(EventHealed)
 	}
+	cluster, _ := d.dir.Read(store.ClusterFile) // after an error, the next leader tells it again
+	d.cluster.Store(&cluster)
 	opts := store.Options{LogFault: d.cfg.LogFault}
 	if d.Stores, err = store.Open(string(d.dir), opts, raftLogger(d.logger), d.logger); err != nil {
 		return nil, err
@@ -109,5 +113,22 @@ func (d *disk) markLeft() {
 	if err := d.dir.Write(store.LeftMark, time.Now().UTC().Format(time.RFC3339)); err != nil {
 		d.logger.Error("do not start this node again with its old data: it is no longer a member, and the data cannot be marked",
 			"err", err)
+	}
+}
+
+// setCluster notes the id of this node's cluster. The first leader chooses it, and each leader tells it to its servers. By that
+// id a node knows its cluster even after all other servers were replaced.
+func (d *disk) setCluster(id string) {
+	if id != "" {
+		d.cluster.Store(&id)
+	}
+}
+
+// saveCluster writes the id of the cluster whenever it has changed, until the node ends. So no request waits for the disk.
+func (d *disk) saveCluster() {
+	for saved := ""; d.ctx.Err() == nil; sleep(d.ctx, time.Second) {
+		if id := *d.cluster.Load(); id != saved && d.dir.Write(store.ClusterFile, id) == nil {
+			saved = id
+		}
 	}
 }

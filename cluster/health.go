@@ -51,10 +51,15 @@ func (s serverHealth) silentFor() time.Duration {
 	return time.Since(s.lastAnswer)
 }
 
+// isFit reports whether a server answers, has caught up with the commit index, and can write.
+func isFit(a answer[peerStatus], commit uint64) bool {
+	return a.err == nil && a.value.AppliedIndex > 0 && a.value.AppliedIndex+maxLag >= commit && a.value.Disk == ""
+}
+
 // update takes the answer of a round. commit is the commit index from before the server was asked.
 func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
 	s.err, s.behind = a.err, commit-min(commit, a.value.AppliedIndex)
-	if s.err != nil || s.behind > maxLag || a.value.AppliedIndex == 0 || a.value.Disk != "" {
+	if !isFit(a, commit) {
 		s.healthySince = time.Time{}
 	} else if s.healthySince.IsZero() {
 		s.healthySince = time.Now()

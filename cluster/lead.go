@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -57,6 +58,7 @@ func (n *Node) lead(ctx context.Context) {
 	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
 		health: map[string]*serverHealth{}, silentBefore: n.report.Load().Silent}
 	if l.commitFirst(ctx) == nil {
+		n.disk.setCluster(cmp.Or(*n.disk.cluster.Load(), rand.Text()))
 		n.leader.Store(l)
 		var work sync.WaitGroup
 		if n.cfg.Lead != nil {

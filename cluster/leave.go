@@ -3,9 +3,9 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -95,26 +95,54 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 	}
 }
 
-// serveRemove serves askRemove. It works on the leader only. Raft would take a removal that the other voters cannot commit, and
-// the cluster would have no leader from then on.
+// serveRemove serves askRemove. It works on the leader only. A leader does not remove itself: the next one is asked again.
 func (n *Node) serveRemove(ctx context.Context, id string) error {
-	if id == n.id && n.raft.leads() {
-		return fmt.Errorf("%w: the leader does not remove itself", ErrRefused)
-	}
 	n.raft.reconfiguring.Lock()
 	defer n.raft.reconfiguring.Unlock()
-	if voters := n.raft.voters(); slices.Contains(voters, id) && n.raft.leads() {
-		others := askAll[peerStatus](ctx, n.peers, slices.DeleteFunc(voters, func(v string) bool { return v == id }), askStatus, nil)
-		maps.DeleteFunc(others, func(_ string, a answer[peerStatus]) bool { return a.err != nil })
-		if len(others) <= (len(voters)-1)/2 {
-			return fmt.Errorf("%w: without %s no majority of the voters answers; start or remove the silent ones first", ErrRefused, nameOf(id))
-		}
+	if n.leader.Load() == nil {
+		return errNotLeader
+	}
+	if err := n.peers.passVote(ctx, id); err != nil {
+		return err
+	}
+	if id == n.id {
+		return cmp.Or(n.peers.transferLeadership(ctx, ""), errNotLeader)
 	}
 	return n.raft.await(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout))
 }
 
-// Leave removes this node from the cluster for good and stops it. A leader transfers its leadership first. The only voter
-// cannot leave.
+// passVote prepares the removal of a voter. It promotes a nonvoter that has caught up, without waiting for StableFor: containers
+// may be replaced faster than that. It fails if no majority would be left, because raft would lose its leader for good.
+func (p *peers) passVote(ctx context.Context, from string) error {
+	if !slices.Contains(p.raft.voters(), from) {
+		return nil
+	}
+	others := slices.DeleteFunc(p.mayVote(), func(id string) bool { return id == from || p.isSilent(id) })
+	told, _ := json.Marshal(notice{Cluster: *p.raft.disk.cluster.Load(), Now: time.Now()}) // a new server may not have had one
+	answering, commit := 0, p.raft.CommitIndex()
+	for id, a := range askAll[peerStatus](ctx, p, others, askStatus, told) {
+		server, _ := p.raft.server(id)
+		if server.Suffrage == raft.Voter && a.err == nil {
+			answering++
+		} else if isFit(a, commit) && !a.value.Leaving && p.raft.report.Load().Faults[id] == "" &&
+			len(p.raft.voters()) <= p.votersToKeep() {
+			if err := p.raft.await(ctx, p.raft.AddVoter(server.ID, server.Address, 0, enqueueTimeout)); err != nil {
+				return err
+			}
+			p.raft.logger.Info(string(addVoter), "member", nameOf(id), "id", id, "reason", nameOf(from)+" goes")
+			answering++
+		}
+	}
+	switch left := len(p.raft.voters()) - 1; {
+	case left == 0:
+		return fmt.Errorf("%w: this is the only voter; stop the agent and remove its data directory to end the cluster", ErrRefused)
+	case answering <= left/2:
+		return fmt.Errorf("%w: without %s no majority of the voters answers; start or remove the silent ones", ErrRefused, nameOf(from))
+	}
+	return nil
+}
+
+// Leave removes this node from the cluster for good and stops it. A leader transfers its leadership first.
 func (n *Node) Leave(ctx context.Context) error { return n.leave(ctx, n.disk.markLeft) }
 
 // LeaveUntilRestart is Leave, but at its next start the node discards its data for this reason, and joins anew.
@@ -127,19 +155,8 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 }
 
 func (n *Node) leave(ctx context.Context, markData func()) error {
-	if voters := n.raft.voters(); len(voters) == 1 && voters[0] == n.id {
-		return fmt.Errorf("leave: %w: this is the only voter; stop the agent and remove its data directory to end the "+
-			"cluster", ErrRefused)
-	}
 	n.survey.leaving.Store(true)
-	var err error
-	if n.raft.leads() {
-		err = n.peers.transferLeadership(ctx, "")
-	}
-	if err == nil {
-		err = n.removeServer(ctx, n.id)
-	}
-	if err != nil {
+	if err := n.removeServer(ctx, n.id); err != nil {
 		n.survey.leaving.Store(false)
 		return fmt.Errorf("leave: %w", err)
 	}

@@ -112,7 +112,7 @@ func (n *Node) start() (err error) {
 	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
 	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){
-		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch,
+		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch, n.disk.saveCluster,
 		n.Keys().watchCertificate, n.formCluster, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.members.Run(n.ctx) },

@@ -100,6 +100,9 @@ func (p *peers) isAlive(ctx context.Context, id string) bool {
 	return err == nil || alive && !nodeIsGone(err)
 }
 
+// isSilent reports whether a server does not answer the leader. A request to it would only wait for its timeout.
+func (p *peers) isSilent(id string) bool { return p.raft.report.Load().Silent[id] >= silentAfter }
+
 // An answer is what a node has answered, or why it has not.
 type answer[T any] struct {
 	value T
@@ -199,18 +202,24 @@ func (p *peers) transferLeadership(ctx context.Context, id string) error {
 // successor returns the voter with this id, or the one with the newest tables if id is empty. It must answer: raft refuses
 // all writes while it waits for one that does not.
 func (p *peers) successor(ctx context.Context, id string) (next raft.Server, err error) {
-	voters := slices.DeleteFunc(p.raft.voters(), func(other string) bool { return other == p.id || id != "" && other != id })
+	voters := slices.DeleteFunc(p.raft.voters(), func(other string) bool {
+		return other == p.id || id != "" && other != id || id == "" && p.isSilent(other)
+	})
 	newest := uint64(0)
 	for other, a := range askAll[peerStatus](ctx, p, voters, askStatus, nil) {
 		if a.err != nil {
 			err = errors.Join(err, fmt.Errorf("%s does not answer: %w", nameOf(other), a.err))
+		} else if a.value.Leaving {
+			if next.ID == "" { // better than none
+				next, _ = p.raft.server(other)
+			}
 		} else if a.value.AppliedIndex >= newest {
 			newest = a.value.AppliedIndex
 			next, _ = p.raft.server(other)
 		}
 	}
 	if next.ID == "" {
-		return next, cmp.Or(err, errors.New("there is no other voter"))
+		return next, cmp.Or(err, errors.New("no other voter answers"))
 	}
 	return next, nil
 }

@@ -30,9 +30,10 @@ type statement struct {
 
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
-	Now   time.Time // the leader's wall clock
-	Run   uint64    // of the statement for which Proof is; 0 if there is no proof
-	Proof proof
+	Cluster string    `json:"cluster,omitempty"` // see disk.setCluster
+	Now     time.Time // the leader's wall clock
+	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
+	Proof   proof
 }
 
 // A proving is how far the leader has come with the next proof for a server.
@@ -87,7 +88,11 @@ func (l *leader) takeIdleServers() map[string]*serverHealth {
 	ids := l.peers.servers()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	before := len(l.health)
 	maps.DeleteFunc(l.health, func(id string, _ *serverHealth) bool { return !slices.Contains(ids, id) })
+	if len(l.health) < before {
+		l.raft.transport.CloseStreams() // raft would keep its idle connections to a removed server for ever
+	}
 	idle := map[string]*serverHealth{}
 	for _, id := range ids {
 		if l.health[id] == nil {
@@ -126,12 +131,12 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 	l.mu.Unlock()
 	fits, err := l.raft.logHas(said.Applied)
 	if fits {
-		return notice{time.Now(), said.Run, proof{said.Clock, l.raft.CommitIndex()}}
+		return notice{*l.raft.disk.cluster.Load(), time.Now(), said.Run, proof{said.Clock, l.raft.CommitIndex()}}
 	}
 	if err == nil {
 		l.replaceTables(ctx, id, said.Applied.Index)
 	}
-	return notice{Now: time.Now()}
+	return notice{Cluster: *l.raft.disk.cluster.Load(), Now: time.Now()}
 }
 
 // logHas reports whether this leader's log has an entry that a server has applied. A leader's log has every committed entry, unless

@@ -106,7 +106,7 @@ func (r *Recovery) Run() ([]fsm.TableInfo, error) {
 	r.self.ID, r.self.Suffrage = raft.ServerID(store.NewServerID(nameOf(r.ID))), raft.Voter
 	if err := errors.Join(
 		os.RemoveAll(r.dir.Path(store.LeftMark)), os.RemoveAll(r.dir.Path(store.DiscardMark)), // an agent does not use data with these marks
-		r.dir.Write(store.RecoveredID, string(r.self.ID)),
+		os.RemoveAll(r.dir.Path(store.ClusterFile)), r.dir.Write(store.RecoveredID, string(r.self.ID)),
 	); err != nil {
 		return nil, err
 	}

@@ -38,6 +38,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return []byte(reason), err
 	case askStatus:
 		if told := new(notice); json.Unmarshal(payload, told) == nil {
+			n.disk.setCluster(told.Cluster)
 			n.lookups.setLeaderTime(told.Now)
 			n.lookups.addProof(from, told.Run, told.Proof)
 		}
@@ -99,6 +100,7 @@ type peerStatus struct {
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
+	Cluster   string        `json:"cluster,omitempty"` // see disk.setCluster
 	Watched   []WatchedFile `json:"watched,omitempty"` // of the node
 	Uptime    time.Duration `json:"uptime,omitempty"`
 	Term      uint64        `json:"term,omitempty"`
@@ -112,7 +114,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Formed: n.raft.formed(), Leaving: n.survey.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
 		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "",
 		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
-		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(),
+		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(), Cluster: *n.disk.cluster.Load(),
 	}
 	s.Unheard = slices.DeleteFunc(n.peers.servers(), func(id string) bool {
 		m, _ := n.members.Member(id)

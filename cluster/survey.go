@@ -88,7 +88,8 @@ func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 	compare := func(id, address string, a peerStatus) {
 		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.peers.servers()},
 			hearsLeader: s.raft.leaderID() != "", leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
-		conflict = cmp.Or(conflict, own.conflictWith(claim{id, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}))
+		own.cluster = *s.raft.disk.cluster.Load()
+		conflict = cmp.Or(conflict, own.conflictWith(claim{id, a.Cluster, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}))
 	}
 	s.mu.Lock()
 	address := s.copyAddress

@@ -61,7 +61,7 @@ func (o outcome) err() error {
 	case writeSent: // the cause is not wrapped: it must not make the caller believe that nothing has happened
 		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.cause)
 	case writeRefused: // Postfix must defer the mail, not bounce it
-		return fmt.Errorf("%w: %w", o.cause, dict.ErrRetry)
+		return fmt.Errorf("%w%.0w", o.cause, dict.ErrRetry) // without the text "try again later": waiting does not help
 	}
 	return nil
 }

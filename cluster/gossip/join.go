@@ -36,15 +36,17 @@ func (m *Members) Run(ctx context.Context) {
 		m.update(known)
 		away := maps.Clone(known)
 		maps.DeleteFunc(away, func(id, _ string) bool { member, _ := m.Member(id); return !member.heardSince.IsZero() })
-		missing := slices.Collect(maps.Values(away))
+		var joining sync.WaitGroup // the known addresses must not wait for DNS
+		joining.Go(func() { m.joinUnheard(ctx, slices.Collect(maps.Values(away))) })
+		var err error
 		alone := len(m.Alive()) < 2
 		if alone || !m.cfg.Led() { // two groups of new members may not know of each other
-			missing = append(missing, m.cfg.Join...)
+			err = m.joinUnheard(ctx, m.cfg.Join)
 		}
-		err := m.joinUnheard(ctx, missing)
+		joining.Wait()
 		if err != nil && alone && len(m.cfg.Servers()) == 0 && pause == rejoinEvery { // others may start a little later
 			m.cfg.Logger.Warn("no member to join answers yet: they have to run, be at this address and have the same secret",
-				"join", strings.Join(missing, ","), "err", err)
+				"join", strings.Join(m.cfg.Join, ","), "err", err)
 		}
 		changes := m.changes
 		if len(known) >= enoughKnown {

@@ -20,6 +20,7 @@ const (
 	requestTimeout = 10 * time.Second // for a request whose caller sets no earlier deadline, and for its handler
 	idleTimeout    = 4 * time.Minute  // after which a connection without requests is closed
 	maxIdle        = 4                // idle connections to one node
+	maxNodes       = 512              // to which idle connections are kept
 )
 
 // The ways in which a request fails. A Handler returns one of these errors, and Ask returns it to the caller.
@@ -151,6 +152,9 @@ type answer struct {
 func (p *Port) idleTo(address string) chan *client {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if len(p.idle) > maxNodes { // most of them have gone; the others close what stays idle
+		clear(p.idle)
+	}
 	if p.idle[address] == nil {
 		p.idle[address] = make(chan *client, maxIdle)
 	}

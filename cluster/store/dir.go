@@ -23,6 +23,7 @@ type Dir string
 const (
 	IDFile        = "id"           // server id
 	RecoveredID   = "id.recovered" // new server id of the node during its recovery
+	ClusterFile   = "cluster"      // id of the cluster, as its leaders have told it
 	KnownMembers  = "peers"        // gossip addresses of the other members
 	PledgeFile    = "pledge"       // server id of the node with which this one is to form a cluster
 	ReadyMark     = "ready"        // the node has caught up with its cluster at least once
@@ -124,7 +125,8 @@ func (d Dir) discard(logger *slog.Logger) (reason string, err error) {
 	if err := os.MkdirAll(d.Path(discardedData), 0o700); err != nil {
 		return "", err
 	}
-	for _, file := range []string{LeftMark, ReadyMark, "applied", PledgeFile, "snapshots", "wal", "stable.db", IDFile} { // id last
+	for _, file := range []string{LeftMark, ReadyMark, "applied", PledgeFile, ClusterFile,
+		"snapshots", "wal", "stable.db", IDFile} { // id last
 		kept := filepath.Join(d.Path(discardedData), file)
 		_, err := os.Lstat(kept)
 		if err == nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
@@ -44,9 +43,9 @@ func (s *Settings) keepName() {
 	}
 }
 
-// leaveCluster carries out leave_on_stop. The last voter stays, and keeps the tables for the next start.
+// leaveCluster carries out leave_on_stop. The last member stays, and keeps the tables for the next start.
 func (g *agent) leaveCluster() {
-	if s := g.node.Status(); s.Role == "" || s.Role == cluster.RoleVoter && len(s.Voters) == 1 {
+	if s := g.node.Status(); s.Role == "" || len(s.Alive)+len(s.Failed) == 1 {
 		return
 	}
 	leave := func(ctx context.Context) error { return g.node.LeaveUntilRestart(ctx, ops.AskedWith+"leave_on_stop") }
