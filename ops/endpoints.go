@@ -42,6 +42,7 @@ func (s *Server) endpoints() map[string]endpoint {
 		"GET /v1/tables/{table}/history":  {needs: readTable, domains: true, newest: true, answer: s.history},
 		"GET /v1/tables/{table}/uses":     {needs: operator, answer: s.tableUses},
 		"GET /v1/tables/{table}/watch":    {needs: readTable, domains: true, newest: true, answer: s.watch},
+		"GET /v1/tables/{table}/steps":    {needs: readTable, domains: true, newest: true, answer: s.steps},
 
 		"GET /v1/tables/{table}/entries":             {needs: readTable, domains: true, newest: true, answer: s.listEntries},
 		"POST /v1/tables/{table}/entries":            {needs: readTable, domains: true, newest: true, answer: s.lookup},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,12 +59,12 @@ func (c Certificate) Fingerprint() string {
 	return fingerprint(pair.Certificate[0])
 }
 
-// trustOnly returns the TLS settings of a client that accepts only the certificate with this fingerprint. An empty one means the
-// CAs of this host.
+// trustOnly returns the TLS settings of a client that accepts only the certificates with these fingerprints, which commas
+// separate. None means the CAs of this host.
 func trustOnly(wanted string) *tls.Config {
-	expected := strings.ReplaceAll(wanted, ":", "")
+	expected := strings.Split(strings.ToUpper(strings.ReplaceAll(wanted, ":", "")), ",")
 	verify := func(s tls.ConnectionState) error {
-		if wanted == "" || strings.EqualFold(fingerprint(s.PeerCertificates[0].Raw), expected) {
+		if wanted == "" || slices.Contains(expected, fingerprint(s.PeerCertificates[0].Raw)) {
 			return nil
 		}
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: errors.New("another was expected")}

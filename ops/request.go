@@ -43,6 +43,7 @@ type request struct {
 	stream  func(io.Reader) error // reads the reply; may be nil
 	effect  effect
 	endless bool // there is no time limit for the agent
+	once    bool // there is no second attempt, because the caller has other agents to ask
 }
 
 // apiPath returns the path of the API with these parts, which may have any bytes.
@@ -160,7 +161,7 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 		} else {
 			err = c.brokenError(ctx, q.effect, taken)
 		}
-		if !again || ctx.Err() != nil || time.Since(began)+retryInterval >= min(c.timeout, restartWait) {
+		if !again || q.once || ctx.Err() != nil || time.Since(began)+retryInterval >= min(c.timeout, restartWait) {
 			return nil, err
 		}
 		select {

@@ -21,8 +21,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// Sources keeps tables equal to SQL and LDAP servers and to what commands print. Only the leader reads them. The methods may be
-// called from any goroutine.
+// Sources keeps tables equal to SQL and LDAP servers, to other clusters and to what commands print. Only the leader reads them.
+// The methods may be called from any goroutine.
 type Sources struct {
 	List     []SourceTable
 	Logger   *slog.Logger
@@ -85,6 +85,9 @@ func (s *Sources) Lead(ctx context.Context, n tables.Node) {
 func (s *Sources) newStates() []SourceState {
 	states, now := []SourceState{}, time.Now()
 	for _, t := range s.List {
+		if t.Source.IsRemote() {
+			t.Every = time.Second // the other cluster sends a step at least so often
+		}
 		states = append(states, SourceState{Table: t.Table, Source: t.Source.String(), Every: dict.FormatDuration(t.Every), Since: now})
 	}
 	return states
@@ -108,20 +111,27 @@ func (s *Sources) follow(ctx context.Context, n tables.Node, i int) {
 	t := &s.List[i]
 	task := fmt.Sprintf("source: table %s does not follow %s", t.Table, t.Source)
 	defer s.Warnings.Set(task, nil) // from now on, the next leader reports failures
+	report := func(began time.Time, r tables.ImportResult, err error) {
+		s.Warnings.Set(task, err)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if state := &s.states[i]; err != nil {
+			state.Error = err.Error()
+		} else {
+			state.Error, state.Read, state.Entries = "", began, r.Added+r.Changed+r.Unchanged
+		}
+	}
+	if t.Source.IsRemote() {
+		(&remoteFollower{sources: s, node: n, table: t}).run(ctx, report)
+		return
+	}
 	for ctx.Err() == nil {
 		began := time.Now()
 		r, err := s.Sync(ctx, n, t.Table, tables.ImportOptions{}, new(atomic.Int64))
 		if ctx.Err() != nil {
 			return
 		}
-		s.Warnings.Set(task, err)
-		s.mu.Lock()
-		if state := &s.states[i]; err != nil {
-			state.Error = err.Error()
-		} else {
-			state.Error, state.Read, state.Entries = "", began, r.Added+r.Changed+r.Unchanged
-		}
-		s.mu.Unlock()
+		report(began, r, err)
 		select {
 		case <-time.After(time.Until(began.Add(t.Every))):
 		case <-ctx.Done():
@@ -182,6 +192,13 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, Errorf(Retry, "it takes longer than %v", limit).
 		Advise("a longer source_interval gives it more time"))
 	defer cancel()
+	if t.Source.IsRemote() {
+		err = (&remoteFollower{sources: s, node: n, table: t}).connect(ctx, opts, func(first tables.ImportResult, _ time.Duration) bool {
+			r = first
+			return false
+		})
+		return r, err
+	}
 	before, err := n.State()
 	if err != nil {
 		return r, err
@@ -211,13 +228,18 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 	if err == nil && !opts.DryRun && !opts.Force {
 		s.warnOfLoss(r)
 	}
+	return r, syncError(t.Table, version, r, err)
+}
+
+// syncError returns the error of a reading whose import has returned r and err. The table had version before the reading.
+func syncError(table string, version uint64, r tables.ImportResult, err error) error {
 	switch {
 	case errors.Is(err, fsm.ErrTooMuch):
-		err = Errorf(BadData, "%v", err).Advise("nothing was changed; if the source is right: postraft source sync %s --force", t.Table)
+		err = Errorf(BadData, "%v", err).Advise("nothing was changed; if the source is right: postraft source sync %s --force", table)
 	case err == nil && r.Version != r.Was && r.Was != version: // the import replaced a new table, see ImportOptions.IfVersion
 		err = tables.ErrChanged
 	}
-	return r, err
+	return err
 }
 
 // SourceError says what an error of package source means for an operator.

@@ -16,25 +16,32 @@ const (
 	maxStuck = 3                      // with this many stuck readings of a table, no further reading starts
 )
 
-// A reading is one call of Source.Read.
+// A reading is one call of Source.Read or Source.Remote.
 type reading struct {
 	table string
 	ended atomic.Bool
 }
 
-// read reads the source of a table. It returns soon after ctx ends, even if the reading goes on: a command may run as another
+// read reads the source of a table.
+func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *atomic.Int64) (*source.Reading, error) {
+	return awaitReading(ctx, s, t.Table, func() (*source.Reading, error) {
+		return t.Source.Read(ctx, typ, rows, PostmapFinder(proxy.Commands(s.ConfigDir)))
+	})
+}
+
+// awaitReading calls read. It returns soon after ctx ends, even if the reading goes on: a command may run as another
 // user or hang in the kernel, and so may the reading of a file. To await such a reading would hold up this node's next leadership
 // and the end of the agent. Its result is dropped.
-func (s *Sources) read(ctx context.Context, t *SourceTable, typ string, rows *atomic.Int64) (*source.Reading, error) {
-	if n := s.countStuck(t.Table); n >= maxStuck {
+func awaitReading[T any](ctx context.Context, s *Sources, table string, read func() (*T, error)) (*T, error) {
+	if n := s.countStuck(table); n >= maxStuck {
 		return nil, Errorf(Config, "%d earlier readings cannot be stopped", n).
 			Advise("end their processes, or mend the file system that they wait for")
 	}
-	var content *source.Reading
+	var content *T
 	var err error
-	r, endedCh := &reading{table: t.Table}, make(chan struct{})
+	r, endedCh := &reading{table: table}, make(chan struct{})
 	go func() {
-		content, err = t.Source.Read(ctx, typ, rows, PostmapFinder(proxy.Commands(s.ConfigDir)))
+		content, err = read()
 		r.ended.Store(true)
 		close(endedCh)
 	}()

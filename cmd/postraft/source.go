@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"postraft/dict/source"
+	"postraft/ops"
 	"postraft/ops/adopt"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -16,8 +20,8 @@ func (a *app) sourceCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "source",
 		Short: "Show and read the servers and commands that tables follow",
-		Long: `Shows and reads the SQL and LDAP servers and the commands that tables follow, as "source" in postraft.cf says. The leader
-reads them by itself.`,
+		Long: `Shows and reads the SQL and LDAP servers, other clusters and commands that tables follow, as "source" in postraft.cf
+says. The leader reads them by itself.`,
 		Args: argCount(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -93,10 +97,15 @@ func (a *app) sourceCheckCmd() *cobra.Command {
 		Long: `Reads all entries from the SQL or LDAP server of the file, as a source does. Then postmap asks the server for up to 5000
 of these keys, for similar keys, and for each KEY. Exit 1 if an answer differs. It needs no agent and changes nothing.
 
-A key that the query for all entries misses is only noticed if you name it.`,
+A key that the query for all entries misses is only noticed if you name it.
+
+With postraft:FILE it reads the table from each relay of the other cluster, and takes no KEY. Exit 1 if a relay fails.`,
 		Example: "  postraft source check mysql:/etc/postraft/virtual.cf info@example.com",
 		Args:    argCount(1, 10000),
 		RunE: action(func(ctx context.Context, args []string) error {
+			if strings.HasPrefix(args[0], "postraft:") {
+				return a.checkRemote(ctx, args)
+			}
 			r, err := adopt.CheckSource(ctx, proxy.Commands(configDir), args[0], args[1:])
 			if err != nil {
 				return err
@@ -119,4 +128,28 @@ A key that the query for all entries misses is only noticed if you name it.`,
 	cmd.Flags().StringVar(&configDir, "config-dir", "",
 		"configuration `directory` of the Postfix instance, instead of postconf's own")
 	return cmd
+}
+
+// checkRemote is "source check" for a table of another cluster.
+func (a *app) checkRemote(ctx context.Context, args []string) error {
+	from, err := source.Parse(args[0])
+	if err != nil || len(args) > 1 {
+		return ops.Errorf(ops.Usage, "want postraft:FILE with an absolute path, and no KEY")
+	}
+	list, err := ops.CheckRemote(ctx, from)
+	if err != nil {
+		return err
+	}
+	rows := [][]any{{"RELAY", "TABLE", "TYPE", "ENTRIES", "STATE"}}
+	for _, c := range list {
+		rows = append(rows, []any{c.URL, oneLine("%s", cmp.Or(c.Table, "-")), oneLine("%s", cmp.Or(c.Type, "-")), c.Entries,
+			oneLine("%s", cmp.Or(c.Error, "ok"))})
+		if c.Error != "" {
+			err = errQuiet
+		}
+	}
+	if a.json {
+		return cmp.Or(printJSON(a.out, list), err)
+	}
+	return cmp.Or(columns(a.out, rows), err)
 }

@@ -1,5 +1,5 @@
 // Package source reads all entries of a table from where a site keeps them: an SQL or LDAP server, for which it has the file
-// of mysql_table(5), pgsql_table(5) or ldap_table(5), or a command.
+// of mysql_table(5), pgsql_table(5) or ldap_table(5), or a command. For a table of another cluster it only reads the settings.
 //
 // The files are read again each time, so that a new password needs no restart. No error and no name holds a password.
 package source
@@ -28,7 +28,7 @@ var (
 	ErrData   = errors.New("bad entries")
 )
 
-// A Source says where to read a table: mysql:FILE, pgsql:FILE, ldap:FILE, or command:PROGRAM ARGUMENT...
+// A Source says where to read a table: mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE, or command:PROGRAM ARGUMENT...
 type Source struct {
 	kind, what string // the parts before and after the colon
 	Text       string // text for the file, if FromQuery has made it and the file does not exist yet
@@ -52,8 +52,8 @@ const command = "command"
 // Parse checks only the form of a source. Check does the rest.
 func Parse(text string) (Source, error) {
 	kind, what, _ := strings.Cut(text, ":")
-	if servers[kind].read == nil && kind != command || !filepath.IsAbs(what) {
-		return Source{}, errors.New("want mysql:FILE, pgsql:FILE, ldap:FILE or command:PROGRAM, with an absolute path")
+	if servers[kind].read == nil && kind != command && kind != postraft || !filepath.IsAbs(what) {
+		return Source{}, errors.New("want mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM, with an absolute path")
 	}
 	return Source{kind: kind, what: what}, nil
 }
@@ -68,6 +68,10 @@ func (s Source) String() string {
 
 // Check returns an ErrConfig if the source cannot be read as it is configured. It asks no server.
 func (s Source) Check() (err error) {
+	if s.IsRemote() {
+		_, err = s.Remote()
+		return err
+	}
 	if s.kind == command {
 		_, err = exec.LookPath(strings.Fields(s.what)[0])
 	} else {
@@ -98,6 +102,9 @@ type Reading struct {
 // Read returns the content for a table of this type. It adds to rows while it reads. If anything is missing, it returns an error.
 // find asks the tables in the setting domain.
 func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find Finder) (*Reading, error) {
+	if s.IsRemote() {
+		return nil, fmt.Errorf("%w: %s is no table of Postfix", ErrConfig, s)
+	}
 	if err := s.Check(); err != nil {
 		return nil, err
 	}
