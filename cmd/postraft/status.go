@@ -14,7 +14,7 @@ import (
 
 func (a *app) statusCmd() *cobra.Command {
 	var index uint64
-	var all bool
+	var all, ready bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show what the node on this host knows of itself, or wait until a change is everywhere",
@@ -31,6 +31,8 @@ delete, table and snapshot commands print with --json. --all alone shows how far
 			wait := cmd.Flags().Changed("wait-index")
 			return action(func(ctx context.Context, _ []string) error {
 				switch {
+				case ready:
+					return a.checkReady(ctx)
 				case wait && all:
 					return a.waitAll(ctx, index)
 				case wait:
@@ -46,7 +48,19 @@ delete, table and snapshot commands print with --json. --all alone shows how far
 	}
 	cmd.Flags().Uint64Var(&index, "wait-index", 0, "wait until the tables show the entry of this `index`")
 	cmd.Flags().BoolVar(&all, "all", false, "wait for every member that is alive, or show how far each is")
+	cmd.Flags().BoolVar(&ready, "ready", false, "print nothing, and exit 75 unless this node answers lookups: a health check")
+	cmd.MarkFlagsMutuallyExclusive("ready", "all")
+	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
 	return cmd
+}
+
+// checkReady fails unless the node answers lookups. Unlike /readyz it needs no leader, as mail needs none.
+func (a *app) checkReady(ctx context.Context) error {
+	s, err := a.client().Status(ctx)
+	if err == nil && !s.Ready {
+		err = ops.Errorf(ops.Retry, "this node does not answer lookups").Advise("see why: postraft status")
+	}
+	return err
 }
 
 func (a *app) status(ctx context.Context) error {
