@@ -69,7 +69,7 @@ func TestDomains_EveryEndpoint(t *testing.T) {
 			for _, body := range [][2]string{{"application/json", `{"value":"x"}`}, {"application/json", `[""]`},
 				{"text/plain", "a@example.com 8\n"}, {entriesType, stream.String()}} {
 				header := []string{"Accept", body[0], "Content-Type", body[0]}
-				if strings.HasSuffix(path, "/watch") { // see TestDomains_Watch
+				if strings.HasSuffix(path, "/watch") || strings.HasSuffix(path, "/steps") { // they have no end
 					header = append(header, timeoutHeader, "20ms")
 				}
 				status, reply, _ := r.do(method, target, body[1], header...)

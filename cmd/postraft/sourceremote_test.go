@@ -117,7 +117,7 @@ func TestSource_OtherCluster(t *testing.T) {
 	partner.ok("source", "sync", "part", "--force")
 	change("after the guard")
 
-	site.ok("table", "drop", "nets")
+	site.run("table", "drop", "nets", "--yes") // warns of the dead relays
 	warns("create it there")
 	site.ok("token", "revoke", "all")
 	site.ok("put", "users", "u1@b.example", "secret")

@@ -179,7 +179,7 @@ func NewSettings() *Settings {
 	addList(f, &s.watchFiles, "watch-file", "[TYPE:]TABLE=FILE", parseWatchFile,
 		"import FILE into the raft table TABLE, of TYPE where it is new (default hash), and again whenever it changes")
 	addList(f, &s.sources, "source", "[TYPE:]TABLE=KIND:WHAT", parseSource,
-		"keep the raft table TABLE equal to mysql:FILE, pgsql:FILE, ldap:FILE or command:PROGRAM")
+		"keep the raft table TABLE equal to mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM")
 	addList(f, &s.sourceIntervals, "source-interval", "[TABLE=]DURATION", parseSourceInterval,
 		"how often the leader reads each source, or that of TABLE (default 1m)")
 	add(f, &s.passthroughRead, "passthrough-read", "SOCKET", "", text(),
