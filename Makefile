@@ -32,11 +32,12 @@ DURATION    ?= 1h
 SEED        ?=
 BENCH       ?=
 
-.PHONY: help build packages packages-check cross run test long vet lint unit installation testdata postfix bench chaos growth fuzz install clean
+.PHONY: help build packages packages-check image cross run test long vet lint unit installation testdata postfix bench chaos growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
+	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
 	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
@@ -61,6 +62,11 @@ packages: build
 # What "make test" has no time for: lintian, rpm, a second build that must be equal, and the test of the installation with these packages.
 packages-check: packages
 	@sh .ci/packages-check
+
+image: bin/NOTICES
+	set -e; for arch in amd64 arm64; do \
+	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build $(BUILDFLAGS) -o bin/$$arch/postraft ./cmd/postraft; done
+	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/image bin/postraft-image.tar '$(VERSION)' '$(COMMIT)' bin
 
 # Whether the programs compile for other systems; the tests run on Linux.
 cross:
@@ -132,6 +138,7 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
+	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
 	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
 	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example ops/dist/console/*.png $(DOCDIR)

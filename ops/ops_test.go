@@ -132,9 +132,9 @@ func TestClient_EveryRequest(t *testing.T) {
 	errEnough := errors.New("enough")
 	err = c.Watch(ctx, "t", &before.Version, func(tables.Event) error { return errEnough }, nil)
 	check("watch", err, errEnough, nil)
-	var step tables.Step
-	err = c.Steps(ctx, "t", "", 0, func(first tables.Step) bool { step = first; return false })
-	check("steps", step.Whole, true, err)
+	var whole tables.Step
+	err = c.Steps(ctx, "t", "", 0, func(first tables.Step) bool { whole = first; return false })
+	check("steps", whole.Whole, true, err)
 
 	_, err = c.SourceStates(ctx)
 	refused("sources of a node without an agent", err, Retry)

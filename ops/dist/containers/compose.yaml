@@ -1,0 +1,34 @@
+# One of three relays. See postraft-containers(7).
+services:
+  postraft:
+    image: localhost/postraft:1.1.0
+    user: "7950:${POSTFIX_GID:?}"
+    network_mode: host
+    read_only: true
+    cap_drop: [ALL]
+    restart: unless-stopped
+    environment:
+      POSTRAFT_JOIN: "${RELAYS:?}"
+      POSTRAFT_BOOTSTRAP_EXPECT: "3"
+      POSTRAFT_SECRET_FILE: "/run/secrets/postraft"
+      POSTRAFT_PROXYMAP_SOCKET: "/sockets/proxymap"
+      POSTRAFT_APPROVE_ALL_RAFT: "yes"
+    secrets: [postraft]
+    volumes:
+      - data:/var/lib/postraft
+      - sockets:/sockets
+    healthcheck:
+      test: [CMD, postraft, status, --ready]
+      interval: 10s
+      start_period: 5m
+  postfix:
+    image: "${POSTFIX_IMAGE:?}"
+    restart: unless-stopped
+    ports: ["25:25"]
+    depends_on: [postraft]
+    volumes:
+      - queue:/var/spool/postfix
+      - sockets:/var/spool/postfix/postraft:ro
+secrets:
+  postraft: {file: ./secret}
+volumes: {data: {}, sockets: {}, queue: {}}

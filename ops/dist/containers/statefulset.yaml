@@ -1,0 +1,91 @@
+# Three relays. See postraft-containers(7).
+apiVersion: v1
+kind: Service
+metadata: {name: relays}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: relay}
+  ports: [{name: gossip, port: 7951}]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: relay}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: relay}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: relay}
+spec:
+  serviceName: relays
+  replicas: 3
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: relay}}
+  template:
+    metadata: {labels: {app: relay}}
+    spec:
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext:
+        fsGroup: 101 # yours: id -g postfix
+        fsGroupChangePolicy: OnRootMismatch
+      topologySpreadConstraints:
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector: {matchLabels: {app: relay}}
+      initContainers:
+      - name: postraft
+        image: localhost/postraft:1.1.0 # yours
+        restartPolicy: Always
+        env:
+        - {name: POSTRAFT_JOIN, value: "relays"}
+        - {name: POSTRAFT_BOOTSTRAP_EXPECT, value: "3"}
+        - {name: POSTRAFT_HTTP, value: ":7952"}
+        - {name: POSTRAFT_PROXYMAP_SOCKET, value: "/sockets/proxymap"}
+        - {name: POSTRAFT_APPROVE_ALL_RAFT, value: "yes"}
+        startupProbe:
+          exec: {command: [postraft, status, --ready]}
+          periodSeconds: 2
+          timeoutSeconds: 5
+          failureThreshold: 900
+        readinessProbe:
+          exec: {command: [postraft, status, --ready]}
+          timeoutSeconds: 5
+        livenessProbe:
+          httpGet: {path: /livez, port: 7952}
+          timeoutSeconds: 5
+        resources: {limits: {memory: 1Gi}}
+        securityContext:
+          runAsNonRoot: true
+          readOnlyRootFilesystem: true
+          allowPrivilegeEscalation: false
+          capabilities: {drop: [ALL]}
+        volumeMounts:
+        - {name: data, mountPath: /var/lib/postraft}
+        - {name: secret, mountPath: /etc/postraft}
+        - {name: sockets, mountPath: /sockets}
+      containers:
+      - name: postfix
+        image: localhost/postfix:1 # yours
+        ports: [{name: smtp, containerPort: 25}]
+        volumeMounts:
+        - {name: queue, mountPath: /var/spool/postfix}
+        - name: sockets
+          mountPath: /var/spool/postfix/postraft
+          readOnly: true
+      volumes:
+      - {name: sockets, emptyDir: {}}
+      - name: secret
+        secret: {secretName: postraft, defaultMode: 0440}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources: {requests: {storage: 2Gi}}
+  - metadata: {name: queue}
+    spec:
+      accessModes: [ReadWriteOnce]
+      resources: {requests: {storage: 10Gi}}
