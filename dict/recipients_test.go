@@ -18,6 +18,12 @@ func TestReplaceRecipient(t *testing.T) {
 		{`"B, Bob" <bob@x>, a`, `"B, Bob" <new@x>, a`, "a"},
 		{"a bob@x, C <c@x>", "a new@x, C <c@x>", "a, C <c@x>"},
 		{"<a> <bob@x>", "<a> <new@x>", "<a>"},
+		{"a, bob @ x", "a, new@x", "a"},
+		{"<bob(B)@x (at home)>, a", "<new@x>, a", "a"},
+		{"bob@x., a", "new@x, a", "a"},
+		{"a, team:bob@x, c;", "a, team:new@x, c;", "a, team:c;"},
+		{"a, team: b, bob@x; c", "a, team: b, new@x; c", "a, b, c"},
+		{`"|/bin/log a,b" bob@x, :include:/c`, `"|/bin/log a,b" new@x, :include:/c`, `"|/bin/log a,b", :include:/c`},
 	} {
 		for with, want := range map[string]string{"new@x": c.replaced, "": c.removed} {
 			if got := dict.ReplaceRecipient(c.list, "bob@x", with); got != want {
@@ -26,7 +32,7 @@ func TestReplaceRecipient(t *testing.T) {
 		}
 	}
 	for _, list := range []string{"jimbob@x, bob@x.org, bob+1@x", `"a bob@x b"@y`, `"|mail bob@x"`, "a (bob@x)", "bob@x <a@x>",
-		"bob@x:secret", `"`, `<`, `(\`, `a\`, ""} {
+		"jim. bob@x", "bob@x .org", ":include: bob@x", "| bob@x", "bob@x:secret", `"`, `<`, `(\`, `a\`, ""} {
 		if got := dict.ReplaceRecipient(list, "bob@x", "new@x"); got != list {
 			t.Errorf("%q became %q", list, got)
 		}
@@ -38,7 +44,8 @@ func TestReplaceRecipient(t *testing.T) {
 			t.Errorf("%q is an action or transport: want %v", value, want)
 		}
 	}
-	for text, want := range map[string]bool{`<"a b"@x>`: true, "a b": false, "a,b": false, `"a`: false, `a\`: false, "<>": false} {
+	for text, want := range map[string]bool{`<"a b"@x>`: true, "a b": false, "a,b": false, `"a`: false, `a\`: false, "<>": false,
+		`a"b"@x`: false, "a@[1": false} {
 		if _, ok := dict.OneRecipient(text); ok != want {
 			t.Errorf("%q is one recipient: want %v", text, want)
 		}

@@ -105,10 +105,17 @@ func (t *Table) Prefix(prefix []byte) iter.Seq2[[]byte, []byte] {
 
 // After returns the entries whose keys are greater than after, or all if after is nil. It is faster than All, but a key is only
 // valid until the next one is yielded.
-func (t *Table) After(after []byte) iter.Seq2[[]byte, []byte] {
+func (t *Table) After(after []byte) iter.Seq2[[]byte, []byte] { return t.Search(after, nil) }
+
+// Search is After, but skips each run of entries for which wanted returns false. All keys of a run begin with prefix and end with
+// suffix. rest has the part between these of each key, each value, and other bytes.
+func (t *Table) Search(after []byte, wanted func(prefix, suffix, rest []byte) bool) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		key := []byte{}
 		for l, at := range t.leavesFrom(after, after != nil) {
+			if wanted != nil && !wanted(l.prefix(), l.suffix(), l[l.offset(l.offsets(), at, l.count()):]) {
+				continue
+			}
 			key = append(key[:0], l.prefix()...)
 			for prefix, suffix := len(key), l.suffix(); at < l.count(); at++ {
 				middle, value := l.entry(at)

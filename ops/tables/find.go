@@ -84,7 +84,7 @@ func (n Node) Find(ctx context.Context, q Search) (Found, error) {
 		}
 		t, _ := s.Table(name)
 		rules := dict.IsPattern(t.Type)
-		for key, value := range t.After(after) {
+		for key, value := range n.own(name, t.Search(after, text.mayBeIn)) {
 			if matches := text.isIn(value) || !rules && text.isIn(key); !matches || !q.has(name, key) {
 				continue
 			}

@@ -24,6 +24,34 @@ func newMatcher(text []byte) *matcher {
 
 func (m *matcher) isIn(text []byte) bool { return bytes.Contains(m.fold(text), m.wanted) }
 
+// mayBeIn is for packed.Table.Search. A match in a key may begin in prefix and end in suffix; the part between must be in rest.
+func (m *matcher) mayBeIn(prefix, suffix, rest []byte) bool {
+	if !utf8.Valid(m.wanted) || !utf8.Valid(prefix) || !utf8.Valid(suffix) || m.isIn(prefix) || m.isIn(suffix) {
+		return true
+	}
+	from, to := len(m.wanted), 0
+	for prefix = m.fold(prefix); !bytes.HasSuffix(prefix, m.wanted[:from]); {
+		from--
+	}
+	for suffix = m.fold(suffix); !bytes.HasPrefix(suffix, m.wanted[to:]); {
+		to++
+	}
+	return from >= to || bytes.Contains(m.fold(rest), m.wanted[from:to])
+}
+
+// hasWord reports whether a folded text has a word, and not only as a part of a longer one.
+func hasWord(text []byte, word string) bool {
+	goesOn := func(at int) bool {
+		return 0 <= at && at < len(text) && ('a' <= text[at] && text[at] <= 'z' || '0' <= text[at] && text[at] <= '9')
+	}
+	for at := 0; ; at++ {
+		next := bytes.Index(text[at:], []byte(word))
+		if at += next; next < 0 || !goesOn(at-1) && !goesOn(at+len(word)) {
+			return next >= 0
+		}
+	}
+}
+
 // fold folds ASCII eight bytes at a time. The result is valid until the next call.
 func (m *matcher) fold(text []byte) []byte {
 	const ones, highBits = 0x0101010101010101, 0x8080808080808080

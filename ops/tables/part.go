@@ -37,13 +37,23 @@ func InDomains(domains []string, key []byte, noUTF8 bool) bool {
 
 func (n Node) limited() bool { return len(n.Domains) > 0 }
 
-// owner returns a function that reports whether a key of a table is the caller's.
+// owner returns a function that reports whether a key of a table is the caller's. It is for one goroutine.
 func (n Node) owner(table string) func(key []byte) bool {
 	if !n.limited() {
 		return func([]byte) bool { return true }
 	}
-	noUTF8 := n.SettingsOf(table).NoUTF8
-	return func(key []byte) bool { return InDomains(n.Domains, key, noUTF8) }
+	const maxKnown = 10_000
+	noUTF8, known := n.SettingsOf(table).NoUTF8, map[string]bool{} // to fold takes long, and most keys share their domain
+	return func(key []byte) bool {
+		domain := key[bytes.LastIndexByte(key, '@')+1:]
+		owns, ok := known[string(domain)]
+		if !ok {
+			if owns = InDomains(n.Domains, domain, noUTF8); len(known) < maxKnown {
+				known[string(domain)] = owns
+			}
+		}
+		return owns
+	}
 }
 
 func (n Node) otherDomain(why string) error {
@@ -52,6 +62,9 @@ func (n Node) otherDomain(why string) error {
 
 // own returns the caller's entries among those of a table.
 func (n Node) own(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
+	if !n.limited() {
+		return entries
+	}
 	return func(yield func(key, value []byte) bool) {
 		owns := n.owner(table)
 		entries(func(key, value []byte) bool { return !owns(key) || yield(key, value) })
@@ -60,7 +73,7 @@ func (n Node) own(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]b
 
 func (n Node) countOwn(table string, t *packed.Table) (count int) {
 	if t != nil {
-		for range n.own(table, t.All()) {
+		for range n.own(table, t.After(nil)) {
 			count++
 		}
 	}
@@ -72,7 +85,7 @@ func (n Node) Part(table string, t *fsm.Table) *fsm.Table {
 	if !n.limited() || t == nil {
 		return t
 	}
-	entries, _ := packed.Build(n.own(table, t.All())) // cannot fail for the entries of a table
+	entries, _ := packed.Build(n.own(table, t.After(nil))) // cannot fail for the entries of a table
 	return &fsm.Table{Table: entries, Type: t.Type, Version: t.Version, Settings: t.Settings}
 }
 
@@ -81,11 +94,15 @@ func (n Node) PartInfo(s *fsm.State, info fsm.TableInfo) fsm.TableInfo {
 	if !n.limited() {
 		return info
 	}
-	part := &packed.Table{}
-	if t, ok := s.Table(info.Name); ok {
-		part = n.Part(info.Name, t).Table
-	}
-	info.Entries, info.Bytes, info.Digest, info.Expired, info.Evicted = part.Len(), part.Bytes(), part.Digest().String(), 0, 0
+	info.Entries, info.Bytes, info.Expired, info.Evicted = 0, 0, 0, 0
+	info.Digest = packed.DigestOf(func(yield func(key, value []byte) bool) { // Part would copy the entries
+		if t, ok := s.Table(info.Name); ok {
+			n.own(info.Name, t.After(nil))(func(key, value []byte) bool {
+				info.Entries, info.Bytes = info.Entries+1, info.Bytes+int64(len(key)+len(value))
+				return yield(key, value)
+			})
+		}
+	}).String()
 	return info
 }
 
@@ -97,20 +114,6 @@ func (n Node) checkOwn(table string, next *packed.Table) error {
 		}
 	}
 	return nil
-}
-
-// ownPage is Page for a caller with domains.
-func (n Node) ownPage(table string, entries iter.Seq2[[]byte, []byte], after []byte, limit int) []fsm.Entry {
-	list := []fsm.Entry{}
-	for key, value := range n.own(table, entries) {
-		if len(list) == limit {
-			break
-		}
-		if bytes.Compare(key, after) > 0 {
-			list = append(list, fsm.NewEntry(key, value))
-		}
-	}
-	return list
 }
 
 // ownVersions returns versions with the numbers of the caller's entries. It leaves out those before an import that changed only

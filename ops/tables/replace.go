@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -105,15 +106,18 @@ const maxAddress = 1000
 func (q Replacement) plan(s *fsm.State, scope Scope, whyNot func(string) string) (Replaced, error) {
 	r := Replaced{Changes: []ReplacedEntry{}, Skipped: []Skipped{}, DryRun: q.DryRun}
 	names, err := scope.names(s)
-	old, digest := newMatcher([]byte(dict.BareAddress(q.Old))), sha256.New()
+	mayHaveOld, digest := mayName(q.Old), sha256.New()
 	for _, name := range names {
 		t, _ := s.Table(name)
-		why, skipped := cmp.Or(whyNoAliases(t), whyNot(name)), 0
+		why, skipped, extended := cmp.Or(whyNoAliases(t), whyNot(name)), 0, 0
 		for key, value := range t.After(nil) {
-			if !old.isIn(value) && !bytes.ContainsAny(value, `"\`) || !scope.has(name, key) { // quotes may divide the address
+			if !mayHaveOld(value) || !scope.has(name, key) {
 				continue
 			}
 			list := string(value)
+			if dict.HasExtended(list, q.Old) {
+				extended++
+			}
 			switch next := dict.ReplaceRecipient(list, q.Old, q.New); {
 			case next == list:
 			case why != "" || dict.IsActionOrTransport(list):
@@ -128,12 +132,24 @@ func (q Replacement) plan(s *fsm.State, scope Scope, whyNot func(string) string)
 		if skipped > 0 {
 			r.Skipped = append(r.Skipped, Skipped{name, skipped, cmp.Or(why, "the address is part of an access action or a transport")})
 		}
+		if extended > 0 {
+			r.Skipped = append(r.Skipped, Skipped{name, extended, "the address has an extension after +; replace that one by itself"})
+		}
 	}
 	r.Digest = fmt.Sprintf("%x", digest.Sum(nil))
 	if !q.Force {
 		r.Refused = r.describeEmptied()
 	}
 	return r, err
+}
+
+// mayName returns a quick test, which rules out most of the lists that do not have an address.
+func mayName(address string) func(list []byte) bool {
+	m, words := newMatcher(nil), dict.AddressWords(address)
+	return func(list []byte) bool {
+		list = m.fold(list)
+		return bytes.IndexByte(list, '\\') >= 0 || !slices.ContainsFunc(words, func(w string) bool { return !hasWord(list, w) })
+	}
 }
 
 // whyNoAliases returns why the values of a table are not taken for lists of recipients, or "".

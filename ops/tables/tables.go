@@ -65,22 +65,18 @@ func (n Node) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, 
 	if !ok {
 		return nil, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
 	}
-	if n.limited() {
-		return n.ownPage(table, t.Prefix(prefix), after, limit), nil
+	entries := t.Prefix(prefix)
+	if len(after) > 0 && bytes.Compare(after, prefix) >= 0 {
+		entries = t.After(after)
 	}
-	list := []fsm.Entry{}
-	if len(after) == 0 {
-		if value, ok := t.Get(prefix); ok {
-			list = append(list, fsm.NewEntry(prefix, value))
-		}
-		after = prefix
-	}
-	for len(list) < limit {
-		key, value, ok := t.Next(after)
-		if !ok || !bytes.HasPrefix(key, prefix) {
+	list, owns := []fsm.Entry{}, n.owner(table)
+	for key, value := range entries {
+		if len(list) == limit || !bytes.HasPrefix(key, prefix) {
 			break
 		}
-		list, after = append(list, fsm.NewEntry(key, value)), key
+		if owns(key) {
+			list = append(list, fsm.NewEntry(key, value))
+		}
 	}
 	return list, nil
 }
