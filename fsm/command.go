@@ -59,7 +59,10 @@ const firstTypes = 9
 // commands that one of the servers does not support.
 const Level = len(bodies) - firstTypes + noUTF8Level
 
-const noUTF8Level = 2
+const (
+	noUTF8Level       = 2
+	mustNotExistLevel = 3 // of a StageCommit with that field
+)
 
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {
@@ -67,21 +70,30 @@ func CommandLevel(command []byte) int {
 	if number >= firstTypes {
 		return number + 1 - firstTypes + noUTF8Level
 	}
-	if _, ok := bodies[number].(settingsBody); ok {
-		if c, err := DecodeCommand(command); err == nil && c.Body.(settingsBody).hasNoUTF8() {
-			return noUTF8Level
+	if _, ok := bodies[number].(grownBody); ok {
+		if c, err := DecodeCommand(command); err == nil {
+			return c.Body.(grownBody).level()
 		}
 	}
 	return 1
 }
 
-// A settingsBody is a Body with all settings of a table.
-type settingsBody interface{ hasNoUTF8() bool }
+// A grownBody is a Body of the first release that has got a new field since.
+type grownBody interface{ level() int }
 
-func (c *Create) hasNoUTF8() bool { return c.Settings.NoUTF8 }
+func (c *Create) level() int { return levelIf(c.Settings.NoUTF8, noUTF8Level) }
 
-func (c *StageChunk) hasNoUTF8() bool {
-	return slices.ContainsFunc(c.Parts, func(p StagePart) bool { return p.Settings.NoUTF8 })
+func (c *StageChunk) level() int {
+	return levelIf(slices.ContainsFunc(c.Parts, func(p StagePart) bool { return p.Settings.NoUTF8 }), noUTF8Level)
+}
+
+func (c *StageCommit) level() int { return levelIf(c.MustNotExist, mustNotExistLevel) }
+
+func levelIf(used bool, level int) int {
+	if used {
+		return level
+	}
+	return 1
 }
 
 // A compactBody is a Body with an encoding of its own, because it is frequent or large.

@@ -42,8 +42,8 @@ func examples(t *testing.T) []example {
 		{&Expire{"t", time.Hour, 2 * time.Hour}, `{"Table":"t","From":3600000000000,"To":7200000000000}`},
 		{&Rename{"t", "u"}, `{"Table":"t","To":"u"}`},
 		{&StageChunk{ID{2}, 1, []StagePart{{Table: "v", Type: dict.TypeCIDR}}}, "\x02" + id + "\x01\x01v\x04cidr\x02{}\x00"},
-		{&StageCommit{ID{2}, true, true, true, 0, new(uint64)}, `{"ID":[2,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Merge":true,"Restore":true,` +
-			`"DropOthers":true,"CheckedVersion":0}`},
+		{&StageCommit{ID{2}, true, true, true, 0, new(uint64), false}, `{"ID":[2,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Merge":true,` +
+			`"Restore":true,"DropOthers":true,"CheckedVersion":0}`},
 		{&StageChunk{ID{3}, 1, nil}, "\x03" + id + "\x01"},
 		{&StageAbort{ID{3}}, `{"ID":[3,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 		{&Drop{"v"}, `{"Table":"v"}`},
@@ -55,6 +55,8 @@ func examples(t *testing.T) []example {
 			"\x05" + id + "\x01\x05other\x04hash\x02{}\x00\x05other\x04hash\x02{}\x00" +
 				"\x05other\x04hash\x02{}\x01\n\x01\x00\x04\x00\x01\x03knew"},
 		{&Create{Table: "other", Type: dict.TypeHash}, `{"Table":"other","Type":"hash"}`},
+		{&StageChunk{ID{6}, 1, nil}, "\x06" + id + "\x01"},
+		{&StageCommit{ID: ID{6}, MustNotExist: true}, `{"ID":[6,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"MustNotExist":true}`},
 		{&StageEdit{ID{5}}, `{"ID":[5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 	}
 }
@@ -108,6 +110,7 @@ func TestCommands(t *testing.T) {
 	noUTF8 := dict.Settings{NoUTF8: true}
 	highest := CommandLevel(EncodeCommand(&Command{Body: bodies[len(bodies)-1]}))
 	for body, want := range map[Body]int{&Write{}: 1, &StageAbort{}: 1, &Create{Table: "t"}: 1, &Create{Settings: noUTF8}: 2,
+		&StageCommit{IfVersion: 1}: 1, &StageCommit{MustNotExist: true}: 3,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,
 	} {

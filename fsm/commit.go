@@ -33,6 +33,9 @@ type StageCommit struct {
 	// remove more entries than max-removal allows. If the table has changed since, applying the commit checks again.
 	// Nil means that the import may remove any number of entries.
 	CheckedVersion *uint64 `json:",omitempty"`
+
+	// MustNotExist makes it a Conflict if one of the tables exists.
+	MustNotExist bool `json:",omitzero"`
 }
 
 func (c *StageCommit) apply(b *batch) (r Result) {
@@ -44,7 +47,7 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 	for i, s := range stage.tables {
 		whole = whole || dict.IsPattern(s.typ)
 		t := b.table(s.name)
-		if c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion) {
+		if c.MustNotExist && t != nil || c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion) {
 			return Result{Status: Conflict}
 		}
 		if t == nil {

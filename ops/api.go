@@ -2,7 +2,6 @@ package ops
 
 import (
 	"encoding/json"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -109,8 +108,8 @@ func (s *Server) serve(e endpoint, c *call) (result any, err error) {
 		c.Body = limit
 	}
 	if !e.stream { // to read the body also tells the client that the request is taken
-		if c.body, err = io.ReadAll(http.MaxBytesReader(c.w, c.Body, maxBody)); err != nil {
-			return nil, Errorf(Usage, "read request: %v", err)
+		if err := c.readBody(); err != nil {
+			return nil, err
 		}
 	}
 	if e.newest {

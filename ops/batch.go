@@ -72,7 +72,7 @@ func (b BatchChange) edit() (tables.Edit, error) {
 // batch changes entries of several tables: all or none.
 func (s *Server) batch(c *call) (any, error) {
 	var q batchRequest
-	if err := c.decode(&q); err != nil {
+	if err := cmp.Or(c.refuseDryRun(), c.decode(&q)); err != nil {
 		return nil, err
 	}
 	if len(q.Changes) == 0 || len(q.Changes) > maxBatch {
@@ -121,7 +121,18 @@ func (s *Server) undoStep(c *call) (any, error) {
 	if err != nil {
 		return nil, Errorf(Usage, "index: want a number")
 	}
+	if err := c.refuseDryRun(); err != nil {
+		return nil, err
+	}
 	return s.undoIndex(c, index)
+}
+
+// refuseDryRun is for endpoints without a preview. To ignore the parameter would make a change that the caller did not want.
+func (c *call) refuseDryRun() error {
+	if c.flag("dry_run") {
+		return Errorf(Usage, "%s has no dry_run", c.URL.Path).Advise("nothing was changed")
+	}
+	return nil
 }
 
 // undoIndex undoes all that one log entry has changed, if the caller may change all of it.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -62,9 +63,12 @@ func TestAPI_Batch(t *testing.T) {
 		{400, "changes[1]", kim + `,"if_match":""`},
 		{400, "changes[1]", kim + `,"if_value":"1","if_exists":true`},
 		{400, "1 to 10000", strings.Repeat("},{", maxBatch)},
+		{400, fmt.Sprint("at most ", maxBody, " bytes"), kim + strings.Repeat(" ", maxBody)},
 	} {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}
+	r.wants(400, "dry_run", "POST", "/v1/batch?dry_run", batchOf(`"table":"u","key":"none","delete":true`))
+	r.wants(400, "dry_run", "POST", "/v1/undo?dry_run&index=1", "")
 	r.hasText("t", "a=1;b=2;ba=3;")
 	seen := r.wants(200, "", "GET", "/v1/tables/u/entries/kim", "").Get("ETag")
 	undo := r.step("POST", "/v1/batch", batchOf(first, fmt.Sprintf(`%s,"if_match":%q`, kim, seen),
@@ -104,6 +108,39 @@ func TestAPI_UndoImport(t *testing.T) {
 	r.step("POST", later, "")
 	r.step("POST", undo, "")
 	r.hasText("r", "/a/ OK;")
+}
+
+// TestAPI_UndoRestore ensures that the tables which a step has left as they were do not hinder its undo.
+func TestAPI_UndoRestore(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, nil)
+	local, r := serveRemote(t, n, nil)
+	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.step("PUT", "/v1/tables/r?type=regexp", "/a/ OK\n")
+	var snapshot bytes.Buffer
+	if err := n.SaveSnapshot(t.Context(), &snapshot); err != nil {
+		t.Fatal(err)
+	}
+	r.step("PUT", "/v1/tables/t/entries/z", `{"value":"later"}`)
+	if _, err := n.RestoreSnapshot(t.Context(), &snapshot, nil); err != nil {
+		t.Fatal(err)
+	}
+	restored, _ := n.FSM().State().Table("t")
+	if _, err := local.UndoStep(t.Context(), restored.Version, false); err != nil {
+		t.Error(err)
+	}
+	r.hasText("t", "a=1;b=2;ba=3;z=later;")
+	r.wants(409, "nothing to undo", "POST", r.step("POST", "/v1/batch", batchOf(`"table":"t","key":"a","value":"1"`)), "")
+}
+
+// TestAPI_ReplaceForms ensures that replace finds an address with blanks, and tells of addresses with an extension.
+func TestAPI_ReplaceForms(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, newNode(t, nil), nil)
+	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.step("PUT", "/v1/tables/u", "a bob @ x\nb Bob+news@x\nc bob@x, bob+1@x\nd bob+1@xy\n")
+	r.wants(200, `"entries":2,"why":"the address has an extension`, "POST", "/v1/replace", `{"old":"bob@x","new":"eve@x"}`)
+	r.hasText("u", "a=eve@x;b=Bob+news@x;c=eve@x, bob+1@x;d=bob+1@xy;")
 }
 
 // TestAPI_StepRights ensures that find, replace, batch and undo keep to the tables and domains of a token.

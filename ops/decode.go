@@ -6,12 +6,25 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/http"
 	"reflect"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 )
+
+// readBody reads the body of a request that is no stream.
+func (c *call) readBody() (err error) {
+	c.body, err = io.ReadAll(http.MaxBytesReader(c.w, c.Body, maxBody))
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return Errorf(Usage, "read request: the body is too large: it may have at most %d bytes", large.Limit).
+			Advise("nothing was changed; send less at a time")
+	} else if err != nil {
+		return Errorf(Usage, "read request: %v", err)
+	}
+	return nil
+}
 
 // decode reads the JSON in the body.
 func (c *call) decode(into any) error {
@@ -23,6 +36,9 @@ func (c *call) decode(into any) error {
 	in.DisallowUnknownFields()
 	if err := in.Decode(into); err != nil {
 		return Errorf(Usage, "read request: %s", describeJSONError(err))
+	}
+	if in.Decode(new(json.RawMessage)) == nil {
+		return Errorf(Usage, "read request: the body has more than one JSON document")
 	}
 	return nil
 }

@@ -98,10 +98,6 @@ func (s *Server) importTable(c *call) (any, error) {
 			return nil, Errorf(BadData, "%v", err).Advise("nothing was changed; correct the text")
 		}
 		entries, opts.MayBeEmpty = content.All(), !content.IsBlank()
-		if c.Header.Get("If-None-Match") != "" {
-			s.creating.Lock()
-			defer s.creating.Unlock()
-		}
 	}
 	result, err := c.node.Import(ctx, c.table, opts, entries)
 	logImport(s.Logger, c.table, opts, result, err)
@@ -111,13 +107,13 @@ func (s *Server) importTable(c *call) (any, error) {
 	return result, err
 }
 
-// importOptions returns the options in the query, see importQuery. A client cannot choose the ways after WayWatchFile. With
-// WayRename, the history would not count the memory of the former version.
+// importOptions returns the options in the query, see importQuery. A client can only choose among the ways of imports. With
+// WayProxywrite, the history would hide the change. With WayRename, it would not count the memory of the former version.
 func (c *call) importOptions() tables.ImportOptions {
 	way, _ := strconv.ParseUint(c.query("way"), 10, 8)
 	return tables.ImportOptions{Type: c.query("type"), Merge: c.flag("merge"), Accept: c.condition(),
 		DryRun: c.flag("dry_run"), Force: c.flag("force"), MayBeEmpty: c.flag("may_be_empty"), Digest: c.query("digest"),
-		NoUTF8: c.flag("no_utf8"), UTF8: c.flag("utf8"), Way: min(fsm.Way(way), fsm.WayWatchFile)}
+		NoUTF8: c.flag("no_utf8"), UTF8: c.flag("utf8"), Way: min(max(fsm.Way(way), fsm.WayImport), fsm.WayWatchFile)}
 }
 
 // logImport logs an import that changed the table or was refused.
@@ -235,10 +231,13 @@ func (s *Server) put(c *call) (any, error) {
 		fsm.Entry
 		Value *string `json:"value"`
 	}
-	if err := c.decode(&e); err != nil || e.Value == nil {
-		return nil, cmp.Or(err, error(Errorf(Usage, `want {"value": "..."}`)))
+	if err := c.decode(&e); err != nil {
+		return nil, err
 	}
-	value := fsm.ToBytes(*e.Value, e.ValueBase64)
+	value := fsm.ToBytes(*cmp.Or(e.Value, new(string)), e.ValueBase64)
+	if e.Value == nil && len(value) == 0 {
+		return nil, Errorf(Usage, `want {"value": "..."}, or valid base64 in value_base64`)
+	}
 	if err := s.changeEntry(c, value); err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func (s *Server) undo(c *call) (any, error) {
 	if err != nil || c.key == nil {
 		return nil, Errorf(Usage, "want the parameter key, and as index a number or nothing")
 	}
-	if err := s.Sources.CheckWrite(c.table, c.flag("force")); err != nil {
+	if err := cmp.Or(c.refuseDryRun(), s.Sources.CheckWrite(c.table, c.flag("force"))); err != nil {
 		return nil, err
 	}
 	c.warn(s.watchedWarnings(c.table))

@@ -11,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/testkit"
+	"postraft/ops/tables"
 )
 
 // TestAPI_HTTP ensures that the API behaves as libraries for HTTP expect it.
@@ -20,7 +23,7 @@ func TestAPI_HTTP(t *testing.T) {
 	local, shared := serveRemote(t, newNode(t, nil), nil)
 	shared.token = token(t, local, Token{Name: "script", Write: true, Admin: true})
 	for name, test := range map[string]func(*testing.T, *Client, *remote){"conditions": testConditions, "methods": testMethods,
-		"one creator": testOneCreator, "login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
+		"way": testWay, "login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
 		t.Run(name, func(t *testing.T) { test(t, local, &remote{t, shared.url, shared.http, shared.token}) })
 	}
 }
@@ -53,11 +56,22 @@ func testConditions(t *testing.T, _ *Client, r *remote) {
 	r.wants(200, "", "PUT", "/v1/tables/new?merge", "m 1\n", "If-Match", etag)
 }
 
-func testOneCreator(t *testing.T, _ *Client, r *remote) {
+// TestAPI_OneCreator ensures that only one of several relays creates a table with If-None-Match.
+func TestAPI_OneCreator(t *testing.T) {
+	t.Parallel()
+	var relays []*remote
+	for i, n := range clustertest.NewWith(t, 2, nil).Nodes {
+		local, r := serveRemote(t, tables.Node{Node: n.Node}, nil)
+		r.token = token(t, local, Token{Name: fmt.Sprint("script", i), Write: true})
+		testkit.Eventually(t, "the relay answers", func() error { return n.CheckServing(dict.TokenTable) })
+		t.Cleanup(r.http.CloseIdleConnections) // Shutdown would wait for a connection that was never used
+		relays = append(relays, r)
+	}
 	for table := range 5 {
 		var creators sync.WaitGroup
 		var refused atomic.Int32
 		for i := range 4 {
+			r := relays[i%2]
 			creators.Go(func() {
 				if status, _, _ := r.do("PUT", fmt.Sprint("/v1/tables/once", table), fmt.Sprint("k ", i), "If-None-Match", "*"); status == 412 {
 					refused.Add(1)
@@ -68,6 +82,14 @@ func testOneCreator(t *testing.T, _ *Client, r *remote) {
 			t.Fatalf("%d of 4 creations of one table were refused", refused.Load())
 		}
 	}
+}
+
+// testWay ensures that an import cannot pass for the work of Postfix, which the history hides and undo ignores.
+func testWay(_ *testing.T, _ *Client, r *remote) {
+	r.step("PUT", "/v1/tables/way", "a 1\nb 2\nc 3\n")
+	undo := r.step("PUT", "/v1/tables/way?way=1", "a 1\nb 2\nc 4\n")
+	r.wants(200, `"way":"import","key":"c"`, "GET", "/v1/history?table=way&no_caches", "")
+	r.wants(200, "", "POST", undo, "")
 }
 
 func testMethods(t *testing.T, _ *Client, r *remote) {
@@ -106,6 +128,8 @@ func testBadInput(t *testing.T, _ *Client, r *remote) {
 		`{"value":5}`:                     "request: the field value has a JSON number in the place of a string",
 		`{"value":"x","value_base64":[]}`: "request: the field value_base64 has a JSON array",
 		`["x"]`:                           "request: the body has a JSON array in the place of an object",
+		`{"value":"x"} {"value":"y"}`:     "more than one JSON",
+		`{"value_base64":"?"}`:            "value_base64",
 		`{"valeu":"x"}`:                   `request: unknown field \"valeu\"`,
 		``:                                "empty or ends too early",
 	} {
@@ -114,6 +138,9 @@ func testBadInput(t *testing.T, _ *Client, r *remote) {
 	r.wants(404, "", "GET", path, "")
 	r.wants(200, "", "PUT", path, `{"value":"\ud83d\uDE00 \\ud83d \ufffd"}`)
 	r.wants(200, "\U0001F600 \\\\ud83d \ufffd", "GET", path, "")
+	r.wants(200, "", "PUT", path, `{"value_base64":"/A=="}`)
+	r.wants(200, `"value_base64":"/A=="`, "GET", path, "")
+	r.wants(422, "token name", "POST", "/v1/tokens", `{"name":"Ann B"}`)
 	for _, when := range []string{`5`, `"soon"`} {
 		r.wants(400, "the field expires ", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
 	}

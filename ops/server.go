@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"sync"
 	"time"
 
 	"postraft/ops/tables"
@@ -41,7 +40,6 @@ type Server struct {
 	ln            net.Listener
 	local, remote *http.Server
 	started       time.Time
-	creating      sync.Mutex // held by an import with If-None-Match, because the log has no such condition for a new table
 
 	running context.Context // ends when Shutdown is called
 	cancel  context.CancelFunc

@@ -42,7 +42,10 @@ func (t *Token) checkCovers(other Token) error {
 
 // checkNames returns an error unless the names of t, of its tables and of its domains are valid.
 func (t *Token) checkNames() error {
-	for _, name := range append([]string{t.Name}, t.Tables...) {
+	if dict.CheckTableName(t.Name) != nil {
+		return Errorf(BadData, "token name %.200q: want 1 to 128 of A-Z a-z 0-9 . _ -", t.Name)
+	}
+	for _, name := range t.Tables {
 		if err := dict.CheckTableName(name); err != nil {
 			return err
 		}

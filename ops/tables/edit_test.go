@@ -119,6 +119,11 @@ func TestEdit_OlderNode(t *testing.T) {
 	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "upgrade all relays") || len(n.FSM().Stages()) > 0 {
 		t.Errorf("%v; stages: %v", err, n.FSM().Stages())
 	}
+	once := tables.ImportOptions{Force: true, Accept: func(digest string) bool { return digest == "" }}
+	if _, err := on(n).Import(t.Context(), "u", once, func(func(k, v []byte) bool) {}); !errors.Is(err, cluster.ErrRefused) {
+		t.Errorf("a creation with a condition: %v", err)
+	}
+	importAliases(t, on(n), "u", 1, "ann")
 }
 
 // TestFind_Pages ensures that the pages of a search have each hit once, in any case.
@@ -142,6 +147,29 @@ func TestFind_Pages(t *testing.T) {
 		}
 		if t.Logf("%s: %v", text, time.Since(began)); count != want || len(hits) != want {
 			t.Errorf("%s: %d hits, %d different ones, want %d", text, count, len(hits), want)
+		}
+	}
+}
+
+// TestFind_PartsOfKeys ensures that each part of a key is found, although a table stores only once what its keys share.
+func TestFind_PartsOfKeys(t *testing.T) {
+	t.Parallel()
+	n := on(newCluster(t, 1).Leader())
+	for _, keys := range [][]string{{"Jö.jo.Ann@X.org", "Jö.jo.bob@X.org"}, {"aÄb", "aÖb"}, {"abÄc", "acĄc"}, {"ab@c", "abab@c"}} {
+		_, err := n.Import(t.Context(), "t", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
+			_ = yield([]byte(keys[0]), []byte("1")) && yield([]byte(keys[1]), []byte("2"))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		key := []rune(keys[0])
+		for to := range len(key) + 1 {
+			for from := range to {
+				text := string(key[from:to])
+				if got, err := n.Find(t.Context(), tables.Search{Text: text, Limit: 1}); len(got.Entries) == 0 || got.Entries[0].Value != "1" {
+					t.Errorf("%q in %q: %v, %v", text, keys, got, err)
+				}
+			}
 		}
 	}
 }

@@ -51,6 +51,7 @@ type ImportOptions struct {
 	IfDigest string // the digest that the table must have now; empty means any. Otherwise the error is ErrChanged
 
 	// Accept gets the digest that the table has now, or "" if there is no table. If it returns false, the error is ErrChanged.
+	// It is ErrChanged too if somebody else creates the table meanwhile. Version 1.0 refuses such a creation.
 	Accept func(digest string) bool
 
 	// IfVersion is the version that the table must have now, 0 if it must not exist; nil means any. Otherwise the error is
@@ -230,7 +231,7 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 		loads = []load{{name: name, typ: opts.Type, table: *next}}
 		*next = nil
 		if !exists {
-			loads[0].settings = opts.settings
+			loads[0].settings, commit.MustNotExist = opts.settings, opts.Accept != nil
 		} else if opts.conditional() {
 			commit.IfVersion = table.Version
 		}
@@ -247,8 +248,10 @@ func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions,
 		return result, err
 	}
 	r, err := n.stage(ctx, loads, opts.Way, commit)
-	if *next == nil && errors.Is(err, fsm.ErrConflict) { // rules with a condition; they cannot be sent twice
+	if *next == nil && errors.Is(err, fsm.ErrConflict) { // a whole table with a condition; it cannot be sent twice
 		err = ErrChanged
+	} else if commit.MustNotExist && errors.Is(err, cluster.ErrRefused) {
+		err = fmt.Errorf("%w; until all relays are upgraded, make the table with: postraft table import", err)
 	}
 	result.Version, result.Was = r.Index, r.PreviousVersion
 	return result, err

@@ -83,11 +83,11 @@ func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error
 		if step.records == nil {
 			continue
 		}
-		if err := guard.Table(name); err != nil {
-			return nil, err
-		}
 		if step.now, _ = s.Table(name); step.records[0].Whole && complete {
 			step.after, complete = history.At(s, name, index)
+		}
+		if err := guard.Table(name); err != nil && !step.isEmpty() {
+			return nil, err
 		}
 		steps = append(steps, step)
 	}
@@ -102,7 +102,19 @@ func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error
 	case first.Way == fsm.WayCommand && first.Together == 0 && (len(steps) > 1 || len(steps[0].records) > 1):
 		return nil, fmt.Errorf("%w: separate changes share index %d; name table and key", cluster.ErrRefused, index)
 	}
+	if steps = slices.DeleteFunc(steps, tableStep.isEmpty); len(steps) == 0 {
+		return nil, fmt.Errorf("%w: change %d has left all entries as they were, so there is nothing to undo", cluster.ErrRefused, index)
+	}
 	return steps, nil
+}
+
+// isEmpty reports whether the step has written only what the table had already.
+func (s tableStep) isEmpty() bool {
+	if before := s.records[0].Before; s.records[0].Whole {
+		return before != nil && s.after != nil && before.Digest() == s.after.Digest() && before.Type == s.after.Type &&
+			before.Settings.NoUTF8 == s.after.Settings.NoUTF8
+	}
+	return !slices.ContainsFunc(s.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
 }
 
 // changes yields the changes of entries. A key is valid until the next change is yielded.
@@ -175,9 +187,11 @@ func (n Node) undoEntries(ctx context.Context, steps []tableStep) (index uint64,
 // undoWhole undoes a change of a whole table by an import, which has no limit of size. Later changes of other entries stay.
 func (n Node) undoWhole(ctx context.Context, s tableStep) (index uint64, err error) {
 	before := s.records[0].Before
-	opts := ImportOptions{Type: before.Type, Force: true, Way: fsm.WayRestore, IfVersion: new(uint64), settings: before.Settings}
+	opts := ImportOptions{Type: before.Type, Force: true, Way: fsm.WayRestore, settings: before.Settings}
 	if s.now != nil {
 		opts.IfVersion = &s.now.Version
+	} else {
+		opts.Accept = func(digest string) bool { return digest == "" }
 	}
 	if s.isIndivisible() {
 		opts.NoUTF8, opts.UTF8 = before.Settings.NoUTF8, !before.Settings.NoUTF8
