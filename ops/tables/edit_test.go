@@ -166,7 +166,8 @@ func TestFind_PartsOfKeys(t *testing.T) {
 		for to := range len(key) + 1 {
 			for from := range to {
 				text := string(key[from:to])
-				if got, err := n.Find(t.Context(), tables.Search{Text: text, Limit: 1}); len(got.Entries) == 0 || got.Entries[0].Value != "1" {
+				got, err := n.Find(t.Context(), tables.Search{Text: text, Limit: 1})
+				if len(got.Entries) == 0 || got.Entries[0].Value != "1" {
 					t.Errorf("%q in %q: %v, %v", text, keys, got, err)
 				}
 			}

@@ -36,7 +36,24 @@ func (m *matcher) mayBeIn(prefix, suffix, rest []byte) bool {
 	for suffix = m.fold(suffix); !bytes.HasPrefix(suffix, m.wanted[to:]); {
 		to++
 	}
-	return from >= to || bytes.Contains(m.fold(rest), m.wanted[from:to])
+	return from >= to || contains(m.fold(rest), m.wanted[from:to])
+}
+
+// contains is like bytes.Contains, which is slow if the first byte of part is frequent. It looks for each byte of part in turn,
+// so that the rare ones skip most of the text. part must not be empty.
+func contains(text, part []byte) bool {
+	for {
+		for i, c := range part {
+			if len(text) < len(part) {
+				return false
+			}
+			at := bytes.IndexByte(text[i:], c)
+			if at < 0 || bytes.HasPrefix(text[at:], part) {
+				return at >= 0
+			}
+			text = text[at+1:]
+		}
+	}
 }
 
 // hasWord reports whether a folded text has a word, and not only as a part of a longer one.

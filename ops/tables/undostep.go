@@ -103,7 +103,7 @@ func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error
 		return nil, fmt.Errorf("%w: separate changes share index %d; name table and key", cluster.ErrRefused, index)
 	}
 	if steps = slices.DeleteFunc(steps, tableStep.isEmpty); len(steps) == 0 {
-		return nil, fmt.Errorf("%w: change %d has left all entries as they were, so there is nothing to undo", cluster.ErrRefused, index)
+		return nil, fmt.Errorf("%w: change %d has left all entries alone, so there is nothing to undo", cluster.ErrRefused, index)
 	}
 	return steps, nil
 }
