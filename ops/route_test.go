@@ -88,6 +88,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{"allow_min_user = yes\nlocal_recipient_maps = inline:{-s=x}", "", "-s@localhost", "", "accepted", "is a known address"},
 		{list + "$mine\nmine =", "-o { mine = sleep 1, reject }", ann, "", "rejected", "Access denied"},
 		{"virtual_alias_maps = inline:{ann@example.com=b@b.test b@b.test=ann@example.com}", "", ann, "", "deferred", "form a loop"},
+		{"virtual_alias_maps = static:{a@b.test. c@d.test}", "", ann, "", "unknown", "a@b.test.c@d.test"},
 		{"", "-o virtual_alias_maps=", ann, "", "unknown", "option -o of the service smtp/inet"},
 	} {
 		write(x.main, x.master)

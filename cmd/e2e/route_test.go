@@ -153,6 +153,9 @@ func (p *postfix) submit(m route.Mail) (reply, id string) {
 	name, ip, _ := strings.Cut(strings.TrimSuffix(m.Client, "]"), "[")
 	for _, line := range []string{"XCLIENT NAME=" + name + " ADDR=" + ip, "EHLO client.test",
 		"MAIL FROM:<" + route.Bare(m.From) + "> SMTPUTF8", "RCPT TO:<" + m.To + "> NOTIFY=NEVER", "DATA", "Subject: x\r\n\r\nx\r\n."} {
+		if installed().built != "" {
+			line = strings.TrimSuffix(line, " SMTPUTF8")
+		}
 		c.PrintfLine("%s", line)
 		code, text, err := c.ReadResponse(0)
 		if err != nil {

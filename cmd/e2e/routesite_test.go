@@ -24,6 +24,9 @@ type randomSite struct {
 
 // pick returns one of the choices that "|" separates.
 func (s *randomSite) pick(choices string) string {
+	if installed().built != "" { // it may lack SMTPUTF8
+		choices = strings.NewReplacer("ö", "o", "Ö", "O", "ü", "u").Replace(choices)
+	}
 	list := strings.Split(choices, "|")
 	return list[s.IntN(len(list))]
 }
@@ -63,6 +66,7 @@ func (s *randomSite) members() string {
 	for s.IntN(5) < 2 {
 		list += s.pick(",|, | ") + s.target()
 	}
+	list = strings.ReplaceAll(list, ". ", ".,") // else two addresses become one with quotes, which route does not follow
 	return s.seldom(10, "@"+s.domain(), list)
 }
 

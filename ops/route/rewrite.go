@@ -2,6 +2,7 @@ package route
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 
 	"postraft/dict"
@@ -17,6 +18,9 @@ const (
 // errExpansion means that virtual aliases exceed one of their limits.
 var errExpansion = errors.New("alias expansion error")
 
+// joint matches a dot or @ with the blanks around it. Such blanks do not end an address.
+var joint = regexp.MustCompile(`\s*([.@])\s*`)
+
 // mapAddress returns the addresses that the tables of a parameter give for an address, or nil (mail_addr_map.c).
 func (t *trace) mapAddress(parameter, address string) ([]string, error) {
 	feature, says := "canonical", saysCanonical
@@ -30,7 +34,8 @@ func (t *trace) mapAddress(parameter, address string) ([]string, error) {
 	if !h.Found {
 		return nil, err
 	}
-	list := strings.FieldsFunc(h.Value, func(r rune) bool { return strings.ContainsRune(dict.Separators, r) })
+	list := strings.FieldsFunc(joint.ReplaceAllString(h.Value, "$1"),
+		func(r rune) bool { return strings.ContainsRune(dict.Separators, r) })
 	if h.Value[0] == '@' { // Postfix takes all of such a value for one address
 		local, _ := split(address)
 		list = []string{strings.TrimSuffix(local, h.extension) + h.Value}
