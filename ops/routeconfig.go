@@ -79,8 +79,8 @@ func (p *Postfix) open(ctx context.Context) (*instance, error) {
 			Advise("ask a relay that has Postfix, or set postfix_config in postraft.cf")
 	}
 	i := &instance{Postfix: config, PostfixSettings: s, version: config.Parameters["mail_version"]}
-	i.stock.Announce = proxy.AtLeast(i.version, 3, 6)
 	if front := fronts[filepath.Clean(s.ConfigDir)]; front != nil {
+		i.version = front.MailVersion // the postconf in the PATH may belong to another installation
 		i.approved = []*proxy.Approval{proxy.ApproveTables(front.Approved), proxy.ParseApproval(config.Parameters["proxy_read_maps"])}
 		if front.Passthrough {
 			i.stock.Dial = front.DialStock
@@ -88,6 +88,7 @@ func (p *Postfix) open(ctx context.Context) (*instance, error) {
 	} else if s.Stock != "" {
 		i.stock.Dial = func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "unix", s.Stock) }
 	}
+	i.stock.Announce = proxy.AtLeast(i.version, 3, 6)
 	return i, nil
 }
 
