@@ -237,12 +237,12 @@ func TestConsole_LargeImport(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, newNode(t, nil), nil)
 	r.token = token(t, local, Token{Name: "writer", Write: true})
-	text := "a 1\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)
+	text := "a 2\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)
 	r.wants(400, "too large", "POST", "/tables/t/import", "text="+url.QueryEscape(text+text),
 		"Content-Type", "application/x-www-form-urlencoded")
 	form := "--x\r\nContent-Disposition: form-data; name=\"text\"\r\n\r\n" + text + "\r\n--x--\r\n"
 	_, page, _ := r.do("POST", "/tables/t/import", form, "Content-Type", "multipart/form-data; boundary=x")
-	if !strings.Contains(page, `name="text" value="a 1`) ||
+	if !strings.Contains(page, `name="text" value="a 2`) ||
 		strings.Count(page, `enctype="multipart/form-data"`) != strings.Count(page, `/import"`) {
 		t.Errorf("the text would grow on its way back: %.3000s", page)
 	}
@@ -257,7 +257,7 @@ func TestAPI_ImportFollowed(t *testing.T) {
 	r.token = token(t, local, Token{Name: "writer", Write: true})
 	r.wants(409, "would undo", "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
 	r.wants(409, "would undo", "PUT", "/v1/tables/t", "a 2\nb 2\nba 3\n")
-	r.wants(200, "would undo", "POST", "/tables/t/import", "text=a+2", "Content-Type", "application/x-www-form-urlencoded")
+	r.wants(409, "would undo", "POST", "/tables/t/import", "text=a+2", "Content-Type", "application/x-www-form-urlencoded")
 	if _, err := local.Import(t.Context(), "t", tables.ImportOptions{}, pairs("a", "2", "b", "2")); Classify(err).Kind != Refused {
 		t.Errorf("table import: %v", err)
 	}

@@ -2,87 +2,100 @@ package ops
 
 import (
 	"bytes"
-	"cmp"
 	"embed"
-	"errors"
 	"html/template"
-	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
-	"time"
-	"unicode/utf8"
-
-	"postraft/dict"
-	"postraft/dict/pattern"
-	"postraft/fsm"
-	"postraft/ops/tables"
 )
+
+// The console has one template in the directory console for each page, and one file console_PAGE.go with its endpoints.
 
 //go:embed console
 var consoleFiles embed.FS
 
 const (
-	// tokenCookie has the token of a person who has logged in. Its name makes browsers send it only to this host, over HTTPS.
-	tokenCookie = "__Host-postraft"
-
-	loginTime = 12 * time.Hour
-	pageSize  = 50       // entries
-	maxForm   = 16 << 20 // bytes
-	maxShown  = 200      // changes in the preview of an import
+	pageSize = 50  // entries or changes in a list
+	maxShown = 200 // entries in a preview
 
 	policy = "default-src 'none'; style-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
 
-// A page is the result of an endpoint of the console: a template in the directory console, with its data.
+// A page is the result of an endpoint of the console. If the endpoint also returns an error, the page shows the error on top.
 type page struct {
-	name string
-	data any
+	name  string // of the template, without .html
+	title string
+	data  any
 }
 
 // A redirect is the path of the page to show next.
 type redirect string
 
+// A view is what a template gets.
+type view struct {
+	Page, Title string
+	Table       string // that the page is about, or empty
+	Token       *Token // nil before the login
+	Node        string
+	URL         string     // of the request
+	Form        url.Values // what was typed, and the query
+	Problem     string
+	Stale       bool        // the relay may lack changes
+	Done        *changeStep // the change that the caller has just made, or nil
+	Data        any
+}
+
+// pages returns the endpoints of the console. All are open to tokens for domains.
+func (s *Server) pages() map[string]endpoint {
+	return map[string]endpoint{
+		"GET /{$}":                     {needs: anyToken, answer: s.showMail},
+		"GET /search":                  {needs: anyToken, answer: s.showSearch},
+		"GET /replace":                 {needs: anyToken, answer: s.showReplace},
+		"POST /replace":                {needs: anyToken, answer: s.showReplace},
+		"GET /changes":                 {needs: anyToken, answer: s.showChanges},
+		"GET /change":                  {needs: anyToken, answer: s.showChange},
+		"POST /undo":                   {needs: anyToken, answer: s.undoChange},
+		"GET /relays":                  {needs: anyToken, answer: s.showRelays},
+		"GET /people":                  {needs: admin, answer: s.showPeople},
+		"POST /people":                 {needs: admin, answer: s.addPerson},
+		"GET /people/revoke":           {needs: admin, answer: s.revokePerson},
+		"POST /people/revoke":          {needs: admin, answer: s.revokePerson},
+		"GET /tables":                  {needs: anyToken, answer: s.showTables},
+		"GET /tables/{table}":          {needs: readTable, answer: s.showTable},
+		"GET /tables/{table}/download": {needs: readTable, answer: s.downloadTable},
+		"GET /tables/{table}/new":      {needs: writeTable, answer: s.showNewEntry},
+		"GET /tables/{table}/entry":    {needs: readTable, answer: s.showEntry},
+		"POST /tables/{table}/entry":   {needs: writeTable, answer: s.saveEntry},
+		"POST /tables/{table}/undo":    {needs: writeTable, answer: s.undoEntry},
+		"GET /tables/{table}/block":    {needs: writeTable, answer: s.blockSender},
+		"POST /tables/{table}/block":   {needs: writeTable, answer: s.blockSender},
+		"GET /tables/{table}/import":   {needs: writeTable, answer: s.showImport},
+		"POST /tables/{table}/import":  {needs: writeTable, answer: s.importText},
+	}
+}
+
+// A console serves pages.
+type console struct {
+	*Server
+	templates *template.Template
+	largeCh   chan struct{} // full while a large form of a stranger is in memory
+}
+
 // withConsole returns a handler that serves the pages of the console beside the API.
 func (s *Server) withConsole(api http.Handler) http.Handler {
-	templates := template.Must(template.ParseFS(consoleFiles, "console/*.html"))
+	funcs := template.FuncMap{"number": groupDigits, "when": formatWhen, "excerpt": searchExcerpt, "plain": withoutShell,
+		"plainStep": plainStep, "tone": toneOf}
+	pages := console{s, template.Must(template.New("").Funcs(funcs).ParseFS(consoleFiles, "console/*.html")), make(chan struct{}, 1)}
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", api)
-	for pattern, e := range map[string]endpoint{
-		"GET /{$}":                    {needs: anyToken, domains: true, newest: true, answer: s.showCluster},
-		"GET /tables/{table}":         {needs: readTable, domains: true, newest: true, answer: s.showTable},
-		"GET /tables/{table}/entry":   {needs: readTable, domains: true, newest: true, answer: s.showEntry},
-		"POST /tables/{table}/entry":  {needs: writeTable, domains: true, stream: true, answer: s.saveEntry},
-		"POST /tables/{table}/undo":   {needs: writeTable, domains: true, answer: s.undoEntry},
-		"GET /tables/{table}/import":  {needs: writeTable, domains: true, answer: s.showImport},
-		"POST /tables/{table}/import": {needs: writeTable, domains: true, stream: true, answer: s.showImport},
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			c := &call{Request: r, w: w}
-			result, err := s.serve(e, c)
-			s.sendPage(c, templates, result, err)
-		})
+	for pattern, e := range s.pages() {
+		mux.Handle(pattern, pages.handler(e, strings.HasPrefix(pattern, "POST")))
 	}
-	mux.HandleFunc("GET /login", func(w http.ResponseWriter, r *http.Request) {
-		s.sendPage(&call{Request: r, w: w}, templates, page{"login.html", nil}, nil)
-	})
-	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, 4096)
-		r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(r.FormValue("token")))
-		if _, err := s.findToken(r); err != nil {
-			s.Logger.Warn("login refused", "from", r.RemoteAddr)
-			s.sendPage(&call{Request: r, w: w}, templates, page{"login.html", Classify(err)}, nil)
-			return
-		}
-		setLogin(w, strings.TrimSpace(r.FormValue("token")), loginTime)
-		http.Redirect(w, r, "/", http.StatusSeeOther)
-	})
-	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) {
-		setLogin(w, "", -1)
-		http.Redirect(w, r, "/login", http.StatusSeeOther)
-	})
+	mux.HandleFunc("GET /login", pages.logIn)
+	mux.HandleFunc("POST /login", pages.logIn)
+	mux.HandleFunc("POST /logout", logOut)
 	mux.HandleFunc("GET /style.css", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "max-age=300")
 		http.ServeFileFS(w, r, consoleFiles, "console/style.css")
 	})
 	safe := http.NewCrossOriginProtection().Handler(mux) // forms of other sites change nothing
@@ -97,34 +110,56 @@ func (s *Server) withConsole(api http.Handler) http.Handler {
 	})
 }
 
-func setLogin(w http.ResponseWriter, token string, lifetime time.Duration) {
-	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Value: token, Path: "/", MaxAge: int(lifetime.Seconds()),
-		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+func (s console) handler(e endpoint, post bool) http.HandlerFunc {
+	answer := e.answer
+	e.domains, e.stream, e.newest = true, post, !post
+	e.answer = func(c *call) (any, error) {
+		if err := c.readForm(); err != nil {
+			return nil, err
+		}
+		return answer(c)
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		c := &call{Request: r, w: w}
+		result, err := s.serve(e, c)
+		switch {
+		case post && c.Form == nil:
+			s.rescueForm(e, c, err)
+		case hasKind(err, NoToken):
+			s.send(c, redirect("/login?"+url.Values{"next": {r.URL.RequestURI()}}.Encode()), nil)
+		default:
+			s.send(c, result, err)
+		}
+	}
 }
 
-// sendPage sends the result of an endpoint of the console.
-func (s *Server) sendPage(c *call, templates *template.Template, result any, err error) {
-	status := http.StatusOK
-	if err != nil {
-		e := Classify(err)
-		if e.Kind == NoToken {
-			http.Redirect(c.w, c.Request, "/login", http.StatusSeeOther)
-			return
-		}
-		status, result = e.status(), page{"error.html", e}
-	}
-	if to, ok := result.(redirect); ok {
+func hasKind(err error, kind Kind) bool { return err != nil && Classify(err).Kind == kind }
+
+// send sends the result of an endpoint.
+func (s console) send(c *call, result any, err error) {
+	p, isPage := result.(page)
+	switch to, isRedirect := result.(redirect); {
+	case isPage:
+	case err != nil:
+		p = page{"error", "That did not work", c.PostForm}
+	case isRedirect:
 		http.Redirect(c.w, c.Request, string(to), http.StatusSeeOther)
 		return
+	default: // the endpoint has written the reply
+		return
 	}
-	p := result.(page)
+	v, status := view{Page: p.name, Title: p.title, Table: c.table, Token: c.token, Node: s.Node.Name(), URL: c.URL.RequestURI(),
+		Form: c.Form, Stale: c.token != nil && s.staleReason() != "", Data: p.data}, http.StatusOK
+	if err != nil {
+		v.Problem, status = explainError(err, c.Method == http.MethodPost), Classify(err).status()
+		if status == http.StatusUnauthorized { // that status would have to offer a login of HTTP's own
+			status = http.StatusForbidden
+		}
+	} else if c.token != nil {
+		v.Done = s.justDone(c)
+	}
 	var body bytes.Buffer
-	if err := templates.ExecuteTemplate(&body, p.name, struct {
-		Table string // that the page is about, or empty
-		Token *Token // nil before the login
-		Node  string
-		Data  any
-	}{c.table, c.token, s.Node.Name(), p.data}); err != nil {
+	if err := s.templates.ExecuteTemplate(&body, p.name+".html", v); err != nil {
 		s.Logger.Error("cannot make a page of the console", "page", p.name, "err", err)
 		http.Error(c.w, "the page cannot be made; the agent's log says why", http.StatusInternalServerError)
 		return
@@ -132,170 +167,4 @@ func (s *Server) sendPage(c *call, templates *template.Template, result any, err
 	c.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	c.w.WriteHeader(status)
 	body.WriteTo(c.w) // an error means that the client has disconnected
-}
-
-// showCluster shows the state of the cluster, what to do about it, and the tables.
-func (s *Server) showCluster(c *call) (any, error) {
-	members, err := c.node.Members(c.Context())
-	if err != nil {
-		return nil, err
-	}
-	return page{"cluster.html", map[string]any{"Status": s.visibleStatus(c), "Members": members}}, nil
-}
-
-// showTable shows the entries whose keys begin with the parameter q, page by page.
-func (s *Server) showTable(c *call) (any, error) {
-	search := string(c.node.Fold(c.table, []byte(strings.TrimSpace(c.query("q")))))
-	typ := c.node.TypeOf(c.table, "")
-	if dict.IsPattern(typ) {
-		search = ""
-	}
-	list, err := c.node.Page(c.table, []byte(search), []byte(c.query("after")), pageSize+1)
-	if err != nil {
-		return nil, err
-	}
-	next := ""
-	if len(list) > pageSize {
-		list = list[:pageSize]
-		next = "?" + url.Values{"q": {search}, "after": {list[pageSize-1].Key}}.Encode()
-	}
-	return page{"table.html", map[string]any{"Rules": dict.IsPattern(typ), "Search": search, "Entries": list, "Next": next}}, nil
-}
-
-// A change is one row in the history of an entry, or in the preview of an import.
-type change struct {
-	tables.Event
-	Who, Before, After string
-	CanUndo            bool
-}
-
-// showEntry shows what Postfix gets for a key, and the history of its entry.
-func (s *Server) showEntry(c *call) (any, error) {
-	e, err := c.node.Explain(c.table, c.key, true)
-	if err == nil && !e.Found {
-		e, err = c.node.Explain(c.table, c.key, false)
-	}
-	if err != nil {
-		return nil, err
-	}
-	history, err := c.node.History(c.table, []byte(e.Asked))
-	if err != nil {
-		return nil, err
-	}
-	var now []byte
-	if e.Found {
-		now = []byte(e.Value)
-	}
-	var changes []change
-	for _, event := range slices.Backward(history.Events) {
-		p := change{event, cmp.Or(event.Token, event.Node), string(event.Old), string(event.New), tables.CanUndo(event, now)}
-		if event.Way != fsm.WayCommand {
-			p.Who += ", " + event.Way.String()
-		}
-		changes = append(changes, p)
-	}
-	seen, rules := etag(now), dict.IsPattern(e.Type)
-	return page{"entry.html", struct {
-		tables.Explanation
-		Rules    bool
-		Seen     string
-		CanWrite bool
-		Follows  error // why a change would be undone
-		Warnings []string
-		Changes  []change
-	}{e, rules, seen, c.token.check(writeTable, c.table) == nil && !rules, s.Sources.CheckWrite(c.table, false),
-		s.watchedWarnings(c.table), changes}}, nil
-}
-
-// saveEntry changes an entry, unless somebody else has changed it since the form was shown.
-func (s *Server) saveEntry(c *call) (any, error) {
-	if err := c.ParseForm(); err != nil {
-		return nil, Errorf(Usage, "read the form: %v", err)
-	}
-	c.key = []byte(c.PostForm.Get("key"))
-	if seen := c.PostForm.Get("seen"); seen != "" {
-		c.Header.Set("If-Match", seen)
-	} else {
-		c.Header.Set("If-None-Match", "*")
-	}
-	value := []byte(c.PostForm.Get("value"))
-	if c.PostForm.Get("do") == "delete" {
-		value = nil
-	}
-	return c.entryPage(), s.changeEntry(c, value)
-}
-
-func (s *Server) undoEntry(c *call) (any, error) {
-	_, err := s.undo(c)
-	return c.entryPage(), err
-}
-
-func (c *call) entryPage() redirect {
-	return redirect("/tables/" + url.PathEscape(c.table) + "/entry?" + url.Values{"key": {string(c.key)}}.Encode())
-}
-
-// showImport shows the form for an import, then what the import would change, and then does it.
-func (s *Server) showImport(c *call) (any, error) {
-	shown := struct {
-		Text    string
-		Result  *tables.ImportResult // of a dry run
-		Changes []change
-		More    int // changes that are not shown
-		Problem string
-		Seen    string // digest of the table that the changes refer to
-	}{}
-	if c.Method == http.MethodGet {
-		return page{"import.html", &shown}, nil
-	}
-	c.Body = http.MaxBytesReader(c.w, c.Body, maxForm)
-	// ParseMultipartForm alone reports no error of a form in another encoding, such as one that is too large or was cut off.
-	if err := cmp.Or(c.ParseForm(), c.ParseMultipartForm(maxForm)); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, Errorf(Usage, "read the form: %v", err)
-	}
-	shown.Text = strings.ReplaceAll(c.PostFormValue("text"), "\r\n", "\n")
-	if f, _, err := c.FormFile("file"); err == nil {
-		text, err := io.ReadAll(f)
-		f.Close()
-		if err != nil {
-			return nil, err
-		}
-		shown.Text = cmp.Or(string(text), shown.Text)
-	}
-	opts := tables.ImportOptions{Type: c.node.TypeOf(c.table, ""), DryRun: c.PostFormValue("seen") == "",
-		Force: c.PostFormValue("force") != "", IfDigest: c.PostFormValue("seen")}
-	content, _, err := pattern.Load(strings.NewReader(shown.Text), opts.Type,
-		dict.SourceOptions{NoUTF8: c.node.SettingsOf(c.table).NoUTF8})
-	if err == nil && !utf8.ValidString(shown.Text) && c.node.SettingsOf(c.table).NoUTF8 {
-		err = Errorf(BadData, "a browser would change text that is not UTF-8").Advise("use: postraft table import")
-	}
-	if err = cmp.Or(err, s.Sources.CheckWrite(c.table, false)); err != nil {
-		shown.Problem = err.Error()
-		return page{"import.html", &shown}, nil
-	}
-	opts.MayBeEmpty = !content.IsBlank()
-	result, err := c.node.Import(c.Context(), c.table, opts, content.All())
-	logImport(s.Logger, c.table, opts, result, err)
-	if err != nil {
-		return nil, err
-	}
-	if !opts.DryRun {
-		return redirect("/tables/" + url.PathEscape(c.table)), nil
-	}
-	shown.Result = &result
-	if t, ok := c.node.FSM().State().Table(c.table); ok {
-		shown.Seen = c.node.Part(c.table, t).Digest().String()
-	}
-	changes, err := c.node.Diff(c.Context(), c.table, content.All())
-	if err != nil {
-		return nil, err
-	}
-	for d := range changes {
-		if len(shown.Changes) == maxShown {
-			shown.More++
-			continue
-		}
-		d.Key = bytes.Clone(d.Key) // see fsm.Diff
-		shown.Changes = append(shown.Changes, change{Event: tables.Event{Change: d}, Before: string(d.Old), After: string(d.New)})
-	}
-	return page{"import.html", &shown}, nil
 }

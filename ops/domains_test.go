@@ -48,10 +48,15 @@ func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
 // TestDomains_EveryEndpoint ensures that no endpoint and no page shows or changes a key of another domain, or a rule.
 func TestDomains_EveryEndpoint(t *testing.T) {
 	t.Parallel()
-	_, _, r := twoDomains(t)
+	n, _, r := twoDomains(t)
 	endpoints := (&Server{}).endpoints()
-	for _, path := range []string{"/", "/tables/{table}", "/tables/{table}/entry"} {
-		endpoints["GET "+path] = endpoint{needs: anyToken, domains: true}
+	for pattern := range (&Server{}).pages() {
+		endpoints[strings.TrimSuffix(pattern, "{$}")] = endpoint{needs: anyToken, domains: true}
+	}
+	for index := range n.FSM().State().Index + 1 {
+		if _, page, _ := r.do("GET", fmt.Sprint("/change?index=", index), ""); strings.Contains(page, "secret") {
+			t.Errorf("change %d: %s", index, page)
+		}
 	}
 	var stream strings.Builder
 	fsm.WriteChanges(&stream, fsm.Additions(pairs("a@example.com", "9")))
@@ -62,7 +67,7 @@ func TestDomains_EveryEndpoint(t *testing.T) {
 		}
 		for _, at := range [][2]string{{"t", ""}, {"t", "a@sub.example.com"}, {"rules", "a@example.com"}} {
 			target := strings.NewReplacer("{table}", at[0], "{key...}", at[1], "{name}", "all").Replace(path) +
-				"?force&explain&text=e&address=a@sub.example.com"
+				"?force&explain&text=e&q=e&address=a@sub.example.com"
 			if at[1] != "" && !strings.Contains(path, "{key") {
 				target += "&table=" + at[0] + "&key=" + at[1]
 			}

@@ -44,6 +44,11 @@ func (c *call) visible(all []fsm.TableInfo) []fsm.TableInfo {
 func (s *Server) visibleStatus(c *call) Status {
 	status := s.Status()
 	status.Tables = c.visible(status.Tables)
+	return c.hideDetails(status)
+}
+
+// hideDetails takes out of a status what may name keys or values that the caller may not read. It leaves Tables as they are.
+func (c *call) hideDetails(status Status) Status {
 	if c.token != nil && len(c.token.Tables)+len(c.token.Domains) > 0 {
 		status.Aliases, status.Mirrors, status.Warnings = []Alias{}, []MirrorState{}, slices.Clone(status.Warnings)
 		for i, text := range status.Warnings {

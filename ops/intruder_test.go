@@ -174,7 +174,7 @@ func TestAPI_StatusOfOthers(t *testing.T) {
 		}
 	})
 	r.token = token(t, local, Token{Name: "limited", Tables: []string{"t"}})
-	for _, path := range []string{"/v1/status", "/"} {
+	for _, path := range []string{"/v1/status", "/relays"} {
 		_, reply, _ := r.do("GET", path, "")
 		if strings.Contains(reply, "secret") || !strings.Contains(reply, "a file is not imported") {
 			t.Errorf("%s: %s", path, reply)

@@ -1,0 +1,277 @@
+package ops
+
+import (
+	"fmt"
+	"html"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/ops/tables"
+)
+
+// send sends a form with these names and values, and ensures that the reply has a status and a text. It follows a redirect.
+func (r *remote) send(status int, text, path string, fields ...string) (page string) {
+	r.t.Helper()
+	values := url.Values{}
+	for i := 0; i < len(fields); i += 2 {
+		values.Add(fields[i], fields[i+1])
+	}
+	got, page, header := r.do("POST", path, values.Encode(), form("")...)
+	if got == 303 {
+		_, page, _ = r.do("GET", header.Get("Location"), "")
+	}
+	_, page, _ = strings.Cut(page, "<main")
+	if got != status || !strings.Contains(html.UnescapeString(page), text) || shellWords.MatchString(page) {
+		r.t.Errorf("POST %s %.80q: %d, want %d with %q and no advice for a shell: %.3000s", path, fields, got, status, text, page)
+	}
+	return page
+}
+
+var shellWords = regexp.MustCompile(` --[a-z]|postraft [a-z]`)
+
+// hidden returns the names and values of the hidden fields of a page, and more.
+func hidden(page string, more ...string) []string {
+	for _, m := range regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
+		more = append(more, m[1], html.UnescapeString(m[2]))
+	}
+	return more
+}
+
+// newDesk returns somebody who may change everything on the relay of newRelay, whose main.cf has more lines.
+func newDesk(t *testing.T, lines string) (*Client, *remote) {
+	n, edit, write := newRelay(t)
+	write(lines, "")
+	local, r := serveRemote(t, n, edit)
+	r.token = token(t, local, Token{Name: "desk", Write: true, Admin: true})
+	return local, r
+}
+
+// TestConsole_CatchAll ensures that the page of an address without an entry says where its mail goes.
+func TestConsole_CatchAll(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	r.wants(200, "", "PUT", "/v1/tables/virtual/entries/@example.com", `{"value":"rest@example.org"}`)
+	r.wants(200, "rest@example.org", "GET", "/tables/virtual/entry?key=nobody@example.com", "")
+}
+
+// TestConsole_Import ensures that pasted lines remove nothing, that removals come first, and that a table can be downloaded.
+func TestConsole_Import(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	const path, text = "/tables/virtual/import", "abe@example.com abe@example.org\n"
+	stale := r.send(200, "add 1, change 0 and remove 0", path, "text", text)
+	page := r.send(200, "add 1, change 0 and remove 3", path, "text", text, "mode", "replace")
+	if _, rows, _ := strings.Cut(page, "<tbody>"); strings.Index(rows, "bob@") > strings.Index(rows, "abe@") {
+		t.Error("the removals do not come first")
+	}
+	r.send(422, text, path, hidden(page)...)
+	r.send(303, "Undo", path, hidden(page, "force", "yes")...)
+	r.send(412, text, path, hidden(stale)...)
+	r.wants(200, "abe@example.org\n", "GET", "/tables/virtual/download", "")
+	r.send(200, "is no mail address", path, "text", "x@example.com x@@example.org")
+	for _, bad := range []string{"alone", "name:value", "/^a$/ b", "a \xff"} {
+		r.send(422, bad, path, "text", bad)
+	}
+}
+
+// TestConsole_NoMajority ensures that forms are answered soon without a majority, and come back with what was typed.
+func TestConsole_NoMajority(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 3)
+	n := tables.Node{Node: c.Leader().Node}
+	fill(t, n, pairs("a", "1"))
+	local, r := serveRemote(t, n, nil)
+	r.token = token(t, local, Token{Name: "desk", Write: true, Admin: true})
+	for _, follower := range c.Followers() {
+		follower.Kill()
+	}
+	for _, path := range []string{"/tables/t/entry", "/tables/t/import", "/people"} {
+		began := time.Now()
+		page := r.send(503, "Nothing was saved", path, "key", "k", "value", "my-words", "text", "k my-words", "name", "my-words")
+		if took := time.Since(began); took > testkit.Busy*5*time.Second || !strings.Contains(page, "my-words") {
+			t.Errorf("%s after %v: %s", path, took, page)
+		}
+	}
+	r.wants(200, "No change can be saved", "GET", "/relays", "")
+}
+
+// TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
+func TestConsole_ExpiredSession(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, newNode(t, nil), nil)
+	desk := token(t, local, Token{Name: "desk", Write: true})
+	page := r.send(403, "my words", "/tables/t/entry", "key", "k", "value", "my words")
+	page = r.send(403, "token is wrong", "/tables/t/entry", hidden(page, "token", "desk.wrong")...)
+	if strings.Contains(page, "desk.wrong") {
+		t.Errorf("the page has the token: %s", page)
+	}
+	r.send(303, "", "/tables/t/entry", hidden(page, "token", desk)...)
+	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", form(desk)...)
+	for next, want := range map[string]string{"/changes?by=x": "/changes?by=x", "//example.com": "/", `/\example.com`: "/",
+		`/tables/../\example.com`: "/", "https://example.com": "/"} {
+		if got := r.wants(303, "", "POST", "/login?next="+url.QueryEscape(next), "token="+desk, form("")...); got.Get("Location") != want {
+			t.Errorf("a login for %s leads to %s", next, got.Get("Location"))
+		}
+	}
+}
+
+// TestConsole_Purposes ensures that a form checks a value as what main.cf uses the table for, or else as what the table holds.
+func TestConsole_Purposes(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "smtpd_restriction_classes = strict\nsmtpd_helo_restrictions = check_helo_access proxy:raft:t\n"+
+		"alias_maps = proxy:raft:local")
+	for name, value := range map[string]string{"local": "x", "lists": "a@example.com", "blocks": "REJECT", "ways": "smtp:",
+		"any": "write to a@example.com"} {
+		r.wants(200, "", "PUT", "/v1/tables/"+name, "k "+value)
+	}
+	count := 0
+	for _, x := range []struct {
+		tables    string
+		good, bad []string
+	}{
+		{"virtual lists", []string{"a@example.com\nb@bücher.example", `"Berg, A" <a@example.com>`, "@example.org"},
+			[]string{"a.example.com", "a@example.com\nb@", "REJECT"}},
+		{"local", []string{"root\n\"|/bin/x a,b\""}, []string{"a@"}},
+		{"t blocks", []string{"OK", "reject go, away", "550 5.7.1 no", "REDIRECT a@example.com", "FILTER smtp:[::1]:25", "strict"},
+			[]string{"REJCT", "550", "REDIRECT", "a@example.com"}},
+		{"transport ways", []string{":", "smtp:[a.example]:25, b.example", "error:no more", "lmtp:unix:private/x"},
+			[]string{"mail.example.com", "smtp:[a", "[a.example]:25"}},
+		{"any", []string{"any, thing"}, nil},
+	} {
+		for table := range strings.FieldsSeq(x.tables) {
+			for _, value := range slices.Concat(x.good, x.bad) {
+				count++
+				path, fields := "/tables/"+table+"/entry", []string{"key", fmt.Sprint(count, "@example.com"), "value", value}
+				if slices.Contains(x.good, value) {
+					r.send(303, value, path, fields...)
+				} else {
+					r.send(422, value, path, fields...)
+				}
+			}
+		}
+	}
+	r.send(303, "Saved.", "/tables/virtual/entry", "key", "root", "value", "admin", "sure", "on")
+	r.send(412, "ann@example.org", "/tables/virtual/entry", "key", "ANN@example.com", "value", "b@example.org")
+	r.send(409, "no list of blocked senders", "/tables/virtual/block", "sender", "example.net")
+}
+
+// TestConsole_Rights ensures that a reader is offered no change and can make none, and that no page shows text as markup.
+func TestConsole_Rights(t *testing.T) {
+	t.Parallel()
+	local, r := newDesk(t, "")
+	r.send(303, "Undo", "/tables/virtual/entry", "key", "<i>@example.com", "value", "<i>, ann@example.org", "sure", "on")
+	index := r.wants(200, "", "PUT", "/v1/tables/virtual/entries/c@example.com", `{"value":"<i>"}`).Get(indexHeader)
+	_, preview, _ := r.do("GET", "/replace?old=ann@example.org", "")
+	r.token = token(t, local, Token{Name: "reader"})
+	query := "?key=%3Ci%3E@example.com&q=%3Ci%3E&old=ann@example.org&address=c@example.com&force=1&index=" + index
+	for pattern := range (&Server{}).pages() {
+		method, path, _ := strings.Cut(strings.NewReplacer("{table}", "virtual", "{$}", "").Replace(pattern), " ")
+		if method == "POST" {
+			r.send(403, "reader may", path+query, hidden(preview)...)
+		} else if status, page, _ := r.do(method, path+query, ""); status != 200 && status != 403 ||
+			strings.Count(page, `method="post"`) > 1 || strings.Contains(page, "<i>") && !strings.HasSuffix(path, "/download") {
+			t.Errorf("%s: %d %s", path, status, page)
+		}
+	}
+}
+
+// TestConsole_Rules ensures that rules are changed as one text, and that the change can be seen and undone.
+func TestConsole_Rules(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n")
+	r.wants(200, "/a/ OK\n</textarea>", "GET", "/tables/rules/import", "")
+	page := r.send(200, "Line 2", "/tables/rules/import", "text", "/a/ OK\n/b/ HOLD\n")
+	index := regexp.MustCompile(`index=\d+`).FindString(r.send(303, "Saved.", "/tables/rules/import", hidden(page)...))
+	r.wants(200, "By line 2", "GET", "/tables/rules/entry?key=b", "")
+	r.wants(200, "/b/ HOLD", "GET", "/change?"+index, "")
+	r.wants(200, index, "GET", "/changes?week=last&table=rules", "")
+	r.wants(200, "no such change", "GET", "/changes?week=2020-01-06", "")
+	r.send(303, "Undone.", "/undo?"+index)
+	r.wants(200, "No rule", "GET", "/tables/rules/entry?key=b", "")
+}
+
+// TestConsole_NoShell ensures that no message in the agent's source keeps its advice for a shell on a page.
+func TestConsole_NoShell(t *testing.T) {
+	t.Parallel()
+	files, _ := filepath.Glob("../[dfo]*/*.go")
+	for _, dir := range []string{"tables", "../cluster", "../cluster/*"} {
+		more, _ := filepath.Glob(dir + "/*.go")
+		files = append(files, more...)
+	}
+	advised := 0
+	for _, file := range files {
+		source, _ := os.ReadFile(file)
+		for text := range strings.SplitSeq(string(source), `"`) {
+			if strings.Contains(text, "\n") || !shellWords.MatchString(text) || strings.Contains(file, "_test") {
+				continue
+			}
+			if advised++; shellWords.MatchString(withoutShell("it failed; " + text)) {
+				t.Errorf("%s: %q", file, text)
+			}
+		}
+	}
+	const text = "line 1: bad (use --type x); line 2: worse; see: postraft status; nothing was changed"
+	if got := withoutShell(text); advised < 20 || got != "line 1: bad; line 2: worse; nothing was changed" {
+		t.Errorf("%d messages; %q", advised, got)
+	}
+}
+
+// TestConsole_Million ensures that each page of a large table has its entries, and in the long run that it takes less than 0.2 s
+// of processor. The test is not parallel, since it reads the time of the whole process.
+func TestConsole_Million(t *testing.T) {
+	size := testkit.Size(2000, 1_000_000)
+	key := func(i int) string { return fmt.Sprintf("user%07d@d%d.example.com", i, i%10) }
+	local, r := newDesk(t, "")
+	imported, err := local.Import(t.Context(), "virtual", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
+		for i := 0; i < size && yield([]byte(key(i)), fmt.Appendf(nil, "Box%d@example.org", i)); i++ {
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	for i := range size / 10 { // the long run nearly fills the history
+		if fmt.Fprintln(&text, key(i), "moved@example.org"); (i+1)%(size/20) == 0 {
+			r.wants(200, "", "PUT", "/v1/tables/virtual?merge", text.String(), "If-Match", "*")
+			text.Reset()
+		}
+	}
+	processor := func() time.Duration {
+		var u syscall.Rusage
+		syscall.Getrusage(syscall.RUSAGE_SELF, &u)
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	const table = "/tables/virtual"
+	last, runs := key(size-1), testkit.Size[time.Duration](1, 5)
+	forDomain := token(t, local, Token{Name: "one", Domains: []string{"d9.example.com"}})
+	for entries, who := range map[int]string{size: r.token, size / 10: forDomain} {
+		r.token = who
+		for _, x := range [][2]string{{table, key(9)}, {fmt.Sprint(table, "?page=", entries/pageSize), last},
+			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
+			{table + "?q=nobody", "No entry has"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
+			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), key(9)}, {"/tables", groupDigits(entries)},
+			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "answers"}} {
+			runtime.GC()
+			began, used := time.Now(), processor()
+			for range runs {
+				r.wants(200, x[1], "GET", x[0], "")
+			}
+			took, used := time.Since(began)/runs, (processor()-used)/runs
+			t.Logf("%7d entries: %4d ms, %3d ms of processor: %s", entries, took.Milliseconds(), used.Milliseconds(), x[0])
+			if runs > 1 && used > 200*time.Millisecond {
+				t.Errorf("%s is too slow", x[0])
+			}
+		}
+	}
+}
