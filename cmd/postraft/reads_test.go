@@ -83,17 +83,17 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 			stopped = r
 		}
 	}
-	stopped.cmd.Process.Signal(syscall.SIGSTOP)
-	defer stopped.cmd.Process.Signal(syscall.SIGCONT)
 	for _, args := range [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, {"table", "import", "t", "-"}} {
+		stopped.cmd.Process.Signal(syscall.SIGSTOP) // only briefly: nobody waits for a member that gossip calls failed
 		r := relays[0].runIn("k w\n", append(args, "--wait-all", "--timeout", "1s")...)
 		relays[0].failed(r, exitTempFail, []string{"the change is made, but ", stopped.name + " (no answer)",
 			"status --all --wait-index "}, args...)
+		stopped.cmd.Process.Signal(syscall.SIGCONT)
+		stopped.ok("put", "t", "back", "v", "--timeout", "50s")
 	}
 	if got := relays[0].ok("get", "t", "k"); got != "w\n" {
 		t.Errorf("get: %q", got)
 	}
-	stopped.cmd.Process.Signal(syscall.SIGCONT)
 	relays[0].ok("put", "--wait-all", "--timeout", "50s", "t", "k", "x")
 	if got := stopped.ok("get", "--local", "t", "k"); got != "x\n" {
 		t.Errorf("get --local: %q", got)
