@@ -124,7 +124,7 @@ type Member struct {
 	Alive        string `json:"alive"` // Alive or Failed
 	Version      string `json:"version"`
 	AppliedIndex uint64 `json:"applied_index"` // 0 when the member did not answer
-	Zone         string `json:"zone,omitempty"`
+	Zone         string `json:"zone"`
 	Fault        string `json:"fault,omitempty"`
 }
 
