@@ -35,11 +35,13 @@ type remoteFollower struct {
 // run follows until ctx ends. It calls report after each step, and after each failure that no other relay makes up for.
 func (f *remoteFollower) run(ctx context.Context, report func(time.Time, tables.ImportResult, error)) {
 	for pause := retryInterval; ; {
-		began, steps := time.Now(), 0
+		began, steps, backlog := time.Now(), 0, time.Duration(0)
 		err := f.connect(ctx, tables.ImportOptions{}, func(r tables.ImportResult, took time.Duration) bool {
 			report(time.Now(), r, nil)
-			steps++
-			behind := steps > 1 && took > stepInterval // a new connection brings all steps that wait as one
+			if steps++; steps > 1 {
+				backlog = max(0, backlog+took-stepInterval)
+			}
+			behind := backlog > 3*stepInterval // a new connection brings all steps that wait as one
 			return !behind && (f.node.SettingsOf(r.Table).ExpireAfter == 0 || time.Since(began) < f.table.Every)
 		})
 		switch {

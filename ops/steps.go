@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -19,6 +20,7 @@ import (
 
 // This file has both ends of the request by which another cluster follows a table. Unlike a watch, its reply begins with the
 // table, and shows where each step ends. A step is a line of JSON and two entry streams: Step.Put and Step.Removed.
+// Empty lines before a step are signs of life.
 
 // stepInterval is the time between two steps with changes, at least. It bounds what a busy table costs its followers.
 const stepInterval = 200 * time.Millisecond
@@ -27,18 +29,24 @@ const stepInterval = 200 * time.Millisecond
 // changes, or the token no longer allows it. The client's next request finds out why.
 func (s *Server) steps(c *call) (any, error) {
 	from, _ := strconv.ParseUint(c.query("from"), 10, 64) // only saves work
-	stepper := c.node.NewStepper(c.table, c.query("have"), from)
+	if _, exists := c.node.FSM().State().Table(c.table); !exists {
+		return nil, Errorf(NotFound, "there is no table %s", c.table)
+	}
+	if err := s.mayStep(c); err != nil {
+		return nil, err
+	}
 	c.w.Header().Set("Content-Type", "application/octet-stream")
+	var stepper *tables.Stepper
+	withSignsOfLife(c.w, func() { stepper = c.node.NewStepper(c.table, c.query("have"), from) })
 	var sent time.Time
 	for {
-		step, err := stepper.Next()
+		var step tables.Step
+		var err error
+		withSignsOfLife(c.w, func() { step, err = stepper.Next() })
 		if err == nil && (!step.IsEmpty() || time.Since(sent) >= time.Second) {
 			if err = s.mayStep(c); err == nil {
 				err, sent = writeStep(c.w, step), time.Now()
 			}
-		}
-		if err != nil && sent.IsZero() {
-			return nil, err
 		}
 		if err != nil || c.Context().Err() != nil || s.running.Err() != nil {
 			return written{}, nil
@@ -48,6 +56,27 @@ func (s *Server) steps(c *call) (any, error) {
 		case <-c.Context().Done():
 		}
 	}
+}
+
+// withSignsOfLife calls work, and sends an empty line each second meanwhile. A busy host may need longer to compare or filter a
+// large table than the client waits.
+func withSignsOfLife(w http.ResponseWriter, work func()) {
+	doneCh := make(chan struct{})
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	defer close(doneCh)
+	sending.Go(func() {
+		for {
+			select {
+			case <-doneCh:
+				return
+			case <-time.After(time.Second):
+				io.WriteString(w, "\n") // after an error, the next step fails too
+				http.NewResponseController(w).Flush()
+			}
+		}
+	})
+	work()
 }
 
 // mayStep returns an error unless this node is up to date, and the caller may still read the table.
@@ -84,6 +113,9 @@ func (c *Client) Steps(ctx context.Context, table, signature string, from uint64
 
 func readStep(in *bufio.Reader) (step tables.Step, err error) {
 	line, err := in.ReadSlice('\n')
+	for err == nil && len(line) == 1 {
+		line, err = in.ReadSlice('\n')
+	}
 	if err == io.EOF {
 		return step, Errorf(Retry, "the agent closed the connection")
 	}
