@@ -193,7 +193,8 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 		Advise("a longer source_interval gives it more time"))
 	defer cancel()
 	if t.Source.IsRemote() {
-		err = (&remoteFollower{sources: s, node: n, table: t}).connect(ctx, opts, func(first tables.ImportResult, _ time.Duration) bool {
+		f := &remoteFollower{sources: s, node: n, table: t}
+		err = f.connect(ctx, opts, func(first tables.ImportResult, _ time.Duration) bool {
 			r = first
 			return false
 		})

@@ -140,7 +140,7 @@ func remoteClient(r *source.Remote, url string) *Client {
 	return NewRemoteClient(url, r.Token, strings.Join(r.Fingerprints, ","), remoteTimeout)
 }
 
-// remoteError says what the failure of a relay of another cluster means for the operator of this one. Its kind is Retry or Config.
+// remoteError says what the failure of a relay of another cluster means for the operator here. Its kind is Retry or Config.
 func remoteError(err error) *Error {
 	e := Classify(err)
 	switch e.Kind {
