@@ -129,7 +129,9 @@ func (s *Server) showChanges(c *call) (any, error) {
 		for _, r := range list {
 			inTable[r.Index] = inTable[r.Index] || r.Table == table
 		}
-		list = slices.DeleteFunc(list, func(r fsm.TableRecord) bool { return r.Table != table && (r.Together == 0 || !inTable[r.Index]) })
+		list = slices.DeleteFunc(list, func(r fsm.TableRecord) bool {
+			return r.Table != table && (r.Together == 0 || !inTable[r.Index])
+		})
 	}
 	steps, older := s.pageOfSteps(c, list)
 	return page{"changes", "Changes", map[string]any{"Steps": steps, "Older": older, "People": people, "Tables": names,

@@ -130,8 +130,8 @@ func (c *call) valueNow(table string, key []byte) []byte {
 	return nil
 }
 
-// storeEntry changes the entry, or deletes it if value is nil. If the entry is not as the form has shown it, the result is the page
-// with both versions. After another error it is the page again.
+// storeEntry changes the entry, or deletes it if value is nil. If the entry is not as the form has shown it, the result is the
+// page with both versions. After another error the result is again.
 func (s *Server) storeEntry(c *call, f entryForm, value []byte, again page) (any, error) {
 	if f.Seen != "" {
 		c.Header.Set("If-Match", f.Seen)

@@ -37,7 +37,8 @@ func (s *Server) showMail(c *call) (any, error) {
 	return p, err
 }
 
-var stepWords = strings.NewReplacer(" check_sender_access", " the list of senders", " check_client_access", " the list of servers",
+var stepWords = strings.NewReplacer(
+	" check_sender_access", " the list of senders", " check_client_access", " the list of servers",
 	" check_helo_access", " the list of server names", " proxy:raft:", " the table ", "postraft does not", "The console does not")
 
 // plainStep takes the commonest of Postfix's names out of a sentence of a route.

@@ -117,9 +117,13 @@ func TestConsole_ExpiredSession(t *testing.T) {
 	}
 	r.send(303, "", "/tables/t/entry", hidden(page, "token", desk)...)
 	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", form(desk)...)
+	upload := "--x\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nnew 1\n" + strings.Repeat("#\n", smallForm)
+	_, page, _ = r.do("POST", "/tables/t/import", upload+"\r\n--x--\r\n", "Content-Type", "multipart/form-data; boundary=x")
+	r.send(200, "add 1, change 0", "/tables/t/import", hidden(page, "token", desk)...)
 	for next, want := range map[string]string{"/changes?by=x": "/changes?by=x", "//example.com": "/", `/\example.com`: "/",
 		`/tables/../\example.com`: "/", "https://example.com": "/"} {
-		if got := r.wants(303, "", "POST", "/login?next="+url.QueryEscape(next), "token="+desk, form("")...); got.Get("Location") != want {
+		got := r.wants(303, "", "POST", "/login?next="+url.QueryEscape(next), "token="+desk, form("")...)
+		if got.Get("Location") != want {
 			t.Errorf("a login for %s leads to %s", next, got.Get("Location"))
 		}
 	}

@@ -26,7 +26,8 @@ type formError string
 func (e formError) Error() string        { return string(e) }
 func (e formError) Is(target error) bool { return target == dict.ErrBadSource }
 
-// readForm fills Form and PostForm. The content of an uploaded file is added to the field text.
+// readForm fills Form and PostForm. The content of an uploaded file is added to the field text. With the field
+// either, the content replaces that text, which the console has put there.
 func (c *call) readForm() error {
 	if c.Form != nil {
 		return nil

@@ -56,6 +56,7 @@ func newBrowser(t *testing.T, url string) *browser {
 	}
 	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(path), chromedp.Headless, chromedp.IgnoreCertErrors,
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.Flag("disable-features", "RenderDocument")}
+	// Without the back-forward cache, Back loads a page again and restores what was typed.
 	for flag := range strings.FieldsSeq("disable-gpu disable-quic no-first-run disable-background-networking disable-sync " +
 		"disable-component-update disable-extensions disable-smooth-scrolling hide-scrollbars disable-back-forward-cache") {
 		options = append(options, chromedp.Flag(flag, true))

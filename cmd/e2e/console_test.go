@@ -77,7 +77,8 @@ func (d desk) postfixGets(name, want string) {
 // kimWrites lets the colleague change an alias.
 func (d desk) kimWrites(name, value string) {
 	d.t.Helper()
-	r, _ := http.NewRequest("PUT", d.url+"/v1/tables/virtual/entries/"+name+"@alias.test", strings.NewReader(`{"value":"`+value+`"}`))
+	r, _ := http.NewRequest("PUT", d.url+"/v1/tables/virtual/entries/"+name+"@alias.test",
+		strings.NewReader(`{"value":"`+value+`"}`))
 	r.Header.Set("Authorization", "Bearer "+d.other)
 	reply, err := (&http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}).RoundTrip(r)
 	d.must(nil, err)
@@ -92,7 +93,8 @@ func (d desk) explainBounce() {
 
 func (d desk) putBack() {
 	d.kimWrites("info", "wrong@corp.test")
-	d.press("Tables").press("virtual").wants("and 57 more").press("info@").wants("kim changed an entry").press("Undo").wants("Undone.")
+	d.press("Tables").press("virtual").wants("and 57 more")
+	d.press("info@").wants("kim changed an entry").press("Undo").wants("Undone.")
 	d.postfixGets("info", "ann@corp.test")
 }
 
