@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/tables"
 )
 
@@ -136,61 +135,6 @@ func (s *Server) showChanges(c *call) (any, error) {
 	steps, older := s.pageOfSteps(c, list)
 	return page{"changes", "Changes", map[string]any{"Steps": steps, "Older": older, "People": people, "Tables": names,
 		"Weeks": weeks}}, nil
-}
-
-// recordsAt returns what the caller may see of the step with an index.
-func (c *call) recordsAt(index uint64) (list []fsm.TableRecord, err error) {
-	state, history := c.node.FSM().State(), c.node.FSM().History()
-	for _, name := range history.Names() {
-		records, _ := history.Records(state, name)
-		for i := len(records) - 1; i >= 0 && records[i].Index >= index; i-- {
-			if r := &records[i]; r.Index == index && !r.ByCache() && (r.Whole && c.token.sees(name) || c.token.seesKey(name, r.Key)) {
-				list = append(list, r.In(name))
-			}
-		}
-	}
-	if len(list) == 0 {
-		err = Errorf(NotFound, "this relay remembers no such change")
-	}
-	return list, err
-}
-
-// showChange shows one step with more of its entries.
-func (s *Server) showChange(c *call) (any, error) {
-	records, err := c.recordsAt(c.number("index"))
-	if err != nil {
-		return nil, err
-	}
-	step := s.newStep(c, records, maxShown)
-	for _, r := range records {
-		if !r.Whole {
-			continue
-		}
-		entries := func(t *fsm.Table) *packed.Table { return cmp.Or(t, &fsm.Table{}).Table }
-		if after, known := c.node.FSM().History().At(c.node.FSM().State(), r.Table, r.Index); known {
-			for change := range fsm.Diff(entries(r.Before), entries(after)) {
-				if !c.token.seesKey(r.Table, change.Key) {
-					continue
-				}
-				if step.Difference.Cut = len(step.Difference.Rows) == maxShown; step.Difference.Cut {
-					break
-				}
-				step.Difference.add(c.node, r.Table, change, maxShown)
-			}
-		}
-	}
-	return page{"change", "One change", step}, nil
-}
-
-// justDone returns the caller's own step with the index in the parameter done, or nil. The message about the step comes from the
-// history, so a link cannot make one up.
-func (s *Server) justDone(c *call) *changeStep {
-	if index := c.number("done"); index > 0 {
-		if records, err := c.recordsAt(index); err == nil && records[0].Token == c.token.Name {
-			return s.newStep(c, records, 0)
-		}
-	}
-	return nil
 }
 
 func (s *Server) undoChange(c *call) (any, error) {

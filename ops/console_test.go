@@ -205,6 +205,21 @@ func TestConsole_Rules(t *testing.T) {
 	r.wants(200, "No rule", "GET", "/tables/rules/entry?key=b", "")
 }
 
+// TestConsole_WholeChange ensures that the page of an import shows what the import did, whatever has happened since.
+func TestConsole_WholeChange(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	_, reply, _ := r.do("PUT", "/v1/tables/t", "a first\nb 2\nc second\n")
+	for _, x := range [][2]string{{"a", "later"}, {"a", "1"}, {"b", "later"}, {"d", "later"}} {
+		r.wants(200, "", "PUT", "/v1/tables/t/entries/"+x[0], `{"value":"`+x[1]+`"}`)
+	}
+	_, page, _ := r.do("GET", "/change?index="+regexp.MustCompile(`"version":(\d+)`).FindStringSubmatch(reply)[1], "")
+	got := fmt.Sprint(regexp.MustCompile(`key=\w+|<mark>\w+`).FindAllString(page, -1))
+	if got != "[key=a <mark>1 <mark>first key=ba <mark>3 key=c <mark>second]" {
+		t.Errorf("the page has %s", got)
+	}
+}
+
 // TestConsole_NoShell ensures that no message in the agent's source keeps its advice for a shell on a page.
 func TestConsole_NoShell(t *testing.T) {
 	t.Parallel()
@@ -264,7 +279,7 @@ func TestConsole_Million(t *testing.T) {
 		for _, x := range [][2]string{{table, key(9)}, {fmt.Sprint(table, "?page=", entries/pageSize), last},
 			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
 			{table + "?q=nobody", "No entry has"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
-			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), key(9)}, {"/tables", groupDigits(entries)},
+			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", groupDigits(entries)},
 			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "answers"}} {
 			runtime.GC()
 			began, used := time.Now(), processor()
