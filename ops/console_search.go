@@ -29,7 +29,7 @@ func (s *Server) showSearch(c *call) (any, error) {
 
 // searchPage returns the entries that have the parameter q, in these tables or in all.
 func (c *call) searchPage(names ...string) (list entryList, err error) {
-	if list.Search = c.field("q"); list.Search == "" {
+	if list.Search = strings.TrimSpace(c.query("q")); list.Search == "" {
 		return list, nil
 	}
 	found, err := c.findEntries(tables.Search{Scope: tables.Scope{Tables: names}, Text: list.Search, After: c.field("from"),
