@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/url"
 	"os"
 	"slices"
@@ -41,7 +42,13 @@ func (s *Server) traceMail(c *call, m route.Mail) (r route.Result, err error) {
 	}
 	defer i.stock.Close()
 	i.ReadFile = os.ReadFile
-	i.Lookup = func(q route.Query) (route.Answer, error) { return i.lookup(ctx, c.node, q) }
+	i.Lookup = func(q route.Query) (route.Answer, error) {
+		a, err := i.lookup(ctx, c.node, q)
+		if ctx.Err() != nil { // the steps so far tell more than an error would
+			return route.Answer{}, errors.New("the time ran out before the table answered")
+		}
+		return a, err
+	}
 	if limited {
 		i.Foreign = token.isForeign
 		i.Hidden = func(table, key string) bool {
@@ -49,8 +56,7 @@ func (s *Server) traceMail(c *call, m route.Mail) (r route.Result, err error) {
 			return name == "" || !token.seesKey(name, []byte(key))
 		}
 	}
-	r, err = route.Trace(i.Postfix, m)
-	return r, cmp.Or(err, context.Cause(ctx))
+	return route.Trace(i.Postfix, m)
 }
 
 // isForeign reports whether t is for domains, and the address is of none of them.

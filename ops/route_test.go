@@ -3,6 +3,7 @@ package ops
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,6 +28,12 @@ relay_domains = example.org
 transport_maps = proxy:raft:transport
 `
 
+// relayServices is a master.cf that ends before the options of the SMTP server.
+const relayServices = `smtp unix - - y - - smtp
+local unix - n n - - local
+587 inet n - y - - smtpd -o smtpd_client_restrictions=reject
+smtp inet n - y - - smtpd `
+
 // newRelay returns a node with the tables of relayCF, and a function that writes that main.cf with more lines, and a master.cf
 // with options for the SMTP server.
 func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func(lines, options string)) {
@@ -46,7 +53,7 @@ func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func
 	p.Configure(PostfixSettings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
 	return n, func(cfg *ServerConfig) { cfg.Postfix = p }, func(lines, options string) {
 		for name, text := range map[string]string{"main.cf": relayCF + lines + "\n",
-			"master.cf": "587 inet n - y - - smtpd -o smtpd_client_restrictions=reject\nsmtp inet n - y - - smtpd " + options + "\n"} {
+			"master.cf": relayServices + options + "\n"} {
 			path, old := filepath.Join(dir, name), time.Now().Add(-time.Hour) // postconf waits for a new file
 			if os.WriteFile(path, []byte(text), 0o644) != nil || os.Chtimes(path, old, old) != nil {
 				t.Fatal("cannot write", path)
@@ -61,6 +68,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 	n, edit, write := newRelay(t)
 	c := serve(t, n, edit)
 	const ann, list, policy = "ann@example.com", "smtpd_recipient_restrictions = ", "check_policy_service unix:grey"
+	const screen, relay = "-v\nsmtpd pass - - y - - smtpd", "smtpd_relay_restrictions = "
 	if _, err := c.Route(t.Context(), route.Mail{To: ann}); err == nil || Classify(err).Kind != Config {
 		t.Errorf("without main.cf: %v", err)
 	}
@@ -90,6 +98,19 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{"virtual_alias_maps = inline:{ann@example.com=b@b.test b@b.test=ann@example.com}", "", ann, "", "deferred", "form a loop"},
 		{"virtual_alias_maps = static:{a@b.test. c@d.test}", "", ann, "", "unknown", "a@b.test.c@d.test"},
 		{"", "-o virtual_alias_maps=", ann, "", "unknown", "option -o of the service smtp/inet"},
+		{"", "", "\"Lee, Ann\" < ann@example.com >\r\n", "", "accepted", "[{ann@example.org "},
+		{"", "", "Bob <bob@example.com>, Ann <ann@example.com>", "", "unknown", "plain form"},
+		{"", "", "bob@example.com, Ann <ann@example.com>", "", "unknown", "plain form"},
+		{"virtual_alias_maps = inline:{{ann@example.com = Ann Lee <a@b.test>}}", "", ann, "", "accepted", "[{a@b.test smtp:b.test}]"},
+		{relay + "warn_if_reject reject permit reject", "", ann, "", "deferred", "does not start"},
+		{relay + "c\nsmtpd_restriction_classes = c\nc = REJECT_UNAUTH_DESTINATION", "", ann, "", "accepted", "Ok"},
+		{"transport_maps = static:dovecot", "", ann, "", "accepted", "keeps it in the queue for ann@example.org"},
+		{"relay_recipient_maps = inline:{x=y}", "", ann, "", "accepted", "ann@example.org is not a known address"},
+		{"relay_recipient_maps = texthash:/no/such", "", ann, "", "accepted", "What texthash:/no/such has"},
+		{"smtpd_tls_security_level = encrypt", "", ann, "", "accepted", "unless mandatory TLS"},
+		{"postscreen_dnsbl_action = enforce", screen, ann, "192.0.2.1", "unknown", "unless postscreen"},
+		{"postscreen_dnsbl_action = enforce", screen, ann, "", "accepted", "unless postscreen"},
+		{"postscreen_dnsbl_action = enforce", screen, ann, "::1", "accepted", "accepts the mail."},
 	} {
 		write(x.main, x.master)
 		r, err := c.Route(t.Context(), route.Mail{To: x.to, Client: x.client})
@@ -101,6 +122,44 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		if _, err := c.Route(t.Context(), m); err == nil || Classify(err).Kind != BadData {
 			t.Errorf("%q: %v", m, err)
 		}
+	}
+}
+
+// TestRoute_OtherTables ensures that a table that hangs is named in time, and that secrets in other tables stay there.
+func TestRoute_OtherTables(t *testing.T) {
+	t.Parallel()
+	n, edit, write := newRelay(t)
+	local, remote := serveRemote(t, n, edit)
+	remote.token = token(t, local, Token{Name: "all"})
+	file := filepath.Join(t.TempDir(), "users")
+	old := time.Now().Add(-time.Hour)
+	if os.WriteFile(file, []byte("ann@example.org hunter2\n"), 0o644) != nil || os.Chtimes(file, old, old) != nil {
+		t.Fatal("cannot write", file)
+	}
+	const logins = "smtpd_sender_restrictions = reject_sender_login_mismatch\nsmtpd_sender_login_maps = static:ann\n"
+	for lines, want := range map[string]string{
+		"relay_recipient_maps = texthash:" + file: "is a known address",
+		"relay_recipient_maps = memcache:" + file: "users, line 1", // postconf quotes the line that it cannot parse
+		logins:                                  `"outcome":"accepted"`,
+		logins + "smtpd_sasl_auth_enable = yes": "Sender address rejected: not logged in",
+	} {
+		write(lines, "")
+		_, reply, _ := remote.do("GET", "/v1/route?address=ann@example.org&from=ann@example.com", "")
+		if !strings.Contains(reply, want) || strings.Contains(reply, "hunter2") {
+			t.Errorf("%s: %s", lines, reply)
+		}
+	}
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+	write("relay_recipient_maps = tcp:"+mute.Addr().String(), "")
+	remote.wants(200, "rejected", "GET", "/v1/route?address=no@example.com", "") // the agent reads main.cf without haste
+	local.timeout = 4 * time.Second
+	r, err := local.Route(t.Context(), route.Mail{To: "ann@example.org"})
+	if err != nil || r.Outcome != route.Unknown || !strings.Contains(r.Summary, mute.Addr().String()) {
+		t.Errorf("a table that hangs: %v, %v", r, err)
 	}
 }
 

@@ -75,7 +75,7 @@ func (p *Postfix) open(ctx context.Context) (*instance, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	} else if err != nil {
-		return nil, Errorf(Config, "read the configuration of Postfix: %v", err).
+		return nil, Errorf(Config, "read the configuration of Postfix: %v", withoutLine(err)).
 			Advise("ask a relay that has Postfix, or set postfix_config in postraft.cf")
 	}
 	i := &instance{Postfix: config, PostfixSettings: s, version: config.Parameters["mail_version"]}
@@ -187,6 +187,12 @@ func addOverrides(ctx context.Context, dir string, config *route.Postfix) error 
 		}
 		return err
 	}
+	for field := range fields {
+		if name, ok := strings.CutSuffix(field, "/unix/command"); ok {
+			config.Transports = append(config.Transports, name)
+		}
+	}
+	config.Screened = strings.HasSuffix(smtpd, "/pass")
 	if smtpd != "" {
 		config.Service = "the service " + smtpd + " of " + dir
 	}

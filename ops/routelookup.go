@@ -29,7 +29,17 @@ var (
 	ofPatterns = regexp.MustCompile(`^(proxy:|debug:|(union|pipe)map:\{\s*)*(cidr|regexp|pcre|tcp|socketmap|randmap|fail):`)
 
 	substitution = regexp.MustCompile(`(?m)^\s*[^#\s].*\$[{(]?\d`)
+
+	badLine = regexp.MustCompile(`^(.*?, line \d+): `)
 )
+
+// withoutLine returns the error of a Postfix command without what it quotes from a file. That may be a password.
+func withoutLine(err error) error {
+	if m := badLine.FindStringSubmatch(fmt.Sprint(err)); m != nil {
+		return errors.New(m[1] + " is not valid")
+	}
+	return err
+}
 
 // raftName returns the raft table that answers for a table of main.cf, or nothing.
 func (i *instance) raftName(table string) string {
@@ -72,7 +82,7 @@ func (i *instance) lookup(ctx context.Context, node tables.Node, q route.Query) 
 	}
 	if !byStock || err != nil && !errors.Is(err, dict.ErrRetry) { // after "postfix reload" no front end runs until mail comes
 		a.Value, a.Found, err = proxy.Postmap(ctx, i.ConfigDir, bare, q.Key)
-		if err != nil && !proxied {
+		if err = withoutLine(err); err != nil && !proxied {
 			err = fmt.Errorf("%w; with proxy: before its name in main.cf, Postfix reads a table for the agent", err)
 		} else if a.Found && flags == dict.NoRegSub && substitutes(bare) {
 			err = errors.New("the table has rules with $number, which Postfix skips here and postmap does not")

@@ -62,9 +62,9 @@ func (s *randomSite) domainKey() string {
 }
 
 func (s *randomSite) members() string {
-	list := s.target()
+	list, named := s.target(), []string{", <%s>", ", Dr.Ann Lee <%s>", `, "Lee, Ann" <%s>`, " Lee <%s>"}
 	for s.IntN(5) < 2 {
-		list += s.pick(",|, | ") + s.target()
+		list += fmt.Sprintf(s.pick(",%s|"+named[len(list)%len(named)]+"| %s"), s.target())
 	}
 	list = strings.ReplaceAll(list, ". ", ".,") // else two addresses become one with quotes, which route does not follow
 	return s.seldom(10, "@"+s.domain(), list)
@@ -188,6 +188,11 @@ func (s *randomSite) configure() {
 	set["smtpd_restriction_classes"], set["strict"] = "strict", "reject_unlisted_recipient "+s.pick("defer|defer_if_permit|permit")
 	set["smtpd_client_restrictions"] = s.restrictions(clients + anywhere)
 	set["smtpd_sender_restrictions"] = s.restrictions(senders + "|reject_non_fqdn_sender|reject_unlisted_sender" + anywhere)
+	if installed().built == "" { // else it may lack SASL; with smtpd_tls_auth_only, smtpd needs no mechanism
+		set["smtpd_sasl_auth_enable"], set["smtpd_tls_auth_only"] = []string{"yes", "no"}[len(s.tables)%2], "yes"
+		set["smtpd_sender_login_maps"] = "inline:{@box.test=ann,bob=bob}"
+		set["smtpd_sender_restrictions"] += "reject_sender_login_mismatch"
+	}
 	set["smtpd_recipient_restrictions"] = s.restrictions("reject_non_fqdn_recipient|reject_unlisted_recipient"+anywhere) + recipients
 	set["smtpd_data_restrictions"] = s.seldom(5, "check_sender_access "+senders, "reject_unauth_pipelining")
 	s.p.master.SMTPOpts = s.seldom(5, " -o smtpd_recipient_restrictions=$smtpd_data_restrictions| -o mynetworks=198.51.100.0/24|"+

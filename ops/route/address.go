@@ -24,7 +24,7 @@ type envelope struct {
 
 func parseMail(m Mail) (e envelope, err error) {
 	for _, text := range []string{m.To, m.From, m.Client} {
-		if len(text) > maxAddress || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+		if len(text) > maxAddress || !utf8.ValidString(text) || strings.ContainsFunc(strings.TrimSpace(text), unicode.IsControl) {
 			return e, fmt.Errorf("want an address of at most %d bytes of UTF-8, without control characters: %w", maxAddress,
 				dict.ErrBadSource)
 		}
@@ -36,7 +36,7 @@ func parseMail(m Mail) (e envelope, err error) {
 	if m.Client == "" {
 		return e, nil
 	}
-	ip := m.Client
+	ip := strings.TrimSpace(m.Client)
 	if name, rest, ok := strings.Cut(ip, "["); ok {
 		e.clientName, ip = name, strings.TrimSuffix(rest, "]")
 	}
@@ -47,10 +47,16 @@ func parseMail(m Mail) (e envelope, err error) {
 	return e, nil
 }
 
-// Bare returns an address without the blanks and angle brackets around it.
+// bracketed matches an address in angle brackets, with the display name before it.
+var bracketed = regexp.MustCompile(`(?:"[^"\\]*"|[^<>;,:"()\[\\])*<\s*([^<>\s,]+)\s*>`)
+
+// Bare returns an address without its display name, and without the blanks and angle brackets around it.
 func Bare(address string) string {
-	if address = strings.TrimSpace(address); strings.HasPrefix(address, "<") && strings.HasSuffix(address, ">") {
-		return address[1 : len(address)-1]
+	if address = strings.TrimSpace(address); address == "<>" {
+		return ""
+	}
+	if m := bracketed.FindStringSubmatch(address); m != nil && m[0] == address {
+		return m[1]
 	}
 	return address
 }

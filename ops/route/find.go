@@ -56,6 +56,9 @@ func (t *trace) find(s search) (hit, error) {
 			case a.Found:
 				if !hidden && !t.quiet {
 					step.Found, step.Value, step.Entry, step.Why = true, a.Value, a.Entry, fmt.Sprintf(s.says, s.subject, a.Value)
+					if a.Entry == nil && (s.isList || s.says == saysKnown) {
+						step.Value = "" // only the key counts here, so a query may return anything, even a password
+					}
 					t.add(step)
 				}
 				return hit{a, k, hidden}, nil

@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -95,6 +96,7 @@ func (t *trace) transport(address, sender, filter string) string {
 	if filter != "" {
 		t.tell("content_filter", "The mail goes to the filter %s. What the filter sends back is a new mail.", filter)
 		name, nexthop, _ := strings.Cut(filter, ":")
+		t.noteWaiting(address, name)
 		return name + ":" + cmp.Or(nexthop, t.get("default_filter_nexthop"), domain)
 	}
 	if t.foreign(address) {
@@ -124,11 +126,39 @@ func (t *trace) transport(address, sender, filter string) string {
 		t.tellLocalAlias(local)
 	default:
 		t.tell(d.parameter, "Mail for %s goes by %s to %s.", address, d.transport, d.nexthop)
+		t.tellUnlisted(address, d.class)
 	}
-	if t.lists("defer_transports", d.transport) {
-		t.tell("defer_transports", "Mail for the transport %s waits until the queue is flushed.", d.transport)
-	}
+	t.noteWaiting(address, d.transport)
 	return d.transport + ":" + d.nexthop
+}
+
+// noteWaiting notes a recipient if its transport leaves the mail in the queue.
+func (t *trace) noteWaiting(address, transport string) {
+	switch {
+	case transport == "retry":
+	case t.lists("defer_transports", transport):
+		t.tell("defer_transports", "Mail for the transport %s waits until the queue is flushed.", transport)
+	case t.Transports != nil && !slices.Contains(t.Transports, transport):
+		t.tell("", "master.cf has no transport %q, so the mail stays in the queue.", transport)
+	default:
+		return
+	}
+	t.waiting = append(t.waiting, address)
+}
+
+// tellUnlisted points out a final recipient that its class does not know, such as a deleted mailbox in an alias. The SMTP server
+// checks only the address that the client gives, so the outcome stays.
+func (t *trace) tellUnlisted(address string, c class) {
+	if c == localClass || t.Parameters[c.recipients] == "" {
+		return
+	}
+	gaveUp, unsure := t.gaveUp, t.unsure
+	t.quiet = true
+	h, err := t.findAddress(c.recipients, t.fold(address), saysKnown)
+	t.quiet, t.gaveUp, t.unsure = false, gaveUp, unsure
+	if !h.Found && err == nil {
+		t.tell(c.recipients, "%s is not a known address, so its delivery may fail.", address)
+	}
 }
 
 // tellLocalAlias shows the entry that local(8) will find. A table that cannot be read here does not change the outcome.

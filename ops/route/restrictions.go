@@ -172,7 +172,8 @@ func (s *session) restrictClient(name, argument string) verdict {
 
 func (s *session) restrictSender(name, argument string) verdict {
 	switch {
-	case !s.sawMail, strings.HasSuffix(name, "_login_mismatch") && s.get("smtpd_sender_login_maps") == "":
+	case !s.sawMail:
+	case strings.HasSuffix(name, "_login_mismatch") && (s.get("smtpd_sender_login_maps") == "" || !s.yes("smtpd_sasl_auth_enable")):
 	case !s.hasFrom:
 		s.passOver(s.parameter, name, noSender)
 	case s.from != "":
@@ -225,9 +226,11 @@ func (s *session) restrictAddress(name, argument string, who subject) verdict {
 			s.cannotAsk(name, argument)
 		}
 	case "reject_sender_login_mismatch", "reject_known_sender_login_mismatch", "reject_unauthenticated_sender_login_mismatch":
-		if h, err := s.findAddress("smtpd_sender_login_maps", address, "%[1]s belongs to the login %[2]s."); h.Found || err != nil {
-			s.passOver(s.parameter, name, "it refuses this sender without a login where SASL is in use")
-			s.mayStop = true
+		if h, err := s.findAddress("smtpd_sender_login_maps", address, "%[1]s belongs to the login %[2]s."); err != nil {
+			return who.lookupFailure()
+		} else if h.Found {
+			s.tell(s.parameter, "%s refuses this sender without a login.", name)
+			return s.refuse(who.reply(553, "5.7.1", "not logged in"))
 		}
 	default:
 		s.cannotAsk(name, argument)

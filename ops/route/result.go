@@ -19,6 +19,8 @@ type Postfix struct {
 	Service    string            // names the SMTP server for a reader
 	Parameters map[string]string // all of them, expanded
 	Overridden map[string]string // parameters that differ between the daemons, each with a service that has -o for it
+	Transports []string          // the services of type unix in master.cf; nil if they are not known
+	Screened   bool              // postscreen(8) gets the client first
 
 	// Lookup asks one table. dict.ErrRetry means that the lookup fails for Postfix too. After any other error it is not
 	// known what Postfix would get.

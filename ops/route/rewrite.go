@@ -13,6 +13,7 @@ const (
 
 	saysCanonical = "The canonical form of %[1]s is %[2]s."
 	saysAlias     = "%[1]s is an alias for %[2]s."
+	saysKnown     = "%[1]s is a known address."
 )
 
 // errExpansion means that virtual aliases exceed one of their limits.
@@ -34,7 +35,7 @@ func (t *trace) mapAddress(parameter, address string) ([]string, error) {
 	if !h.Found {
 		return nil, err
 	}
-	list := strings.FieldsFunc(joint.ReplaceAllString(h.Value, "$1"),
+	list := strings.FieldsFunc(joint.ReplaceAllString(bracketed.ReplaceAllString(h.Value, ",$1,"), "$1"),
 		func(r rune) bool { return strings.ContainsRune(dict.Separators, r) })
 	if h.Value[0] == '@' { // Postfix takes all of such a value for one address
 		local, _ := split(address)
@@ -45,7 +46,7 @@ func (t *trace) mapAddress(parameter, address string) ([]string, error) {
 		return nil, dict.ErrRetry
 	}
 	for i := range list {
-		list[i] = t.complete(Bare(list[i]))
+		list[i] = t.complete(list[i])
 		if h.extension != "" && t.lists("propagate_unmatched_extensions", feature) {
 			list[i] = strings.Replace(list[i], "@", h.extension+"@", 1)
 			t.tell("propagate_unmatched_extensions", "The extension %s is kept.", h.extension)

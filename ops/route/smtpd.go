@@ -77,6 +77,7 @@ func (s *session) receive() (refusal string) {
 	if s.clientName == "" && !s.yes("smtpd_peername_lookup") {
 		s.clientName = "unknown"
 	}
+	s.connect()
 	stages := []func() verdict{s.checkClient, s.mailFrom, s.checkSender, s.rcptTo, s.checkRecipient, s.checkData}
 	if s.yes("smtpd_delay_reject") {
 		stages = []func() verdict{s.mailFrom, s.rcptTo, s.checkClient, s.checkSender, s.checkRecipient, s.checkData}
@@ -230,7 +231,7 @@ func (s *session) checkListed(who subject) verdict {
 	if local, _ := split(address); s.get(d.class.recipients) == "" || d.class == localClass && s.builtIn(local) {
 		return dunno
 	}
-	if h, err := s.findAddress(d.class.recipients, address, "%[1]s is a known address."); err != nil {
+	if h, err := s.findAddress(d.class.recipients, address, saysKnown); err != nil {
 		return who.lookupFailure()
 	} else if h.Found {
 		return dunno

@@ -18,7 +18,8 @@ type trace struct {
 	Postfix
 	envelope
 	actions
-	result Result
+	result  Result
+	waiting []string // recipients whose mail stays in the queue
 
 	answers map[Query]Answer
 	cost    int           // of all lookups, see maxCost
@@ -38,10 +39,14 @@ func Trace(p Postfix, m Mail) (Result, error) {
 	t := &trace{Postfix: p, envelope: e, answers: map[Query]Answer{}, told: map[Step]bool{}}
 	client := "a client outside mynetworks"
 	if m.Client != "" {
-		client = m.Client
+		client = "a client at " + m.Client
 	}
 	t.result = Result{Address: m.To, Recipients: []Recipient{}, Steps: []Step{},
 		Assumes: fmt.Sprintf("The mail comes to %s from %s that has not logged in.", p.Service, client)}
+	if !t.starts() {
+		t.result.Outcome, t.result.Summary = Deferred, "The SMTP server does not start, so the client has to try again later."
+		return t.result, nil
+	}
 	refusal := (&session{trace: t}).receive()
 	if refusal == "" {
 		refusal = t.enqueue()
@@ -90,6 +95,8 @@ func (t *trace) afterwards() string {
 		return " and keeps it in the hold queue"
 	case len(bounced) > 0:
 		return " but cannot deliver it to " + either(bounced)
+	case len(t.waiting) > 0:
+		return " but keeps it in the queue for " + strings.Join(t.waiting, ", ")
 	}
 	return ""
 }
