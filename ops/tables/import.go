@@ -66,6 +66,7 @@ type ImportOptions struct {
 	Way fsm.Way // for the history; zero means fsm.WayImport
 
 	settings dict.Settings // used if the import creates the table
+	isCopy   bool          // another cluster has accepted the entries, so they may be empty or look like rules
 }
 
 func (o ImportOptions) conditional() bool {
@@ -157,7 +158,7 @@ func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions
 	case err != nil:
 	case dict.IsPattern(opts.Type):
 		err = pattern.CheckEntries(opts.Type, next.All())
-	case !opts.Force:
+	case !opts.Force && !opts.isCopy:
 		err = dict.CheckNoRules(next.All(), next.Len())
 	}
 	if err == nil {
@@ -314,15 +315,18 @@ func (o ImportOptions) checkLimits(result *ImportResult, table *fsm.Table, next 
 		useless = 0 // an entry with an empty value is an empty line
 	}
 	limit, after := table.Settings.MaxEntries, table.Len()+result.Added-result.Removed
-	if useless > 0 && !o.Force {
+	if useless > 0 && !o.Force && !o.isCopy {
 		err = fmt.Errorf("%w: new entries with an empty key or value, for which Postfix defers mail: %d; correct them, or import "+
 			"with --force", dict.ErrBadSource, useless)
 	} else if isNew && !o.Force && !o.MayBeEmpty && isBlank(next) {
 		err = fmt.Errorf("%w; the command that wrote it may have failed; to have an empty table, run: "+
 			"postraft table create NAME --type %s", ErrNothing, o.Type)
 	} else if reason := table.Settings.TooMuchRemoved(removed, entries); reason != "" && !o.Force {
-		err = fmt.Errorf("%w: %s; import with --force if it is right, or set how much may go: postraft table set NAME --max-removal",
-			fsm.ErrTooMuch, reason)
+		advice := "set how much may go: postraft table set NAME --max-removal"
+		if o.Way != fsm.WayServer { // a source would undo an import
+			advice = "import with --force if it is right, or " + advice
+		}
+		err = fmt.Errorf("%w: %s; %s", fsm.ErrTooMuch, reason, advice)
 	} else if limit > 0 && result.Added > 0 && int64(after) > limit {
 		err = fmt.Errorf("%w: it would have %d entries, and its max-entries is %d", cluster.ErrRefused, after, limit)
 	}

@@ -113,10 +113,10 @@ func (p *Stepper) recorded(s *fsm.State, now *fsm.Table) (list []fsm.Change, com
 	return list, trial.Table().Digest() == now.Digest()
 }
 
-// TakeStep changes a table by a step, at once for all readers and within the limits of an import. Unless the step is Whole, its
-// cost does not depend on the size of the table.
+// TakeStep changes a table by a step, at once for all readers and within its max-removal and max-entries. Unless the step is
+// Whole, its cost does not depend on the size of the table.
 func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, step Step) (r ImportResult, err error) {
-	opts.Type, opts.NoUTF8, opts.UTF8, opts.MayBeEmpty = step.Type, step.NoUTF8, !step.NoUTF8, true
+	opts.Type, opts.NoUTF8, opts.UTF8, opts.MayBeEmpty, opts.isCopy = step.Type, step.NoUTF8, !step.NoUTF8, true, true
 	if step.Whole {
 		return n.Import(ctx, name, opts, step.Put.All())
 	}
@@ -125,22 +125,18 @@ func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, ste
 		return r, ErrChanged
 	}
 	r = ImportResult{Table: name, Removed: step.Removed.Len(), Version: table.Version, Was: table.Version}
-	useless := 0
-	for key, value := range step.Put.After(nil) {
+	for key := range step.Put.After(nil) {
 		if _, had := table.Get(key); had {
 			r.Changed++
 		} else {
 			r.Added++
-		}
-		if dict.CheckUseful(key, value) != nil {
-			useless++
 		}
 	}
 	r.Unchanged = table.Len() - r.Changed - r.Removed
 	if step.IsEmpty() {
 		return r, nil
 	}
-	if err := opts.checkLimits(&r, table, nil, useless); err != nil || opts.DryRun {
+	if err := opts.checkLimits(&r, table, nil, 0); err != nil || opts.DryRun {
 		return r, err
 	}
 	loads := []load{{name: name, typ: table.Type, table: step.Put}}
