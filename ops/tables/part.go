@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -42,9 +43,16 @@ func (n Node) owner(table string) func(key []byte) bool {
 	if !n.limited() {
 		return func([]byte) bool { return true }
 	}
-	const maxKnown = 10_000
+	const maxKnown, fewDomains = 10_000, 8
 	noUTF8, known := n.SettingsOf(table).NoUTF8, map[string]bool{} // to fold takes long, and most keys share their domain
+	var folded [][]byte
+	for _, domain := range n.Domains {
+		folded = append(folded, dict.AppendFoldAs(nil, []byte(domain), noUTF8))
+	}
 	return func(key []byte) bool {
+		if len(folded) <= fewDomains && isASCII(key) {
+			return endsInDomain(key, folded)
+		}
 		domain := key[bytes.LastIndexByte(key, '@')+1:]
 		owns, ok := known[string(domain)]
 		if !ok {
@@ -54,6 +62,27 @@ func (n Node) owner(table string) func(key []byte) bool {
 		}
 		return owns
 	}
+}
+
+// endsInDomain is InDomains for an ASCII key and folded domains. With few domains it is faster than a map.
+func endsInDomain(key []byte, domains [][]byte) bool {
+	for _, domain := range domains {
+		if at := len(key) - len(domain); (at == 0 || at > 0 && key[at-1] == '@') && bytes.EqualFold(key[at:], domain) {
+			return true
+		}
+	}
+	return false
+}
+
+func isASCII(text []byte) bool {
+	var bits uint64
+	for ; len(text) >= 8; text = text[8:] {
+		bits |= binary.LittleEndian.Uint64(text)
+	}
+	for _, c := range text {
+		bits |= uint64(c)
+	}
+	return bits&0x8080808080808080 == 0
 }
 
 func (n Node) otherDomain(why string) error {

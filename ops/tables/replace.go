@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -106,11 +107,11 @@ const maxAddress = 1000
 func (q Replacement) plan(s *fsm.State, scope Scope, whyNot func(string) string) (Replaced, error) {
 	r := Replaced{Changes: []ReplacedEntry{}, Skipped: []Skipped{}, DryRun: q.DryRun}
 	names, err := scope.names(s)
-	mayHaveOld, digest := mayName(q.Old), sha256.New()
+	mayHaveOld, runMayHaveOld, digest := mayName(q.Old), runMayName(q.Old), sha256.New()
 	for _, name := range names {
 		t, _ := s.Table(name)
 		why, skipped, extended := cmp.Or(whyNoAliases(t), whyNot(name)), 0, 0
-		for key, value := range t.After(nil) {
+		for key, value := range t.Search(nil, runMayHaveOld) {
 			if !mayHaveOld(value) || !scope.has(name, key) {
 				continue
 			}
@@ -149,6 +150,18 @@ func mayName(address string) func(list []byte) bool {
 	return func(list []byte) bool {
 		list = m.fold(list)
 		return bytes.IndexByte(list, '\\') >= 0 || !slices.ContainsFunc(words, func(w string) bool { return !hasWord(list, w) })
+	}
+}
+
+// runMayName is mayName for packed.Table.Search. In a run of entries, any byte may stand beside a word.
+func runMayName(address string) func(prefix, suffix, rest []byte) bool {
+	if !utf8.ValidString(address) { // its bytes could form a character with those beside them
+		return nil
+	}
+	m, words := newMatcher(nil), dict.AddressWords(address)
+	return func(_, _, rest []byte) bool {
+		rest = m.fold(rest)
+		return bytes.IndexByte(rest, '\\') >= 0 || !slices.ContainsFunc(words, func(w string) bool { return !contains(rest, []byte(w)) })
 	}
 }
 
