@@ -148,6 +148,11 @@ func (s console) send(c *call, result any, err error) {
 	default: // the endpoint has written the reply
 		return
 	}
+	if fields, repeats := p.data.(url.Values); repeats {
+		if fields.Del("token"); !isUTF8(fields) {
+			p, err = page{"error", "That did not work", nil}, errNotUTF8
+		}
+	}
 	v, status := view{Page: p.name, Title: p.title, Table: c.table, Token: c.token, Node: s.Node.Name(), URL: c.URL.RequestURI(),
 		Form: c.Form, Stale: c.token != nil && s.staleReason() != "", Data: p.data}, http.StatusOK
 	if err != nil {

@@ -10,7 +10,10 @@ import (
 // blockSender shows and takes the form that adds REJECT with a text to an access list.
 func (s *Server) blockSender(c *call) (any, error) {
 	f := entryForm{tableFacts: s.tableFacts(c), Text: strings.TrimSpace("REJECT " + c.field("reason"))}
-	p := page{"block", "Block a sender", f}
+	p := page{"block", "Block a sender", struct {
+		tableFacts
+		Guessed bool
+	}{f.tableFacts, f.usage.isGuess(c.table)}}
 	sender, one := dict.OneRecipient(strings.TrimPrefix(c.field("sender"), "@")) // access(5) has domains without @
 	switch {
 	case !f.Purpose.Blocks:

@@ -15,11 +15,15 @@ import (
 
 var errOldPreview error = Errorf(Changed, "nothing was saved: somebody has made a change since your preview. Here is a new one")
 
+var errOldRules error = Errorf(Changed, "nothing was saved: somebody has changed the rules since you opened them. "+
+	"Your version would undo that change, as shown below")
+
 // An importForm is the form for an import, with its preview.
 type importForm struct {
 	tableFacts
 	Text    string
-	Replace bool // the text is the whole table
+	Replace bool   // the text is the whole table
+	Shown   string // digest of the rules from which Text was made
 
 	Result                  *tables.ImportResult // nil if there is no preview
 	Removed, Changed, Added difference
@@ -29,6 +33,11 @@ type importForm struct {
 
 // noDigest stands for the digest of a table that does not exist.
 const noDigest = "none"
+
+// Overtaken reports whether the preview would overwrite other rules than those that the editor has shown.
+func (f *importForm) Overtaken() bool {
+	return f.Rules && f.Shown != f.Seen && f.Result != nil && f.Result.Added+f.Result.Changed+f.Result.Removed > 0
+}
 
 func (f *importForm) page() page {
 	if f.Rules {
@@ -40,8 +49,9 @@ func (f *importForm) page() page {
 func (s *Server) showImport(c *call) (any, error) {
 	f := &importForm{tableFacts: s.tableFacts(c)}
 	if t, _ := f.usage.state.Table(c.table); f.Rules {
-		if text := pattern.Text(t.All()); utf8.Valid(text) {
-			f.Text = string(text)
+		if f.Text, f.Shown = string(pattern.Text(t.All())), t.Digest().String(); !utf8.ValidString(f.Text) {
+			return nil, formError("These rules are not UTF-8, so a browser would damage them. " +
+				"Ask the person who runs the relays to change them.")
 		}
 	}
 	return f.page(), nil
@@ -50,9 +60,12 @@ func (s *Server) showImport(c *call) (any, error) {
 // importText shows what an import would change, or imports if the form is that of the preview.
 func (s *Server) importText(c *call) (any, error) {
 	f := &importForm{tableFacts: s.tableFacts(c), Text: strings.ReplaceAll(c.Form.Get("text"), "\r\n", "\n")}
-	f.Replace = f.Rules || c.field("mode") == "replace"
-	if !utf8.ValidString(f.Text) { // the browser would change it on its way through the preview
-		return f.page(), formError("The text is not UTF-8. Save the file as UTF-8, empty the field, and choose the file again.")
+	f.Replace, f.Shown = f.Rules || c.field("mode") == "replace", c.field("shown")
+	if !utf8.ValidString(f.Text) {
+		if f.Text = ""; c.MultipartForm != nil && isUTF8(c.MultipartForm.Value) {
+			f.Text = strings.Join(c.MultipartForm.Value["text"], "") // what was typed, without the file
+		}
+		return f.page(), errNotUTF8
 	}
 	opts := tables.ImportOptions{Type: c.node.TypeOf(c.table, ""), Merge: !f.Replace}
 	content, warnings, err := pattern.Load(strings.NewReader(f.Text), opts.Type,
@@ -124,6 +137,8 @@ func (f *importForm) preview(c *call, opts tables.ImportOptions, content dict.Co
 			f.Doubts = append(f.Doubts, fmt.Sprintf("%.100s: %v", change.Key, err))
 		}
 	}
-	f.Result = &result
+	if f.Result = &result; f.Overtaken() {
+		return errOldRules
+	}
 	return nil
 }

@@ -68,7 +68,6 @@ func (s console) rescueForm(e endpoint, c *call, refusal error) {
 		return
 	}
 	token := c.PostForm.Get("token")
-	c.PostForm.Del("token")
 	var result any
 	if c.token == nil && token != "" {
 		if refusal = s.startSession(c, token); refusal == nil {

@@ -14,6 +14,7 @@ func (s *Server) showMail(c *call) (any, error) {
 		Route            *route.Result
 		Aliases, Senders []string // tables that the caller can change
 		Warnings         int
+		UnknownUser      bool // an alias would end the rejection
 	}
 	p := page{"mail", "What happens with mail for …?", &shown}
 	usage := s.tableUsage(c)
@@ -32,10 +33,13 @@ func (s *Server) showMail(c *call) (any, error) {
 	}
 	r, err := s.traceMail(c, route.Mail{To: c.field("address"), From: c.field("from"), Client: c.field("client")})
 	if err == nil {
-		shown.Route = &r
+		shown.Route, shown.UnknownUser = &r, r.Outcome == route.Rejected && unknownUser.MatchString(r.Reply)
 	}
 	return p, err
 }
+
+// unknownUser matches Postfix's reply for a recipient that no table has. An unknown sender has the status 5.1.0.
+var unknownUser = regexp.MustCompile(`^5\d\d 5\.1\.1 .*: User unknown`)
 
 var stepWords = strings.NewReplacer(
 	" check_sender_access", " the list of senders", " check_client_access", " the list of servers",

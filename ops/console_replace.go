@@ -24,10 +24,11 @@ func (s *Server) showReplace(c *call) (any, error) {
 	if wrong := checkRecipient(q.New, nil); !q.Remove && wrong != "" {
 		return p, formError(fmt.Sprintf("“%.100s” %s", q.New, wrong))
 	}
+	usage := s.tableUsage(c)
 	replace := func(seen string) error {
 		q.IfDigest, q.DryRun = seen, seen == ""
 		return s.withMajority(c, func() (err error) {
-			shown.Replaced, err = s.replaceRecipient(c, q)
+			shown.Replaced, err = s.replaceRecipient(c, q, usage)
 			return err
 		})
 	}

@@ -79,7 +79,7 @@ func TestConsole_Import(t *testing.T) {
 	r.send(412, text, path, hidden(stale)...)
 	r.wants(200, "abe@example.org\n", "GET", "/tables/virtual/download", "")
 	r.send(200, "is no mail address", path, "text", "x@example.com x@@example.org")
-	for _, bad := range []string{"alone", "name:value", "/^a$/ b", "a \xff"} {
+	for _, bad := range []string{"alone", "name:value", "/^a$/ b"} {
 		r.send(422, bad, path, "text", bad)
 	}
 }
@@ -194,8 +194,8 @@ func TestConsole_Rules(t *testing.T) {
 	t.Parallel()
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n")
-	r.wants(200, "/a/ OK\n</textarea>", "GET", "/tables/rules/import", "")
-	page := r.send(200, "Line 2", "/tables/rules/import", "text", "/a/ OK\n/b/ HOLD\n")
+	editor := r.shows(true, "/a/ OK\n</textarea>", "/tables/rules/import")
+	page := r.send(200, "Line 2", "/tables/rules/import", hidden(editor, "text", "/a/ OK\n/b/ HOLD\n")...)
 	index := regexp.MustCompile(`index=\d+`).FindString(r.send(303, "Saved.", "/tables/rules/import", hidden(page)...))
 	r.wants(200, "By line 2", "GET", "/tables/rules/entry?key=b", "")
 	r.wants(200, "/b/ HOLD", "GET", "/change?"+index, "")

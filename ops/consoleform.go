@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"postraft/dict"
 )
@@ -25,6 +27,18 @@ type formError string
 
 func (e formError) Error() string        { return string(e) }
 func (e formError) Is(target error) bool { return target == dict.ErrBadSource }
+
+const errNotUTF8 formError = "Nothing was saved: the text is not UTF-8. Save the file as UTF-8, and choose it again."
+
+// isUTF8 reports whether a page can carry the fields. A browser sends other bytes back as U+FFFD.
+func isUTF8(fields url.Values) bool {
+	for _, values := range fields {
+		if !utf8.ValidString(strings.Join(values, " ")) {
+			return false
+		}
+	}
+	return true
+}
 
 // readForm fills Form and PostForm. The content of an uploaded file is added to the field text. With the field
 // either, the content replaces that text, which the console has put there.

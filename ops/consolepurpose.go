@@ -106,6 +106,17 @@ func (u tableUsage) purposeOf(table string) *purpose {
 	return guessPurpose(t)
 }
 
+// isGuess reports whether purposeOf has only the entries of a table to go by.
+func (u tableUsage) isGuess(table string) bool { return len(u.uses[table]) == 0 }
+
+// whyNoAliases returns a reason if main.cf uses a table, but not for aliases. Otherwise it returns "".
+func (u tableUsage) whyNoAliases(table string) string {
+	if u.isGuess(table) || u.purposeOf(table).List {
+		return ""
+	}
+	return "Postfix does not use this table for aliases"
+}
+
 // guessPurpose returns the purpose that most of the first entries of a table fit.
 func guessPurpose(t *fsm.Table) *purpose {
 	votes, count := map[*purpose]int{}, 0

@@ -52,7 +52,7 @@ func (s *Server) replace(c *call) (any, error) {
 	// Other endpoints have these in the query. To ignore them there would change what the caller did not mean.
 	q.DryRun, q.Force = q.DryRun || c.flag("dry_run"), q.Force || c.flag("force")
 	q.Tables = append(q.Tables, c.URL.Query()["table"]...)
-	r, err := s.replaceRecipient(c, q)
+	r, err := s.replaceRecipient(c, q, tableUsage{})
 	if errors.Is(err, fsm.ErrTooMuch) {
 		err = NobodyLeft(r)
 	}
@@ -65,8 +65,8 @@ func NobodyLeft(r tables.Replaced) error {
 }
 
 // replaceRecipient replaces or removes a recipient in the entries that the caller may change. It skips tables that follow a
-// source or a file, unless q names them.
-func (s *Server) replaceRecipient(c *call, q tables.Replacement) (tables.Replaced, error) {
+// source or a file, unless q names them. It also skips those that usage knows to hold no aliases.
+func (s *Server) replaceRecipient(c *call, q tables.Replacement, usage tableUsage) (tables.Replaced, error) {
 	err := c.checkReadable(q.Tables)
 	if c.token != nil && !c.token.Write && !q.DryRun {
 		err = Errorf(Denied, "the token %s may only read", c.token.Name)
@@ -87,7 +87,7 @@ func (s *Server) replaceRecipient(c *call, q tables.Replacement) (tables.Replace
 		case s.watchedWarnings(table) != nil:
 			return "the table follows a file; change the address there"
 		}
-		return ""
+		return usage.whyNoAliases(table)
 	})
 }
 

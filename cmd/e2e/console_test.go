@@ -52,7 +52,7 @@ func TestConsole(t *testing.T) {
 			do   func()
 		}{{"bounce", d.explainBounce}, {"put-back", d.putBack}, {"new", d.newAlias}, {"forward", d.forward},
 			{"leaver", d.takeOut}, {"block", d.block}, {"relays", d.seeRelays}, {"import", d.importLines},
-			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}} {
+			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules}} {
 			s := screens[(i+round)%len(screens)]
 			n.must(aliases, "table", "import", "virtual", "-", "--force")
 			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {
@@ -175,4 +175,14 @@ func (d desk) meetConflict() {
 	d.kimWrites("info", "again@c.test")
 	d.press("Save").press("Replace it with my version").wants("Saved.")
 	d.postfixGets("info", "kim@c.test, me@c.test")
+}
+
+// changeRules ensures that the browser's Back does not put old rules beside the digest of a colleague's new ones.
+func (d desk) changeRules() {
+	write := func(text string) { d.relay.must(text, "table", "import", "rules", "-", "--type", "regexp", "--force") }
+	write("/a/ OK\n")
+	d.open("/tables/rules/import").add("Rules", "/me/ OK")
+	write("/a/ OK\n/kim/ OK\n")
+	d.press("Show what").wants("since you opened them", "/kim/", "Replace them with my version").leadsTo(chromedp.NavigateBack())
+	d.add("Rules", "/again/ OK").press("Show what").press("Import these").wants("Saved.", "/kim/", "/again/")
 }
