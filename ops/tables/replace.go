@@ -161,7 +161,8 @@ func runMayName(address string) func(prefix, suffix, rest []byte) bool {
 	m, words := newMatcher(nil), dict.AddressWords(address)
 	return func(_, _, rest []byte) bool {
 		rest = m.fold(rest)
-		return bytes.IndexByte(rest, '\\') >= 0 || !slices.ContainsFunc(words, func(w string) bool { return !contains(rest, []byte(w)) })
+		return bytes.IndexByte(rest, '\\') >= 0 ||
+			!slices.ContainsFunc(words, func(w string) bool { return !contains(rest, []byte(w)) })
 	}
 }
 
