@@ -32,6 +32,10 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 			<-leadership.Done()
 			continue
 		}
+		if !slices.Contains(r.voters(), r.id) {
+			sleep(leadership, time.Second)
+			continue
+		}
 		err := port.Hold(leadership, address)
 		if err == nil {
 			connected = leader

@@ -73,7 +73,10 @@ func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
 func (l *leader) healthOf(id string) serverHealth {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return *cmp.Or(l.health[id], l.newHealth(id))
+	if s, ok := l.health[id]; ok {
+		return *s
+	}
+	return *l.newHealth(id)
 }
 
 // newHealth returns what is known about a server before its first answer. Its silence under earlier leaders counts: where
@@ -161,10 +164,11 @@ func (l *leader) publishFaults(found map[string]string) {
 func (l *leader) serverFaults() map[string]string {
 	found := map[string]string{}
 	steady := slices.DeleteFunc(l.peers.servers(), func(id string) bool { return !l.healthOf(id).isSteady() })
-	hear := func(id string) int { // how many steady servers hear the gossip of this one
-		return len(slices.DeleteFunc(slices.Clone(steady), func(other string) bool {
-			return slices.Contains(l.healthOf(other).status.Unheard, id)
-		}))
+	unheard := map[string]int{} // by how many steady servers
+	for _, id := range steady {
+		for _, other := range l.healthOf(id).status.Unheard {
+			unheard[other]++
+		}
 	}
 	for _, id := range l.peers.servers() {
 		s := l.healthOf(id)
@@ -177,7 +181,7 @@ func (l *leader) serverFaults() map[string]string {
 		case s.err != nil:
 		case s.status.Disk != "":
 			found[id] = s.status.Disk
-		case s.isSteady() && 2*hear(id) <= len(steady) && m.Gossip != "":
+		case s.isSteady() && 2*unheard[id] >= len(steady) && m.Gossip != "":
 			found[id] = fmt.Sprintf("%s gets no gossip: %s", nameOf(id), describeSilence(m.Gossip, context.DeadlineExceeded))
 		case s.status.LeaderSilent:
 			found[id] = describeLeaderSilence(id)

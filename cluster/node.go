@@ -174,7 +174,9 @@ func (n *Node) markReady() {
 }
 
 // isLarge reports whether the cluster has so many members that new nodes must spare it work.
-func (n *Node) isLarge() bool { return len(n.members.Alive()) >= 10 }
+func (n *Node) isLarge() bool {
+	return max(len(n.raft.servers()), len(n.members.Alive())) >= largeCluster
+}
 
 // Name returns the name of the node.
 func (n *Node) Name() string { return n.cfg.Name }

@@ -283,12 +283,14 @@ func (r *raftNode) notifyCommitted(at position) {
 // of raft are in raft_workarounds.go.
 type transport struct {
 	*raft.NetworkTransport
-	raft     *raftNode
-	requests chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
+	raft      *raftNode
+	requests  chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
+	exchanges sync.Map      // the exchange of each line, see large.go
+	turns     chan struct{} // see takeTurn
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {
-	return &transport{raft: r, requests: make(chan raft.RPC),
+	return &transport{raft: r, requests: make(chan raft.RPC), turns: make(chan struct{}, bulkTurns),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: peers.port.RaftStream(), MaxPool: 3, Timeout: 10 * time.Second, Logger: raftLogger(r.logger).Named(transportName),
 			MaxRPCsInFlight: maxRPCsInFlight, ServerAddressProvider: peers,

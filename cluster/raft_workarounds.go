@@ -35,10 +35,10 @@ func truncateEntries(m *raft.AppendEntriesRequest) {
 	}
 }
 
-// AppendEntries implements raft.Transport. It sends a failed message again before it reports an error to raft. Raft itself
+// sendEntries sends a failed message again before it reports an error to raft. Raft itself
 // doubles its pause after each error, up to ten seconds, and does not notice that a follower is back. A restarted node
 // would wait that long for new entries.
-func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	truncateEntries(args)
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
@@ -54,10 +54,13 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 // shouldResend reports whether to send a failed message again. Heartbeats are not sent again: raft sends the next one soon,
 // and uses errors to notice a lost follower.
 func (t *transport) shouldResend(id raft.ServerID, m *raft.AppendEntriesRequest) bool {
-	heartbeat := m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
 	_, isServer := t.raft.server(string(id))
-	return !heartbeat && t.raft.ctx.Err() == nil && t.raft.disk.err() == nil && isServer &&
+	return !isHeartbeat(m) && t.raft.ctx.Err() == nil && t.raft.disk.err() == nil && isServer &&
 		t.raft.leads() && t.raft.CurrentTerm() == m.Term
+}
+
+func isHeartbeat(m *raft.AppendEntriesRequest) bool {
+	return m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
 }
 
 // This many restored snapshots within snapshotLoopTime are a loop.

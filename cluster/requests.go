@@ -96,6 +96,7 @@ type peerStatus struct {
 	Disk         string   `json:"disk,omitempty"`          // why the node cannot write or save snapshots; empty if it can
 	Excludes     bool     `json:"excludes,omitempty"`      // the node is a server of its cluster, and the asking node is not
 	Led          bool     `json:"led,omitempty"`           // the node knows a leader, or is the leader
+	Leader       string   `json:"leader,omitempty"`        // id of that leader; version 1.0 does not tell
 	Releases     bool     `json:"releases,omitempty"`      // the node relies on none of the pledges that it has got
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
@@ -112,7 +113,7 @@ type peerStatus struct {
 func (n *Node) peerStatus(from string) peerStatus {
 	s := peerStatus{
 		Formed: n.raft.formed(), Leaving: n.survey.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
-		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "",
+		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "", Leader: n.raft.leaderID(),
 		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
 		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(), Cluster: *n.disk.cluster.Load(),
 	}

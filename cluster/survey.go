@@ -25,11 +25,12 @@ const otherClusterAfter = 3 * time.Second
 //   - the leader's report about all members (health.go), or that the leader's port does not answer.
 type survey struct {
 	*nodeBase
-	raft     *raftNode
-	peers    *peers
-	lookups  *lookupGuard
-	leaving  atomic.Bool // Node.Leave is under way
-	reporter string      // id of the leader that has sent the latest report; only run uses it
+	raft      *raftNode
+	peers     *peers
+	lookups   *lookupGuard
+	leaving   atomic.Bool // Node.Leave is under way
+	oldLeader atomic.Bool // the latest report has come from a leader of version 1.0, which sends no proofs
+	reporter  string      // id of the leader that the latest answers have named; only run uses it
 
 	mu           sync.Mutex           // guards the fields below
 	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
@@ -42,7 +43,8 @@ type survey struct {
 func (s *survey) run() {
 	for ; s.ctx.Err() == nil; sleep(s.ctx, time.Second) {
 		leader := s.raft.leaderID()
-		answers := s.peers.askMembers(s.ctx, s.shouldAsk)
+		members := max(len(s.peers.members.Alive()), len(s.raft.servers()))
+		answers := s.peers.askMembers(s.ctx, func(id string) bool { return s.shouldAsk(id, members) })
 		if conflict := s.findConflict(answers); conflict != nil {
 			s.stopNode(conflict)
 			return
@@ -57,21 +59,27 @@ func (s *survey) run() {
 		if s.raft.formed() && s.raft.leaderID() == "" && min(s.raft.sinceContact(), s.uptime()) > leaderWait {
 			s.logger.Warn("no leader: lookups go on, changes wait until a majority of the voters runs and reaches each other")
 		}
+		if now, _, leadership := s.raft.leader(); now == leader && answers[leader].Servers != nil {
+			sleep(leadership, time.Duration(members/25)*time.Second) // the report grows with the cluster, and all nodes fetch it
+		}
 	}
 }
 
 // shouldAsk reports whether a member may lead, or may be in conflict with this node. Not all nodes may ask all others: in a large
 // cluster, the TLS handshakes alone would take all their time.
 //
-// A node without a leader searches for it among a few random members. A new node does so only after a long wait, because the
-// leader may know the reason. A node that cannot write searches too: its raft waits for the disk, and learns of no new leader.
-func (s *survey) shouldAsk(id string) bool {
-	const sample = 7
+// A node without a leader searches for it. In a large cluster, it waits for an election first, and then asks about one random
+// member, which names the leader. A new node searches only after a long wait, because the leader may know the reason.
+// A node that cannot write searches too: its raft waits for the disk, and learns of no new leader.
+func (s *survey) shouldAsk(id string, members int) bool {
 	leader := s.raft.leaderID()
+	small, chosen := members < largeCluster, rand.IntN(members) == 0
+	sampled := small || chosen && min(s.raft.sinceContact(), s.uptime()) > silentAfter
+	current := small || leader == "" && chosen || s.lookups.view.Load().isCurrent(s.lookups.now()) // else it may just lack new servers
 	m, _ := s.peers.members.Member(id)
 	searches := s.raft.disk.err() != nil || leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
-	return id == leader || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) && (m.Formed || leader == s.id) ||
-		searches && (id == s.reporter || rand.IntN(1+len(s.raft.servers())) <= sample)
+	return id == leader || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) && (m.Formed && current || leader == s.id) ||
+		searches && (id == s.reporter || sampled)
 }
 
 // setCopyAddress is called when gossip has found two agents with the same server id. It must not block.
@@ -141,8 +149,10 @@ func (s *survey) remember(leader string, answers map[string]peerStatus) {
 func (s *survey) storeReport(answers map[string]peerStatus) {
 	found := report{AllWatched: s.report.Load().AllWatched, Silent: s.report.Load().Silent}
 	for id, a := range answers {
+		s.reporter = cmp.Or(a.Leader, s.reporter)
 		if len(a.Servers) > 0 && !s.peers.excludes(id) {
 			found, s.reporter = a.report, id
+			s.oldLeader.Store(a.Statement.Run == 0)
 		}
 	}
 	if s.isLeaderSilent() {

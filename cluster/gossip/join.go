@@ -36,8 +36,10 @@ func (m *Members) Run(ctx context.Context) {
 		m.update(known)
 		away := maps.Clone(known)
 		maps.DeleteFunc(away, func(id, _ string) bool { member, _ := m.Member(id); return !member.heardSince.IsZero() })
-		var joining sync.WaitGroup // the known addresses must not wait for DNS
-		joining.Go(func() { m.joinUnheard(ctx, slices.Collect(maps.Values(away))) })
+		var joining sync.WaitGroup                           // the known addresses must not wait for DNS
+		if rand.IntN(1+len(known)-len(away)) < maxContacts { // of many members that hear each other, a few are enough
+			joining.Go(func() { m.joinUnheard(ctx, slices.Collect(maps.Values(away))) })
+		}
 		var err error
 		alone := len(m.Alive()) < 2
 		if alone || !m.cfg.Led() { // two groups of new members may not know of each other
@@ -113,18 +115,27 @@ func (m *Members) joinUnheard(ctx context.Context, names []string) error {
 // Join contacts the gossip of the members with these names (see Resolve). One answer is enough.
 func (m *Members) Join(names []string) error { return m.contact(Resolve(m.port.ctx, names...)) }
 
-// contact tries all addresses at once, because a silent host takes joinTimeout. If none answers, it returns all errors.
+// contact tries one address after the other until one answers. It waits only briefly for each before it also tries the next,
+// because a silent host takes joinTimeout. If none answers, it returns all errors.
 func (m *Members) contact(targets []string, unresolved error) error {
 	targets = slices.DeleteFunc(targets, func(a string) bool { return a == m.address })
-	errs := make([]error, len(targets))
-	var joining sync.WaitGroup
-	for i, target := range targets {
-		joining.Go(func() {
+	results, started := make(chan error, len(targets)), 0
+	var errs []error
+	for ; started < len(targets) && !slices.Contains(errs, nil); started++ {
+		target := targets[started]
+		go func() {
 			_, err := m.list.Join([]string{target})
-			errs[i] = errors.Unwrap(err) // without "1 error occurred"
-		})
+			results <- errors.Unwrap(err) // without "1 error occurred"
+		}()
+		select {
+		case err := <-results:
+			errs = append(errs, err)
+		case <-time.After(joinTimeout / 10):
+		}
 	}
-	joining.Wait()
+	for len(errs) < started {
+		errs = append(errs, <-results)
+	}
 	if failed := errors.Join(append(errs, unresolved)...); failed != nil && !slices.Contains(errs, nil) {
 		return errors.New(strings.ReplaceAll(failed.Error(), "\n", "; "))
 	}

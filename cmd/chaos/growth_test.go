@@ -3,6 +3,7 @@ package chaos
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,15 @@ func BenchmarkGrowth(b *testing.B) {
 
 func grow(b *testing.B, relays int) {
 	f, ctx := newFleet(b, relays), b.Context()
+	// Real relays do not take the processor from the voters or from the network. Here the first five vote, and come first.
+	b.Setenv("GOMAXPROCS", "1")
+	for _, host := range f.hosts[5:] {
+		f.must(host.do(func() error { return syscall.Setpriority(syscall.PRIO_PROCESS, 0, 19) })) // for the host's thread
+	}
 	f.network.change(func(int, int) bool { return true }, func(r *rule) { r.delay = 10 * time.Millisecond })
+	for _, host := range f.hosts { // each packet passes through this process
+		f.must(host.do(exec.Command("ip", "link", "set", "tun0", "mtu", "9000").Run))
+	}
 	var nodes []*node
 	status := func() ops.Status {
 		s, err := nodes[relays-1].admin(time.Minute).Status(ctx)
@@ -44,9 +53,9 @@ func grow(b *testing.B, relays int) {
 		}
 		f.await("all are ready", nodes)
 	})
-	step("the next 30 s", func() { time.Sleep(30 * time.Second) })
+	step("the next 20 s", func() { time.Sleep(20 * time.Second) })
 	step("10 s without work", func() { time.Sleep(10 * time.Second) })
-	admin := nodes[relays-1].admin(time.Minute)
+	admin := nodes[4].admin(time.Minute)
 	applied := func(s ops.Status) bool { return s.AppliedIndex >= admin.Index() }
 	step("import of 100,000 lines", func() {
 		_, err := admin.Import(ctx, "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
