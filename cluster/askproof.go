@@ -18,7 +18,7 @@ func (n *Node) askForProofs() {
 	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
 		if at := n.lookups.view.Load().provedAt(); at > 0 && n.uptime() < at+untoldAfter {
 			sleep(n.ctx, at+untoldAfter-n.uptime())
-		} else if n.isLarge() && !n.survey.oldLeader.Load() { // a question costs two entries in every log
+		} else if n.peers.count() >= largeCluster && !n.survey.oldLeader.Load() { // a question costs two entries in every log
 			sleep(n.ctx, statusPause)
 		} else if err := n.askForProof(); err != nil {
 			n.logger.Debug("no proof from the leader", "err", err)

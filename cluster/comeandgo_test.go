@@ -13,6 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 )
 
 // wantServers returns a check that the leader has these servers.
@@ -125,16 +126,37 @@ func TestNode_LeaveTogether(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 4)
 	followers := c.Followers()
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	defer cancel()
 	var leaving sync.WaitGroup
 	for _, n := range append(followers[1:], c.Leader()) {
 		leaving.Go(func() {
-			if err := n.Leave(t.Context()); err != nil {
+			if err := n.Leave(ctx); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	leaving.Wait()
 	followers[0].Create("t")
+}
+
+// TestNode_LeaveAnswerLost ensures that Leave ends if the node was removed without an answer. No leader speaks to it any more.
+func TestNode_LeaveAnswerLost(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 2)
+	n := c.Followers()[0]
+	c.Eventually("the node is removed", n.BeginLeave)
+	c.Eventually("the node has no leader", func() error {
+		if leader := n.Status().Leader; leader != "" {
+			return fmt.Errorf("it follows %s", leader)
+		}
+		return nil
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Busy*5*time.Second)
+	defer cancel()
+	if err := n.Leave(ctx); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // restarts returns a check that a node has ended in order to start again.

@@ -57,6 +57,8 @@ func (own ownClaim) conflictWith(other claim) error {
 			return fmt.Errorf("the agent at %s %w; start this one with: postraft agent --reset, and under another --name",
 				other.address, errCopiedData)
 		}
+	case own.isDisownedBy(other) && own.leaving:
+		return nil
 	case own.isDisownedBy(other) && own.neverReady:
 		return errAdmissionLost
 	case own.isDisownedBy(other):
@@ -72,7 +74,7 @@ func (own ownClaim) conflictWith(other claim) error {
 // a leader that it knows as a server, or that has the same cluster id. A node that still hears a leader was not removed.
 func (own ownClaim) isDisownedBy(other claim) bool {
 	sameCluster := own.lists(other.id) || own.formed && own.cluster != "" && own.cluster == other.cluster
-	return other.leads && sameCluster && !other.lists(own.id) && !own.hearsLeader && !own.leaving
+	return other.leads && sameCluster && !other.lists(own.id) && !own.hearsLeader
 }
 
 // losesNameTo reports whether another agent of the same name has the better right to that name.

@@ -33,3 +33,9 @@ func (n *Node) PledgeTo(coordinator string) error {
 
 // CallsLeaderSilent reports whether this node tells its leader that the leader's port does not answer.
 func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID()).LeaderSilent }
+
+// BeginLeave has the leader remove this node, as a Leave does whose answer is lost.
+func (n *Node) BeginLeave() error {
+	n.survey.leaving.Store(true)
+	return n.removeServer(n.ctx, n.id)
+}

@@ -15,16 +15,19 @@ import (
 // largeCluster is the number of members from which nodes spare each other work.
 const largeCluster = 10
 
+// count returns the number of members. A new node knows them only from gossip, and a restarted one only from raft.
+func (p *peers) count() int { return max(len(p.raft.servers()), len(p.members.Alive())) }
+
 // admissionPause is how long the entries for a nonvoter gather after a change of membership.
 const admissionPause = 500 * time.Millisecond
 
-// A line is one of the two goroutines in which raft sends to a follower.
-type line struct {
+// A stream is one of the two goroutines in which raft sends to a follower.
+type stream struct {
 	to        raft.ServerID
 	heartbeat bool
 }
 
-// An exchange is the latest message on a line that the follower has accepted.
+// An exchange is the latest message on a stream that the follower has accepted.
 type exchange struct {
 	term, last, commit uint64
 	at                 time.Time
@@ -42,7 +45,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 	if s, _ := t.raft.server(string(id)); s.Suffrage == raft.Voter {
 		return t.sendEntries(id, target, m, resp)
 	}
-	on, repeatAfter := line{id, isHeartbeat(m)}, t.raft.cfg.HeartbeatTimeout
+	on, repeatAfter := stream{id, isHeartbeat(m)}, t.raft.cfg.HeartbeatTimeout
 	if on.heartbeat {
 		repeatAfter /= 4
 	}
@@ -64,7 +67,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 	return nil
 }
 
-// The entries of an import go to a few followers at a time. Sent to all at once, they would fill the leader's line, and delay
+// The entries of an import go to a few followers at a time. Sent to all at once, they would fill the leader's uplink, and delay
 // its heartbeats until it loses the leadership. Voters wait for their turn too: else the others would fall behind, and defer mail.
 const (
 	bulkBytes = 32 << 10 // size of such an entry

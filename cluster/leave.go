@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/peer"
 	"postraft/dict"
 )
 
@@ -89,6 +90,9 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 		if err == nil || errors.Is(err, ErrRefused) {
 			return err
 		}
+		if id == n.id && n.survey.unlisted.Load() { // the answer to an earlier request was lost
+			return nil
+		}
 		if n.raft.backOff(ctx) != nil {
 			return fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
@@ -99,7 +103,7 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 func (n *Node) serveRemove(ctx context.Context, id string) error {
 	n.raft.reconfiguring.Lock()
 	defer n.raft.reconfiguring.Unlock()
-	if n.leader.Load() == nil {
+	if n.leader.Load() == nil || !n.raft.leads() {
 		return errNotLeader
 	}
 	if err := n.peers.passVote(ctx, id); err != nil {
@@ -118,9 +122,10 @@ func (p *peers) passVote(ctx context.Context, from string) error {
 		return nil
 	}
 	others := slices.DeleteFunc(p.mayVote(), func(id string) bool { return id == from || p.isSilent(id) })
-	told, _ := json.Marshal(notice{Cluster: *p.raft.disk.cluster.Load(), Now: time.Now()}) // a new server may not have had one
+	told, _ := json.Marshal(notice{Cluster: *p.raft.disk.cluster.Load(), Now: time.Now()}) // a successor needs the cluster id
 	answering, commit := 0, p.raft.CommitIndex()
-	for id, a := range askAll[peerStatus](ctx, p, others, askStatus, told) {
+	answers := askAll[peerStatus](ctx, p, others, askStatus, told)
+	for id, a := range answers {
 		server, _ := p.raft.server(id)
 		if server.Suffrage == raft.Voter && a.err == nil {
 			answering++
@@ -133,9 +138,15 @@ func (p *peers) passVote(ctx context.Context, from string) error {
 			answering++
 		}
 	}
+	running := slices.DeleteFunc(p.raft.voters(), func(id string) bool {
+		_, alive := p.members.Member(id)
+		return id == from || !alive || nodeIsGone(answers[id].err)
+	})
 	switch left := len(p.raft.voters()) - 1; {
 	case left == 0:
 		return fmt.Errorf("%w: this is the only voter; stop the agent and remove its data directory to end the cluster", ErrRefused)
+	case answering <= left/2 && len(running) > left/2:
+		return fmt.Errorf("%w: too few of the other voters answer in time", peer.ErrNotDone)
 	case answering <= left/2:
 		return fmt.Errorf("%w: without %s no majority of the voters answers; start or remove the silent ones", ErrRefused, nameOf(from))
 	}

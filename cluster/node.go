@@ -165,17 +165,12 @@ func (n *Node) markReady() {
 		n.logger.Error("data directory not marked as ready", "err", err)
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)
-	if n.isLarge() { // this gossip would slow down the admission of other new nodes
+	if n.peers.count() >= largeCluster { // this gossip would slow down the admission of other new nodes
 		sleep(n.ctx, 15*time.Second)
 	}
 	if n.ctx.Err() == nil {
 		n.members.Announce()
 	}
-}
-
-// isLarge reports whether the cluster has so many members that new nodes must spare it work.
-func (n *Node) isLarge() bool {
-	return max(len(n.raft.servers()), len(n.members.Alive())) >= largeCluster
 }
 
 // Name returns the name of the node.

@@ -285,7 +285,7 @@ type transport struct {
 	*raft.NetworkTransport
 	raft      *raftNode
 	requests  chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
-	exchanges sync.Map      // the exchange of each line, see large.go
+	exchanges sync.Map      // the exchange of each stream, see large.go
 	turns     chan struct{} // see takeTurn
 }
 

@@ -29,6 +29,7 @@ type survey struct {
 	peers     *peers
 	lookups   *lookupGuard
 	leaving   atomic.Bool // Node.Leave is under way
+	unlisted  atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	oldLeader atomic.Bool // the latest report has come from a leader of version 1.0, which sends no proofs
 	reporter  string      // id of the leader that the latest answers have named; only run uses it
 
@@ -43,7 +44,7 @@ type survey struct {
 func (s *survey) run() {
 	for ; s.ctx.Err() == nil; sleep(s.ctx, time.Second) {
 		leader := s.raft.leaderID()
-		members := max(len(s.peers.members.Alive()), len(s.raft.servers()))
+		members := s.peers.count()
 		answers := s.peers.askMembers(s.ctx, func(id string) bool { return s.shouldAsk(id, members) })
 		if conflict := s.findConflict(answers); conflict != nil {
 			s.stopNode(conflict)
@@ -75,7 +76,8 @@ func (s *survey) shouldAsk(id string, members int) bool {
 	leader := s.raft.leaderID()
 	small, chosen := members < largeCluster, rand.IntN(members) == 0
 	sampled := small || chosen && min(s.raft.sinceContact(), s.uptime()) > silentAfter
-	current := small || leader == "" && chosen || s.lookups.view.Load().isCurrent(s.lookups.now()) // else it may just lack new servers
+	// A node that lags excludes the newest servers only because it does not know them yet.
+	current := small || leader == "" && chosen || s.lookups.view.Load().isCurrent(s.lookups.now())
 	m, _ := s.peers.members.Member(id)
 	searches := s.raft.disk.err() != nil || leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
 	return id == leader || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) && (m.Formed && current || leader == s.id) ||
@@ -91,13 +93,16 @@ func (s *survey) setCopyAddress(id, address string) {
 	}
 }
 
-// findConflict compares the claim of this node with the answers. It also asks the agent at copyAddress, once.
+// findConflict compares the claim of this node with the answers. It also asks the agent at copyAddress, once,
+// and sets unlisted.
 func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
+	unlisted := false
 	compare := func(id, address string, a peerStatus) {
 		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.peers.servers()},
 			hearsLeader: s.raft.leaderID() != "", leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
 		own.cluster = *s.raft.disk.cluster.Load()
-		conflict = cmp.Or(conflict, own.conflictWith(claim{id, a.Cluster, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}))
+		other := claim{id, a.Cluster, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}
+		conflict, unlisted = cmp.Or(conflict, own.conflictWith(other)), unlisted || own.isDisownedBy(other)
 	}
 	s.mu.Lock()
 	address := s.copyAddress
@@ -109,6 +114,7 @@ func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 	for id, a := range answers {
 		compare(id, s.peers.address(id), a)
 	}
+	s.unlisted.Store(unlisted)
 	return conflict
 }
 

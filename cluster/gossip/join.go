@@ -37,7 +37,7 @@ func (m *Members) Run(ctx context.Context) {
 		away := maps.Clone(known)
 		maps.DeleteFunc(away, func(id, _ string) bool { member, _ := m.Member(id); return !member.heardSince.IsZero() })
 		var joining sync.WaitGroup                           // the known addresses must not wait for DNS
-		if rand.IntN(1+len(known)-len(away)) < maxContacts { // of many members that hear each other, a few are enough
+		if rand.IntN(1+len(known)-len(away)) < maxContacts { // in a large cluster, only a few members try in each round
 			joining.Go(func() { m.joinUnheard(ctx, slices.Collect(maps.Values(away))) })
 		}
 		var err error

@@ -152,7 +152,7 @@ type answer struct {
 func (p *Port) idleTo(address string) chan *client {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.idle) > maxNodes { // most of them have gone; the others close what stays idle
+	if len(p.idle) > maxNodes { // most of these nodes have left; the others close a connection after idleTimeout
 		clear(p.idle)
 	}
 	if p.idle[address] == nil {

@@ -195,7 +195,7 @@ func TestStatus_Fields(t *testing.T) {
 	}
 	var members []map[string]any
 	n.document(&members, "members")
-	if len(members) != 1 || fields(members[0]) != "address alive applied_index id leader name role version" {
+	if len(members) != 1 || fields(members[0]) != "address alive applied_index id leader name role version zone" {
 		t.Errorf("members: %v", members)
 	}
 	n.fails(exitUsage, []string{"postraft: leave: ", "only voter"}, "leave")

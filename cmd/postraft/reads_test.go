@@ -77,6 +77,7 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	t.Parallel()
 	relays := startRelays(t, 3)
 	relays[0].ok("table", "create", "t")
+	relays[0].ok("table", "create", "other")
 	var stopped *relay // not the leader, so that writes go on
 	for _, r := range relays[1:] {
 		if r.object("status")["state"] != "leader" {
@@ -89,7 +90,7 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 		relays[0].failed(r, exitTempFail, []string{"the change is made, but ", stopped.name + " (no answer)",
 			"status --all --wait-index "}, args...)
 		stopped.cmd.Process.Signal(syscall.SIGCONT)
-		stopped.ok("put", "t", "back", "v", "--timeout", "50s")
+		stopped.ok("put", "other", "k", "v", "--timeout", "50s")
 	}
 	if got := relays[0].ok("get", "t", "k"); got != "w\n" {
 		t.Errorf("get: %q", got)
