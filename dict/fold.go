@@ -1,6 +1,7 @@
 package dict
 
 import (
+	"encoding/binary"
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
@@ -23,7 +24,7 @@ func AppendFoldAs(dst, key []byte, noUTF8 bool) []byte {
 			dst[n+i] = c + 'a' - 'A'
 		}
 	}
-	if noUTF8 || isASCII(key) || !utf8.Valid(key) {
+	if noUTF8 || IsASCII(key) || !utf8.Valid(key) {
 		return dst
 	}
 	dst = dst[:n]
@@ -59,11 +60,14 @@ func nextCherokee(s []byte) (start, end int) {
 	return len(s), len(s)
 }
 
-func isASCII(b []byte) bool {
-	for _, c := range b {
-		if c >= utf8.RuneSelf {
-			return false
-		}
+// IsASCII reports whether a text has only ASCII.
+func IsASCII(text []byte) bool {
+	var bits uint64
+	for ; len(text) >= 8; text = text[8:] {
+		bits |= binary.LittleEndian.Uint64(text)
 	}
-	return true
+	for _, c := range text {
+		bits |= uint64(c)
+	}
+	return bits&0x8080808080808080 == 0
 }

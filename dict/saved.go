@@ -116,7 +116,7 @@ func Doubt(line []byte) string {
 	if HidesLine(line) {
 		return "carriage return inside the line: save the text with one kind of line end"
 	}
-	if isASCII(line) && bytes.IndexByte(line, 0x1a) < 0 && bytes.IndexByte(line, 0x1b) < 0 {
+	if IsASCII(line) && bytes.IndexByte(line, 0x1a) < 0 && bytes.IndexByte(line, 0x1b) < 0 {
 		return ""
 	}
 	if bytes.HasPrefix(bytes.TrimLeft(line, Blanks), []byte("#")) {

@@ -92,7 +92,7 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 				return nil, nil, false
 			}
 			// If the part before the NUL is not ASCII, postmap checks whether the whole line is UTF-8.
-			if text = text[:i]; !in.opts.NoUTF8 && !isASCII(text) && !utf8.Valid(line.Text) {
+			if text = text[:i]; !in.opts.NoUTF8 && !IsASCII(text) && !utf8.Valid(line.Text) {
 				return nil, nil, false
 			}
 		}

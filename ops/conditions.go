@@ -1,12 +1,12 @@
 package ops
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"postraft/fsm"
 )
 
 // etag returns the ETag of an entry. It is empty if the entry does not exist.
@@ -14,7 +14,7 @@ func etag(value []byte) string {
 	if value == nil {
 		return ""
 	}
-	return fmt.Sprintf(`"%x"`, sha256.Sum256(value))
+	return strconv.Quote(string(fsm.IfValue(value)))
 }
 
 var listItem = regexp.MustCompile(`(W/)?"[^"]*"|[^\s,]+`)

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"bytes"
 	"cmp"
 
 	"postraft/dict"
@@ -78,9 +77,9 @@ func (c *call) numberedPage(table string) (list entryList, err error) {
 	if number := c.number("page"); number > 0 {
 		skip, after = int(min(number-1, uint64(max(0, t.Len()-1)/pageSize)))*pageSize, ""
 	}
-	owns := inDomains(c.node.Domains, t.Settings.NoUTF8)
+	owns := c.node.Owner(table)
 	for key, value := range t.After(nil) {
-		if limited && !owns(key) {
+		if !owns(key) {
 			continue
 		}
 		if list.Total++; list.Total <= skip || after != "" && string(key) <= after {
@@ -102,21 +101,6 @@ func (c *call) numberedPage(table string) (list entryList, err error) {
 		list.Next, list.Last = pageOf(list.To+1), pageOf(list.Total)
 	}
 	return list, nil
-}
-
-// inDomains is tables.InDomains for all keys of a large table. It remembers the answers for the first domains.
-func inDomains(domains []string, noUTF8 bool) func(key []byte) bool {
-	answers := map[string]bool{}
-	return func(key []byte) bool {
-		end := key[bytes.IndexByte(key, '@')+1:]
-		answer, known := answers[string(end)]
-		if !known {
-			if answer = tables.InDomains(domains, key, noUTF8); len(answers) < 10_000 {
-				answers[string(end)] = answer
-			}
-		}
-		return answer
-	}
 }
 
 func (s *Server) downloadTable(c *call) (any, error) {

@@ -122,7 +122,7 @@ func (s *Sources) follow(ctx context.Context, n tables.Node, i int) {
 		}
 	}
 	if t.Source.IsRemote() {
-		(&remoteFollower{sources: s, node: n, table: t}).run(ctx, report)
+		(&remoteCopier{sources: s, node: n, table: t}).run(ctx, report)
 		return
 	}
 	for ctx.Err() == nil {
@@ -193,7 +193,7 @@ func (s *Sources) syncOnce(ctx context.Context, n tables.Node, t *SourceTable, o
 		Advise("a longer source_interval gives it more time"))
 	defer cancel()
 	if t.Source.IsRemote() {
-		f := &remoteFollower{sources: s, node: n, table: t}
+		f := &remoteCopier{sources: s, node: n, table: t}
 		err = f.connect(ctx, opts, func(first tables.ImportResult, _ time.Duration) bool {
 			r = first
 			return false

@@ -18,11 +18,11 @@ const (
 	maxRemotePause = 15 * time.Second // between attempts, after a failure that a person must mend
 )
 
-// A remoteFollower keeps a table equal to a table of another cluster.
+// A remoteCopier keeps a table equal to a table of another cluster.
 //
 // The table never goes back in time, also if another node has led or synced it meanwhile. The first step of a connection is as
 // new as anything that was read before the connection. A step is only taken if nobody else has written since then.
-type remoteFollower struct {
+type remoteCopier struct {
 	sources *Sources
 	node    tables.Node
 	table   *SourceTable
@@ -33,7 +33,7 @@ type remoteFollower struct {
 }
 
 // run follows until ctx ends. It calls report after each step, and after each failure that no other relay makes up for.
-func (f *remoteFollower) run(ctx context.Context, report func(time.Time, tables.ImportResult, error)) {
+func (f *remoteCopier) run(ctx context.Context, report func(time.Time, tables.ImportResult, error)) {
 	for pause := retryInterval; ; {
 		began, steps, backlog := time.Now(), 0, time.Duration(0)
 		err := f.connect(ctx, tables.ImportOptions{}, func(r tables.ImportResult, took time.Duration) bool {
@@ -66,7 +66,7 @@ func (f *remoteFollower) run(ctx context.Context, report func(time.Time, tables.
 
 // connect takes the steps of the first relay that sends any, until goOn returns false or the connection ends. The error is
 // tables.ErrChanged if somebody else has changed the table meanwhile.
-func (f *remoteFollower) connect(ctx context.Context, opts tables.ImportOptions,
+func (f *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions,
 	goOn func(r tables.ImportResult, took time.Duration) bool) error {
 	remote, err := awaitReading(ctx, f.sources, f.table.Table, f.table.Source.Remote)
 	if err != nil {
@@ -111,7 +111,7 @@ func (f *remoteFollower) connect(ctx context.Context, opts tables.ImportOptions,
 }
 
 // take changes the table by a step that came from url.
-func (f *remoteFollower) take(ctx context.Context, url string, opts tables.ImportOptions,
+func (f *remoteCopier) take(ctx context.Context, url string, opts tables.ImportOptions,
 	step tables.Step) (tables.ImportResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(minReadTime, f.table.Every))
 	defer cancel()

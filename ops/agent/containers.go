@@ -12,7 +12,7 @@ import (
 	"postraft/ops"
 )
 
-// This file has what relays need that come and go, as containers do.
+// This file supports short-lived relays, such as containers.
 
 // leaveTimeout is the share of StopTimeout for leave_on_stop.
 const leaveTimeout = 2500 * time.Millisecond

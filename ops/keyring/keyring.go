@@ -89,8 +89,8 @@ type Ring struct {
 	File   string
 	Logger *slog.Logger
 
-	mu      sync.Mutex // held while the secrets are changed
-	oldFile string     // the secrets in the file when a change could not be written to it, else empty
+	mu           sync.Mutex // held while the secrets are changed
+	staleSecrets string     // the secrets in the file when a change could not be written to it, else empty
 }
 
 // Answer carries out an order of the node with the name from. It is the cluster.Answerer for cluster.TopicKeyring.
@@ -128,7 +128,7 @@ func (r *Ring) Reload(n *cluster.Node) error {
 	if err != nil {
 		return fmt.Errorf("read secrets again: %w", err)
 	}
-	r.oldFile = ""
+	r.staleSecrets = ""
 	return n.Keys().SetSecrets(secrets)
 }
 
@@ -143,11 +143,11 @@ func (r *Ring) change(n *cluster.Node, o order) error {
 	if err != nil {
 		return err
 	}
-	r.oldFile = ""
+	r.staleSecrets = ""
 	if err := editFile(r.File, o.apply); err != nil && !errors.Is(err, errUnknownKey) {
 		r.Logger.Warn("secret file not changed: see keyring list for what to write there", "err", err)
 		inFile, _ := ReadFile(r.File)
-		r.oldFile = inFile.String()
+		r.staleSecrets = inFile.String()
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (r *Ring) describe(n *cluster.Node) Member {
 	if err != nil {
 		m.Warning = err.Error()
 	}
-	m.InFile, m.OldFile = inFile.Fingerprints(), err == nil && inFile.String() == r.oldFile
+	m.InFile, m.OldFile = inFile.Fingerprints(), err == nil && inFile.String() == r.staleSecrets
 	text, _ := os.ReadFile(m.File)
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if _, err := parseFile(line); err == nil {

@@ -39,7 +39,7 @@ func (n Node) Changes(f Filter, visible func(table string) bool) ([]fsm.TableRec
 		if f.Key != nil {
 			records, _ = n.eventsOf(s, table, f.Key)
 		}
-		owns := n.owner(table)
+		owns := n.Owner(table)
 		for i := range slices.Backward(records) {
 			r := &records[i]
 			if !f.matches(r, now) || !r.Whole && !owns(r.Key) {

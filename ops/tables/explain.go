@@ -32,7 +32,7 @@ func (e *Explanation) ValueBytes() []byte { return fsm.ToBytes(e.Value, e.ValueB
 // Explain looks up a key in the tables of this node. Unless exact is set or the table is a pattern table, it folds the
 // key as Postfix does.
 func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error) {
-	if n.limited() && (!n.owner(table)(key) || dict.IsPattern(n.TypeOf(table, ""))) {
+	if n.limited() && (!n.Owner(table)(key) || dict.IsPattern(n.TypeOf(table, ""))) {
 		return Explanation{}, n.otherDomain("this key is not among them")
 	}
 	if exact {

@@ -62,7 +62,7 @@ func (n Node) History(table string, key []byte) (History, error) {
 // eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
 func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
 	records, begin := n.FSM().History().Records(s, table)
-	if !n.owner(table)(key) {
+	if !n.Owner(table)(key) {
 		records = nil
 	}
 	now, _ := s.Table(table)

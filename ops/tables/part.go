@@ -2,7 +2,6 @@ package tables
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -38,8 +37,8 @@ func InDomains(domains []string, key []byte, noUTF8 bool) bool {
 
 func (n Node) limited() bool { return len(n.Domains) > 0 }
 
-// owner returns a function that reports whether a key of a table is the caller's. It is for one goroutine.
-func (n Node) owner(table string) func(key []byte) bool {
+// Owner returns a function that reports whether a key of a table is the caller's. It is for one goroutine.
+func (n Node) Owner(table string) func(key []byte) bool {
 	if !n.limited() {
 		return func([]byte) bool { return true }
 	}
@@ -50,7 +49,7 @@ func (n Node) owner(table string) func(key []byte) bool {
 		folded = append(folded, dict.AppendFoldAs(nil, []byte(domain), noUTF8))
 	}
 	return func(key []byte) bool {
-		if len(folded) <= fewDomains && isASCII(key) {
+		if len(folded) <= fewDomains && dict.IsASCII(key) {
 			return endsInDomain(key, folded)
 		}
 		domain := key[bytes.LastIndexByte(key, '@')+1:]
@@ -74,17 +73,6 @@ func endsInDomain(key []byte, domains [][]byte) bool {
 	return false
 }
 
-func isASCII(text []byte) bool {
-	var bits uint64
-	for ; len(text) >= 8; text = text[8:] {
-		bits |= binary.LittleEndian.Uint64(text)
-	}
-	for _, c := range text {
-		bits |= uint64(c)
-	}
-	return bits&0x8080808080808080 == 0
-}
-
 func (n Node) otherDomain(why string) error {
 	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
 }
@@ -95,7 +83,7 @@ func (n Node) own(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]b
 		return entries
 	}
 	return func(yield func(key, value []byte) bool) {
-		owns := n.owner(table)
+		owns := n.Owner(table)
 		entries(func(key, value []byte) bool { return !owns(key) || yield(key, value) })
 	}
 }
@@ -153,7 +141,7 @@ func (n Node) ownVersions(s *fsm.State, table string, versions []Version) []Vers
 	}
 	records, _ := n.FSM().History().Records(s, table)
 	now, _ := s.Table(table)
-	owns, count, counts := n.owner(table), n.countOwn(table, entriesOf(now)), map[uint64]int{}
+	owns, count, counts := n.Owner(table), n.countOwn(table, entriesOf(now)), map[uint64]int{}
 	for _, r := range slices.Backward(records) {
 		version := r.Index - 1
 		switch {

@@ -24,7 +24,7 @@ type Replacement struct {
 	Force  bool     `json:"force,omitempty"`  // delete the entries that would have nobody left
 	DryRun bool     `json:"dry_run,omitempty"`
 
-	// IfDigest is Replaced.Digest of a dry run; empty means any. If the changes would be others now, the error is ErrChanged.
+	// IfDigest is Replaced.Digest of a dry run; empty means any. If the changes differ now, the error is ErrChanged.
 	IfDigest string `json:"if_digest,omitempty"`
 }
 
@@ -107,7 +107,7 @@ const maxAddress = 1000
 func (q Replacement) plan(s *fsm.State, scope Scope, whyNot func(string) string) (Replaced, error) {
 	r := Replaced{Changes: []ReplacedEntry{}, Skipped: []Skipped{}, DryRun: q.DryRun}
 	names, err := scope.names(s)
-	mayHaveOld, runMayHaveOld, digest := mayName(q.Old), runMayName(q.Old), sha256.New()
+	mayHaveOld, runMayHaveOld, digest := mayName(q.Old), mayNameInRun(q.Old), sha256.New()
 	for _, name := range names {
 		t, _ := s.Table(name)
 		why, skipped, extended := cmp.Or(whyNoAliases(t), whyNot(name)), 0, 0
@@ -153,8 +153,8 @@ func mayName(address string) func(list []byte) bool {
 	}
 }
 
-// runMayName is mayName for packed.Table.Search. In a run of entries, any byte may stand beside a word.
-func runMayName(address string) func(prefix, suffix, rest []byte) bool {
+// mayNameInRun is mayName for packed.Table.Search. In a run of entries, any byte may stand beside a word.
+func mayNameInRun(address string) func(prefix, suffix, rest []byte) bool {
 	if !utf8.ValidString(address) { // its bytes could form a character with those beside them
 		return nil
 	}

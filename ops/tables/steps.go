@@ -75,7 +75,7 @@ func (p *Stepper) Next() (step Step, err error) {
 		if list, complete := p.recorded(s, now); complete {
 			changes = slices.Values(list)
 		}
-		owns := p.node.owner(p.name)
+		owns := p.node.Owner(p.name)
 		pack := func(removed bool) *packed.Table {
 			t, _ := packed.Build(func(yield func(key, value []byte) bool) { // cannot fail, as the keys are in order
 				changes(func(c fsm.Change) bool { return (c.New == nil) != removed || !owns(c.Key) || yield(c.Key, c.New) })

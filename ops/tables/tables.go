@@ -69,7 +69,7 @@ func (n Node) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, 
 	if len(after) > 0 && bytes.Compare(after, prefix) >= 0 {
 		entries = t.After(after)
 	}
-	list, owns := []fsm.Entry{}, n.owner(table)
+	list, owns := []fsm.Entry{}, n.Owner(table)
 	for key, value := range entries {
 		if len(list) == limit || !bytes.HasPrefix(key, prefix) {
 			break

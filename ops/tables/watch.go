@@ -45,7 +45,7 @@ func (n Node) Watch(ctx context.Context, table string, from *uint64, yield func(
 		return err
 	}
 	for due := time.Now().Add(time.Second); ; {
-		owns := n.owner(table)
+		owns := n.Owner(table)
 		yieldOwn := func(e Event) error {
 			if !owns(e.Key) {
 				return nil
