@@ -32,7 +32,7 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 			<-leadership.Done()
 			continue
 		}
-		if !slices.Contains(r.voters(), r.id) { // only voters call elections
+		if len(r.servers()) >= largeCluster && !slices.Contains(r.voters(), r.id) { // only voters call elections
 			sleep(leadership, time.Second)
 			continue
 		}
