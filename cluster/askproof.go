@@ -18,12 +18,27 @@ func (n *Node) askForProofs() {
 	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
 		if at := n.lookups.view.Load().provedAt(); at > 0 && n.uptime() < at+untoldAfter {
 			sleep(n.ctx, at+untoldAfter-n.uptime())
-		} else if n.peers.count() >= largeCluster && !n.survey.oldLeader.Load() { // a question costs two entries in every log
-			sleep(n.ctx, statusPause)
+		} else if n.peers.count() >= largeCluster && !n.waitForOldLeader() { // a question costs two entries in every log
+			continue
 		} else if err := n.askForProof(); err != nil {
 			n.logger.Debug("no proof from the leader", "err", err)
 		}
 	}
+}
+
+// waitForOldLeader returns true if the leader has version 1.0. If the leader is newer, it returns false when that leadership ends.
+func (n *Node) waitForOldLeader() bool {
+	leader, _, leadership := n.raft.leader()
+	var s peerStatus
+	switch err := n.peers.ask(leadership, leader, n.peers.address(leader), askStatus, nil, &s); {
+	case err != nil:
+		sleep(leadership, statusPause)
+	case s.Statement.Run == 0:
+		return true
+	default:
+		<-leadership.Done()
+	}
+	return false
 }
 
 // askForProof reads the clock, has the leader compare the tables with its log, and makes an empty write. Then the tables have
@@ -60,8 +75,8 @@ func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) (r
 	if leader == nil {
 		return "", errNotLeader
 	}
-	if fits, err := n.raft.logHas(applied); fits || err != nil {
-		return "", err
+	if n.raft.logHas(applied) {
+		return "", nil
 	}
 	return leader.rejectTables(ctx, from, applied.Index)
 }

@@ -3,13 +3,10 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // This file is how a leader makes proofs (read.go). So a node learns that its tables are current without reaching the leader.
@@ -129,13 +126,10 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 	l.mu.Lock()
 	said := s.takeConfirmed(voters)
 	l.mu.Unlock()
-	fits, err := l.raft.logHas(said.Applied)
-	if fits {
+	if l.raft.logHas(said.Applied) {
 		return notice{*l.raft.disk.cluster.Load(), time.Now(), said.Run, proof{said.Clock, l.raft.CommitIndex()}}
 	}
-	if err == nil {
-		l.replaceTables(ctx, id, said.Applied.Index)
-	}
+	l.replaceTables(ctx, id, said.Applied.Index)
 	return notice{Cluster: *l.raft.disk.cluster.Load(), Now: time.Now()}
 }
 
@@ -144,11 +138,10 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 //
 // Raft does not always notice this. A restored voter can vote twice in the same term, so two different entries can have the
 // same index and term. Their checksums differ.
-func (r *raftNode) logHas(applied position) (bool, error) {
-	entry, err := r.readEntry(applied.Index)
-	if errors.Is(err, raft.ErrLogNotFound) {
-		return applied.Index <= r.fsm.State().Index, nil // a snapshot may have replaced the entry
+func (r *raftNode) logHas(applied position) bool {
+	stamp, ok := r.disk.Log.Stamp(applied.Index)
+	if !ok {
+		return applied.Index <= r.fsm.State().Index // a snapshot may have replaced the entry
 	}
-	sameSum := len(applied.Checksum) == 0 || slices.Equal(applied.Checksum, entry.Extensions)
-	return err == nil && entry.Term == applied.Term && sameSum, err
+	return stamp.Term == applied.Term && (len(applied.Checksum) == 0 || slices.Equal(applied.Checksum, stamp.Checksum[:]))
 }

@@ -162,6 +162,16 @@ func (r *raftNode) sinceContact() time.Duration {
 // servers returns the servers of the newest configuration. The caller must not change the slice.
 func (r *raftNode) servers() []raft.Server { return r.GetConfiguration().Configuration().Servers }
 
+// serverIDs returns the ids of the servers in the newest configuration, in raft's order.
+func (r *raftNode) serverIDs() []string {
+	servers := r.servers()
+	ids := make([]string, len(servers))
+	for i, s := range servers {
+		ids[i] = string(s.ID)
+	}
+	return ids
+}
+
 // server returns the server with this id in the newest configuration.
 func (r *raftNode) server(id string) (server raft.Server, ok bool) {
 	for _, s := range r.servers() {
@@ -211,8 +221,8 @@ type position struct {
 // lastApplied returns the newest entry in this node's tables.
 func (r *raftNode) lastApplied() position {
 	s := r.fsm.State()
-	if entry, err := r.readEntry(s.Index); err == nil && entry.Term == s.Term {
-		return position{s.Index, s.Term, entry.Extensions}
+	if stamp, ok := r.disk.Log.Stamp(s.Index); ok && stamp.Term == s.Term {
+		return position{s.Index, s.Term, stamp.Checksum[:]}
 	}
 	return position{Index: s.Index, Term: s.Term} // a snapshot has replaced the entry
 }
@@ -236,14 +246,11 @@ func (r *raftNode) propose(ctx context.Context, command []byte) (position, error
 	if err != nil {
 		return position{}, err
 	}
-	entry, err := r.readEntry(future.Index())
-	return position{Index: entry.Index, Term: entry.Term}, err
-}
-
-// readEntry reads an entry of this node's log.
-func (r *raftNode) readEntry(index uint64) (*raft.Log, error) {
-	entry := new(raft.Log)
-	return entry, r.disk.Log.GetLog(index, entry)
+	stamp, ok := r.disk.Log.Stamp(future.Index())
+	if !ok {
+		return position{}, raft.ErrLogNotFound
+	}
+	return position{Index: future.Index(), Term: stamp.Term}, nil
 }
 
 // waitApplied returns when this node has applied a committed entry. The leader tells a follower only with its next message,

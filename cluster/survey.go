@@ -25,13 +25,12 @@ const otherClusterAfter = 3 * time.Second
 //   - the leader's report about all members (health.go), or that the leader's port does not answer.
 type survey struct {
 	*nodeBase
-	raft      *raftNode
-	peers     *peers
-	lookups   *lookupGuard
-	leaving   atomic.Bool // Node.Leave is under way
-	unlisted  atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
-	oldLeader atomic.Bool // the latest report has come from a leader of version 1.0, which sends no proofs
-	reporter  string      // id of the leader that the latest answers have named; only run uses it
+	raft     *raftNode
+	peers    *peers
+	lookups  *lookupGuard
+	leaving  atomic.Bool // Node.Leave is under way
+	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
+	reporter string      // id of the leader that the latest answers have named; only run uses it
 
 	mu           sync.Mutex           // guards the fields below
 	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
@@ -158,7 +157,6 @@ func (s *survey) storeReport(answers map[string]peerStatus) {
 		s.reporter = cmp.Or(a.Leader, s.reporter)
 		if len(a.Servers) > 0 && !s.peers.excludes(id) {
 			found, s.reporter = a.report, id
-			s.oldLeader.Store(a.Statement.Run == 0)
 		}
 	}
 	if s.isLeaderSilent() {

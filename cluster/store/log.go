@@ -2,17 +2,14 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -41,10 +38,14 @@ type segment struct {
 	*os.File
 	first   uint64
 	offsets []int64 // where each entry begins, and where the last one ends
+	stamps  []Stamp // of each entry
 }
 
 func (s *segment) last() uint64 { return s.first + uint64(len(s.offsets)) - 2 } // first-1 if there is no entry
 func (s *segment) end() int64   { return s.offsets[len(s.offsets)-1] }
+
+// keep forgets all but the first n entries.
+func (s *segment) keep(n uint64) { s.offsets, s.stamps = s.offsets[:n+1], s.stamps[:n] }
 
 const (
 	segmentSize   = 16 << 20 // bytes; the last entries may exceed it
@@ -81,33 +82,22 @@ func (l *Log) open(applied uint64) error {
 	return l.trim(s)
 }
 
-// openSegment opens a file of the log and finds its entries, up to the first incomplete one.
+// openSegment opens a file of the log and adds it to the segments.
 func (l *Log) openSegment(name string) error {
 	path := filepath.Join(l.dir, name)
 	first, err := strconv.ParseUint(strings.TrimSuffix(name, segmentSuffix), 10, 64)
 	if err != nil {
 		return fmt.Errorf("%s is not a file of the log", path)
 	}
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
 	s := &segment{first: first, offsets: []int64{0}}
-	for {
-		size, err := decode(content[s.end():], s.last()+1, new(raft.Log))
-		if err != nil {
-			break
-		}
-		s.offsets = append(s.offsets, s.end()+int64(size))
-	}
-	if s.end() == 0 {
-		return nil // the process ended before it wrote the first entry
-	}
-	if last, _ := l.LastIndex(); last > 0 && first != last+1 {
-		return fmt.Errorf("%s is %w: entry %d is missing", l.dir, ErrDamaged, last+1)
-	}
 	if s.File, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
 		return err
+	}
+	if err := s.findEntries(); err != nil || s.end() == 0 { // the process may have ended before it wrote the first entry
+		return errors.Join(err, s.Close())
+	}
+	if last, _ := l.LastIndex(); last > 0 && first != last+1 {
+		return errors.Join(fmt.Errorf("%s is %w: entry %d is missing", l.dir, ErrDamaged, last+1), s.Close())
 	}
 	l.segments = append(l.segments, s)
 	return nil
@@ -180,7 +170,7 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 		b := make([]byte, s.offsets[i+1]-s.offsets[i])
 		_, err := s.ReadAt(b, s.offsets[i])
 		if err == nil || errors.Is(err, io.EOF) {
-			_, err = decode(b, index, log)
+			err = decode(b, index, log)
 		}
 		if err != nil {
 			return fmt.Errorf("entry %d of the log in %s is %w", index, l.dir, err)
@@ -188,6 +178,18 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 		return nil
 	}
 	return raft.ErrLogNotFound
+}
+
+// Stamp returns the stamp of an entry, if the log has the entry. It does not read the disk.
+func (l *Log) Stamp(index uint64) (stamp Stamp, ok bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, s := range l.segments {
+		if s.first <= index && index <= s.last() {
+			return s.stamps[index-s.first], true
+		}
+	}
+	return Stamp{}, false
 }
 
 // StoreLog implements raft.LogStore.
@@ -208,9 +210,11 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 		}
 	}
 	var b []byte
-	offsets := s.offsets
+	offsets, stamps := s.offsets, s.stamps
 	for _, log := range logs {
+		start := len(b)
 		b = appendEntry(b, log)
+		stamps = append(stamps, Stamp{log.Term, [4]byte(b[start:])})
 		offsets = append(offsets, s.end()+int64(len(b)))
 	}
 	if err := l.retry("write log", func() error {
@@ -223,7 +227,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.offsets = offsets
+	s.offsets, s.stamps = offsets, stamps
 	close(l.added)
 	l.added = make(chan struct{})
 	return nil
@@ -297,14 +301,14 @@ func (l *Log) forget(low, high uint64) *segment {
 		return nil
 	}
 	if s := l.segments[n-1]; low <= s.last() && s.last() <= high {
-		s.offsets = s.offsets[:max(low, s.first)-s.first+1]
+		s.keep(max(low, s.first) - s.first)
 		if s.end() == 0 {
 			l.segments = l.segments[:n-1]
 		}
 		return s
 	}
 	if s := l.segments[0]; low <= s.first && s.last() <= high {
-		s.offsets = s.offsets[:1]
+		s.keep(0)
 		l.segments = l.segments[1:]
 		return s
 	}
@@ -321,43 +325,4 @@ func (l *Log) cutFile(s *segment) error {
 		return err
 	}
 	return private.SyncDir(l.dir)
-}
-
-// An entry on disk is a header and the data.
-type header struct {
-	Sum         uint32 // CRC-32C of all that follows
-	Size        uint32 // of the data, in bytes
-	Index, Term uint64
-	Seconds     int64 // of AppendedAt, as is the next field
-	Nanoseconds uint32
-	Type        raft.LogType
-}
-
-const headerSize = 37 // bytes
-
-func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
-
-func appendEntry(b []byte, log *raft.Log) []byte {
-	start := len(b)
-	b, _ = binary.Append(b, binary.LittleEndian, header{ // it fails only for types without a fixed size
-		Size: uint32(len(log.Data)), Index: log.Index, Term: log.Term, Type: log.Type,
-		Seconds: log.AppendedAt.Unix(), Nanoseconds: uint32(log.AppendedAt.Nanosecond()),
-	})
-	b = append(b, log.Data...)
-	binary.LittleEndian.PutUint32(b[start:], checksum(b[start+4:]))
-	return b
-}
-
-// decode reads the entry at the beginning of b, which must have this index, and returns its size. The field Extensions, which
-// raft does not use, gets the checksum.
-func decode(b []byte, index uint64, log *raft.Log) (size int, err error) {
-	var h header
-	_, err = binary.Decode(b, binary.LittleEndian, &h)
-	size = headerSize + int(h.Size)
-	if err != nil || size > len(b) || h.Sum != checksum(b[4:size]) || h.Index != index {
-		return 0, fmt.Errorf("%w: its checksum does not fit", ErrDamaged)
-	}
-	*log = raft.Log{Index: h.Index, Term: h.Term, Type: h.Type, Data: b[headerSize:size], Extensions: b[:4:4],
-		AppendedAt: time.Unix(h.Seconds, int64(h.Nanoseconds))}
-	return size, nil
 }

@@ -68,6 +68,12 @@ func mustHave(t *testing.T, s *Stores, first, last uint64) {
 			!got.AppendedAt.Equal(want.AppendedAt) {
 			t.Fatalf("entry %d: %+v", i, got)
 		}
+		if stamp, _ := s.Log.Stamp(i); stamp != (Stamp{want.Term, [4]byte(appendEntry(nil, want))}) {
+			t.Fatalf("stamp of entry %d: %v", i, stamp)
+		}
+	}
+	if stamp, ok := s.Log.Stamp(last + 1); ok {
+		t.Fatalf("stamp after the last entry: %v", stamp)
 	}
 	if err := s.Log.GetLog(last+1, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Fatalf("entry %d: %v", last+1, err)
@@ -112,6 +118,17 @@ func TestLog_Delete(t *testing.T) {
 	}
 	mustStore(t, s, 1000, 1005) // after a snapshot
 	mustHave(t, s, 1000, 1005)
+}
+
+// TestLog_Replace ensures that nothing remains of entries that a new leader has replaced.
+func TestLog_Replace(t *testing.T) {
+	s := openSmall(t, t.TempDir(), nil)
+	mustStore(t, s, 1, 3)
+	if err := errors.Join(s.Log.StoreLog(&raft.Log{Index: 4, Data: []byte("other")}), s.Log.DeleteRange(4, 4)); err != nil {
+		t.Fatal(err)
+	}
+	mustStore(t, s, 4, 5)
+	mustHave(t, s, 1, 5)
 }
 
 // TestLog_Crash ensures that a log keeps all entries of earlier writes if the machine crashes during a write, whatever part of
