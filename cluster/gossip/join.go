@@ -102,22 +102,28 @@ func ReadKnown(file string) (map[string]string, error) {
 // maxContacts is how many addresses one round of Run tries. Gossip finds the other members through one that answers.
 const maxContacts = 8
 
-// joinUnheard contacts some of the addresses at which gossip hears no member.
+// joinUnheard contacts the addresses at which gossip hears no member. Of many addresses, it contacts only some.
 func (m *Members) joinUnheard(ctx context.Context, names []string) error {
 	targets, err := Resolve(ctx, names...)
 	for _, member := range m.Alive() {
 		targets = slices.DeleteFunc(targets, func(a string) bool { return a == member.Gossip && !member.heardSince.IsZero() })
 	}
+	if len(targets) <= maxContacts {
+		return m.contact(targets, err, 0)
+	}
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
-	return m.contact(targets[:min(len(targets), maxContacts)], err)
+	return m.contact(targets[:maxContacts], err, joinTimeout/10)
 }
 
-// Join contacts the gossip of the members with these names (see Resolve). One answer is enough.
-func (m *Members) Join(names []string) error { return m.contact(Resolve(m.port.ctx, names...)) }
+// Join contacts the gossip of all members with these names (see Resolve). One answer is enough.
+func (m *Members) Join(names []string) error {
+	targets, err := Resolve(m.port.ctx, names...)
+	return m.contact(targets, err, 0)
+}
 
-// contact tries one address after the other until one answers. It waits only briefly for each before it also tries the next,
-// because a silent host takes joinTimeout. If none answers, it returns all errors.
-func (m *Members) contact(targets []string, unresolved error) error {
+// contact tries the addresses, and returns all errors if none answers. With a headStart of 0 it tries all at once. Else it tries
+// the next one only if none has answered by then.
+func (m *Members) contact(targets []string, unresolved error, headStart time.Duration) error {
 	targets = slices.DeleteFunc(targets, func(a string) bool { return a == m.address })
 	results, started := make(chan error, len(targets)), 0
 	var errs []error
@@ -127,10 +133,13 @@ func (m *Members) contact(targets []string, unresolved error) error {
 			_, err := m.list.Join([]string{target})
 			results <- errors.Unwrap(err) // without "1 error occurred"
 		}()
+		if headStart == 0 {
+			continue
+		}
 		select {
 		case err := <-results:
 			errs = append(errs, err)
-		case <-time.After(joinTimeout / 10):
+		case <-time.After(headStart):
 		}
 	}
 	for len(errs) < started {

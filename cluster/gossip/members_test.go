@@ -120,3 +120,14 @@ func TestMembers_CloseBesideSilence(t *testing.T) {
 		t.Errorf("it took %v", took)
 	}
 }
+
+// TestMembers_JoinSeveral ensures that a member contacts all that it is told to join: they may not know each other.
+func TestMembers_JoinSeveral(t *testing.T) {
+	var expect atomic.Int64
+	a, _ := start(t, t.TempDir(), "a", &expect)
+	b, _ := start(t, t.TempDir(), "b", &expect)
+	c, _ := start(t, t.TempDir(), "c", &expect)
+	if err := a.Join([]string{b.Address(), c.Address()}); err != nil || len(a.Alive()) != 3 {
+		t.Errorf("members %v, error %v", a.Alive(), err)
+	}
+}
