@@ -90,7 +90,7 @@ func (s *sqlServer) as(name string, args ...string) *exec.Cmd {
 func (s *sqlServer) start() {
 	s.t.Helper()
 	s.cmd = s.as("postgres", "-D", s.data(), "-k", s.dir, "-c", "listen_addresses=", "-c", "fsync=off", "-c",
-		"shared_buffers=1MB", "-c", "max_connections=10")
+		"shared_buffers=1MB", "-c", "max_connections=10", "-c", "dynamic_shared_memory_type=mmap")
 	s.cmd.Stdout, s.cmd.Stderr = &s.log, &s.log
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)

@@ -194,7 +194,8 @@ func startPostgreSQL(t *testing.T) *sqlServer {
 	}
 	s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
 		password, "--locale=C", "-E", "UTF8", "-U", "mail")
-	s.args = append(s.args, "-D", data, "-k", s.dir, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port(), "-c", "fsync=off")
+	s.args = append(s.args, "-D", data, "-k", s.dir, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port(), "-c", "fsync=off",
+		"-c", "dynamic_shared_memory_type=mmap") // else a killed server leaves files in /dev/shm
 	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", serverPassword), Host: s.address, Path: "postgres"}
 	s.startWith(func(statement string) error {
 		conn, err := pgx.Connect(t.Context(), address.String())
