@@ -10,7 +10,7 @@ import (
 
 // Raft sends each follower about 27 messages a second, even if there is nothing to say. It also sends each admission of a member
 // to all others, one by one. In a large cluster, this file spares the nonvoters most of that. No election, lease or commit
-// depends on their answers.
+// depends on their answers. Only raft's VerifyLeader would count them, so nothing may call it.
 
 // largeCluster is the number of members from which nodes spare each other work.
 const largeCluster = 10
@@ -36,13 +36,14 @@ type exchange struct {
 // AppendEntries implements raft.Transport.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
+	size := truncateEntries(m)
 	if len(t.raft.servers()) < largeCluster {
 		return t.sendEntries(id, target, m, resp)
 	}
-	if slices.ContainsFunc(m.Entries, func(e *raft.Log) bool { return len(e.Data) >= bulkBytes }) {
+	if size >= bulkBytes {
 		defer t.takeTurn()()
 	}
-	if s, _ := t.raft.server(string(id)); s.Suffrage == raft.Voter {
+	if s, ok := t.raft.server(string(id)); !ok || s.Suffrage == raft.Voter {
 		return t.sendEntries(id, target, m, resp)
 	}
 	on, repeatAfter := stream{id, isHeartbeat(m)}, t.raft.cfg.HeartbeatTimeout
@@ -52,7 +53,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 	stored, _ := t.exchanges.Load(on)
 	before, _ := stored.(exchange)
 	now := exchange{m.Term, m.PrevLogEntry, m.LeaderCommitIndex, before.at}
-	if len(m.Entries) == 0 && now == before && time.Since(before.at) < repeatAfter {
+	if len(m.Entries) == 0 && now == before && time.Since(before.at) < repeatAfter { // make up the same answer again
 		*resp = raft.AppendEntriesResponse{Term: m.Term, LastLog: m.PrevLogEntry, Success: true}
 		return nil
 	}
@@ -69,8 +70,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 
 // The entries of an import go to a few followers at a time. Sent to all at once, they would fill the leader's uplink, and delay
 // its heartbeats until it loses the leadership. Voters wait for their turn too: else the others would fall behind, and defer mail.
+// These values spare an uplink of 32 Mbit/s or more.
 const (
-	bulkBytes = 32 << 10 // size of such an entry
+	bulkBytes = 32 << 10 // of the entries in such a message
 	bulkTurns = 8
 	maxTurn   = 500 * time.Millisecond // so long a slow or silent host keeps the others waiting
 )

@@ -47,10 +47,7 @@ func (p *peers) address(id string) string {
 
 // servers returns the ids of the servers in the newest configuration and these others, sorted by name, each once.
 func (p *peers) servers(others ...string) []string {
-	ids := slices.Clone(others)
-	for _, s := range p.raft.servers() {
-		ids = append(ids, string(s.ID))
-	}
+	ids := append(p.raft.serverIDs(), others...)
 	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), cmp.Compare(a, b)) })
 	return slices.Compact(ids)
 }

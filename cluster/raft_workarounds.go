@@ -25,14 +25,15 @@ const maxMessageBytes = 256 << 10
 
 // truncateEntries removes the entries that exceed maxMessageBytes. Raft reads from the same request which entries were
 // sent, and sends the others in the next message.
-func truncateEntries(m *raft.AppendEntriesRequest) {
-	size := 0
+func truncateEntries(m *raft.AppendEntriesRequest) (keptBytes int) {
 	for i, e := range m.Entries {
-		if size += len(e.Data); size > maxMessageBytes && i > 0 {
+		if keptBytes+len(e.Data) > maxMessageBytes && i > 0 {
 			m.Entries = m.Entries[:i]
-			return
+			break
 		}
+		keptBytes += len(e.Data)
 	}
+	return keptBytes
 }
 
 // sendEntries sends a failed message again before it reports an error to raft. Raft itself
@@ -40,7 +41,6 @@ func truncateEntries(m *raft.AppendEntriesRequest) {
 // would wait that long for new entries.
 func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	truncateEntries(args)
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		*resp = raft.AppendEntriesResponse{}
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"syscall"
 	"time"
 
@@ -117,10 +116,9 @@ func (n *Node) peerStatus(from string) peerStatus {
 		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
 		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(), Cluster: *n.disk.cluster.Load(),
 	}
-	s.Unheard = slices.DeleteFunc(n.peers.servers(), func(id string) bool {
-		m, _ := n.members.Member(id)
-		return m.HeardFor() >= gossipSettles
-	})
+	if s.Uptime > 2*gossipSettles { // before that, the list has every server, and the leader ignores it
+		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)
+	}
 	if n.leader.Load() != nil {
 		s.report, s.Servers = *n.report.Load(), n.peers.servers()
 	}

@@ -52,9 +52,6 @@ type Member struct {
 	heardSince time.Time // zero if gossip calls it gone
 }
 
-// HeardFor returns for how long gossip has called the member alive, about 0 if it calls the member gone.
-func (m Member) HeardFor() time.Duration { return time.Since(cmp.Or(m.heardSince, time.Now())) }
-
 // Config configures Members. Its functions must not block, and must not call methods of Members.
 type Config struct {
 	ID        string
@@ -108,12 +105,12 @@ func (m *Members) Start() error {
 	if bind.IP == nil {
 		bind.IP = net.IPv4zero
 	}
-	transport, err := listen(bind, m.cfg.Library)
+	transport, err := listen(bind)
 	if err != nil {
 		return fmt.Errorf("start gossip on %s: %w", m.cfg.Bind, err)
 	}
 	c := memberlist.DefaultLANConfig()
-	c.Transport, c.BindAddr, c.BindPort = transport, bind.IP.String(), transport.GetAutoBindPort()
+	c.Transport, c.BindAddr, c.BindPort = transport, bind.IP.String(), transport.tcp.Addr().(*net.TCPAddr).Port
 	c.AdvertiseAddr, c.AdvertisePort = m.cfg.Advertise.String(), c.BindPort
 	c.Name, c.Keyring = m.cfg.ID, m.keyring
 	c.Delegate, c.Events, c.Conflict = delegate{m}, delegate{m}, delegate{m}
@@ -165,6 +162,19 @@ func (m *Members) Member(id string) (member Member, alive bool) {
 	defer m.mu.Unlock()
 	member = m.seen[id]
 	return member, m.isAlive(member)
+}
+
+// Unheard returns those of the ids that gossip calls gone, or has called alive for less than this time.
+func (m *Members) Unheard(ids []string, settled time.Duration) (unheard []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	limit := time.Now().Add(-settled)
+	for _, id := range ids {
+		if since := m.seen[id].heardSince; since.IsZero() || since.After(limit) {
+			unheard = append(unheard, id)
+		}
+	}
+	return unheard
 }
 
 // Announce sends the current result of Config.Self to the other members.

@@ -3,8 +3,9 @@ package gossip
 import (
 	"context"
 	"errors"
-	"log"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,63 +23,97 @@ const (
 	maxWaiting     = 64      // packets, and streams, that memberlist has not taken yet
 )
 
-// A port is memberlist's transport with a filter for incoming data. Memberlist alone has two faults:
+// A port is the transport for memberlist. With its own transport, memberlist has three faults:
 //
 //   - The encryption does not protect the version byte. An attacker can record a genuine message and change its version
 //     byte to the older version, which uses padding. Memberlist then removes padding that does not exist, and panics. No
-//     node sends the older version, so the filter drops it.
+//     node sends the older version, so the port drops it.
 //   - Memberlist reads up to 20 MiB of a stream before it decrypts anything, and accepts any number of streams at once. The
-//     filter limits both.
+//     port limits both.
+//   - Memberlist allocates 64 KiB for each packet. In a large cluster, that keeps the garbage collector busy.
 type port struct {
-	*memberlist.NetTransport
-	packets chan *memberlist.Packet
-	streams chan net.Conn
-	limiter *peer.Limiter
-	filters sync.WaitGroup
-	stop    func()          // ends the filter
-	ctx     context.Context // ended by hangUp
-	hangUp  func()          // closes the connections that this member has opened
+	tcp       *net.TCPListener
+	udp       *net.UDPConn
+	packets   chan *memberlist.Packet
+	streams   chan net.Conn
+	receiving sync.WaitGroup
+	ctx       context.Context // ended by hangUp
+	hangUp    func()          // closes the connections that this member has opened
 }
 
-func listen(at *net.TCPAddr, logger *log.Logger) (*port, error) {
-	config := &memberlist.NetTransportConfig{BindAddrs: []string{at.IP.String()}, BindPort: at.Port, Logger: logger}
-	inner, err := memberlist.NewNetTransport(config)
+func listen(at *net.TCPAddr) (*port, error) {
+	tcp, err := net.ListenTCP("tcp", at)
 	if err != nil {
 		return nil, err
 	}
-	stopped := make(chan struct{})
-	g := &port{
-		NetTransport: inner, packets: make(chan *memberlist.Packet, maxWaiting), streams: make(chan net.Conn, maxWaiting),
-		limiter: peer.NewLimiter(maxStreams), stop: sync.OnceFunc(func() { close(stopped) }),
+	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: at.IP, Zone: at.Zone, Port: tcp.Addr().(*net.TCPAddr).Port})
+	if err != nil {
+		tcp.Close()
+		return nil, err
 	}
+	udp.SetReadBuffer(1 << 20) // if the system refuses, its default has to do
+	g := &port{tcp: tcp, udp: udp, packets: make(chan *memberlist.Packet, maxWaiting), streams: make(chan net.Conn, maxWaiting)}
 	g.ctx, g.hangUp = context.WithCancel(context.Background())
-	g.filters.Go(func() { g.filter(stopped) })
+	g.receiving.Go(g.receivePackets)
+	g.receiving.Go(g.acceptStreams)
 	return g, nil
 }
 
-// filter passes incoming data on. What memberlist does not take in time is lost, as in the network.
-func (g *port) filter(stopped <-chan struct{}) {
-	for {
+func (g *port) receivePackets() {
+	for b := make([]byte, 1<<16); g.ctx.Err() == nil; {
+		n, from, err := g.udp.ReadFrom(b)
+		if err != nil || n == 0 || b[0] != encryptionVersion {
+			continue
+		}
 		select {
-		case p := <-g.NetTransport.PacketCh():
-			if p.Buf[0] != encryptionVersion {
-				continue
-			}
-			select {
-			case g.packets <- p:
-			default:
-			}
-		case c := <-g.NetTransport.StreamCh():
-			s := &stream{Conn: c, leave: g.limiter.Enter(c)}
-			select {
-			case g.streams <- s:
-			default:
-				s.Close()
-			}
-		case <-stopped:
-			return
+		case g.packets <- &memberlist.Packet{Buf: slices.Clone(b[:n]), From: from, Timestamp: time.Now()}:
+		case <-g.ctx.Done():
 		}
 	}
+}
+
+func (g *port) acceptStreams() {
+	for limiter := peer.NewLimiter(maxStreams); g.ctx.Err() == nil; {
+		c, err := g.tcp.Accept()
+		if err != nil { // most likely the process has too many open files, which package peer logs
+			select {
+			case <-time.After(time.Second):
+			case <-g.ctx.Done():
+			}
+			continue
+		}
+		s := &stream{Conn: c, leave: limiter.Enter(c)}
+		select {
+		case g.streams <- s:
+		default:
+			s.Close()
+		}
+	}
+}
+
+// FinalAdvertiseAddr implements memberlist.Transport.
+func (g *port) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	address, err := netip.ParseAddr(ip)
+	return address.AsSlice(), port, err
+}
+
+// WriteTo implements memberlist.Transport.
+func (g *port) WriteTo(b []byte, address string) (time.Time, error) {
+	to, err := net.ResolveUDPAddr("udp", address)
+	if err == nil {
+		_, err = g.udp.WriteTo(b, to)
+	}
+	return time.Now(), err
+}
+
+// WriteToAddress implements memberlist.NodeAwareTransport.
+func (g *port) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	return g.WriteTo(b, a.Addr)
+}
+
+// DialAddressTimeout implements memberlist.NodeAwareTransport.
+func (g *port) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	return g.DialTimeout(a.Addr, timeout)
 }
 
 // PacketCh implements memberlist.Transport.
@@ -87,9 +122,9 @@ func (g *port) PacketCh() <-chan *memberlist.Packet { return g.packets }
 // StreamCh implements memberlist.Transport.
 func (g *port) StreamCh() <-chan net.Conn { return g.streams }
 
-// DialAddressTimeout implements memberlist.NodeAwareTransport. Answers are filtered too.
-func (g *port) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: timeout}).DialContext(g.ctx, "tcp", a.Addr)
+// DialTimeout implements memberlist.Transport. Answers are filtered too.
+func (g *port) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+	c, err := (&net.Dialer{Timeout: timeout}).DialContext(g.ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
@@ -100,10 +135,10 @@ func (g *port) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (
 // Shutdown implements memberlist.Transport. It may be called twice.
 func (g *port) Shutdown() error {
 	g.hangUp()
-	err := g.NetTransport.Shutdown() // it waits until the filter has received the last data
-	g.stop()
-	g.filters.Wait()
-	return err
+	g.tcp.Close()
+	g.udp.Close()
+	g.receiving.Wait()
+	return nil
 }
 
 // A stream is a connection whose Read fails if the other end sends a wrong version or too much.

@@ -16,7 +16,8 @@ import (
 )
 
 // BenchmarkGrowth shows what a site notices as it grows, with round trips of 20 ms between all relays. For each step it logs the
-// time, and the processor time of all agents. "make growth" runs it.
+// time, and what the step costs for each relay. If that cost stays the same, the work grows as the number of relays.
+// "make growth" runs it.
 func BenchmarkGrowth(b *testing.B) {
 	for _, relays := range []int{25, 50, 100} {
 		b.Run(fmt.Sprint(relays), func(b *testing.B) { grow(b, relays) })
@@ -40,11 +41,13 @@ func grow(b *testing.B, relays int) {
 		f.must(err)
 		return s
 	}
+	var names []string
+	costs := map[string]cost{}
 	step := func(name string, do func()) {
-		began, before := time.Now(), processorTime(nodes)
+		began, processor, sent := time.Now(), processorTime(nodes), sentBytes(nodes)
 		do()
-		took, used := time.Since(began), processorTime(nodes)-before
-		b.Logf("%-28s %6.2f s, processor %6.2f s, term %d", name, took.Seconds(), used.Seconds(), status().Term)
+		names = append(names, name)
+		costs[name] = cost{time.Since(began).Seconds(), (processorTime(nodes) - processor).Seconds(), sentBytes(nodes) - sent}
 		f.await("all are alive", nodes, whole(relays))
 	}
 	step("forming", func() {
@@ -53,8 +56,8 @@ func grow(b *testing.B, relays int) {
 		}
 		f.await("all are ready", nodes)
 	})
-	step("the next 20 s", func() { time.Sleep(20 * time.Second) })
-	step("10 s without work", func() { time.Sleep(10 * time.Second) })
+	step("the next 40 s", func() { time.Sleep(40 * time.Second) })
+	step(idleStep, func() { time.Sleep(10 * time.Second) })
 	admin := nodes[4].admin(time.Minute)
 	applied := func(s ops.Status) bool { return s.AppliedIndex >= admin.Index() }
 	step("import of 100,000 lines", func() {
@@ -86,6 +89,36 @@ func grow(b *testing.B, relays int) {
 		f.must(admin.Put(ctx, "t", []byte("k"), []byte("2"), false))
 		f.await("all have the write", nodes, applied)
 	})
+	for _, name := range names {
+		c := costs[name]
+		if name != idleStep {
+			c = c.beyond(costs[idleStep])
+		}
+		b.Logf("%-29s %5.1f s; a relay: %4.0f ms of processor, %5.0f kB", name, c.seconds, 1e3*c.processor/float64(relays),
+			c.bytes/1e3/float64(relays))
+	}
+}
+
+const idleStep = "10 s without work"
+
+// A cost is how long a step took, and what all relays have used: seconds of processor time, and bytes in the network.
+type cost struct{ seconds, processor, bytes float64 }
+
+// beyond returns c without what idle relays use in the same time.
+func (c cost) beyond(idle cost) cost {
+	share := c.seconds / idle.seconds
+	return cost{c.seconds, c.processor - share*idle.processor, c.bytes - share*idle.bytes}
+}
+
+// sentBytes returns what the hosts of the nodes have sent.
+func sentBytes(nodes []*node) (sum float64) {
+	for _, n := range nodes {
+		devices, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", n.running().cmd.Process.Pid))
+		_, counters, _ := strings.Cut(string(devices), "tun0:")
+		sent, _ := strconv.ParseFloat(strings.Fields(counters)[8], 64)
+		sum += sent
+	}
+	return sum
 }
 
 // processorTime returns what the running agents have used, and all ended children of this process.

@@ -1,0 +1,69 @@
+package cluster_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+)
+
+// A countedConn counts its writes.
+type countedConn struct {
+	net.Conn
+	writes *atomic.Int64
+}
+
+func (c countedConn) Write(b []byte) (int, error) {
+	c.writes.Add(1)
+	return c.Conn.Write(b)
+}
+
+// TestNode_LargeCluster ensures that the nonvoters of a large cluster get fewer messages than the voters, and yet every change.
+func TestNode_LargeCluster(t *testing.T) {
+	t.Parallel()
+	var counters sync.Map
+	writesTo := func(address string) *atomic.Int64 {
+		counter, _ := counters.LoadOrStore(address, new(atomic.Int64))
+		return counter.(*atomic.Int64)
+	}
+	edit := func(cfg *cluster.Config) {
+		cfg.Voters, cfg.HeartbeatTimeout = 3, 2*time.Second
+		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			return countedConn{conn, writesTo(address)}, err
+		}
+	}
+	c := clustertest.NewWith(t, 3, edit)
+	for range 7 {
+		c.Add(edit)
+	}
+	for _, n := range c.Nodes {
+		n.WaitReady()
+	}
+	nonvoter := c.Nodes[9]
+	nonvoter.Create("t")
+
+	toVoter, toNonvoter := writesTo(c.Followers()[0].Config.Bind), writesTo(nonvoter.Config.Bind)
+	toVoter.Store(0)
+	toNonvoter.Store(0)
+	c.Eventually("a nonvoter gets at most half as many messages", func() error {
+		if many, few := toVoter.Load(), toNonvoter.Load(); many < 30 || few > many/2 {
+			return fmt.Errorf("%d to a voter, %d to a nonvoter", many, few)
+		}
+		return nil
+	})
+
+	nonvoter.Kill()
+	c.Leader().Kill()
+	c.Nodes[8].Put("t", "k", "v")
+	nonvoter.Start()
+	c.Agree()
+	nonvoter.WaitReady()
+	nonvoter.Want("t", "k", "v")
+}
