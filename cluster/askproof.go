@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 )
 
 // A node that has just started asks the leader for its first proof, which is quicker than to wait for the leader's next request.
-// A leader of version 1.0 proves nothing by itself, so its followers have to ask it again and again.
+// A leader proves nothing by itself if it has version 1.0, or if half of the voters have. Then all nodes ask it again and again.
 
 // untoldAfter is how old the newest proof may become before a node asks the leader.
 const untoldAfter = 2 * time.Second
@@ -18,27 +19,17 @@ func (n *Node) askForProofs() {
 	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
 		if at := n.lookups.view.Load().provedAt(); at > 0 && n.uptime() < at+untoldAfter {
 			sleep(n.ctx, at+untoldAfter-n.uptime())
-		} else if n.peers.count() >= largeCluster && !n.waitForOldLeader() { // a question costs two entries in every log
-			continue
+		} else if n.peers.count() >= largeCluster && !n.peers.hasOldVoter() { // a question costs two entries in every log
+			sleep(n.ctx, statusPause)
 		} else if err := n.askForProof(); err != nil {
 			n.logger.Debug("no proof from the leader", "err", err)
 		}
 	}
 }
 
-// waitForOldLeader returns true if the leader has version 1.0. If the leader is newer, it returns false when that leadership ends.
-func (n *Node) waitForOldLeader() bool {
-	leader, _, leadership := n.raft.leader()
-	var s peerStatus
-	switch err := n.peers.ask(leadership, leader, n.peers.address(leader), askStatus, nil, &s); {
-	case err != nil:
-		sleep(leadership, statusPause)
-	case s.Statement.Run == 0:
-		return true
-	default:
-		<-leadership.Done()
-	}
-	return false
+// hasOldVoter reports whether a voter may have version 1.0.
+func (p *peers) hasOldVoter() bool {
+	return slices.ContainsFunc(p.raft.voters(), func(id string) bool { m, _ := p.members.Member(id); return m.Level <= 1 })
 }
 
 // askForProof reads the clock, has the leader compare the tables with its log, and makes an empty write. Then the tables have

@@ -28,7 +28,7 @@ func (n *Node) newMembers() (*gossip.Members, error) {
 		Library: log.New(gossipWriter{n.logger, n.port.CountStranger}, "", 0),
 		Self: func() gossip.Meta {
 			return gossip.Meta{Address: n.port.Address(), Version: n.cfg.Version, Expect: n.cfg.BootstrapExpect, Formed: n.raft.formed(),
-				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes, Zone: n.cfg.Zone}
+				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes, Zone: n.cfg.Zone, Level: n.cfg.CommandLevel}
 		},
 		Servers: func() []string { return n.peers.servers() },
 		Led:     func() bool { return n.raft.leaderID() != "" },

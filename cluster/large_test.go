@@ -34,6 +34,9 @@ func TestNode_LargeCluster(t *testing.T) {
 	}
 	edit := func(cfg *cluster.Config) {
 		cfg.Voters, cfg.HeartbeatTimeout = 3, 2*time.Second
+		if cfg.Name == "n3" {
+			cfg.CommandLevel = 1 // of version 1.0
+		}
 		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			return countedConn{conn, writesTo(address)}, err
@@ -58,6 +61,11 @@ func TestNode_LargeCluster(t *testing.T) {
 		}
 		return nil
 	})
+
+	// Among voters of version 1.0, a leader makes no proofs.
+	nonvoter.Forget()
+	nonvoter.Suspend(time.Hour)
+	c.Eventually("a nonvoter asks for a proof", func() error { return nonvoter.CheckServing("t") })
 
 	nonvoter.Kill()
 	c.Leader().Kill()
