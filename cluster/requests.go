@@ -39,7 +39,9 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		if told := new(notice); json.Unmarshal(payload, told) == nil {
 			n.disk.setCluster(told.Cluster)
 			n.lookups.setLeaderTime(told.Now)
-			n.lookups.addProof(from, told.Run, told.Proof)
+			if told.Run != 0 {
+				n.lookups.addProof(from, told.Run, told.Proof)
+			}
 		}
 		return json.Marshal(n.peerStatus(from))
 	case askPledge:
