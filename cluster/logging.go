@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.
@@ -31,7 +32,8 @@ type hclogSink struct{ to *slog.Logger }
 func (s hclogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	at := slog.LevelDebug
 	namesPeer := slices.Contains(args, any("peer")) || slices.Contains(args, any("target"))
-	if level >= hclog.Error && !namesPeer && !strings.Contains(name, transportName) {
+	needsSnapshot := msg == "failed to get log" && slices.Contains(args, any(raft.ErrLogNotFound)) // raft then sends one
+	if level >= hclog.Error && !needsSnapshot && !namesPeer && !strings.Contains(name, transportName) {
 		at = slog.LevelError
 	}
 	s.to.Log(context.Background(), at, msg, append([]any{"part", name}, args...)...)
