@@ -2,10 +2,7 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
-	"regexp"
 	"strings"
 	"time"
 
@@ -16,8 +13,6 @@ import (
 
 // findTime is how long postmap may take for one table. The rest of minReadTime is for the reading and its import.
 const findTime = 30 * time.Second
-
-var postmapFailure = regexp.MustCompile(`: (fatal|panic|error): `)
 
 // PostmapFinder returns a Finder that runs postmap. Its errors leave out what postmap says, which may have keys.
 func PostmapFinder(postfix proxy.Postfix) source.Finder {
@@ -30,9 +25,7 @@ func PostmapFinder(postfix proxy.Postfix) source.Finder {
 		table = dict.TrimProxy(table) // only Postfix's own user can reach proxymap
 		// Postfix folds the domain, but not the keys of the table: hence -f.
 		out, said, err := postfix(ctx, "postmap", strings.NewReader(strings.Join(keys, "\n")+"\n"), "-fq", "-", table)
-		var exit *exec.ExitError
-		hasNone := errors.As(err, &exit) && exit.ExitCode() == 1 && len(out) == 0 && !postmapFailure.MatchString(said)
-		if err != nil && !hasNone {
+		if err != nil && (len(out) > 0 || !proxy.FoundNothing(said, err)) {
 			name, _, _ := strings.Cut(table, "{") // the name of an inline table has keys
 			return nil, fmt.Errorf("postmap -q cannot ask %s (%w): try it as the user who reads the source", name, err)
 		}

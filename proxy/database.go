@@ -3,9 +3,7 @@ package proxy
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
-	"os/exec"
 	"strings"
 
 	"postraft/dict"
@@ -45,7 +43,7 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 			if err == nil {
 				return strings.TrimSpace(string(out)), nil
 			}
-			if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || failure.MatchString(said) {
+			if !FoundNothing(said, err) {
 				return "", CommandError("postmap", said, err)
 			}
 		}

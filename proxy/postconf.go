@@ -152,6 +152,12 @@ func Postconf(ctx context.Context, configDir string, args ...string) (map[string
 	return values, nil
 }
 
+// FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
+func FoundNothing(said string, err error) bool {
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	return ok && exit.ExitCode() == 1 && !failure.MatchString(said)
+}
+
 // Postmap looks up a key with postmap(1). The key goes to standard input, so it cannot be taken for an option.
 func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
 	if strings.ContainsAny(key, "\n\x00") {
@@ -159,7 +165,7 @@ func Postmap(ctx context.Context, configDir, table, key string) (value string, f
 	}
 	var out strings.Builder
 	said, err := RunPostfix(ctx, configDir, "postmap", strings.NewReader(key+"\n"), &out, "-q", "-", "--", table)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 && !failure.MatchString(said) {
+	if FoundNothing(said, err) {
 		return "", false, nil
 	} else if err != nil {
 		return "", false, CommandError("postmap", said, err)

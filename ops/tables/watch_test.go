@@ -158,14 +158,16 @@ func TestNode_WatchBusy(t *testing.T) {
 	from := n.Status().AppliedIndex
 	const entries, watches = 10, 20
 	rounds := testkit.Size(250, 1000)
-	go func() {
+	var importing sync.WaitGroup
+	t.Cleanup(importing.Wait)
+	importing.Go(func() {
 		for i := range rounds {
 			if _, err := on(n).Import(t.Context(), "t", tables.ImportOptions{Merge: true},
 				generation(entries, fmt.Sprint(i))); err != nil {
 				return // the test has ended
 			}
 		}
-	}()
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	var watching sync.WaitGroup
