@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // Diverge has this node know its tables to be wrong, as the leader's comparison would.
@@ -38,4 +40,19 @@ func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID())
 func (n *Node) BeginLeave() error {
 	n.survey.leaving.Store(true)
 	return n.removeServer(n.ctx, n.id)
+}
+
+// Receive has this node get a message of a leader, and reports whether raft has accepted it.
+func (n *Node) Receive(m raft.AppendEntriesRequest) bool {
+	m.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	answer := make(chan raft.RPCResponse, 1)
+	n.raft.transport.forward(raft.RPC{Command: &m, RespChan: answer})
+	return (<-answer).Response.(*raft.AppendEntriesResponse).Success
+}
+
+// LastEntry returns the index and the term of the last entry in this node's log.
+func (n *Node) LastEntry() (index, term uint64) {
+	index = n.raft.LastIndex()
+	stamp, _ := n.disk.Log.Stamp(index)
+	return index, stamp.Term
 }

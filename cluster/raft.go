@@ -325,6 +325,9 @@ func (t *transport) sendToRaft(request any) {
 }
 
 func (t *transport) forward(r raft.RPC) {
+	if m, ok := r.Command.(*raft.AppendEntriesRequest); ok {
+		limitCommit(m)
+	}
 	select {
 	case t.requests <- r:
 	case <-t.raft.ctx.Done():

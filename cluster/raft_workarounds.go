@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// This file works around faults of hashicorp/raft. Each workaround can be deleted when the issue that it names is closed.
+// This file works around faults of hashicorp/raft. Each workaround can be deleted when raft has mended the fault.
 
 // maxRPCsInFlight is how many messages to one follower may be unanswered. More than one means pipelining, which can
 // deadlock (issues 611 and 612).
@@ -18,6 +18,13 @@ const maxRPCsInFlight = 1
 // SetHeartbeatHandler implements raft.Transport. It does nothing, which the interface allows. The handler would change
 // raft's term and state from another goroutine than raft's main loop (issue 695).
 func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
+
+// limitCommit lowers the commit index in a received message to the last entry that the message vouches for (raft paper, figure 2,
+// AppendEntries, rule 5). Raft 1.8 lowers it only to the end of the follower's log. It would then apply entries that a former
+// leader has left there, in place of the committed ones.
+func limitCommit(m *raft.AppendEntriesRequest) {
+	m.LeaderCommitIndex = min(m.LeaderCommitIndex, m.PrevLogEntry+uint64(len(m.Entries)))
+}
 
 // maxMessageBytes limits the entries in one message. A message must arrive within the transport's timeout, or raft sends it
 // again from the beginning. 256 KiB arrive in time even at 0.2 Mbit/s. A larger entry is sent alone.
