@@ -18,7 +18,9 @@ func TestNode_CommitsOnlyTheLeadersEntries(t *testing.T) {
 	c.Leader().Kill()
 	n.Receive(raft.AppendEntriesRequest{Term: 100}) // late messages of the killed leader are ignored from here on
 	last, lastTerm := n.LastEntry()
-	entry := func(after, term uint64) *raft.Log { return &raft.Log{Index: last + after, Term: term, Type: raft.LogNoop} }
+	entry := func(after, term uint64) *raft.Log {
+		return &raft.Log{Index: last + after, Term: term, Type: raft.LogNoop}
+	}
 	for _, step := range []struct {
 		name         string
 		term         uint64
