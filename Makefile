@@ -75,10 +75,11 @@ cross:
 run: build
 	@exec bin/postraft dev
 
-# The compiler works while Debian's packages are installed.
+# The compiler works while Debian's packages are installed. The source is checked in the time that the tests leave.
 test:
-	@sh .ci/postfix & $(MAKE) --no-print-directory build vet cross lint; status=$$?; wait $$! && exit $$status
-	@$(MAKE) --no-print-directory -o build unit installation
+	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
+	@nice -n 19 $(MAKE) --no-print-directory vet cross lint & \
+	  $(MAKE) --no-print-directory -o build unit installation; status=$$?; wait $$! && exit $$status
 
 long: postfix build
 	@LONG=1 sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
@@ -94,7 +95,7 @@ lint:
 
 # Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
 unit: build
-	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 4 -timeout 9m ./...
+	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 6 -timeout 9m ./...
 
 # Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build

@@ -70,6 +70,7 @@ func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
 		Name: name, DataDir: filepath.Join(c.t.TempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
 		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: time.Second, // twice the default, as the machine may be busy
+		CheckEvery:       time.Hour,   // else the repair of tables that differ would hide the fault
 		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
 	}}

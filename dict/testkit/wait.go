@@ -27,7 +27,8 @@ func Eventually(t testing.TB, what string, check func() error) {
 		if time.Since(began) > Patience {
 			t.Fatalf("not so after %v: %s: %v", Patience, what, err)
 		}
-		time.Sleep(min(5*time.Millisecond+time.Since(began)/4, 100*time.Millisecond))
+		waited := time.Since(began)
+		time.Sleep(min(5*time.Millisecond+waited/4, 100*time.Millisecond+waited/50))
 	}
 }
 
