@@ -158,20 +158,35 @@ func (l raftLog) GetLog(index uint64, log *raft.Log) error {
 	return endIfClosed(err)
 }
 
-// stable stores raft's term and vote.
+// stable stores raft's term and vote. Raft writes the term of a vote, and then the candidate. After a crash in between, the
+// candidate of an earlier vote would get the new vote, whatever its log lacks. So stable writes the term second.
 type stable struct {
 	raft.StableStore
-	disk *Disk
+	disk     *Disk
+	voteTerm uint64 // held back; only raft's main loop writes
 }
 
+const voteTermKey, voteCandidateKey = "LastVoteTerm", "LastVoteCand" // raft's names
+
 // Set implements raft.StableStore.
-func (s stable) Set(key, value []byte) error {
-	return endIfClosed(s.disk.retry("write term and vote", func() error { return s.StableStore.Set(key, value) }))
+func (s *stable) Set(key, value []byte) error {
+	if err := s.write(func() error { return s.StableStore.Set(key, value) }); err != nil || string(key) != voteCandidateKey {
+		return err
+	}
+	return s.write(func() error { return s.StableStore.SetUint64([]byte(voteTermKey), s.voteTerm) })
 }
 
 // SetUint64 implements raft.StableStore.
-func (s stable) SetUint64(key []byte, value uint64) error {
-	return endIfClosed(s.disk.retry("write term and vote", func() error { return s.StableStore.SetUint64(key, value) }))
+func (s *stable) SetUint64(key []byte, value uint64) error {
+	if string(key) == voteTermKey {
+		s.voteTerm = value
+		return nil
+	}
+	return s.write(func() error { return s.StableStore.SetUint64(key, value) })
+}
+
+func (s *stable) write(do func() error) error {
+	return endIfClosed(s.disk.retry("write term and vote", do))
 }
 
 func endIfClosed(err error) error {

@@ -359,7 +359,7 @@ func TestStores_Interrupt(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		stable{failingStable{}, s.Disk}.SetUint64([]byte("term"), 1)
+		(&stable{StableStore: failingStable{}, disk: s.Disk}).SetUint64([]byte("term"), 1)
 		t.Error("the term was written")
 	}()
 	<-ended

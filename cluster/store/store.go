@@ -61,7 +61,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 		return s, fmt.Errorf("open %s: %w", stablePath, err)
 	}
 	s.closers = append(s.closers, db.Close)
-	s.Stable = stable{db, s.Disk}
+	s.Stable = &stable{StableStore: db, disk: s.Disk}
 	if s.Watermark, err = openWatermark(filepath.Join(dir, "applied")); err != nil {
 		return s, err
 	}
