@@ -56,3 +56,28 @@ func (n *Node) LastEntry() (index, term uint64) {
 	stamp, _ := n.disk.Log.Stamp(index)
 	return index, stamp.Term
 }
+
+// ReceiveSnapshot has this node get its own tables as a leader's snapshot.
+func (n *Node) ReceiveSnapshot(index, term uint64) error {
+	config, snapshots := n.raft.GetConfiguration().Configuration(), raft.NewInmemSnapshotStore()
+	sink, _ := snapshots.Create(1, index, term, config, 1, n.raft.transport)
+	tables, err := n.fsm.Snapshot()
+	if err != nil {
+		return err
+	}
+	if err := tables.Persist(sink); err != nil {
+		return err
+	}
+	meta, content, _ := snapshots.Open(sink.ID())
+	answer := make(chan raft.RPCResponse, 1)
+	n.raft.transport.forward(raft.RPC{RespChan: answer, Reader: content, Command: &raft.InstallSnapshotRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, SnapshotVersion: 1, Size: meta.Size,
+		Term: term, LastLogIndex: index, LastLogTerm: term, Configuration: raft.EncodeConfiguration(config), ConfigurationIndex: 1}})
+	return (<-answer).Error
+}
+
+// Send has this node's raft send a message to another node.
+func (n *Node) Send(to *Node, m *raft.AppendEntriesRequest) error {
+	m.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	return n.raft.transport.AppendEntries(raft.ServerID(to.id), "", m, new(raft.AppendEntriesResponse))
+}

@@ -125,18 +125,11 @@ func (n *Node) start() (err error) {
 }
 
 func (n *Node) newFSM() {
-	var loop snapshotLoop
 	n.fsm = fsm.New(fsm.Options{
 		MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail,
 		OnApplied: func(index uint64) {
 			if err := n.disk.Watermark.Raise(index); err != nil {
 				n.logger.Error("applied index not written", "index", index, "err", err)
-			}
-		},
-		OnRestore: func(uint64) {
-			if err := loop.add(); err != nil {
-				n.events.add(EventSnapshotLoop)
-				n.fail(err)
 			}
 		},
 	})

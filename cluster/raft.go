@@ -309,7 +309,7 @@ func (t *transport) Consumer() <-chan raft.RPC { return t.requests }
 
 // forwardRequests passes the requests of other nodes to raft until the node ends.
 func (t *transport) forwardRequests() {
-	for {
+	for t.raft.ctx.Err() == nil {
 		select {
 		case r := <-t.NetworkTransport.Consumer():
 			t.forward(r)
@@ -324,10 +324,20 @@ func (t *transport) sendToRaft(request any) {
 	t.forward(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
 }
 
+// forward passes a request to raft, by way of the workarounds.
 func (t *transport) forward(r raft.RPC) {
-	if m, ok := r.Command.(*raft.AppendEntriesRequest); ok {
+	switch m := r.Command.(type) {
+	case *raft.InstallSnapshotRequest:
+		t.installSnapshot(r, m.LastLogIndex)
+		return
+	case *raft.AppendEntriesRequest:
 		limitCommit(m)
+		t.skipSnapshotCheck(m)
 	}
+	t.pass(r)
+}
+
+func (t *transport) pass(r raft.RPC) {
 	select {
 	case t.requests <- r:
 	case <-t.raft.ctx.Done():

@@ -19,7 +19,7 @@ const maxRPCsInFlight = 1
 // raft's term and state from another goroutine than raft's main loop (issue 695).
 func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// limitCommit lowers the commit index in a received message to the last entry that the message vouches for (raft paper, figure 2,
+// limitCommit lowers the commit index in a message to the last entry that the message vouches for (raft paper, figure 2,
 // AppendEntries, rule 5). Raft 1.8 lowers it only to the end of the follower's log. It would then apply entries that a former
 // leader has left there, in place of the committed ones.
 func limitCommit(m *raft.AppendEntriesRequest) {
@@ -48,6 +48,10 @@ func truncateEntries(m *raft.AppendEntriesRequest) (keptBytes int) {
 // would wait that long for new entries.
 func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
+	limitCommit(args)                      // for followers of version 1.0
+	if t.raft.CurrentTerm() != args.Term { // a new leader may have changed the log while raft made the message
+		return raft.ErrLeadershipLost
+	}
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		*resp = raft.AppendEntriesResponse{}
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
@@ -70,24 +74,32 @@ func isHeartbeat(m *raft.AppendEntriesRequest) bool {
 	return m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
 }
 
-// This many restored snapshots within snapshotLoopTime are a loop.
-const (
-	snapshotLoopCount = 4
-	snapshotLoopTime  = 2 * time.Minute
-)
-
-// A snapshotLoop notices when raft sends this node one snapshot after the other without end. That can happen if the end of
-// the node's log conflicts with the leader's (issue 697). A restart ends it.
-type snapshotLoop struct{ restored []time.Time } // when the latest snapshots were restored
-
-// add is called when a snapshot was restored. It returns an ErrRestart if that is a loop.
-func (l *snapshotLoop) add() error {
-	l.restored = append(l.restored, time.Now())
-	l.restored = l.restored[max(0, len(l.restored)-snapshotLoopCount):]
-	if len(l.restored) < snapshotLoopCount || time.Since(l.restored[0]) > snapshotLoopTime {
-		return nil
+// skipSnapshotCheck lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the
+// log, unless that is empty. After a lost answer it would reject the repeated message, and get the snapshot again and again.
+func (t *transport) skipSnapshotCheck(m *raft.AppendEntriesRequest) {
+	if _, inLog := t.raft.disk.Log.Stamp(m.PrevLogEntry); inLog || m.PrevLogEntry == 0 {
+		return
 	}
-	return fmt.Errorf("%d snapshots were sent within %v: %w", snapshotLoopCount, snapshotLoopTime, ErrRestart)
+	s := t.raft.Stats()
+	if s["last_snapshot_index"] == fmt.Sprint(m.PrevLogEntry) && s["last_snapshot_term"] == fmt.Sprint(m.PrevLogTerm) {
+		m.PrevLogEntry = 0
+	}
+}
+
+// installSnapshot passes a snapshot to raft, and waits for the answer. Raft deletes the log, but remembers where the log ended.
+// If that is after the snapshot, raft would need one snapshot after the other (issue 697). A restart prevents that.
+func (t *transport) installSnapshot(r raft.RPC, index uint64) {
+	answered := make(chan raft.RPCResponse, 1)
+	t.pass(raft.RPC{Command: r.Command, Reader: r.Reader, RespChan: answered})
+	select {
+	case a := <-answered:
+		r.RespChan <- a
+		if done, ok := a.Response.(*raft.InstallSnapshotResponse); ok && done.Success && t.raft.LastIndex() > index {
+			t.raft.events.add(EventSnapshotLoop)
+			t.raft.fail(fmt.Errorf("a snapshot has replaced a longer log: %w", ErrRestart))
+		}
+	case <-t.raft.ctx.Done():
+	}
 }
 
 // stuckTransferAfter is how long a leadership transfer may refuse writes before it counts as stuck.

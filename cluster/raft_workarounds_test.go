@@ -1,10 +1,13 @@
 package cluster_test
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster"
 	"postraft/cluster/clustertest"
 )
 
@@ -37,5 +40,49 @@ func TestNode_CommitsOnlyTheLeadersEntries(t *testing.T) {
 		if got := n.Status().CommitIndex; !accepted || got != step.want {
 			t.Errorf("%s: accepted %v, commit index %d, want %d", step.name, accepted, got, step.want)
 		}
+	}
+}
+
+// TestNode_AfterSnapshot ensures that a node needs no snapshot twice.
+func TestNode_AfterSnapshot(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 2)
+	n := c.Followers()[0]
+	c.Leader().Kill()
+	receiveTwice := func(snapshot, term uint64) {
+		t.Helper()
+		m := raft.AppendEntriesRequest{Term: term, PrevLogEntry: snapshot, PrevLogTerm: term}
+		for i := range uint64(5) {
+			m.Entries = append(m.Entries, &raft.Log{Index: snapshot + 1 + i, Term: term, Type: raft.LogNoop})
+		}
+		if first, again := n.Receive(m), n.Receive(m); !first || !again {
+			t.Errorf("entries after snapshot %d accepted: %v; after a lost answer: %v", snapshot, first, again)
+		}
+	}
+	if err := n.ReceiveSnapshot(1000, 100); err != nil {
+		t.Fatal(err)
+	}
+	receiveTwice(1000, 100)
+
+	if err := n.ReceiveSnapshot(1002, 200); err != nil { // it conflicts with the end of the log
+		t.Fatal(err)
+	}
+	c.Eventually("the node asks for a restart", func() error {
+		if !errors.Is(n.Err(), cluster.ErrRestart) {
+			return fmt.Errorf("error %v", n.Err())
+		}
+		return nil
+	})
+	n.Start()
+	receiveTwice(1002, 200)
+}
+
+// TestNode_SendsOnlySafeMessages ensures that a leader cannot mislead a follower that trusts raft's messages.
+func TestNode_SendsOnlySafeMessages(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 2)
+	m := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 2}
+	if err := c.Nodes[0].Send(c.Nodes[1].Node, m); !errors.Is(err, raft.ErrLeadershipLost) || m.LeaderCommitIndex != 1 {
+		t.Errorf("a message of a former term: commit index %d, error %v", m.LeaderCommitIndex, err)
 	}
 }

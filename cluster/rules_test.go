@@ -174,22 +174,6 @@ func TestGuard_Transfer(t *testing.T) {
 	}
 }
 
-// TestGuard_SnapshotLoop ensures that a node to which one snapshot after the other is sent starts again.
-func TestGuard_SnapshotLoop(t *testing.T) {
-	var loop snapshotLoop
-	for i := range snapshotLoopCount + 2 {
-		loop.restored = append(loop.restored, time.Now().Add(-time.Hour+time.Duration(i)*snapshotLoopTime))
-	}
-	for range snapshotLoopCount - 1 {
-		if err := loop.add(); err != nil {
-			t.Fatalf("some snapshots: %v", err)
-		}
-	}
-	if err := loop.add(); !errors.Is(err, ErrRestart) {
-		t.Errorf("a loop: %v", err)
-	}
-}
-
 // TestServerHealth_AnswersNow ensures that a server counts as there until it has not answered for a while.
 func TestServerHealth_AnswersNow(t *testing.T) {
 	var s serverHealth

@@ -162,7 +162,7 @@ const (
 	EventDiskSlow       = "disk_slow"       // leadership was transferred because of slow writes
 	EventDiskStuck      = "disk_stuck"      // a write took so long that the node stopped leading
 	EventTransferStuck  = "transfer_stuck"  // the node was restarted because a leadership transfer did not end
-	EventSnapshotLoop   = "snapshot_loop"   // this node received one snapshot after the other
+	EventSnapshotLoop   = "snapshot_loop"   // the node was restarted, as it would have needed one snapshot after the other
 	EventDigestMismatch = "digest_mismatch" // the tables of a node differed from the majority's at the same index
 	EventHealed         = "healed"          // this node discarded its tables, to get them from the cluster again
 	EventVoterReplaced  = "voter_replaced"  // a dead voter was demoted after another one was promoted

@@ -14,7 +14,6 @@ import (
 type Options struct {
 	OnApplied func(index uint64) // the State of this index is now visible to readers
 	OnFatal   func(error)        // this node cannot apply any more entries
-	OnRestore func(index uint64) // a snapshot from raft was restored; index is that of the snapshot
 
 	// MaxTableBytes limits the history: it shrinks when it and the tables together take more memory. Counted as by
 	// State.Size; 0 means no limit.

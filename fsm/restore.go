@@ -46,9 +46,6 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	if f.opts.OnApplied != nil {
 		f.opts.OnApplied(f.State().Index)
 	}
-	if f.opts.OnRestore != nil {
-		f.opts.OnRestore(s.Index)
-	}
 	return nil
 }
 
