@@ -328,7 +328,7 @@ func (t *transport) sendToRaft(request any) {
 func (t *transport) forward(r raft.RPC) {
 	switch m := r.Command.(type) {
 	case *raft.InstallSnapshotRequest:
-		t.installSnapshot(r, m.LastLogIndex)
+		t.installSnapshot(r, m)
 		return
 	case *raft.AppendEntriesRequest:
 		limitCommit(m)

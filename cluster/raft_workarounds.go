@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"time"
 
@@ -77,24 +78,41 @@ func isHeartbeat(m *raft.AppendEntriesRequest) bool {
 // skipSnapshotCheck lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the
 // log, unless that is empty. After a lost answer it would reject the repeated message, and get the snapshot again and again.
 func (t *transport) skipSnapshotCheck(m *raft.AppendEntriesRequest) {
-	if _, inLog := t.raft.disk.Log.Stamp(m.PrevLogEntry); inLog || m.PrevLogEntry == 0 {
-		return
-	}
-	s := t.raft.Stats()
-	if s["last_snapshot_index"] == fmt.Sprint(m.PrevLogEntry) && s["last_snapshot_term"] == fmt.Sprint(m.PrevLogTerm) {
+	_, inLog := t.raft.disk.Log.Stamp(m.PrevLogEntry)
+	if !inLog && m.PrevLogEntry > 0 && t.raft.snapshotEndsWith(m.PrevLogEntry, m.PrevLogTerm) {
 		m.PrevLogEntry = 0
 	}
 }
 
+func (r *raftNode) snapshotEndsWith(index, term uint64) bool {
+	s := r.Stats()
+	return s["last_snapshot_index"] == fmt.Sprint(index) && s["last_snapshot_term"] == fmt.Sprint(term)
+}
+
+// isNeedless reports whether this node has all entries of the present leader's snapshot already. Raft would install that snapshot
+// and delete the entries after it, against figure 13, rule 6 of the raft paper.
+func (r *raftNode) isNeedless(m *raft.InstallSnapshotRequest) bool {
+	has := r.snapshotEndsWith(m.LastLogIndex, m.LastLogTerm)
+	if stamp, inLog := r.disk.Log.Stamp(m.LastLogIndex); inLog { // after a crash, a conflicting log can stand beside the snapshot
+		has = stamp.Term == m.LastLogTerm
+	}
+	return has && m.Term == r.CurrentTerm()
+}
+
 // installSnapshot passes a snapshot to raft, and waits for the answer. Raft deletes the log, but remembers where the log ended.
 // If that is after the snapshot, raft would need one snapshot after the other (issue 697). A restart prevents that.
-func (t *transport) installSnapshot(r raft.RPC, index uint64) {
+func (t *transport) installSnapshot(r raft.RPC, m *raft.InstallSnapshotRequest) {
+	if t.raft.isNeedless(m) {
+		_, err := io.Copy(io.Discard, r.Reader)
+		r.Respond(&raft.InstallSnapshotResponse{Term: m.Term, Success: true}, err)
+		return
+	}
 	answered := make(chan raft.RPCResponse, 1)
 	t.pass(raft.RPC{Command: r.Command, Reader: r.Reader, RespChan: answered})
 	select {
 	case a := <-answered:
 		r.RespChan <- a
-		if done, ok := a.Response.(*raft.InstallSnapshotResponse); ok && done.Success && t.raft.LastIndex() > index {
+		if done, ok := a.Response.(*raft.InstallSnapshotResponse); ok && done.Success && t.raft.LastIndex() > m.LastLogIndex {
 			t.raft.events.add(EventSnapshotLoop)
 			t.raft.fail(fmt.Errorf("a snapshot has replaced a longer log: %w", ErrRestart))
 		}

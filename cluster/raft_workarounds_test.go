@@ -63,6 +63,12 @@ func TestNode_AfterSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	receiveTwice(1000, 100)
+	for _, late := range []uint64{1000, 1003} {
+		err := n.ReceiveSnapshot(late, 100)
+		if index, term := n.LastEntry(); err != nil || index != 1005 || term != 100 {
+			t.Fatalf("after the late snapshot %d, the log ends with entry %d of term %d: %v", late, index, term, err)
+		}
+	}
 
 	if err := n.ReceiveSnapshot(1002, 200); err != nil { // it conflicts with the end of the log
 		t.Fatal(err)
