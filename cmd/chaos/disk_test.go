@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
 )
 
 const slowSync = 300 * time.Millisecond
@@ -72,6 +74,8 @@ func (d *disk) mount() error {
 		if err != nil {
 			return fmt.Errorf("mount %s: %w", d.dir, err)
 		}
+		// An agent must not inherit /dev/fuse: after an interrupted run, it would wait for its disk for ever.
+		unix.CloseRange(3, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC) // Linux before 5.11 cannot do that
 		return nil
 	})
 }
