@@ -95,7 +95,7 @@ lint:
 
 # Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
 unit: build
-	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 6 -timeout 9m ./...
+	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 4 -timeout 9m ./...
 
 # Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build

@@ -145,7 +145,7 @@ func TestAPI_SlowDownload(t *testing.T) {
 func TestClient_SlowUpload(t *testing.T) {
 	t.Parallel()
 	c := serve(t, newNode(t, nil), nil).WithTimeout(time.Second)
-	result, err := c.Import(t.Context(), "t", tables.ImportOptions{DryRun: true}, func(yield func(key, value []byte) bool) {
+	result, err := c.Import(t.Context(), "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
 		large := bytes.Repeat([]byte("x"), 100_000) // so that each entry is sent at once
 		for i := range byte(30) {
 			time.Sleep((time.Second + replyMargin) / 25)

@@ -25,7 +25,7 @@ func blockPort(t *testing.T, host, port string) {
 // removed.
 func TestFirewall_Gossip(t *testing.T) {
 	t.Parallel()
-	for role, blocked := range testkit.Size(map[string]int{"leader": 0}, map[string]int{"leader": 0, "follower": 2}) {
+	for role, blocked := range map[string]int{"leader": 0, "follower": 2} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
 			ownHosts(t)

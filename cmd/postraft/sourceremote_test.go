@@ -66,10 +66,10 @@ func TestSource_OtherCluster(t *testing.T) {
 	}
 	change := func(what string) time.Duration {
 		t.Helper()
-		value := fmt.Sprint(time.Now().UnixNano())
+		began := time.Now()
+		value := fmt.Sprint(began.UnixNano())
 		site.ok("put", "users", "new@b.example", value)
 		site.ok("put", "users", "new@a.example", value)
-		began := time.Now()
 		has("users", "new@a.example", value)
 		has("part", "new@a.example", value)
 		t.Log(what, time.Since(began))

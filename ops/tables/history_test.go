@@ -48,7 +48,7 @@ func TestNode_UndoWrongImport(t *testing.T) {
 	for i := range 2 { // changes of single entries
 		for j := range 25 {
 			if _, err := on(n).Import(patient(t), "busy", tables.ImportOptions{Merge: true},
-				generation(testkit.Size(200, 2000), fmt.Sprint(i, j))); err != nil {
+				generation(2000, fmt.Sprint(i, j))); err != nil {
 				t.Fatal(err)
 			}
 		}
