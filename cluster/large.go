@@ -70,7 +70,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 
 // The entries of an import go to a few followers at a time. Sent to all at once, they would fill the leader's uplink, and delay
 // its heartbeats until it loses the leadership. Voters wait for their turn too: else the others would fall behind, and defer mail.
-// These values spare an uplink of 32 Mbit/s or more.
+// An uplink of less than 32 Mbit/s is filled even so.
 const (
 	bulkBytes = 32 << 10 // of the entries in such a message
 	bulkTurns = 8

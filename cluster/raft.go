@@ -332,7 +332,7 @@ func (t *transport) forward(r raft.RPC) {
 		return
 	case *raft.AppendEntriesRequest:
 		limitCommit(m)
-		t.skipSnapshotCheck(m)
+		t.acceptAfterSnapshot(m)
 	}
 	t.pass(r)
 }

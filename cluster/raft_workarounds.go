@@ -75,9 +75,9 @@ func isHeartbeat(m *raft.AppendEntriesRequest) bool {
 	return m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
 }
 
-// skipSnapshotCheck lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the
+// acceptAfterSnapshot lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the
 // log, unless that is empty. After a lost answer it would reject the repeated message, and get the snapshot again and again.
-func (t *transport) skipSnapshotCheck(m *raft.AppendEntriesRequest) {
+func (t *transport) acceptAfterSnapshot(m *raft.AppendEntriesRequest) {
 	_, inLog := t.raft.disk.Log.Stamp(m.PrevLogEntry)
 	if !inLog && m.PrevLogEntry > 0 && t.raft.snapshotEndsWith(m.PrevLogEntry, m.PrevLogTerm) {
 		m.PrevLogEntry = 0
@@ -89,9 +89,9 @@ func (r *raftNode) snapshotEndsWith(index, term uint64) bool {
 	return s["last_snapshot_index"] == fmt.Sprint(index) && s["last_snapshot_term"] == fmt.Sprint(term)
 }
 
-// isNeedless reports whether this node has all entries of the present leader's snapshot already. Raft would install that snapshot
+// hasEntriesOf reports whether this node has all entries of the present leader's snapshot already. Raft would install that snapshot
 // and delete the entries after it, against figure 13, rule 6 of the raft paper.
-func (r *raftNode) isNeedless(m *raft.InstallSnapshotRequest) bool {
+func (r *raftNode) hasEntriesOf(m *raft.InstallSnapshotRequest) bool {
 	has := r.snapshotEndsWith(m.LastLogIndex, m.LastLogTerm)
 	if stamp, inLog := r.disk.Log.Stamp(m.LastLogIndex); inLog { // after a crash, a conflicting log can stand beside the snapshot
 		has = stamp.Term == m.LastLogTerm
@@ -102,7 +102,7 @@ func (r *raftNode) isNeedless(m *raft.InstallSnapshotRequest) bool {
 // installSnapshot passes a snapshot to raft, and waits for the answer. Raft deletes the log, but remembers where the log ended.
 // If that is after the snapshot, raft would need one snapshot after the other (issue 697). A restart prevents that.
 func (t *transport) installSnapshot(r raft.RPC, m *raft.InstallSnapshotRequest) {
-	if t.raft.isNeedless(m) {
+	if t.raft.hasEntriesOf(m) {
 		_, err := io.Copy(io.Discard, r.Reader)
 		r.Respond(&raft.InstallSnapshotResponse{Term: m.Term, Success: true}, err)
 		return

@@ -118,7 +118,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
 		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(), Cluster: *n.disk.cluster.Load(),
 	}
-	if s.Uptime > 2*gossipSettles { // before that, the list has every server, and the leader ignores it
+	if s.Uptime > 2*gossipSettles { // the leader ignores the list of a younger node
 		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)
 	}
 	if n.leader.Load() != nil {

@@ -49,7 +49,8 @@ func decode(b []byte, index uint64, log *raft.Log) error {
 	if _, err := binary.Decode(b, binary.LittleEndian, &h); err != nil || h.Sum != checksum(b[4:]) || h.Index != index {
 		return fmt.Errorf("%w: its checksum does not fit", ErrDamaged)
 	}
-	*log = raft.Log{Index: h.Index, Term: h.Term, Type: h.Type, Data: b[headerSize:], AppendedAt: time.Unix(h.Seconds, int64(h.Nanoseconds))}
+	*log = raft.Log{Index: h.Index, Term: h.Term, Type: h.Type, Data: b[headerSize:],
+		AppendedAt: time.Unix(h.Seconds, int64(h.Nanoseconds))}
 	return nil
 }
 
