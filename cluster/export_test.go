@@ -78,6 +78,6 @@ func (n *Node) ReceiveSnapshot(index, term uint64) error {
 
 // Send has this node's raft send a message to another node.
 func (n *Node) Send(to *Node, m *raft.AppendEntriesRequest) error {
-	m.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	m.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.port.Address())}
 	return n.raft.transport.AppendEntries(raft.ServerID(to.id), "", m, new(raft.AppendEntriesResponse))
 }

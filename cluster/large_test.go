@@ -9,8 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 )
 
 // A countedConn counts its writes.
@@ -25,6 +28,7 @@ func (c countedConn) Write(b []byte) (int, error) {
 }
 
 // TestNode_LargeCluster ensures that the nonvoters of a large cluster get fewer messages than the voters, and yet every change.
+// New members that catch up do not wait for each other's pauses.
 func TestNode_LargeCluster(t *testing.T) {
 	t.Parallel()
 	var counters sync.Map
@@ -60,6 +64,24 @@ func TestNode_LargeCluster(t *testing.T) {
 			return fmt.Errorf("%d to a voter, %d to a nonvoter", many, few)
 		}
 		return nil
+	})
+
+	// Many new members need the admissions before their own. The log has the first entry already, so raft ignores the data.
+	leader := c.Leader()
+	testkit.Promptly(t, "sending earlier admissions", testkit.Busy*time.Second, func() time.Duration {
+		began := time.Now()
+		var sending sync.WaitGroup
+		for range 160 {
+			sending.Go(func() {
+				admissions := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: make([]byte, 32<<10)}
+				m := &raft.AppendEntriesRequest{Term: leader.Status().Term, Entries: []*raft.Log{admissions}}
+				if err := leader.Send(nonvoter.Node, m); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		sending.Wait()
+		return time.Since(began)
 	})
 
 	// Among voters of version 1.0, a leader makes no proofs.

@@ -88,7 +88,7 @@ func (l *leader) takeIdleServers() map[string]*serverHealth {
 	before := len(l.health)
 	maps.DeleteFunc(l.health, func(id string, _ *serverHealth) bool { return !slices.Contains(ids, id) })
 	if len(l.health) < before {
-		l.raft.transport.forgetServers()
+		l.raft.transport.CloseStreams() // raft would keep its idle connections to a removed server for ever
 	}
 	idle := map[string]*serverHealth{}
 	for _, id := range ids {

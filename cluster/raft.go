@@ -182,6 +182,12 @@ func (r *raftNode) server(id string) (server raft.Server, ok bool) {
 	return raft.Server{}, false
 }
 
+// isVoter reports whether a server votes in the newest configuration.
+func (r *raftNode) isVoter(id string) bool {
+	s, ok := r.server(id)
+	return ok && s.Suffrage == raft.Voter
+}
+
 // voters returns the ids of the voters in the newest configuration, sorted.
 func (r *raftNode) voters() []string {
 	var ids []string
@@ -290,10 +296,9 @@ func (r *raftNode) notifyCommitted(at position) {
 // of raft are in raft_workarounds.go.
 type transport struct {
 	*raft.NetworkTransport
-	raft      *raftNode
-	requests  chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
-	exchanges sync.Map      // the exchange of each stream, see large.go
-	turns     chan struct{} // see takeTurn
+	raft     *raftNode
+	requests chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
+	turns    chan struct{} // has an element for each large message under way; see bulkTurns
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {
