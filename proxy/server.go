@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"container/list"
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -115,44 +114,25 @@ func New(cfg Config) *Server {
 	return s
 }
 
-// acceptRetry is the pause after a connection could not be accepted.
-const acceptRetry = 100 * time.Millisecond
+// roomPause is how long a new connection waits before it looks for room among the clients again.
+const roomPause = 100 * time.Millisecond
 
 // Serve accepts connections on ln until ctx ends. Then it answers the requests that were already sent, closes all
 // connections and ln, and returns nil.
 func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error {
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	defer ln.Close()
-	stop := context.AfterFunc(ctx, func() { ln.Close() })
-	defer stop()
-	for {
-		nc, err := ln.Accept()
-		switch {
-		case ctx.Err() != nil:
-			if err == nil {
-				nc.Close()
-			}
-			return nil
-		case errors.Is(err, net.ErrClosed):
-			return err
-		case err != nil: // probably no free descriptor
-			s.clients.closeOne()
-			s.cfg.Logger.Warn("cannot accept a connection", "service", svc.Name, "err", err)
-			pause(ctx)
-			continue
-		}
+	return throttle.Accept(ctx, ln, func(nc net.Conn) {
 		c := newConn(s, svc, nc)
 		for !s.clients.add(c) && ctx.Err() == nil { // the limit is reached and no connection waits for its client
-			pause(ctx)
+			select {
+			case <-time.After(roomPause):
+			case <-ctx.Done():
+			}
 		}
 		serving.Go(func() { c.serve(ctx) })
-	}
-}
-
-func pause(ctx context.Context) {
-	select {
-	case <-time.After(acceptRetry):
-	case <-ctx.Done():
-	}
+	}, func(err error) {
+		s.clients.closeOne()
+		s.cfg.Logger.Warn("cannot accept a connection", "service", svc.Name, "err", err)
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"postraft/cluster/peer"
+	"postraft/dict/throttle"
 )
 
 const (
@@ -73,22 +74,15 @@ func (g *port) receivePackets() {
 }
 
 func (g *port) acceptStreams() {
-	for limiter := peer.NewLimiter(maxStreams); g.ctx.Err() == nil; {
-		c, err := g.tcp.Accept()
-		if err != nil { // most likely the process has too many open files, which package peer logs
-			select {
-			case <-time.After(time.Second):
-			case <-g.ctx.Done():
-			}
-			continue
-		}
+	limiter := peer.NewLimiter(maxStreams)
+	throttle.Accept(g.ctx, g.tcp, func(c net.Conn) {
 		s := &stream{Conn: c, leave: limiter.Enter(c)}
 		select {
 		case g.streams <- s:
 		default:
 			s.Close()
 		}
-	}
+	}, func(error) {}) // package peer logs that descriptors are lacking
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
@@ -134,8 +128,8 @@ func (g *port) DialTimeout(address string, timeout time.Duration) (net.Conn, err
 
 // Shutdown implements memberlist.Transport. It may be called twice.
 func (g *port) Shutdown() error {
-	g.hangUp()
 	g.tcp.Close()
+	g.hangUp()
 	g.udp.Close()
 	g.receiving.Wait()
 	return nil

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
+	"postraft/dict/throttle"
 )
 
 // ALPN names of the protocols on the port, with their versions.
@@ -101,21 +102,8 @@ func (p *Port) Address() string {
 // Serve accepts connections in the background, and answers requests with handle. It must be called only once.
 func (p *Port) Serve(handle Handler) {
 	p.tasks.Go(func() {
-		for p.ctx.Err() == nil {
-			c, err := p.ln.Accept()
-			if err == nil {
-				p.tasks.Go(func() { p.admit(c, handle) })
-				continue
-			}
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			p.cfg.Logger.Warn("accept failed", "err", err) // most likely the process has too many open files
-			select {
-			case <-time.After(time.Second):
-			case <-p.ctx.Done():
-			}
-		}
+		throttle.Accept(p.ctx, p.ln, func(c net.Conn) { p.tasks.Go(func() { p.admit(c, handle) }) },
+			func(err error) { p.cfg.Logger.Warn("accept failed", "err", err) })
 	})
 }
 

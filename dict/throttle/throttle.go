@@ -1,4 +1,5 @@
-// Package throttle drops repeated warnings, so that no fault and no client floods the log.
+// Package throttle keeps a lasting fault from flooding the log or taking the processor: it drops repeated warnings, and pauses
+// when a connection cannot be accepted.
 package throttle
 
 import (

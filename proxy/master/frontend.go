@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"postraft/dict/throttle"
 )
 
 // maxMainCfAge is the age at which the main.cf settings that a front end has sent may be out of date.
@@ -58,34 +60,15 @@ func (f *FrontEnds) Run(ctx context.Context, ln net.Listener) error {
 	f.mu.Unlock()
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	defer ln.Close()
-	defer context.AfterFunc(ctx, func() { ln.Close() })()
-	for {
-		conn, err := ln.Accept()
-		switch {
-		case ctx.Err() != nil:
-			if err == nil {
-				conn.Close()
-			}
-			return nil
-		case errors.Is(err, net.ErrClosed):
-			return err
-		case err != nil: // probably no free descriptor
-			f.Logger.Warn("cannot accept a front end", "err", err)
-			select {
-			case <-ctx.Done():
-			case <-time.After(heartbeatInterval):
-			}
-			continue
-		}
+	return throttle.Accept(ctx, ln, func(conn net.Conn) {
 		front := &FrontEnd{link: link{conn: conn.(*net.UnixConn)}, connected: time.Now(), gone: make(chan struct{}),
 			stockConns: make(chan stockConn, 1)}
 		if err := front.checkRoot(); err != nil { // checked before the next Accept, so that other users hold one descriptor at most
 			front.refuse(err)
-			continue
+			return
 		}
 		serving.Go(func() { f.handle(ctx, front) })
-	}
+	}, func(err error) { f.Logger.Warn("cannot accept a front end", "err", err) })
 }
 
 // Close ends all links. The front ends end with them.
