@@ -88,9 +88,7 @@ func TestNode_EndsBesideFrozenPeer(t *testing.T) {
 		t.Fatal("the frozen peer was not asked")
 	}
 	began := time.Now()
-	if err := n.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	n.Close()
 	if took := time.Since(began); took > testkit.Busy*4*time.Second {
 		t.Errorf("it took %v", took)
 	}

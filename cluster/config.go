@@ -21,8 +21,8 @@ type Config struct {
 
 	Bind      string // ADDR:PORT for raft and for requests of other nodes; port 0 chooses a free one
 	Gossip    string // ADDR:PORT for memberlist, TCP and UDP; port 0 chooses a free one
-	Advertise string // name or address by which other nodes reach Bind; empty is the host of Bind
-	GossipIP  net.IP // by which other nodes reach Gossip; nil is Advertise
+	Advertise string // name or address by which other nodes reach Bind
+	GossipIP  net.IP // by which other nodes reach Gossip
 
 	Join            []string // gossip addresses, see gossip.Resolve; tried until there is a leader
 	BootstrapExpect int      // form a cluster once this many nodes see each other; 0: never form one
@@ -92,12 +92,6 @@ var ErrRestart = errors.New("node has to start again")
 func (c *Config) setDefaults() error {
 	if c.Name == "" || len(c.Name) > 64 || dict.CheckTableName(c.Name) != nil {
 		return fmt.Errorf("node name %q: want 1 to 64 of A-Z a-z 0-9 . _ -: %w", c.Name, dict.ErrConfig)
-	}
-	if c.Advertise == "" {
-		c.Advertise, _, _ = net.SplitHostPort(c.Bind)
-	}
-	if c.GossipIP == nil {
-		c.GossipIP = net.ParseIP(c.Advertise)
 	}
 	if c.GossipIP == nil || c.GossipIP.IsUnspecified() {
 		return fmt.Errorf("other nodes cannot reach %q: %w", c.Advertise, dict.ErrConfig)

@@ -75,30 +75,28 @@ func (d *disk) explain(failure string, h store.Health) error {
 	return nil
 }
 
-// watch counts and logs when this node can no longer write. It stops the node if damaged data was found. It returns when the
-// node ends.
+// watch counts and logs when this node can no longer write. It returns when the node ends.
 func (d *disk) watch() {
-	for failing := false; ; {
-		select {
-		case <-time.After(d.cfg.leaderLease() / 4):
-		case err := <-d.Disk.Damaged():
-			d.fail(repairAdvice(err))
-			return
-		case <-d.ctx.Done():
-			return
-		}
+	for failing := false; d.ctx.Err() == nil; sleep(d.ctx, d.cfg.leaderLease()/4) {
 		err := d.err()
-		if err != nil && !failing {
-			if d.Disk.Health().Failing != nil { // package store has logged it
-				d.events.add(EventDiskFailing)
-			} else {
-				d.events.add(EventDiskStuck)
-				d.logger.Error("disk hangs: this node neither leads nor stands for election until it works again", "err", err)
-			}
-		} else if err == nil && failing {
+		switch {
+		case failing == (err != nil): // no change
+		case err == nil:
 			d.logger.Info("this node can write again")
+		case d.Disk.Health().Failing != nil: // package store has logged it
+			d.events.add(EventDiskFailing)
+		default:
+			d.events.add(EventDiskStuck)
+			d.logger.Error("disk hangs: this node neither leads nor stands for election until it works again", "err", err)
 		}
 		failing = err != nil
+	}
+}
+
+// raiseWatermark notes that an entry is applied.
+func (d *disk) raiseWatermark(index uint64) {
+	if err := d.Watermark.Raise(index); err != nil {
+		d.logger.Error("applied index not written", "index", index, "err", err)
 	}
 }
 

@@ -139,16 +139,7 @@ func TestNode_CloseOnBrokenDisk(t *testing.T) {
 	if err := n.TryPut("t", "k", "v", time.Second); err == nil {
 		t.Fatal("written")
 	}
-	closed := make(chan error, 1)
-	go func() { closed <- n.Close(context.Background()) }()
-	select {
-	case err := <-closed:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(testkit.Patience):
-		t.Fatal("the node does not end")
-	}
+	ends(t, n)
 }
 
 // TestNode_SlowDisk ensures that a leader whose disk hangs, or is slower than its lease, does not keep the lead.

@@ -21,9 +21,9 @@ import (
 // nodes form one (formCluster).
 
 // newMembers returns the gossip of this node, which is not started yet.
-func (n *Node) newMembers() (*gossip.Members, error) {
+func (n *Node) newMembers() *gossip.Members {
 	return gossip.New(gossip.Config{
-		ID: n.id, Bind: n.cfg.Gossip, Advertise: n.cfg.GossipIP, Keys: n.identity.GossipKeys(), Join: n.cfg.Join,
+		ID: n.id, Bind: n.cfg.Gossip, Advertise: n.cfg.GossipIP, Join: n.cfg.Join,
 		KnownFile: n.disk.dir.Path(store.KnownMembers), Logger: n.logger,
 		Library: log.New(gossipWriter{n.logger, n.port.CountStranger}, "", 0),
 		Self: func() gossip.Meta {

@@ -14,13 +14,14 @@ import (
 // connections are closed only if the secret or CA that they were opened with was removed. Make one change at a time.
 type Keys struct {
 	*nodeBase
-	identity *trust.Identity
-	members  *gossip.Members
-	port     *peer.Port
+	identity  *trust.Identity
+	members   *gossip.Members
+	port      *peer.Port
+	transport *transport
 }
 
 // Keys returns the keys of the node.
-func (n *Node) Keys() Keys { return Keys{n.nodeBase, n.identity, n.members, n.port} }
+func (n *Node) Keys() Keys { return Keys{n.nodeBase, n.identity, n.members, n.port, n.raft.transport} }
 
 // Secrets returns the secrets. The caller must not change them.
 func (k Keys) Secrets() trust.Secrets { return k.identity.Secrets() }
@@ -31,7 +32,7 @@ func (k Keys) SetSecrets(secrets trust.Secrets) error {
 	if err := k.identity.SetSecrets(secrets); err != nil {
 		return err
 	}
-	if closed := k.port.Distrust(); !slices.Equal(before, secrets) {
+	if closed := k.distrust(); !slices.Equal(before, secrets) {
 		k.logger.Info("keys changed", "uses", secrets.Fingerprints()[0], "accepts", secrets, "connections_closed", closed)
 	}
 	return k.members.SetKeys(k.identity.GossipKeys())
@@ -42,8 +43,16 @@ func (k Keys) ReloadCertificates() error {
 	if err := k.identity.Reload(); err != nil {
 		return fmt.Errorf("read certificates again: %w", err)
 	}
-	k.port.Distrust()
+	k.distrust()
 	return nil
+}
+
+// distrust closes the connections whose secret or CA was removed, and returns their number.
+func (k Keys) distrust() (closed int) {
+	if closed = k.port.Distrust(); closed > 0 {
+		k.transport.CloseStreams() // raft does not check an idle connection before it uses it again
+	}
+	return closed
 }
 
 // watchCertificate warns once a day while the operator's certificate is about to expire, until the node ends.

@@ -68,19 +68,15 @@ func Open(cfg Config) (*Node, error) {
 	p.report.Store(&report{AllWatched: cfg.WatchedFiles})
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	n := &Node{nodeBase: p, done: make(chan struct{})}
-	if err := n.start(); err != nil {
-		n.cancel(ErrClosed)
-		n.shutdown()
+	err := n.start()
+	context.AfterFunc(n.ctx, n.shutdown) // Close waits for it
+	if err != nil {
+		n.Close()
 		if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrBadSnapshot) {
 			err = repairAdvice(err)
 		}
 		return nil, fmt.Errorf("start node %s: %w", cfg.Name, err)
 	}
-	go func() { // Close waits for it
-		defer close(n.done)
-		<-n.ctx.Done()
-		n.shutdown()
-	}()
 	return n, nil
 }
 
@@ -90,7 +86,7 @@ func (n *Node) start() (err error) {
 	}
 	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
 	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
-	n.newFSM()
+	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.raiseWatermark})
 	if err := n.disk.replay(n.fsm); err != nil {
 		return err
 	}
@@ -98,16 +94,13 @@ func (n *Node) start() (err error) {
 		Dial: n.cfg.Dial}); err != nil {
 		return err
 	}
-	if n.members, err = n.newMembers(); err != nil {
-		return err
-	}
 	n.connectParts()
 	if err := n.raft.start(); err != nil {
 		return err
 	}
 	n.port.Serve(n.serveRequest)
-	if err := n.members.Start(); err != nil {
-		return err
+	if err := n.members.Start(n.identity.GossipKeys()); err != nil {
+		return fmt.Errorf("start gossip on %s: %w", n.cfg.Gossip, err)
 	}
 	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
 	rand.Read(sender.batchID.Session[:])
@@ -124,19 +117,9 @@ func (n *Node) start() (err error) {
 	return nil
 }
 
-func (n *Node) newFSM() {
-	n.fsm = fsm.New(fsm.Options{
-		MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail,
-		OnApplied: func(index uint64) {
-			if err := n.disk.Watermark.Raise(index); err != nil {
-				n.logger.Error("applied index not written", "index", index, "err", err)
-			}
-		},
-	})
-}
-
 // connectParts makes the parts of the node that use each other.
 func (n *Node) connectParts() {
+	n.members = n.newMembers()
 	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
 	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
@@ -187,26 +170,16 @@ func (n *Node) Err() error {
 	return nil
 }
 
-// Close stops the node. The node remains a member of the cluster. A leader transfers its leadership first. Close returns
-// when everything has ended, within a few seconds.
-func (n *Node) Close(ctx context.Context) error {
-	if n.ctx.Err() == nil && n.raft.leads() && len(n.raft.voters()) > 1 {
-		if err := n.peers.transferLeadership(ctx, ""); err != nil {
-			n.logger.Warn("leadership not handed over", "err", err)
-		}
-	}
-	n.Kill()
-	return nil
-}
-
-// Kill stops the node without a leadership transfer, for tests. It still finishes writes that have begun.
-func (n *Node) Kill() {
+// Close stops the node, which remains a member of the cluster. Close returns when everything has ended, within a few seconds.
+// A leader should call TransferLeader first.
+func (n *Node) Close() {
 	n.cancel(ErrClosed)
 	<-n.done
 }
 
 // shutdown stops everything that start has started, in reverse order.
 func (n *Node) shutdown() {
+	defer close(n.done)
 	var err error
 	if n.members != nil {
 		err = n.members.Close()

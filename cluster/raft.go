@@ -45,7 +45,7 @@ type raftNode struct {
 }
 
 // start starts raft. The other fields must be set before.
-func (r *raftNode) start() error {
+func (r *raftNode) start() (err error) {
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = raft.ServerID(r.id), raftLogger(r.logger)
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.cfg.HeartbeatTimeout, r.cfg.HeartbeatTimeout, r.cfg.leaderLease()
@@ -56,8 +56,8 @@ func (r *raftNode) start() error {
 	c.NoSnapshotRestoreOnStart = true // replay has restored it
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
-	var err error
-	if r.Raft, err = raft.NewRaft(c, r.fsm, r.disk.Log.ForRaft(), r.disk.Stable, r.disk.Snapshots, r.transport); err != nil {
+	log := r.disk.Log.ForRaft(func(damage error) { r.fail(repairAdvice(damage)) })
+	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.disk.Snapshots, r.transport); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {

@@ -183,9 +183,10 @@ func TestLog_Restarts(t *testing.T) {
 	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.Logger = logger })
 	c.Leader().Create("t")
 	for i, n := range c.Nodes {
-		if err := n.Close(t.Context()); err != nil {
-			t.Fatal(err)
+		if n == c.Leader() {
+			c.Eventually("another node leads", func() error { return n.TransferLeader(t.Context(), "") })
 		}
+		n.Close()
 		n.Start()
 		n.Put("t", fmt.Sprint("closed", i), "v")
 		n.Kill()

@@ -32,7 +32,7 @@ type wiretap struct {
 func newWiretap(t testing.TB, cfg *cluster.Config) *wiretap {
 	t.Helper()
 	tap := &wiretap{t: t, streams: map[string][][]byte{}}
-	cfg.Advertise = "127.0.0.2"
+	cfg.Advertise, cfg.GossipIP = "127.0.0.2", net.IPv4(127, 0, 0, 2)
 	for _, target := range []string{cfg.Bind, cfg.Gossip} {
 		_, port, err := net.SplitHostPort(target)
 		if err != nil {

@@ -199,7 +199,7 @@ func TestClient_Errors(t *testing.T) {
 	wants("put to a missing table", c.Put(t.Context(), "none", []byte("a"), []byte("1"), false), NoTable, "none")
 	wants("bad table name", c.Put(t.Context(), "bad/name", nil, nil, false), BadData, "bad/name")
 	wants("NUL in a key", c.Put(t.Context(), "t", []byte("a\x00b"), nil, false), BadData, "")
-	n.Kill()
+	n.Close()
 	wants("put to a node that has ended", c.Put(t.Context(), "t", []byte("a"), []byte("1"), false), Retry, "; nothing was changed")
 }
 

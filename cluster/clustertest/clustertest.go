@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -71,7 +72,7 @@ func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
 		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: time.Second, // twice the default, as the machine may be busy
 		CheckEvery:       time.Hour,   // else the repair of tables that differ would hide the fault
-		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
+		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t), Advertise: "127.0.0.1", GossipIP: net.IPv4(127, 0, 0, 1),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
 	}}
 	for _, other := range c.Nodes {
@@ -97,7 +98,7 @@ func (n *Node) Start() {
 // Kill ends the node without a leadership transfer. It may have ended already.
 func (n *Node) Kill() {
 	if n.Node != nil {
-		n.Node.Kill()
+		n.Close()
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log"
 	"log/slog"
 	"maps"
@@ -58,7 +57,6 @@ type Config struct {
 	ID        string
 	Bind      string   // HOST:PORT; port 0 chooses one
 	Advertise net.IP   // address at which other members reach this one's gossip
-	Keys      [][]byte // encryption keys; the first one is used for sending
 	Join      []string // see Resolve; contacted again and again while this member is alone or has no leader
 	KnownFile string   // keeps the addresses of the other members for the next start
 
@@ -76,7 +74,7 @@ type Config struct {
 // Members are the members of the cluster that gossip knows. The methods may be called from any goroutine.
 type Members struct {
 	cfg     Config
-	keyring *memberlist.Keyring
+	keyring *memberlist.Keyring    // set by Start
 	list    *memberlist.Memberlist // set by Start
 	port    *port                  // set by Start
 	address string                 // set by Start
@@ -89,29 +87,20 @@ type Members struct {
 }
 
 // New returns Members that know no other member until Start is called.
-func New(cfg Config) (*Members, error) {
-	keyring, err := memberlist.NewKeyring(cfg.Keys, cfg.Keys[0])
-	if err != nil {
-		return nil, fmt.Errorf("make gossip keyring: %w", err)
-	}
-	return &Members{cfg: cfg, keyring: keyring, changes: make(chan struct{}, 1), seen: map[string]Member{}}, nil
+func New(cfg Config) *Members {
+	return &Members{cfg: cfg, changes: make(chan struct{}, 1), seen: map[string]Member{}}
 }
 
-// Start opens the gossip port and starts memberlist. The caller must call Close.
-func (m *Members) Start() error {
-	bind, err := net.ResolveTCPAddr("tcp", m.cfg.Bind)
-	if err != nil {
-		return fmt.Errorf("gossip address %q: %w", m.cfg.Bind, err)
+// Start opens the gossip port and starts memberlist with these keys, see SetKeys. The caller must call Close.
+func (m *Members) Start(keys [][]byte) (err error) {
+	if m.keyring, err = memberlist.NewKeyring(keys, keys[0]); err != nil {
+		return err
 	}
-	if bind.IP == nil {
-		bind.IP = net.IPv4zero
-	}
-	transport, err := listen(bind)
-	if err != nil {
-		return fmt.Errorf("start gossip on %s: %w", m.cfg.Bind, err)
+	if m.port, err = listen(m.cfg.Bind); err != nil {
+		return err
 	}
 	c := memberlist.DefaultLANConfig()
-	c.Transport, c.BindAddr, c.BindPort = transport, bind.IP.String(), transport.tcp.Addr().(*net.TCPAddr).Port
+	c.Transport, c.BindPort = m.port, m.port.tcp.Addr().(*net.TCPAddr).Port
 	c.AdvertiseAddr, c.AdvertisePort = m.cfg.Advertise.String(), c.BindPort
 	c.Name, c.Keyring = m.cfg.ID, m.keyring
 	c.Delegate, c.Events, c.Conflict = delegate{m}, delegate{m}, delegate{m}
@@ -119,10 +108,9 @@ func (m *Members) Start() error {
 	c.Logger, c.LogOutput = m.cfg.Library, nil
 	c.DeadNodeReclaimTime, c.GossipToTheDeadTime, c.TCPTimeout = 10*time.Second, time.Minute, joinTimeout
 	if m.list, err = memberlist.Create(c); err != nil {
-		transport.Shutdown()
-		return fmt.Errorf("start gossip on %s: %w", m.cfg.Bind, err)
+		return errors.Join(err, m.port.Shutdown())
 	}
-	m.port, m.address = transport, m.list.LocalNode().Address()
+	m.address = m.list.LocalNode().Address()
 	return nil
 }
 

@@ -20,8 +20,8 @@ import (
 // start starts the member id, which keeps what it knows in dir, until the test ends or stop is called.
 func start(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) (m *gossip.Members, stop func()) {
 	t.Helper()
-	m, err := gossip.New(gossip.Config{
-		ID: id, Bind: testkit.FreePort(t), Advertise: net.IPv4(127, 0, 0, 1), Keys: [][]byte{make([]byte, 32)}, Join: join,
+	m = gossip.New(gossip.Config{
+		ID: id, Bind: testkit.FreePort(t), Advertise: net.IPv4(127, 0, 0, 1), Join: join,
 		KnownFile: filepath.Join(dir, id),
 		Self:      func() gossip.Meta { return gossip.Meta{Address: id + ":1", Expect: int(expect.Load())} },
 		Servers:   func() []string { return []string{"a", "b"} },
@@ -31,10 +31,7 @@ func start(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) (
 		Conflict:  func(string, string) {},
 		Logger:    slog.New(slog.DiscardHandler), Library: log.New(io.Discard, "", 0),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Start(); err != nil {
+	if err := m.Start([][]byte{make([]byte, 32)}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

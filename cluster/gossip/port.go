@@ -33,7 +33,7 @@ const (
 //     port limits both.
 //   - Memberlist allocates 64 KiB for each packet. In a large cluster, that keeps the garbage collector busy.
 type port struct {
-	tcp       *net.TCPListener
+	tcp       net.Listener
 	udp       *net.UDPConn
 	packets   chan *memberlist.Packet
 	streams   chan net.Conn
@@ -42,12 +42,13 @@ type port struct {
 	hangUp    func()          // closes the connections that this member has opened
 }
 
-func listen(at *net.TCPAddr) (*port, error) {
-	tcp, err := net.ListenTCP("tcp", at)
+// listen opens the same port for TCP and UDP.
+func listen(bind string) (*port, error) {
+	tcp, err := net.Listen("tcp", bind)
 	if err != nil {
 		return nil, err
 	}
-	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: at.IP, Zone: at.Zone, Port: tcp.Addr().(*net.TCPAddr).Port})
+	udp, err := net.ListenUDP("udp", (*net.UDPAddr)(tcp.Addr().(*net.TCPAddr)))
 	if err != nil {
 		tcp.Close()
 		return nil, err
@@ -98,16 +99,6 @@ func (g *port) WriteTo(b []byte, address string) (time.Time, error) {
 		_, err = g.udp.WriteTo(b, to)
 	}
 	return time.Now(), err
-}
-
-// WriteToAddress implements memberlist.NodeAwareTransport.
-func (g *port) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	return g.WriteTo(b, a.Addr)
-}
-
-// DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (g *port) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	return g.DialTimeout(a.Addr, timeout)
 }
 
 // PacketCh implements memberlist.Transport.

@@ -258,26 +258,19 @@ func TestPort_AskSlowly(t *testing.T) {
 	}
 }
 
-// TestPort_Distrust ensures that a secret which is taken away ends the connections that rest on it, and costs no request: of
-// this package's own, nor of raft.
+// TestPort_Distrust ensures that a secret which is taken away ends the connections that rest on it, and costs no request.
 func TestPort_Distrust(t *testing.T) {
 	before, after := trust.NewSecret(), trust.NewSecret()
 	b := open(t, "b/1", echo, before, after)
 	a := open(t, "a/1", echo, before, after)
-	accepted := make(chan net.Conn, 2)
-	go func() {
-		for range 2 {
-			if c, err := b.RaftStream().Accept(); err == nil {
-				accepted <- c
-			}
-		}
-	}()
 	c, err := a.RaftStream().Dial(raft.ServerAddress(b.address), 5*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	<-accepted
+	if _, err := b.RaftStream().Accept(); err != nil {
+		t.Fatal(err)
+	}
 	ask := func() {
 		t.Helper()
 		if _, err := a.Ask(t.Context(), b.address, 0, nil); err != nil {
@@ -295,14 +288,8 @@ func TestPort_Distrust(t *testing.T) {
 	}
 	b.Distrust()
 	ask()
-	if err := c.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Write([]byte("x")); err != nil {
-		t.Error(err)
-	}
-	if n, err := (<-accepted).Read(make([]byte, 1)); n != 1 {
-		t.Error(err)
+	if _, err := c.Write([]byte("x")); err == nil {
+		t.Error("raft's connection is still open")
 	}
 }
 

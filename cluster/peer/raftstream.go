@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"net"
 	"time"
 
@@ -40,33 +39,5 @@ func (a addr) String() string { return string(a) }
 func (s raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.port.ctx, timeout)
 	defer cancel()
-	c, err := s.port.dial(ctx, string(address), raftProtocol)
-	if err != nil {
-		return nil, err
-	}
-	return &raftConn{c, string(address)}, nil
-}
-
-// A raftConn is a connection on which this node's raft sends requests. Raft keeps idle connections and does not check them
-// before it uses them again. If Distrust has closed one, the next request on it would fail, perhaps a leadership transfer.
-// So a raftConn connects again.
-type raftConn struct {
-	*conn
-	address string
-}
-
-// SetDeadline implements net.Conn. Raft calls it before each request, and only then.
-func (c *raftConn) SetDeadline(t time.Time) error {
-	err := c.conn.SetDeadline(t)
-	if !errors.Is(err, net.ErrClosed) {
-		return err
-	}
-	ctx, cancel := context.WithDeadline(c.port.ctx, t)
-	defer cancel()
-	next, err := c.port.dial(ctx, c.address, raftProtocol)
-	if err != nil {
-		return err
-	}
-	c.conn = next
-	return next.SetDeadline(t)
+	return s.port.dial(ctx, string(address), raftProtocol)
 }

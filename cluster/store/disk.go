@@ -33,8 +33,6 @@ type Disk struct {
 	ctx    context.Context // ended by Stores.Interrupt
 	cancel context.CancelFunc
 
-	damaged chan error // see Damaged
-
 	mu     sync.Mutex              // guards the fields below
 	health Health                  // as of the latest finished write
 	slowAt time.Time               // when the slowest write ended
@@ -51,7 +49,7 @@ type Health struct {
 }
 
 func newDisk(dir string, logger *slog.Logger) *Disk {
-	d := &Disk{dir: dir, logger: logger, busy: map[*time.Time]struct{}{}, damaged: make(chan error, 1)}
+	d := &Disk{dir: dir, logger: logger, busy: map[*time.Time]struct{}{}}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
 }
@@ -69,9 +67,6 @@ func (d *Disk) Health() Health {
 	}
 	return h
 }
-
-// Damaged returns a channel that sends the first ErrDamaged that was found.
-func (d *Disk) Damaged() <-chan error { return d.damaged }
 
 // retry calls write until it no longer fails because of the disk. It returns other errors at once. If the stores are closed
 // meanwhile, it returns errClosed.
@@ -136,10 +131,13 @@ func advice(err error) string {
 // Raft ends the process if a store returns an error. So the stores in this file wait instead: while the disk fails, and, if data
 // is damaged, until the stores are closed. If they are closed, they end the calling goroutine, which is one of raft's own.
 
-// ForRaft returns the log for use by raft. It reports damage to Disk.Damaged.
-func (l *Log) ForRaft() raft.LogStore { return raftLog{l} }
+// ForRaft returns the log for use by raft. It calls onDamage with each ErrDamaged that it finds.
+func (l *Log) ForRaft(onDamage func(error)) raft.LogStore { return raftLog{l, onDamage} }
 
-type raftLog struct{ *Log }
+type raftLog struct {
+	*Log
+	onDamage func(error)
+}
 
 // GetLog implements raft.LogStore.
 func (l raftLog) GetLog(index uint64, log *raft.Log) error {
@@ -148,10 +146,7 @@ func (l raftLog) GetLog(index uint64, log *raft.Log) error {
 		err = l.disk.retry("read log", func() error { return l.Log.GetLog(index, log) })
 	}
 	if errors.Is(err, ErrDamaged) {
-		select {
-		case l.disk.damaged <- err:
-		default: // it is not the first one
-		}
+		l.onDamage(err)
 		<-l.disk.ctx.Done()
 		err = errClosed
 	}

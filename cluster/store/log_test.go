@@ -277,8 +277,11 @@ func TestLog_Damaged(t *testing.T) {
 	if err := s.Log.GetLog(50, new(raft.Log)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("read: %v", err)
 	}
-	go s.Log.ForRaft().GetLog(50, new(raft.Log)) // does not return: raft would end the process
-	<-s.Disk.Damaged()
+	damaged := make(chan error)
+	go s.Log.ForRaft(func(err error) { damaged <- err }).GetLog(50, new(raft.Log)) // does not return: raft would end the process
+	if err := <-damaged; !errors.Is(err, ErrDamaged) {
+		t.Errorf("read by raft: %v", err)
+	}
 	s.Close()
 
 	s = openSmall(t, dir, nil)

@@ -328,7 +328,7 @@ func (g *agent) stop(stopServing func(), leave bool) {
 		if leave {
 			g.leaveCluster()
 		}
-		closing := time.AfterFunc(time.Second, func() { withTimeout(time.Second, g.node.Close) }) // ends writes that wait for a leader
+		closing := time.AfterFunc(time.Second, g.node.Close) // ends writes that wait for a leader
 		g.tasks.Wait()
 		closing.Stop()
 		g.close()
@@ -359,7 +359,7 @@ func (g *agent) close() {
 		withTimeout(time.Second, g.admin.Shutdown)
 	}
 	if g.node.Node != nil {
-		withTimeout(3*time.Second, g.node.Close)
+		g.node.Close()
 	}
 	if g.frontEnds != nil {
 		g.frontEnds.Close() // last, because then the front ends look for the next agent

@@ -140,7 +140,7 @@ func TestOrder_LogTellsNothing(t *testing.T) {
 	if Order(t.Context(), n.Node, Reload, "")[0].Refused == "" {
 		t.Error("a bad file was taken over")
 	}
-	c.Leader().Node.Close(t.Context())
+	c.Leader().Close()
 	c.Leader()
 	for _, n := range c.Nodes {
 		if info, err := os.Stat(n.Config.DataDir); err != nil || info.Mode().Perm() != 0o750 {
