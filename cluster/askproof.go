@@ -53,21 +53,22 @@ func (n *Node) askForProof() error {
 	return err
 }
 
-// serveApplied answers askApplied. It returns the reason for which the asking node has to discard its tables, or "".
-func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) (reason string, err error) {
+// serveApplied answers askApplied. It returns nil only if the tables of the asking node fit this leader's log.
+func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) error {
 	var applied position
 	if err := json.Unmarshal(payload, &applied); err != nil {
-		return "", fmt.Errorf("%w: malformed position", ErrRefused)
+		return fmt.Errorf("%w: malformed position", ErrRefused)
 	}
 	if err := n.Barrier(ctx); err != nil { // without it, this node might only believe that it leads
-		return "", err
+		return err
 	}
 	leader := n.leader.Load()
 	if leader == nil {
-		return "", errNotLeader
+		return errNotLeader
 	}
-	if n.raft.logHas(applied) {
-		return "", nil
+	if !n.raft.logHas(applied) {
+		leader.replaceTables(ctx, from, applied.Index)
+		return errWrongTables
 	}
-	return leader.rejectTables(ctx, from, applied.Index)
+	return nil
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/fsm"
 )
 
@@ -15,22 +13,11 @@ import (
 // to discard them.
 func (l *leader) repairTables(ctx context.Context) {
 	found := map[string][]fsm.Checkpoint{} // nothing of a server that does not answer
-	for id, a := range askAll[[]fsm.Checkpoint](ctx, l.peers, l.peers.servers(), askCheckpoints, nil) {
+	for id, a := range askAll[[]fsm.Checkpoint](ctx, l.peers, l.raft.serverIDs(), askCheckpoints, nil) {
 		found[id] = slices.Compact(a.value)
 	}
 	for id, index := range findWrongTables(found, l.raft.voters()) {
 		l.replaceTables(ctx, id, index)
-	}
-}
-
-// replaceTables tells a server to discard its tables, which are wrong as of an index.
-func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
-	reason, err := l.rejectTables(ctx, id, index)
-	if err == nil {
-		err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)
-	}
-	if err != nil {
-		l.logger.Error("server keeps its wrong tables until the next check", "member", nameOf(id), "err", err)
 	}
 }
 
@@ -59,23 +46,29 @@ func findWrongTables(found map[string][]fsm.Checkpoint, voters []string) map[str
 	return wrong
 }
 
-// rejectTables is called when the tables of a server are wrong as of an index. It returns the reason for which the server
-// has to discard them. The server then comes back as a new one, which replaces the old one (clusterView.admit).
+// replaceTables tells a server to discard its tables, which are wrong as of an index. The server then comes back as a new one,
+// which replaces the old one (clusterView.admit).
 //
 // The server is demoted first, so that the other voters are a quorum without it. A leader with wrong tables transfers its
 // leadership; the next leader does the rest.
-func (l *leader) rejectTables(ctx context.Context, id string, index uint64) (reason string, err error) {
-	reason = fmt.Sprintf("tables of %s differ from those of the majority at index %d", nameOf(id), index)
+func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
+	reason := fmt.Sprintf("tables of %s differ from those of the majority at index %d", nameOf(id), index)
 	l.events.add(EventDigestMismatch)
 	l.setWrongTables(id, reason)
 	l.logger.Error("tables differ", "member", nameOf(id), "id", id, "index", index)
 	if id == l.id {
 		l.lookups.setWrong()
 		l.handOver(ctx, "own tables are wrong")
-		return "", errNotLeader
+		return
 	}
-	if server, ok := l.raft.server(id); ok && server.Suffrage == raft.Voter {
-		err = l.raft.await(ctx, l.raft.DemoteVoter(server.ID, 0, enqueueTimeout))
+	var err error
+	if l.raft.isVoter(id) {
+		err = l.reconfigure(ctx, change{kind: demote, id: id, why: "its tables are wrong"})
 	}
-	return reason, err
+	if err == nil {
+		err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)
+	}
+	if err != nil {
+		l.logger.Error("server keeps its wrong tables until the next check", "member", nameOf(id), "err", err)
+	}
 }

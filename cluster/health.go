@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"postraft/cluster/peer"
@@ -24,16 +26,13 @@ type serverHealth struct {
 	wrongTables string // how its tables differ from the majority's, empty if they do not; it must not vote with them
 }
 
-// age returns the time since t, 0 if t is zero.
-func age(t time.Time) time.Duration {
-	if t.IsZero() {
-		return 0
-	}
-	return time.Since(t)
+// isHealthyFor reports whether the server has been healthy for this time.
+func (s serverHealth) isHealthyFor(d time.Duration) bool {
+	return !s.healthySince.IsZero() && time.Since(s.healthySince) >= d
 }
 
 // isSteady reports whether the server has been healthy for so long that gossip must have found it.
-func (s serverHealth) isSteady() bool { return age(s.healthySince) > 2*gossipSettles }
+func (s serverHealth) isSteady() bool { return s.isHealthyFor(2 * gossipSettles) }
 
 // silentAfter is how long a server must not answer to count as silent.
 const silentAfter = 2 * time.Second
@@ -100,7 +99,7 @@ func (l *leader) setWrongTables(id, how string) {
 // if a server is alive but has not reported its level yet. A server that is away and has never reported is ignored: if it
 // does not support the command, it stops with a clear error when it comes back.
 func (l *leader) checkSupport(level int) error {
-	for _, id := range l.peers.servers() {
+	for _, id := range l.raft.serverIDs() {
 		s := l.healthOf(id)
 		_, alive := l.peers.members.Member(id)
 		switch {
@@ -134,20 +133,15 @@ type report struct {
 // publishFaults replaces the faults by those that the leader has found in this round. It shows and logs those that have
 // lasted for faultAfter.
 func (l *leader) publishFaults(found map[string]string) {
-	since, shown := map[string]time.Time{}, map[string]string{}
-	for id, text := range found {
-		since[id] = cmp.Or(l.faultySince[id], time.Now())
-		if time.Since(since[id]) < faultAfter {
-			continue
-		}
-		shown[id] = text
+	r := &report{Faults: map[string]string{}, Silent: map[string]time.Duration{}}
+	l.faulty.set(slices.Collect(maps.Keys(found)))
+	for _, id := range l.faulty.longerThan(faultAfter) {
+		r.Faults[id] = found[id]
 		if _, known := l.report.Load().Faults[id]; !known {
-			l.logger.Warn("a member has a fault", "member", nameOf(id), "fault", text)
+			l.logger.Warn("a member has a fault", "member", nameOf(id), "fault", found[id])
 		}
 	}
-	l.faultySince = since
-	r := &report{Faults: shown, Silent: map[string]time.Duration{}}
-	for _, id := range l.peers.servers() {
+	for _, id := range l.raft.serverIDs() {
 		s := l.healthOf(id)
 		r.AllWatched = append(r.AllWatched, s.status.Watched...)
 		if s.answersNow() {
@@ -159,18 +153,45 @@ func (l *leader) publishFaults(found map[string]string) {
 	l.report.Store(r)
 }
 
+// isSilent reports whether a request to a server would only wait for its timeout.
+func (l *leader) isSilent(id string) bool { return l.report.Load().Silent[id] >= silentAfter }
+
+// A lasting is a set of ids that knows how long each has been in it without a break. Its methods may be called from any goroutine.
+type lasting struct {
+	mu    sync.Mutex
+	since map[string]time.Time // guarded by mu
+}
+
+// set replaces the ids.
+func (l *lasting) set(ids []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	since := map[string]time.Time{}
+	for _, id := range ids {
+		since[id] = cmp.Or(l.since[id], time.Now())
+	}
+	l.since = since
+}
+
+// longerThan returns the ids that have been in the set for this time, sorted.
+func (l *lasting) longerThan(d time.Duration) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.since)), func(id string) bool { return time.Since(l.since[id]) < d })
+}
+
 // serverFaults returns what is wrong with the servers as of the latest round. It leaves out those that gossip calls failed,
 // because each node sees that without the leader.
 func (l *leader) serverFaults() map[string]string {
 	found := map[string]string{}
-	steady := slices.DeleteFunc(l.peers.servers(), func(id string) bool { return !l.healthOf(id).isSteady() })
+	steady := slices.DeleteFunc(l.raft.serverIDs(), func(id string) bool { return !l.healthOf(id).isSteady() })
 	unheard := map[string]int{} // by how many steady servers
 	for _, id := range steady {
 		for _, other := range l.healthOf(id).status.Unheard {
 			unheard[other]++
 		}
 	}
-	for _, id := range l.peers.servers() {
+	for _, id := range l.raft.serverIDs() {
 		s := l.healthOf(id)
 		m, alive := l.peers.members.Member(id)
 		switch {

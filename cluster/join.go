@@ -30,12 +30,12 @@ func (n *Node) newMembers() *gossip.Members {
 			return gossip.Meta{Address: n.port.Address(), Version: n.cfg.Version, Expect: n.cfg.BootstrapExpect, Formed: n.raft.formed(),
 				Nonvoter: n.cfg.Nonvoter, MaxBytes: n.cfg.MaxTableBytes, Zone: n.cfg.Zone, Level: n.cfg.CommandLevel}
 		},
-		Servers: func() []string { return n.peers.servers() },
+		Servers: func() []string { return n.raft.serverIDs() },
 		Led:     func() bool { return n.raft.leaderID() != "" },
 		Answers: func(id string) bool { return slices.Contains(n.report.Load().Answering, id) },
 		Changed: func(what, id string) {
-			_, isServer := n.raft.server(id)
-			if what == gossip.Gone && isServer && n.raft.leaderID() != "" { // without a leader, this node may be the one that is cut off
+			// Without a leader, this node may be the one that is cut off.
+			if what == gossip.Gone && n.raft.isServer(id) && n.raft.leaderID() != "" {
 				n.logger.Warn("member does not answer; if it will not come back, run: postraft remove "+nameOf(id), "member", nameOf(id))
 				return
 			}

@@ -29,7 +29,7 @@ type leader struct {
 	peers        *peers
 	lookups      *lookupGuard
 	term         uint64
-	faultySince  map[string]time.Time     // when each fault of the latest round was found first, by member id
+	faulty       lasting                  // ids of the members with a fault
 	silentBefore map[string]time.Duration // report.Silent of the former leader
 
 	mu     sync.Mutex
@@ -38,18 +38,12 @@ type leader struct {
 
 // leadWhenElected does the work of a leader each time this node is elected, until the node ends.
 func (n *Node) leadWhenElected() {
-	for leads := false; n.ctx.Err() == nil; {
-		ctx, cancel := context.WithCancel(n.ctx)
-		var work sync.WaitGroup
-		if leads {
-			work.Go(func() { n.lead(ctx) })
+	for n.ctx.Err() == nil {
+		leader, _, leadership := n.raft.leader()
+		if leader == n.id {
+			n.lead(leadership)
 		}
-		select {
-		case leads = <-n.raft.LeaderCh(): // it may skip a value: if it says true again, the leadership was lost and won back
-		case <-n.ctx.Done():
-		}
-		cancel()
-		work.Wait()
+		<-leadership.Done()
 	}
 }
 
@@ -118,23 +112,10 @@ func (l *leader) run(ctx context.Context) {
 	}
 }
 
-// handOver transfers the leadership to another voter.
-func (l *leader) handOver(ctx context.Context, why string) {
-	l.logger.Warn("leadership is handed over", "reason", why)
-	if err := l.peers.transferLeadership(ctx, ""); err != nil {
-		l.logger.Warn("leadership not handed over", "err", err)
-	}
-}
-
 // isUnreachable reports whether a majority of the voters gets no answer from this leader, because of a firewall perhaps.
 // Raft does not notice that: it sends its messages from the leader to the others.
 func (l *leader) isUnreachable() bool {
-	voters := l.raft.voters()
-	content := slices.DeleteFunc(slices.Clone(voters), func(id string) bool {
-		s := l.healthOf(id)
-		return s.err == nil && s.status.LeaderSilent
-	})
-	return len(voters)-len(content) > len(voters)/2
+	return isMajority(l.raft.voters(), func(id string) bool { s := l.healthOf(id); return s.err == nil && s.status.LeaderSilent })
 }
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
@@ -158,8 +139,7 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]string) 
 
 // admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
 func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[string]string) {
-	candidates := slices.Collect(maps.Keys(v.alive))
-	candidates = slices.DeleteFunc(candidates, func(id string) bool { _, isServer := l.raft.server(id); return isServer })
+	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
 	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherCluster(ctx, true) })
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
@@ -190,24 +170,30 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 
 // makeChange carries out a change, unless the servers are no longer those for which it was planned: a server that has left
 // meanwhile must not come back.
-func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) (err error) {
+func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) error {
 	l.raft.reconfiguring.Lock()
 	defer l.raft.reconfiguring.Unlock()
 	if !slices.Equal(plannedFor, l.raft.servers()) {
 		return nil
 	}
-	switch id, address := raft.ServerID(c.id), raft.ServerAddress(c.address); c.kind {
-	case addNonvoter:
-		err = l.raft.await(ctx, l.raft.AddNonvoter(id, address, 0, enqueueTimeout))
-	case addVoter:
-		err = l.raft.await(ctx, l.raft.AddVoter(id, address, 0, enqueueTimeout))
+	err := l.reconfigure(ctx, c)
+	if ctx.Err() != nil || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
+		return nil // the next leader plans the change again
+	}
+	return err
+}
+
+// reconfigure has raft commit a change, and logs it.
+func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
+	switch id := raft.ServerID(c.id); c.kind {
+	case addNonvoter, move: // raft leaves a voter its vote
+		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.address), 0, enqueueTimeout))
+	case promote:
+		err = l.raft.await(ctx, l.raft.AddVoter(id, l.raft.server(c.id).Address, 0, enqueueTimeout))
 	case demote:
 		err = l.raft.await(ctx, l.raft.DemoteVoter(id, 0, enqueueTimeout))
 	case remove:
 		err = l.raft.await(ctx, l.raft.RemoveServer(id, 0, enqueueTimeout))
-	}
-	if ctx.Err() != nil || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
-		return nil // the next leader plans the change again
 	}
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ type clusterView struct {
 type change struct {
 	kind    changeKind
 	id      string
-	address string // only for addNonvoter and addVoter
+	address string // only for addNonvoter and move
 	why     string // for the log
 	event   string // counted when the change is done; may be empty
 }
@@ -41,7 +41,8 @@ type changeKind string // for the log
 const (
 	none        changeKind = ""
 	addNonvoter changeKind = "member became a nonvoter"
-	addVoter    changeKind = "member became a voter"
+	move        changeKind = "server got a new address"
+	promote     changeKind = "member became a voter"
 	demote      changeKind = "voter became a nonvoter"
 	remove      changeKind = "server removed"
 )
@@ -63,24 +64,19 @@ func (v *clusterView) plan() change {
 		id := string(s.ID)
 		m, there := v.alive[id]
 		taken := slices.ContainsFunc(v.servers, func(s raft.Server) bool { return string(s.Address) == m.Address })
-		if !there || taken || !v.state(id).answersNow() {
-			continue
+		if there && !taken && v.state(id).answersNow() {
+			return change{kind: move, id: id, address: m.Address, why: "it has moved"}
 		}
-		kind := addNonvoter
-		if s.Suffrage == raft.Voter {
-			kind = addVoter
-		}
-		return change{kind: kind, id: id, address: m.Address, why: "it has moved"}
 	}
 	voters, dead := v.voterIDs()
 	if c := v.planDemotion(voters, dead); c.kind != none {
 		return c
 	}
-	switch id, address := v.nextVoter(voters); {
+	switch id := v.nextVoter(voters); {
 	case id != "" && len(voters) < v.voters:
-		return change{addVoter, id, address, "the cluster keeps more voters than it has", EventVoterPromoted}
+		return change{kind: promote, id: id, why: "the cluster keeps more voters than it has", event: EventVoterPromoted}
 	case id != "" && len(voters) == v.voters && v.spreadsBetter(id, voters):
-		return change{addVoter, id, address, "its zone has too few voters", EventVoterPromoted}
+		return change{kind: promote, id: id, why: "its zone has too few voters", event: EventVoterPromoted}
 	}
 	for _, s := range v.servers {
 		id := string(s.ID)
@@ -111,9 +107,8 @@ func (v *clusterView) voterIDs() (voters, dead []string) {
 func (v *clusterView) planDemotion(voters, dead []string) change {
 	c := change{kind: demote}
 	tooMany := len(voters) > v.voters
-	spare, _ := v.nextVoter(voters)
 	switch nonvoter := slices.IndexFunc(voters, func(id string) bool { return v.alive[id].Nonvoter }); {
-	case len(dead) > 0 && (tooMany || spare != "" && len(voters) == v.voters):
+	case len(dead) > 0 && (tooMany || len(voters) == v.voters && v.nextVoter(voters) != ""):
 		c.id, c.why, c.event = dead[0], fmt.Sprintf("it was silent for %v and is replaced", v.deadAfter), EventVoterReplaced
 	case nonvoter >= 0:
 		c.id, c.why = voters[nonvoter], "it was started with --nonvoter"
@@ -122,7 +117,8 @@ func (v *clusterView) planDemotion(voters, dead []string) change {
 	default:
 		return change{}
 	}
-	if len(voters) == 1 || !v.quorumWithout(voters, c.id) {
+	left := slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return id == c.id })
+	if !isMajority(left, func(id string) bool { return id == v.self || v.state(id).answersNow() }) {
 		return change{}
 	}
 	return c
@@ -139,17 +135,15 @@ func (v *clusterView) leastUseful(voters []string) string {
 	return others[len(others)-1]
 }
 
-// quorumWithout reports whether the voters without the server out would have a quorum that answers.
-func (v *clusterView) quorumWithout(voters []string, out string) bool {
-	answering := slices.DeleteFunc(slices.Clone(voters), func(id string) bool {
-		return id == out || id != v.self && !v.state(id).answersNow()
-	})
-	return len(answering) >= (len(voters)-1)/2+1
+// isMajority reports whether something holds for more than half of the voters.
+func isMajority[T any](voters []T, holds func(T) bool) bool {
+	others := slices.DeleteFunc(slices.Clone(voters), holds)
+	return len(voters)-len(others) > len(voters)/2
 }
 
 // nextVoter returns the nonvoter to promote next, or "" if there is none. It must have been healthy for stableFor. The zone
 // with the fewest voters comes first, and then the highest applied index.
-func (v *clusterView) nextVoter(voters []string) (id, address string) {
+func (v *clusterView) nextVoter(voters []string) (id string) {
 	best := uint64(0)
 	for _, s := range v.servers {
 		m, there := v.alive[string(s.ID)]
@@ -157,15 +151,15 @@ func (v *clusterView) nextVoter(voters []string) (id, address string) {
 			continue
 		}
 		server := v.state(string(s.ID))
-		if age(server.healthySince) < v.stableFor || !server.answersNow() || server.wrongTables != "" || server.status.Leaving {
+		if !server.isHealthyFor(v.stableFor) || server.wrongTables != "" || server.status.Leaving {
 			continue
 		}
 		fewer := v.inZoneOf(id, voters) - v.inZoneOf(string(s.ID), voters)
 		if id == "" || fewer > 0 || fewer == 0 && server.status.AppliedIndex > best {
-			id, address, best = string(s.ID), string(s.Address), server.status.AppliedIndex
+			id, best = string(s.ID), server.status.AppliedIndex
 		}
 	}
-	return id, address
+	return id
 }
 
 // admit decides about a member that is not a server yet. It becomes a nonvoter. If a dead server has the same name or

@@ -20,8 +20,6 @@ import (
 const (
 	askTimeout     = time.Second     // for one request to one node
 	keyringTimeout = 5 * time.Second // the same for TopicKeyring, which may write a file
-
-	transferTimeout = 3 * time.Second // for all attempts of one leadership transfer
 )
 
 var errNotLeader = fmt.Errorf("%w: this node does not lead", peer.ErrNotDone)
@@ -41,15 +39,7 @@ func (p *peers) address(id string) string {
 	if m, alive := p.members.Member(id); alive || p.raft.Raft == nil { // raft may ask while it starts
 		return m.Address
 	}
-	s, _ := p.raft.server(id)
-	return string(s.Address)
-}
-
-// servers returns the ids of the servers in the newest configuration and these others, sorted by name, each once.
-func (p *peers) servers(others ...string) []string {
-	ids := append(p.raft.serverIDs(), others...)
-	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), cmp.Compare(a, b)) })
-	return slices.Compact(ids)
+	return string(p.raft.server(id).Address)
 }
 
 // ServerAddr implements raft.ServerAddressProvider.
@@ -97,9 +87,6 @@ func (p *peers) isAlive(ctx context.Context, id string) bool {
 	return err == nil || alive && !nodeIsGone(err)
 }
 
-// isSilent reports whether a server does not answer the leader. A request to it would only wait for its timeout.
-func (p *peers) isSilent(id string) bool { return p.raft.report.Load().Silent[id] >= silentAfter }
-
 // An answer is what a node has answered, or why it has not.
 type answer[T any] struct {
 	value T
@@ -126,7 +113,7 @@ func askAll[T any](ctx context.Context, p *peers, ids []string, kind byte, paylo
 
 // askMembers asks the servers and alive members that include accepts for their status. It returns the answers by id.
 func (p *peers) askMembers(ctx context.Context, include func(id string) bool) map[string]peerStatus {
-	ids := p.servers(slices.Collect(maps.Keys(p.members.Alive()))...)
+	ids := p.raft.serverIDs(slices.Collect(maps.Keys(p.members.Alive()))...)
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id == p.id || !include(id) })
 	answered := map[string]peerStatus{}
 	for id, a := range askAll[peerStatus](ctx, p, ids, askStatus, nil) {
@@ -141,11 +128,7 @@ func (p *peers) askMembers(ctx context.Context, include func(id string) bool) ma
 //
 // If two nodes exclude each other, they belong to different clusters. In a single cluster this cannot happen: the node with
 // the newer configuration finds the other one in it, unless that was removed.
-func (p *peers) excludes(id string) bool {
-	_, self := p.raft.server(p.id)
-	_, other := p.raft.server(id)
-	return self && !other
-}
+func (p *peers) excludes(id string) bool { return p.raft.isServer(p.id) && !p.raft.isServer(id) }
 
 // otherCluster returns the name of a member that belongs to another cluster, or "" if there is none. If led is set, that
 // cluster must have a leader.
@@ -172,51 +155,4 @@ func (p *peers) askLeader(ctx context.Context, kind byte, payload []byte) ([]byt
 	defer cancel(nil)
 	defer context.AfterFunc(leadership, func() { cancel(errors.New("the leader has changed")) })()
 	return p.port.Ask(ctx, address, kind, payload)
-}
-
-// transferLeadership transfers the leadership to the server with this id, or to any voter if id is empty. It tries again for
-// transferTimeout, because the other server may be starting, or its log may lack entries.
-func (p *peers) transferLeadership(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("no answer in time"))
-	defer cancel()
-	if to, ok := p.raft.server(id); id != "" && (!ok || to.Suffrage != raft.Voter) {
-		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(id))
-	}
-	for {
-		to, err := p.successor(ctx, id)
-		if err == nil {
-			err = p.raft.await(ctx, p.raft.LeadershipTransferToServer(to.ID, to.Address))
-		}
-		if err == nil || !p.raft.leads() {
-			return nil
-		}
-		if p.raft.backOff(ctx) != nil {
-			return fmt.Errorf("hand over leadership: %w", err)
-		}
-	}
-}
-
-// successor returns the voter with this id, or the one with the newest tables if id is empty. It must answer: raft refuses
-// all writes while it waits for one that does not.
-func (p *peers) successor(ctx context.Context, id string) (next raft.Server, err error) {
-	voters := slices.DeleteFunc(p.raft.voters(), func(other string) bool {
-		return other == p.id || id != "" && other != id || id == "" && p.isSilent(other)
-	})
-	newest := uint64(0)
-	for other, a := range askAll[peerStatus](ctx, p, voters, askStatus, nil) {
-		if a.err != nil {
-			err = errors.Join(err, fmt.Errorf("%s does not answer: %w", nameOf(other), a.err))
-		} else if a.value.Leaving {
-			if next.ID == "" { // better than none
-				next, _ = p.raft.server(other)
-			}
-		} else if a.value.AppliedIndex >= newest {
-			newest = a.value.AppliedIndex
-			next, _ = p.raft.server(other)
-		}
-	}
-	if next.ID == "" {
-		return next, cmp.Or(err, errors.New("no other voter answers"))
-	}
-	return next, nil
 }

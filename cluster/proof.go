@@ -58,8 +58,7 @@ func (p *proving) addAnswer(asked time.Time, answer heard, inTerm bool) {
 // takeConfirmed returns toProve and moves on, if a majority of the voters has confirmed the leader since. Else it returns no
 // statement.
 func (p *proving) takeConfirmed(voters []proving) (s statement) {
-	confirming := slices.DeleteFunc(slices.Clone(voters), func(v proving) bool { return !v.confirmed.After(p.toProve.at) })
-	if len(confirming) > len(voters)/2 {
+	if isMajority(voters, func(v proving) bool { return v.confirmed.After(p.toProve.at) }) {
 		s, p.toProve = p.toProve.statement, p.latest
 	}
 	return s
@@ -72,17 +71,16 @@ const statusPause = 500 * time.Millisecond
 func (l *leader) askServers(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; sleep(ctx, statusPause) {
 		for id, s := range l.takeIdleServers() {
 			asking.Go(func() { l.askServer(ctx, id, s) })
 		}
-		sleep(ctx, statusPause)
 	}
 }
 
 // takeIdleServers returns the servers that are not being asked, by id, and marks them as asked.
 func (l *leader) takeIdleServers() map[string]*serverHealth {
-	ids := l.peers.servers()
+	ids := l.raft.serverIDs()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := len(l.health)

@@ -22,16 +22,6 @@ const (
 // An Answerer returns the answer of the node n to a question, in JSON. from is the name of the node that asks.
 type Answerer func(n *Node, from string, question []byte) []byte
 
-func (n *Node) answer(from string, topic Topic, question []byte) ([]byte, error) {
-	switch {
-	case topic == TopicLeader && (n.leader.Load() == nil || n.cfg.Answerers[topic] == nil):
-		return nil, errNotLeader
-	case n.cfg.Answerers[topic] == nil:
-		return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, topic)
-	}
-	return n.cfg.Answerers[topic](n, from, question), nil
-}
-
 // AskLeader returns what the leader, which may be this node, answers to a question of TopicLeader.
 func (n *Node) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
 	answer, err := n.peers.askLeader(ctx, byte(TopicLeader), question)
@@ -51,14 +41,13 @@ type Reply struct {
 
 // AskMembers asks all servers, and all members that gossip calls alive. The replies are sorted by name.
 func (n *Node) AskMembers(ctx context.Context, topic Topic, question []byte) (replies []Reply) {
-	ids := n.peers.servers(slices.Collect(maps.Keys(n.members.Alive()))...)
+	ids := n.raft.serverIDs(slices.Collect(maps.Keys(n.members.Alive()))...)
 	others := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == n.id })
 	answers := askAll[json.RawMessage](ctx, n.peers, others, byte(topic), question)
 	// This node comes last: when it removes a secret, it closes connections, also those of requests that are not answered yet.
 	maps.Copy(answers, askAll[json.RawMessage](ctx, n.peers, []string{n.id}, byte(topic), question))
 	for _, id := range ids {
-		_, isServer := n.raft.server(id)
-		replies = append(replies, Reply{nameOf(id), id, isServer, answers[id].value, answers[id].err})
+		replies = append(replies, Reply{nameOf(id), id, n.raft.isServer(id), answers[id].value, answers[id].err})
 	}
 	return replies
 }

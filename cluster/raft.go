@@ -162,35 +162,34 @@ func (r *raftNode) sinceContact() time.Duration {
 // servers returns the servers of the newest configuration. The caller must not change the slice.
 func (r *raftNode) servers() []raft.Server { return r.GetConfiguration().Configuration().Servers }
 
-// serverIDs returns the ids of the servers in the newest configuration, in raft's order.
-func (r *raftNode) serverIDs() []string {
-	servers := r.servers()
-	ids := make([]string, len(servers))
-	for i, s := range servers {
-		ids[i] = string(s.ID)
+// serverIDs returns the ids of the servers in the newest configuration and these others, sorted by name, each once.
+func (r *raftNode) serverIDs(others ...string) []string {
+	ids := slices.Clone(others)
+	for _, s := range r.servers() {
+		ids = append(ids, string(s.ID))
 	}
-	return ids
+	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), cmp.Compare(a, b)) })
+	return slices.Compact(ids)
 }
 
-// server returns the server with this id in the newest configuration.
-func (r *raftNode) server(id string) (server raft.Server, ok bool) {
+// server returns the server with this id in the newest configuration, or one without an ID.
+func (r *raftNode) server(id string) raft.Server {
 	for _, s := range r.servers() {
 		if string(s.ID) == id {
-			return s, true
+			return s
 		}
 	}
-	return raft.Server{}, false
+	return raft.Server{Suffrage: raft.Nonvoter}
 }
+
+// isServer reports whether the newest configuration has this id.
+func (r *raftNode) isServer(id string) bool { return r.server(id).ID != "" }
 
 // isVoter reports whether a server votes in the newest configuration.
-func (r *raftNode) isVoter(id string) bool {
-	s, ok := r.server(id)
-	return ok && s.Suffrage == raft.Voter
-}
+func (r *raftNode) isVoter(id string) bool { return r.server(id).Suffrage == raft.Voter }
 
 // voters returns the ids of the voters in the newest configuration, sorted.
-func (r *raftNode) voters() []string {
-	var ids []string
+func (r *raftNode) voters() (ids []string) {
 	for _, s := range r.servers() {
 		if s.Suffrage == raft.Voter {
 			ids = append(ids, string(s.ID))
@@ -319,7 +318,6 @@ func (t *transport) forwardRequests() {
 		case r := <-t.NetworkTransport.Consumer():
 			t.forward(r)
 		case <-t.raft.ctx.Done():
-			return
 		}
 	}
 }

@@ -66,8 +66,7 @@ func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, arg
 // shouldResend reports whether to send a failed message again. Heartbeats are not sent again: raft sends the next one soon,
 // and uses errors to notice a lost follower.
 func (t *transport) shouldResend(id raft.ServerID, m *raft.AppendEntriesRequest) bool {
-	_, isServer := t.raft.server(string(id))
-	return !isHeartbeat(m) && t.raft.ctx.Err() == nil && t.raft.disk.err() == nil && isServer &&
+	return !isHeartbeat(m) && t.raft.ctx.Err() == nil && t.raft.disk.err() == nil && t.raft.isServer(string(id)) &&
 		t.raft.leads() && t.raft.CurrentTerm() == m.Term
 }
 
@@ -140,7 +139,6 @@ func (t *transferTimer) add(err error) error {
 	case t.since.IsZero():
 		t.since = time.Now()
 	case time.Since(t.since) > stuckTransferAfter:
-		t.since = time.Time{}
 		return fmt.Errorf("a leadership transfer did not end within %v: %w", stuckTransferAfter, ErrRestart)
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 // Kinds of requests between nodes, each with its payload and its answer. Each Topic is one more kind.
 const (
 	askPropose     = 1 // encoded command; answer: JSON position
-	askApplied     = 2 // JSON position of the newest entry in the asking node's tables; answer: why they are wrong, or empty
+	askApplied     = 2 // JSON position of the newest applied entry; answer: empty, or from version 1.0 why they are wrong
 	askStatus      = 3 // from a leader a JSON notice, else empty; answer: JSON peerStatus
 	askPledge      = 4 // empty; answer: empty
 	askRemove      = 5 // server id; answer: empty
@@ -29,12 +29,15 @@ const (
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a
 // peer.Handler.
 func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
+	leader := n.leader.Load()
+	if (kind == askRemove || kind == askTransfer || Topic(kind) == TopicLeader) && (leader == nil || !n.raft.leads()) {
+		return nil, errNotLeader
+	}
 	switch kind {
 	case askPropose:
 		return n.servePropose(ctx, payload)
 	case askApplied:
-		reason, err := n.serveApplied(ctx, from, payload)
-		return []byte(reason), err
+		return nil, n.serveApplied(ctx, from, payload)
 	case askStatus:
 		if told := new(notice); json.Unmarshal(payload, told) == nil {
 			n.disk.setCluster(told.Cluster)
@@ -47,9 +50,9 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	case askPledge:
 		return nil, n.pledgeTo(ctx, from)
 	case askRemove:
-		return nil, n.serveRemove(ctx, string(payload))
+		return nil, leader.serveRemove(ctx, string(payload))
 	case askTransfer:
-		return nil, n.serveTransfer(ctx, string(payload))
+		return nil, leader.transferTo(ctx, string(payload))
 	case askCheckpoints:
 		return json.Marshal(n.fsm.Checkpoints())
 	case askDiscard:
@@ -58,7 +61,10 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		}
 		return nil, n.lookups.discardAndRestart(string(payload))
 	}
-	return n.answer(nameOf(from), Topic(kind), payload)
+	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
+		return answer(n, nameOf(from), payload), nil
+	}
+	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
 }
 
 // servePropose appends a command to the log. It works on the leader only.
@@ -122,7 +128,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)
 	}
 	if n.leader.Load() != nil {
-		s.report, s.Servers = *n.report.Load(), n.peers.servers()
+		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
 	if err := cmp.Or(n.disk.err(), n.disk.explain("snapshots fail", n.disk.Snapshots.Disk.Health())); err != nil {
 		s.Disk = err.Error()

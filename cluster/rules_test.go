@@ -89,14 +89,14 @@ func TestClusterView_Plan(t *testing.T) {
 		"a voter that shall not vote":     {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vx", 9}, aServer{"c", "v", 9}), "demote b"},
 		"a leader that shall not vote":    {viewOf(3, aServer{"a", "vx", 9}, aServer{"b", "v", 9}, aServer{"c", "v", 9}), "demote a"},
 		"the only voter keeps its vote":   {viewOf(3, aServer{"a", "vx", 9}), ""},
-		"moved voter":                     {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "v", 9}), "voter b"},
-		"moved nonvoter":                  {viewOf(1, aServer{"a", "v", 9}, aServer{"b", "nm", 9}), "nonvoter b"},
+		"moved voter":                     {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "v", 9}), "move b"},
+		"moved nonvoter":                  {viewOf(1, aServer{"a", "v", 9}, aServer{"b", "nm", 9}), "move b"},
 		"moved to another's address":      {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "v", 9}).at("new"), ""},
 		"silent at an address it has not": {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vmd", 9}, aServer{"c", "v", 9}), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.view.plan()
-			text := map[changeKind]string{addNonvoter: "nonvoter ", addVoter: "voter ", demote: "demote ", remove: "remove "}[got.kind]
+			text := map[changeKind]string{move: "move ", promote: "voter ", demote: "demote ", remove: "remove "}[got.kind]
 			if got.kind != none {
 				text += nameOf(got.id)
 			}

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/fsm"
@@ -84,23 +82,20 @@ func (n *Node) Status() Status {
 
 // addServers sets the fields of s that depend on the servers of the cluster.
 func (n *Node) addServers(s *Status) {
-	for _, id := range n.peers.servers() {
-		server, _ := n.raft.server(id)
-		votes := server.Suffrage == raft.Voter
+	for _, id := range n.raft.serverIDs() {
 		m, alive := n.members.Member(id)
 		if alive {
 			s.Alive = append(s.Alive, nameOf(id))
 		} else {
 			s.Failed = append(s.Failed, nameOf(id))
 		}
-		if votes {
+		if n.raft.isVoter(id) {
 			s.Voters = append(s.Voters, nameOf(id))
-		}
-		if taken := s.TableMemory.Taken; !votes && m.TooSmallFor(taken) {
+		} else if taken := s.TableMemory.Taken; m.TooSmallFor(taken) {
 			s.TooSmall = append(s.TooSmall, TableMemory{taken, m.MaxBytes, nameOf(id)})
 		}
 		if id == n.id {
-			s.Role = strings.ToLower(server.Suffrage.String()) // RoleVoter or RoleNonvoter
+			s.Role = n.raft.role(id)
 		}
 	}
 	s.VotersWanted = min(n.peers.votersToKeep(), len(n.peers.mayVote()))
@@ -113,6 +108,9 @@ const (
 	Alive        = "alive"
 	Failed       = "failed"
 )
+
+// role returns RoleVoter or RoleNonvoter.
+func (r *raftNode) role(id string) string { return strings.ToLower(r.server(id).Suffrage.String()) }
 
 // A Member is a server of the cluster, or a node that is about to become one.
 type Member struct {
@@ -138,18 +136,14 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	toAsk := slices.Collect(maps.Keys(alive))
 	answers := askAll[peerStatus](ctx, n.peers, toAsk, askStatus, nil)
 	members := []Member{}
-	for _, id := range n.peers.servers(toAsk...) {
-		server, isServer := n.raft.server(id)
-		m := Member{Name: nameOf(id), ID: id, Address: cmp.Or(alive[id].Address, n.peers.address(id)), Role: RoleNonvoter,
+	for _, id := range n.raft.serverIDs(toAsk...) {
+		m := Member{Name: nameOf(id), ID: id, Address: cmp.Or(alive[id].Address, n.peers.address(id)), Role: n.raft.role(id),
 			Leader: id == n.raft.leaderID(), Alive: Failed, Version: alive[id].Version, Zone: n.peers.zone(id),
 			AppliedIndex: answers[id].value.AppliedIndex, Fault: n.report.Load().Faults[id]}
-		if isServer && server.Suffrage == raft.Voter {
-			m.Role = RoleVoter
-		}
 		if _, there := alive[id]; there && !nodeIsGone(answers[id].err) {
 			m.Alive = Alive
 		}
-		if isServer || m.Alive == Alive {
+		if n.raft.isServer(id) || m.Alive == Alive {
 			members = append(members, m)
 		}
 	}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -32,11 +30,9 @@ type survey struct {
 	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	reporter string      // id of the leader that the latest answers have named; only run uses it
 
-	mu           sync.Mutex           // guards the fields below
-	copyAddress  string               // where gossip has seen another agent with this node's server id; empty if nowhere
-	silentLeader string               // id of the latest leader that did not answer
-	silentSince  time.Time            // since when silentLeader has not answered; zero if it does, or if there is none to ask
-	foreignSince map[string]time.Time // since when a member has belonged to another cluster, by id
+	copyAddress  atomic.Pointer[string] // where gossip has seen another agent with this node's server id; nil if nowhere
+	silentLeader lasting                // id of the leader while that does not answer
+	foreign      lasting                // ids of the members that belong to another cluster
 }
 
 // run returns when the node has ended.
@@ -85,10 +81,8 @@ func (s *survey) shouldAsk(id string, members int) bool {
 
 // setCopyAddress is called when gossip has found two agents with the same server id. It must not block.
 func (s *survey) setCopyAddress(id, address string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	if id == s.id && address != s.peers.port.Address() {
-		s.copyAddress = address
+		s.copyAddress.Store(&address)
 	}
 }
 
@@ -97,18 +91,15 @@ func (s *survey) setCopyAddress(id, address string) {
 func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 	unlisted := false
 	compare := func(id, address string, a peerStatus) {
-		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.peers.servers()},
+		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.raft.serverIDs()},
 			hearsLeader: s.raft.leaderID() != "", leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
 		own.cluster = *s.raft.disk.cluster.Load()
 		other := claim{id, a.Cluster, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}
 		conflict, unlisted = cmp.Or(conflict, own.conflictWith(other)), unlisted || own.isDisownedBy(other)
 	}
-	s.mu.Lock()
-	address := s.copyAddress
-	s.copyAddress = ""
-	s.mu.Unlock()
-	if a := new(peerStatus); address != "" && s.peers.ask(s.ctx, s.id, address, askStatus, nil, a) == nil {
-		compare(s.id, address, *a)
+	var a peerStatus
+	if address := s.copyAddress.Swap(nil); address != nil && s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a) == nil {
+		compare(s.id, *address, a)
 	}
 	for id, a := range answers {
 		compare(id, s.peers.address(id), a)
@@ -132,22 +123,19 @@ func (s *survey) stopNode(conflict error) {
 	s.fail(fmt.Errorf("%w: %w", ErrRefused, conflict))
 }
 
-// remember updates silentSince and foreignSince.
+// remember updates silentLeader and foreign.
 func (s *survey) remember(leader string, answers map[string]peerStatus) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, answered := answers[leader]; answered || leader == "" || leader == s.id {
-		s.silentSince = time.Time{}
-	} else if leader != s.silentLeader || s.silentSince.IsZero() {
-		s.silentLeader, s.silentSince = leader, time.Now()
+	var silent, foreign []string
+	if _, answered := answers[leader]; !answered && leader != "" && leader != s.id {
+		silent = []string{leader}
 	}
-	foreign := map[string]time.Time{}
 	for id, a := range answers {
 		if a.Excludes && s.peers.excludes(id) {
-			foreign[id] = cmp.Or(s.foreignSince[id], time.Now())
+			foreign = append(foreign, id)
 		}
 	}
-	s.foreignSince = foreign
+	s.silentLeader.set(silent)
+	s.foreign.set(foreign)
 }
 
 // storeReport takes the report of the leader from the answers. If the leader does not answer, that is a fault too.
@@ -167,18 +155,11 @@ func (s *survey) storeReport(answers map[string]peerStatus) {
 
 // isLeaderSilent reports whether the present leader's port has not answered for faultAfter.
 func (s *survey) isLeaderSilent() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.silentLeader == s.raft.leaderID() && age(s.silentSince) >= faultAfter
+	return slices.Contains(s.silentLeader.longerThan(faultAfter), s.raft.leaderID())
 }
 
 // foreignMembers returns the ids of the members of other clusters, sorted.
-func (s *survey) foreignMembers() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ids := slices.Sorted(maps.Keys(s.foreignSince))
-	return slices.DeleteFunc(ids, func(id string) bool { return age(s.foreignSince[id]) < otherClusterAfter })
-}
+func (s *survey) foreignMembers() []string { return s.foreign.longerThan(otherClusterAfter) }
 
 // warnings tells the operator what to do about other clusters, if there are any.
 func (s *survey) warnings() []string {

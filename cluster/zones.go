@@ -13,7 +13,7 @@ func (p *peers) zone(id string) string {
 // mayVote returns the voters, and the servers that are alive and could be promoted.
 func (p *peers) mayVote() []string {
 	voters, size := p.raft.voters(), p.raft.fsm.State().Size()
-	return slices.DeleteFunc(p.servers(), func(id string) bool {
+	return slices.DeleteFunc(p.raft.serverIDs(), func(id string) bool {
 		m, alive := p.members.Member(id)
 		return !slices.Contains(voters, id) && (!alive || m.Nonvoter || m.TooSmallFor(size))
 	})

@@ -28,7 +28,7 @@ func TestClusterView_Zones(t *testing.T) {
 			if steps > 30 {
 				t.Fatalf("the changes do not end for %v in %v", servers, zones)
 			}
-			v.servers[c.id[0]-'a'].Suffrage = map[changeKind]raft.ServerSuffrage{addVoter: raft.Voter, demote: raft.Nonvoter}[c.kind]
+			v.servers[c.id[0]-'a'].Suffrage = map[changeKind]raft.ServerSuffrage{promote: raft.Voter, demote: raft.Nonvoter}[c.kind]
 		}
 		voters, _ := v.voterIDs()
 		decides := func(id string) bool { return 2*v.inZoneOf(id, voters) >= len(voters) }
