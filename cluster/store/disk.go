@@ -113,10 +113,7 @@ func (d *Disk) recordWrite(began *time.Time, what string, err error) {
 }
 
 // isDiskError reports whether an error came from the file system.
-func isDiskError(err error) bool {
-	var errno syscall.Errno
-	return errors.As(err, &errno)
-}
+func isDiskError(err error) bool { return errors.As(err, new(syscall.Errno)) }
 
 // IsFull reports whether a write has failed for lack of room.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -1,14 +1,19 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
+
+const retainSnapshots = 2
 
 // maxSnapshotPause is the longest pause after a failed snapshot.
 const maxSnapshotPause = time.Minute
@@ -19,6 +24,22 @@ type Snapshots struct {
 	raft.SnapshotStore
 	Disk *Disk // knows only the snapshots, so its Health tells whether the latest one failed
 	dir  string
+}
+
+// open opens raft's store, and deletes what a killed process has left of a snapshot. It writes to the directory first: if the
+// disk is full, the caller needs the error number, and raft's store keeps only the text of its errors.
+func (s *Snapshots) open(logger hclog.Logger) (err error) {
+	if err := os.Mkdir(s.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(s.dir, "permTest"), nil, 0o600); err != nil { // raft writes and removes the same file
+		return err
+	}
+	removeUnfinished(s.dir, "*")
+	if s.SnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(filepath.Dir(s.dir), retainSnapshots, logger); err != nil {
+		return fmt.Errorf("%w: %w", syscall.EIO, err) // the same write has just worked, so the disk has errors now and then
+	}
+	return nil
 }
 
 // Create implements raft.SnapshotStore. It fails at once during a pause. Each pause is as long as snapshots have failed so far.

@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -22,8 +20,6 @@ import (
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 )
-
-const retainSnapshots = 2
 
 // Stores are the open stores of one data directory.
 type Stores struct {
@@ -71,13 +67,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	}
 	s.closers = append(s.closers, s.Log.close)
 	s.Snapshots = &Snapshots{Disk: newDisk(dir, events), dir: filepath.Join(dir, "snapshots")}
-	if err = prepareSnapshots(s.Snapshots.dir); err == nil {
-		// What has just worked fails now only if the disk has errors now and then.
-		if s.Snapshots.SnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, retainSnapshots, logger.Named("snapshot")); err != nil {
-			err = fmt.Errorf("%w: %w", syscall.EIO, err)
-		}
-	}
-	if err != nil {
+	if err := s.Snapshots.open(logger.Named("snapshot")); err != nil {
 		return s, fmt.Errorf("open snapshots in %s: %w", dir, err)
 	}
 	return s, nil
@@ -94,19 +84,6 @@ func (s *Stores) Close() (err error) {
 	}
 	s.closers = nil
 	return err
-}
-
-// prepareSnapshots deletes what a killed process has left of a snapshot. It also writes to the directory: if the disk is full, the
-// caller needs the error number, and raft's store keeps only the text of its errors.
-func prepareSnapshots(dir string) error {
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(dir, "permTest"), nil, 0o600); err != nil { // raft writes and removes the same file
-		return err
-	}
-	removeUnfinished(dir, "*")
-	return nil
 }
 
 // openTimeout is how long Open waits for another process that has the stores open.
