@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -51,7 +50,7 @@ func openDisk(p *nodeBase) (d *disk, err error) {
 	if term, _ := d.Stable.GetUint64([]byte("CurrentTerm")); term == 1 && last == 0 {
 		err = d.Stable.SetUint64([]byte("CurrentTerm"), 0)
 	}
-	if err = cmp.Or(err, d.dir.FinishRecovery(d.Snapshots)); err == nil {
+	if err == nil {
 		d.id, err = d.dir.ServerID(d.cfg.Name)
 	}
 	return d, err

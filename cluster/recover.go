@@ -53,12 +53,8 @@ func OpenRecovery(dir, name string) (r *Recovery, err error) {
 }
 
 // inspect reads what the directory contains.
-func (r *Recovery) inspect() error {
-	err := r.dir.FinishRecovery(r.stores.Snapshots) // an earlier recovery may have been interrupted
-	if err == nil {
-		r.ID, err = r.dir.Read(store.IDFile)
-	}
-	if err != nil {
+func (r *Recovery) inspect() (err error) {
+	if r.ID, err = r.dir.Read(store.IDFile); err != nil { // store.Open may have finished an earlier recovery
 		return err
 	}
 	if exists, err := raft.HasExistingState(r.stores.Log, r.stores.Stable, r.stores.Snapshots); !exists || err != nil {

@@ -39,8 +39,8 @@ type Options struct {
 	segmentSize int64 // of the log, in bytes; 0 is the default
 }
 
-// Open opens the stores in dir, and creates those that do not exist. Only one process can open them at a time. events
-// receives the messages about the disk.
+// Open opens the stores in dir, and creates those that do not exist. Only one process can open them at a time. Open
+// finishes an interrupted recovery, so the server id must be read afterwards. events receives the messages about the disk.
 func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s *Stores, err error) {
 	s = &Stores{Disk: newDisk(dir, events)}
 	defer func() {
@@ -70,7 +70,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	if err := s.Snapshots.open(logger.Named("snapshot")); err != nil {
 		return s, fmt.Errorf("open snapshots in %s: %w", dir, err)
 	}
-	return s, nil
+	return s, Dir(dir).FinishRecovery(s.Snapshots)
 }
 
 // Interrupt makes writes that wait for a failing disk return, so that raft can shut down.
