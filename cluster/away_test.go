@@ -19,7 +19,7 @@ func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 	deadline := time.Now().Add(testkit.Patience)
 	for ; ; time.Sleep(100 * time.Microsecond) {
 		excused := mayMiss()
-		_, found, err := n.Table("t").Lookup([]byte("new"))
+		_, found, err := n.Lookup("t", "new")
 		switch {
 		case found:
 			return

@@ -29,7 +29,7 @@ func TestNode_SlowStateMachine(t *testing.T) {
 	written := time.Now()
 	c.Eventually("lookups are deferred", func() error {
 		late := time.Since(written)
-		if _, _, err := n.Table("t").Lookup([]byte("new")); errors.Is(err, dict.ErrRetry) {
+		if _, _, err := n.Lookup("t", "new"); errors.Is(err, dict.ErrRetry) {
 			return nil
 		}
 		if late > 3*time.Second+2*n.Config.HeartbeatTimeout {

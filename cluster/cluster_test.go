@@ -33,7 +33,7 @@ func TestNode_ReadYourWrites(t *testing.T) {
 		n.Want("virtual", key, value)
 		for _, other := range c.Nodes {
 			c.Eventually("the others see it", func() error {
-				v, _, err := other.Table("virtual").Lookup([]byte(key))
+				v, _, err := other.Lookup("virtual", key)
 				if err != nil || string(v) != value {
 					return fmt.Errorf("%q %v", v, err)
 				}
@@ -42,17 +42,17 @@ func TestNode_ReadYourWrites(t *testing.T) {
 		}
 	}
 	ctx := context.Background()
-	if found, err := c.Nodes[2].Table("virtual").Delete(ctx, []byte("k1")); !found || err != nil {
+	if found, err := c.Nodes[2].Delete(ctx, "virtual", "k1"); !found || err != nil {
 		t.Fatalf("delete: %v %v", found, err)
 	}
 	c.Nodes[2].Want("virtual", "k1", "")
-	if found, err := c.Nodes[1].Table("virtual").Delete(ctx, []byte("k1")); found || err != nil {
+	if found, err := c.Nodes[1].Delete(ctx, "virtual", "k1"); found || err != nil {
 		t.Fatalf("second delete: %v %v", found, err)
 	}
 	if err := c.Nodes[0].TryPut("missing", "k", "v", time.Second); !errors.Is(err, dict.ErrNoTable) {
 		t.Fatalf("put into a missing table: %v", err)
 	}
-	if _, _, err := c.Nodes[0].Table("missing").Lookup([]byte("k")); !errors.Is(err, dict.ErrRetry) {
+	if _, _, err := c.Nodes[0].Lookup("missing", "k"); !errors.Is(err, dict.ErrRetry) {
 		t.Fatalf("lookup in a missing table: %v", err)
 	}
 	c.Agree()
@@ -113,7 +113,7 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 					return
 				case <-tick: // not in a busy loop, which would starve the election on two cores
 				}
-				if v, _, err := n.Table("t").Lookup([]byte("constant")); err != nil || string(v) != "1" {
+				if v, _, err := n.Lookup("t", "constant"); err != nil || string(v) != "1" {
 					t.Errorf("lookup: %q %v", v, err)
 					return
 				}
@@ -157,7 +157,7 @@ func TestNode_LoneRestart(t *testing.T) {
 	for i := range 200 {
 		lone.Want("t", fmt.Sprint("k", i), "v")
 	}
-	if _, _, err := lone.Table("missing").Lookup([]byte("k")); !errors.Is(err, dict.ErrRetry) {
+	if _, _, err := lone.Lookup("missing", "k"); !errors.Is(err, dict.ErrRetry) {
 		t.Errorf("missing table: %v", err)
 	}
 	began := time.Now()
@@ -197,14 +197,14 @@ func TestNode_DoubtfulTail(t *testing.T) {
 	leader.WaitReady()
 	leader.Want("t", "known", "1")
 	leader.Want("t", "absent", "")
-	if _, _, err := leader.Table("t").Lookup([]byte("doubtful")); !errors.Is(err, dict.ErrRetry) {
+	if _, _, err := leader.Lookup("t", "doubtful"); !errors.Is(err, dict.ErrRetry) {
 		t.Fatalf("doubtful key: %v", err)
 	}
 	for _, f := range followers {
 		f.Start()
 	}
 	c.Eventually("the doubt is settled", func() error {
-		_, _, err := leader.Table("t").Lookup([]byte("doubtful"))
+		_, _, err := leader.Lookup("t", "doubtful")
 		return err
 	})
 	c.Agree()
@@ -220,7 +220,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 	c.Leader().Put("t", "k", "v")
 	n4 := c.Add(nil)
 	for !n4.Status().Ready {
-		if _, found, err := n4.Table("t").Lookup([]byte("k")); !found && !errors.Is(err, dict.ErrRetry) {
+		if _, found, err := n4.Lookup("t", "k"); !found && !errors.Is(err, dict.ErrRetry) {
 			t.Fatalf("a node that has not caught up says: %v %v", found, err)
 		}
 	}
@@ -308,7 +308,7 @@ func TestNode_NewNodeAlone(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 1)
 	lost := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
-	if _, _, err := lost.Table("t").Lookup([]byte("k")); !errors.Is(err, dict.ErrRetry) {
+	if _, _, err := lost.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
 		t.Fatalf("lookup: %v", err)
 	}
 }

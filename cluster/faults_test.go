@@ -377,10 +377,10 @@ func TestNode_WrongAnswersNothing(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	for what, ask := range map[string]func() error{
-		"lookup":            func() error { _, _, err := n.Table("t").Lookup([]byte("k")); return err },
+		"lookup":            func() error { _, _, err := n.Lookup("t", "k"); return err },
 		"consistent lookup": func() error { _, _, err := lookupConsistent(ctx, n, []byte("k")); return err },
 		"snapshot":          func() error { return n.Barrier(ctx) },
-		"delete":            func() error { _, err := n.Table("t").Delete(ctx, []byte("other")); return err },
+		"delete":            func() error { _, err := n.Delete(ctx, "t", "other"); return err },
 		"put":               func() error { return n.TryPut("t", "k", "w", testkit.Patience) },
 	} {
 		if err := ask(); !errors.Is(err, dict.ErrRetry) {

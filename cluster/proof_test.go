@@ -71,7 +71,7 @@ func TestNode_Suspended(t *testing.T) {
 	links.Part(n)
 	n.Want("t", "k", "")
 	n.Suspend(10 * time.Second)
-	if _, found, err := n.Table("t").Lookup([]byte("k")); err == nil {
+	if _, found, err := n.Lookup("t", "k"); err == nil {
 		t.Errorf("it answers at once: %v", found)
 	}
 	links.Heal()
@@ -91,7 +91,7 @@ func TestNode_OtherRun(t *testing.T) {
 	links.Part(n)
 	n.Start()
 	n.TellLater()
-	if _, found, err := n.Table("t").Lookup([]byte("new")); err == nil {
+	if _, found, err := n.Lookup("t", "new"); err == nil {
 		t.Errorf("it answers at once: %v", found)
 	}
 }

@@ -17,7 +17,7 @@ func lookupConsistent(ctx context.Context, n *clustertest.Node, key []byte) (val
 	if err := n.Barrier(ctx); err != nil {
 		return nil, false, err
 	}
-	return n.Table("t").Lookup(key)
+	return n.Lookup("t", string(key))
 }
 
 // TestNode_ConsistentReadAsksVoters ensures that a leader which is cut off from the other voters, and does not know it yet,

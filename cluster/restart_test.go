@@ -53,12 +53,12 @@ func TestNode_WatermarkLost(t *testing.T) {
 	for i := range 20 {
 		n.Want("t", fmt.Sprint("old", i), "v")
 	}
-	if v, found, err := n.Table("t").Lookup([]byte("new")); !errors.Is(err, dict.ErrRetry) &&
+	if v, found, err := n.Lookup("t", "new"); !errors.Is(err, dict.ErrRetry) &&
 		(err != nil || !found || string(v) != "v") {
 		t.Fatalf("an entry behind the snapshot: %q %v %v", v, found, err)
 	}
 	testkit.Eventually(t, "all entries are back", func() error {
-		v, found, err := n.Table("t").Lookup([]byte("new"))
+		v, found, err := n.Lookup("t", "new")
 		if err != nil || !found || string(v) != "v" {
 			return fmt.Errorf("%q %v %v", v, found, err)
 		}
@@ -79,12 +79,12 @@ func TestNode_StaleFromTheStart(t *testing.T) {
 	}
 	n := c.Nodes[0]
 	n.Start()
-	if _, _, err := n.Table("t").Lookup([]byte("k")); !errors.Is(err, dict.ErrRetry) {
+	if _, _, err := n.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
 		t.Fatalf("lookup: %v", err)
 	}
 	c.Nodes[1].Start()
 	testkit.Eventually(t, "lookups are answered", func() error {
-		_, _, err := n.Table("t").Lookup([]byte("k"))
+		_, _, err := n.Lookup("t", "k")
 		return err
 	})
 }

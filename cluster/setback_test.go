@@ -40,7 +40,7 @@ func heal(t *testing.T, c *clustertest.Cluster) {
 			return err
 		}
 		for _, n := range c.Nodes {
-			if _, found, err := n.Table("t").Lookup([]byte("new")); !found {
+			if _, found, err := n.Lookup("t", "new"); !found {
 				return fmt.Errorf("%s: found %v, %v", n.Config.Name, found, err)
 			}
 		}

@@ -35,7 +35,7 @@ func TestNode_BackSoon(t *testing.T) {
 		links.Heal()
 		began := time.Now()
 		c.Eventually("it sees what was written meanwhile", func() error {
-			if v, found, err := reader.Table("t").Lookup([]byte(key)); !found {
+			if v, found, err := reader.Lookup("t", key); !found {
 				return fmt.Errorf("%q %v", v, err)
 			}
 			return nil

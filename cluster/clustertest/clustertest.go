@@ -122,8 +122,22 @@ func (n *Node) Put(table, key, value string) {
 func (n *Node) TryPut(table, key, value string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	_, err := n.Table(table).write(ctx, fsm.Op{Table: table, Kind: fsm.OpUpdate, Key: []byte(key), Value: []byte(value)})
+	_, err := n.write(ctx, fsm.Op{Table: table, Kind: fsm.OpUpdate, Key: []byte(key), Value: []byte(value)})
 	return err
+}
+
+// Delete removes an entry through this node.
+func (n *Node) Delete(ctx context.Context, table, key string) (found bool, err error) {
+	return n.write(ctx, fsm.Op{Table: table, Kind: fsm.OpDelete, Key: []byte(key)})
+}
+
+func (n *Node) write(ctx context.Context, op fsm.Op) (done bool, err error) {
+	r, err := n.Write(ctx, op)
+	if err != nil {
+		return false, err
+	}
+	status, err := r.OpStatus(op.Table)
+	return err == nil && status == fsm.OpDone, err
 }
 
 // Create makes an empty hash table through this node.
@@ -143,10 +157,18 @@ func (n *Node) must(err error) {
 	}
 }
 
+// Lookup looks up a key in the tables that this node has. The program itself uses package ops/tables for that.
+func (n *Node) Lookup(table, key string) (value []byte, found bool, err error) {
+	if err := n.CheckServing(table); err != nil {
+		return nil, false, err
+	}
+	return n.FSM().State().Lookup(table, []byte(key))
+}
+
 // Want looks a key up on this node; an empty value means that there must be none.
 func (n *Node) Want(table, key, value string) {
 	n.c.t.Helper()
-	v, found, err := n.Table(table).Lookup([]byte(key))
+	v, found, err := n.Lookup(table, key)
 	if err != nil || found != (value != "") || string(v) != value {
 		n.c.t.Fatalf("%s: lookup %s %s: %q %v %v, want %q", n.Config.Name, table, key, v, found, err, value)
 	}
@@ -198,35 +220,4 @@ func (c *Cluster) Agree() {
 func (c *Cluster) Eventually(what string, check func() error) {
 	c.t.Helper()
 	testkit.Eventually(c.t, what, check)
-}
-
-// A Table reads and writes a table through one node. The program itself uses package ops/tables for that.
-type Table struct {
-	node *cluster.Node
-	name string
-}
-
-// Table returns a table of this node. It need not exist.
-func (n *Node) Table(name string) Table { return Table{n.Node, name} }
-
-// Lookup looks up a key in the tables that this node has.
-func (t Table) Lookup(key []byte) (value []byte, found bool, err error) {
-	if err := t.node.CheckServing(t.name); err != nil {
-		return nil, false, err
-	}
-	return t.node.FSM().State().Lookup(t.name, key)
-}
-
-// Delete removes an entry.
-func (t Table) Delete(ctx context.Context, key []byte) (found bool, err error) {
-	return t.write(ctx, fsm.Op{Table: t.name, Kind: fsm.OpDelete, Key: key})
-}
-
-func (t Table) write(ctx context.Context, op fsm.Op) (done bool, err error) {
-	r, err := t.node.Write(ctx, op)
-	if err != nil {
-		return false, err
-	}
-	status, err := r.OpStatus(t.name)
-	return err == nil && status == fsm.OpDone, err
 }

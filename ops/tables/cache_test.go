@@ -34,7 +34,7 @@ func gone(c *clustertest.Cluster, nodes []*clustertest.Node, table string, keys 
 	c.Eventually("old entries are gone", func() error {
 		for _, n := range nodes {
 			for _, key := range keys {
-				if _, found, err := n.Table(table).Lookup([]byte(key)); found || err != nil {
+				if _, found, err := n.Lookup(table, key); found || err != nil {
 					return fmt.Errorf("%s on %s: %v %v", key, n.Config.Name, found, err)
 				}
 			}
@@ -70,7 +70,7 @@ func TestNode_Expiry(t *testing.T) {
 			case <-time.After(life / 8):
 			}
 			survivors[0].TryPut("cache", "fresh", fmt.Sprint("v", i), life/2)
-			if _, found, err := survivors[0].Table("cache").Lookup([]byte("fresh")); !found || err != nil {
+			if _, found, err := survivors[0].Lookup("cache", "fresh"); !found || err != nil {
 				t.Errorf("the entry that is refreshed: %v %v", found, err)
 				return
 			}
@@ -87,7 +87,7 @@ func TestNode_Expiry(t *testing.T) {
 	close(stop)
 	refreshing.Wait()
 	gone(c, survivors, "cache", "second", "fresh")
-	_, found, err := survivors[1].Table("slower").Lookup([]byte("old")) // three leaders have counted
+	_, found, err := survivors[1].Lookup("slower", "old") // three leaders have counted
 	if took := time.Since(began); err != nil || !found && took < 10*life {
 		t.Errorf("an entry that may stay for %v: %v %v after %v", 10*life, found, err, took)
 	}
@@ -257,7 +257,7 @@ func TestTable_MaxStaleness(t *testing.T) {
 		n.Kill()
 	}
 	refused := func() error {
-		if _, _, err := alone.Table("strict").Lookup([]byte("k")); !errors.Is(err, dict.ErrRetry) || errors.Is(err, dict.ErrNoTable) {
+		if _, _, err := alone.Lookup("strict", "k"); !errors.Is(err, dict.ErrRetry) || errors.Is(err, dict.ErrNoTable) {
 			return fmt.Errorf("lookup: %v", err)
 		}
 		if _, _, _, err := on(alone).Table("strict", fsm.WayCommand).Next(nil); !errors.Is(err, dict.ErrRetry) {
@@ -280,7 +280,7 @@ func TestTable_MaxStaleness(t *testing.T) {
 	alone.Want("lax", "k", "v")
 	c.Nodes[0].Start()
 	c.Eventually("it is answered again", func() error {
-		v, _, err := alone.Table("strict").Lookup([]byte("k"))
+		v, _, err := alone.Lookup("strict", "k")
 		if string(v) != "v" {
 			return fmt.Errorf("%q %v", v, err)
 		}

@@ -243,7 +243,7 @@ func TestNode_ImportNewTable(t *testing.T) {
 			defer tick.Stop()
 			for ctx.Err() == nil {
 				<-tick.C
-				if _, found, err := n.Table("t").Lookup([]byte("user000001@example.com")); err == nil && !found {
+				if _, found, err := n.Lookup("t", "user000001@example.com"); err == nil && !found {
 					t.Errorf("%s has the table without its entries", n.Config.Name)
 					return
 				}

@@ -235,7 +235,7 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 	imported(t, n, tables.ImportOptions{}, stretched(count, same))
 
 	counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
-		if _, err := other.Table("t").Delete(t.Context(), stretchedKey(7)); err != nil {
+		if _, err := other.Delete(t.Context(), "t", string(stretchedKey(7))); err != nil {
 			t.Error(err)
 		}
 	})), fmt.Sprint(1, 0, 0, count-1))

@@ -74,7 +74,7 @@ func TestNode_TableLimit(t *testing.T) {
 	refused("a new table", on(n).ChangeTable(ctx, &fsm.Create{Table: "new", Type: dict.TypeHash}))
 	accepted("a value of the same length", put(2, value("e", 10_000)))
 	accepted("a shorter value", put(2, "f"))
-	_, err := n.Table("t").Delete(ctx, []byte("user000003@example.com"))
+	_, err := n.Delete(ctx, "t", "user000003@example.com")
 	accepted("a delete", err)
 	accepted("an import that replaces all by as much", load("t", 348, value("g", 10_000), false))
 	accepted("an import that removes a third", load("t", 240, value("g", 10_000), false))

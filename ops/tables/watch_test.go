@@ -64,7 +64,7 @@ func TestNode_Watch(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.Put("t", "b", "")
-	if _, err := n.Table("t").Delete(t.Context(), []byte("a")); err != nil {
+	if _, err := n.Delete(t.Context(), "t", "a"); err != nil {
 		t.Fatal(err)
 	}
 	entries := map[string]string{}
@@ -202,7 +202,7 @@ func TestNode_RestoreVersion(t *testing.T) {
 	version, digest := table[0].Version, table[0].Digest
 	n.Put("t", "changes", "2")
 	n.Put("t", "new", "2")
-	if _, err := n.Table("t").Delete(t.Context(), []byte("goes")); err != nil {
+	if _, err := n.Delete(t.Context(), "t", "goes"); err != nil {
 		t.Fatal(err)
 	}
 	if err := on(n).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
@@ -276,7 +276,7 @@ func TestTable_DeleteIf(t *testing.T) {
 		if found, err := table.DeleteIf(t.Context(), []byte("k"), []byte("old")); !found || err != nil {
 			t.Errorf("%d: a refreshed entry: %v %v", i, found, err)
 		}
-		if v, ok, err := n.Table("t").Lookup([]byte("k")); string(v) != "fresh" || !ok || err != nil {
+		if v, ok, err := n.Lookup("t", "k"); string(v) != "fresh" || !ok || err != nil {
 			t.Errorf("%d: it is %q %v %v", i, v, ok, err)
 		}
 		if found, err := table.DeleteIf(t.Context(), []byte("k"), []byte("fresh")); !found || err != nil {
@@ -296,7 +296,7 @@ func TestTable_DeleteIf(t *testing.T) {
 			t.Error(err)
 		}
 		writing.Wait()
-		if v, ok, err := a.Table("t").Lookup([]byte("k")); string(v) != "fresh" || !ok || err != nil {
+		if v, ok, err := a.Lookup("t", "k"); string(v) != "fresh" || !ok || err != nil {
 			t.Fatalf("a fresh entry was deleted: %q %v %v", v, ok, err)
 		}
 	}
