@@ -89,7 +89,7 @@ type siege struct {
 func besiege(t *testing.T, edit func(*cluster.Config)) *siege {
 	t.Helper()
 	s := &siege{t: t, log: &loud{}}
-	s.Cluster = clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	s.Cluster = clustertest.New(t, 3, func(cfg *cluster.Config) {
 		cfg.Logger = slog.New(s.log)
 		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
 		if edit != nil {

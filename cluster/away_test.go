@@ -40,7 +40,7 @@ func TestNode_StartsBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var links network
-			c := clustertest.NewWith(t, 3, links.Join)
+			c := clustertest.New(t, 3, links.Join)
 			c.Leader().Create("t")
 			c.Agree()
 			back := c.Followers()[0]
@@ -65,7 +65,7 @@ func TestNode_StartsBehind(t *testing.T) {
 func TestNode_SlowLink(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	back := c.Followers()[0]
@@ -85,7 +85,7 @@ func TestNode_SlowLink(t *testing.T) {
 func TestNode_HealedPartition(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Leader().Put("t", "old", "v")
 	c.Agree()
@@ -112,7 +112,7 @@ func TestNode_HealedPartition(t *testing.T) {
 func TestNode_SlowFollower(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	leader, slow := c.Leader(), c.Followers()[0]

@@ -46,7 +46,7 @@ func TestNode_RefusedAfterUnknown(t *testing.T) {
 	var links network
 	var n *clustertest.Node
 	loseAnswer := sync.OnceFunc(func() { links.Part(n); links.Heal() })
-	c := clustertest.NewWith(t, 1, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 1, func(cfg *cluster.Config) {
 		cfg.LevelOf = func(command []byte) int {
 			if !bytes.Contains(command, []byte("too new")) {
 				return 1

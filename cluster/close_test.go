@@ -29,7 +29,7 @@ func ends(t *testing.T, n *clustertest.Node) {
 func TestNode_EndsWithRequests(t *testing.T) {
 	t.Parallel()
 	disk := &testkit.Disk{}
-	c := clustertest.NewWith(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
+	c := clustertest.New(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
 	n := c.Nodes[0]
 	n.Create("t")
 	disk.Fail(syscall.EIO)

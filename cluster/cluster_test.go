@@ -70,7 +70,7 @@ func TestNode_LeaderKilled(t *testing.T) {
 // this heartbeat timeout.
 func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 	t.Helper()
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		if cfg.Name != "n1" { // which leads first
 			cfg.HeartbeatTimeout = timeout
 		}
@@ -218,7 +218,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 	c := clustertest.New(t, 3)
 	c.Leader().Create("t")
 	c.Leader().Put("t", "k", "v")
-	n4 := c.Add(nil)
+	n4 := c.Add()
 	for !n4.Status().Ready {
 		if _, found, err := n4.Lookup("t", "k"); !found && !errors.Is(err, dict.ErrRetry) {
 			t.Fatalf("a node that has not caught up says: %v %v", found, err)
@@ -479,7 +479,7 @@ func TestNode_JoinRefused(t *testing.T) {
 func TestTable_ShortDeadlineLongWay(t *testing.T) {
 	t.Parallel()
 	var tap *wiretap
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		if cfg.Name == "n1" {
 			tap = newWiretap(t, cfg)
 		}

@@ -32,7 +32,7 @@ func wantServers(c *clustertest.Cluster, names ...string) func() error {
 func TestNode_RemoveAfter(t *testing.T) {
 	t.Parallel()
 	edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
-	c := clustertest.NewWith(t, 4, edit)
+	c := clustertest.New(t, 4, edit)
 	c.Leader().Create("t")
 	c.Leader().Put("t", "k", "v")
 	c.Nodes[2].Kill()
@@ -73,7 +73,7 @@ func TestNode_LeaveKeepsMajority(t *testing.T) {
 // TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes go on without that zone.
 func TestNode_Zones(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
 	west := c.Add(func(cfg *cluster.Config) { cfg.Zone = "west" })
 	c.Add(func(cfg *cluster.Config) { cfg.Zone = "north" })
 	c.Add(func(cfg *cluster.Config) { cfg.Zone, cfg.Nonvoter = "home", true })
@@ -97,7 +97,7 @@ func TestNode_Zones(t *testing.T) {
 func TestNode_QuickReplacement(t *testing.T) {
 	t.Parallel()
 	edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
-	c := clustertest.NewWith(t, 1, edit)
+	c := clustertest.New(t, 1, edit)
 	last, away := c.Nodes[0], c.Add(edit)
 	last.Create("t")
 	c.Eventually("the node knows its cluster", func() error {

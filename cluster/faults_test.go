@@ -27,7 +27,7 @@ import (
 func onFaultyDisks(t *testing.T, n int) (*clustertest.Cluster, map[*clustertest.Node]*testkit.Disk) {
 	t.Helper()
 	var inOrder []*testkit.Disk
-	c := clustertest.NewWith(t, n, func(cfg *cluster.Config) {
+	c := clustertest.New(t, n, func(cfg *cluster.Config) {
 		disk := &testkit.Disk{}
 		cfg.LogFault = disk.Fault
 		inOrder = append(inOrder, disk)
@@ -179,7 +179,7 @@ func TestNode_SlowDisk(t *testing.T) {
 // no lookup from them, discards them, and has the right ones after its next start.
 func TestNode_Diverged(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.CheckEvery = 300 * time.Millisecond })
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.CheckEvery = 300 * time.Millisecond })
 	c.Leader().Create("t")
 	c.Leader().Put("t", "k", "right")
 	c.Leader().Put("t", "last", "v") // which a node that starts compares with the leader's

@@ -37,7 +37,7 @@ func TestForm_AfterFailedCoordinator(t *testing.T) {
 func TestForm_PledgeHolds(t *testing.T) {
 	t.Parallel()
 	links := &network{}
-	c := clustertest.NewWith(t, 1, links.Join)
+	c := clustertest.New(t, 1, links.Join)
 	n := c.Add(func(cfg *cluster.Config) {
 		links.Join(cfg)
 		links.Block(cfg.Bind) // so the node gets no configuration

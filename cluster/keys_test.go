@@ -17,7 +17,7 @@ import (
 // newPatient is clustertest.New for a busy machine: it elects no other leader.
 func newPatient(t *testing.T, n int) *clustertest.Cluster {
 	t.Helper()
-	return clustertest.NewWith(t, n, func(cfg *cluster.Config) {
+	return clustertest.New(t, n, func(cfg *cluster.Config) {
 		cfg.HeartbeatTimeout = 2 * time.Second
 	})
 }

@@ -46,7 +46,7 @@ func TestNode_LargeCluster(t *testing.T) {
 			return countedConn{conn, writesTo(address)}, err
 		}
 	}
-	c := clustertest.NewWith(t, 3, edit)
+	c := clustertest.New(t, 3, edit)
 	for range 7 {
 		c.Add(edit)
 	}

@@ -50,7 +50,7 @@ func dropPackets(t *testing.T, port int, drop bool) {
 func TestNode_LateWrite(t *testing.T) {
 	t.Parallel()
 	first := true
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		if first {
 			from := &net.TCPAddr{IP: net.IP(lossyHost[:])}
 			cfg.Dial, first = (&net.Dialer{Timeout: 2 * time.Second, LocalAddr: from}).DialContext, false

@@ -20,7 +20,7 @@ import (
 func TestNode_LeadsOnceItCanWrite(t *testing.T) {
 	t.Parallel()
 	disk := &testkit.Disk{}
-	c := clustertest.NewWith(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
+	c := clustertest.New(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
 	n := c.Nodes[0]
 	n.Create("t")
 	n.Put("t", "k", "v")
@@ -36,7 +36,7 @@ func TestNode_LeadsOnceItCanWrite(t *testing.T) {
 		_, _, err := lookupConsistent(ctx, n, []byte("k"))
 		return err
 	})
-	c.Add(nil).WaitReady()
+	c.Add().WaitReady()
 }
 
 // TestNode_LeaderRefusesOne ensures that a voter which a firewall keeps from the leader's port does not take the leader for dead.
@@ -44,7 +44,7 @@ func TestNode_LeaderRefusesOne(t *testing.T) {
 	t.Parallel()
 	var refuse atomic.Bool
 	var refused atomic.Int64
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
 		if cfg.Name == "n1" {                  // the first in turn to call an election
 			cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -81,7 +81,7 @@ func TestNode_LeaderRefusesOne(t *testing.T) {
 func TestNode_TransferToSilent(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	leader, silent := c.Leader(), c.Followers()[0]
 	leader.Create("t")
 	links.Part(silent)

@@ -32,7 +32,7 @@ func wantVoters(c *clustertest.Cluster, n int, names ...string) func() error {
 // dead one stands by when it is back, and that a node that never votes is passed over.
 func TestNode_DeadVoterReplaced(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter = 3, time.Second })
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter = 3, time.Second })
 	c.Leader().Create("t")
 	never := c.Add(func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter, cfg.Nonvoter = 3, time.Second, true })
 	standBy := c.Add(func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter = 3, time.Second })
@@ -65,7 +65,7 @@ func TestNode_DeadVoterReplaced(t *testing.T) {
 // TestNode_NotBelowQuorum ensures that silence costs no vote where there is nobody to take it.
 func TestNode_NotBelowQuorum(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.DeadAfter = 300 * time.Millisecond })
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.DeadAfter = 300 * time.Millisecond })
 	c.Leader().Create("t")
 	c.Followers()[0].Kill()
 	for i := range 100 {
@@ -80,7 +80,7 @@ func TestNode_NotBelowQuorum(t *testing.T) {
 // TestNode_SevenAgents ensures that of seven nodes that form a cluster five vote.
 func TestNode_SevenAgents(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 7, nil)
+	c := clustertest.New(t, 7)
 	c.Eventually("five vote", wantVoters(c, 5))
 	members, err := c.Leader().Members(context.Background())
 	if err != nil || len(members) != 7 {
@@ -201,7 +201,7 @@ func TestNode_TenAgents(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 1)
 	for range 9 { // the leader takes in about one a second
-		c.Add(nil)
+		c.Add()
 	}
 	c.Eventually("ten members, five vote", func() error {
 		members, err := c.Nodes[0].Members(context.Background())
@@ -292,7 +292,7 @@ func TestNode_RemoveKilled(t *testing.T) {
 func TestNode_AdmissionLost(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)
-	fresh := c.Add(nil)
+	fresh := c.Add()
 	fresh.WaitReady()
 	fresh.Kill()
 	if err := os.Remove(filepath.Join(fresh.Config.DataDir, "ready")); err != nil { // as if it had not caught up before

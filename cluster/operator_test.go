@@ -39,7 +39,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 	t.Parallel()
 	oldCA, newCA := testkit.NewCA(t), testkit.NewCA(t)
 	oldRoot := oldCA.Issue("x", nil).CA
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
 		dir := t.TempDir()
 		cfg.Certificates = trust.Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key"), CA: filepath.Join(dir, "ca")}

@@ -48,7 +48,7 @@ func TestNode_SlowDisks(t *testing.T) {
 func TestNode_OneWay(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	back := c.Followers()[0]
@@ -64,7 +64,7 @@ func TestNode_OneWay(t *testing.T) {
 func TestNode_Suspended(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	n := c.Followers()[0]
@@ -82,7 +82,7 @@ func TestNode_Suspended(t *testing.T) {
 func TestNode_OtherRun(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	n := c.Followers()[0]
@@ -113,7 +113,7 @@ func TestNode_Untold(t *testing.T) {
 func TestNode_SilentHosts(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 5, links.Join)
+	c := clustertest.New(t, 5, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	others := c.Followers()
@@ -129,7 +129,7 @@ func TestNode_LongWay(t *testing.T) {
 	t.Parallel()
 	var links network
 	links.Delay(150 * time.Millisecond) // a round trip takes 300 ms
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 }

@@ -25,7 +25,7 @@ func lookupConsistent(ctx context.Context, n *clustertest.Node, key []byte) (val
 func TestNode_ConsistentReadAsksVoters(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		links.Join(cfg)
 		if cfg.Name == "n3" {
 			cfg.HeartbeatTimeout = time.Hour // it does not depose itself

@@ -71,7 +71,7 @@ func TestNode_WatermarkLost(t *testing.T) {
 // nothing: it does not know for how long it was down.
 func TestNode_StaleFromTheStart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.NewWith(t, 2, func(cfg *cluster.Config) { cfg.MaxStaleness = time.Hour })
+	c := clustertest.New(t, 2, func(cfg *cluster.Config) { cfg.MaxStaleness = time.Hour })
 	c.Leader().Create("t")
 	c.Nodes[0].Put("t", "k", "v")
 	for _, n := range c.Nodes {
@@ -220,7 +220,7 @@ func TestNode_KilledWithSnapshot(t *testing.T) {
 func TestNode_KilledWhileForming(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 0)
-	n := c.Add(nil)
+	n := c.Add()
 	n.Kill()
 	stores := openStores(t, n)
 	if err := errors.Join(stores.Stable.SetUint64([]byte("CurrentTerm"), 1), stores.Close()); err != nil {

@@ -63,7 +63,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 		return func(cfg *cluster.Config) { cfg.DataDir = filepath.Join(disk, cfg.Name) }, func() { os.Remove(mail) }
 	}
 	edit, makeRoom := onFullDisk(longLog)
-	c := clustertest.NewWith(t, 1, edit)
+	c := clustertest.New(t, 1, edit)
 	check := func(full *clustertest.Node, makeRoom func()) {
 		t.Helper()
 		snapshots := func() []string {

@@ -105,7 +105,7 @@ func TestFault_BlockedPort(t *testing.T) {
 		links.Join(cfg)
 		cfg.Logger = logger
 	}
-	c := clustertest.NewWith(t, 3, edit)
+	c := clustertest.New(t, 3, edit)
 	blocked := c.Followers()[0]
 	newcomer := testkit.FreePort(t)
 	links.Block(blocked.Config.Bind, newcomer)
@@ -140,7 +140,7 @@ func TestFault_BlockedPort(t *testing.T) {
 func TestFault_BlockedLeader(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.Join)
 	c.Leader().Create("t")
 	c.Agree()
 	blocked := c.Leader()
@@ -180,7 +180,7 @@ func TestLog_Restarts(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) { cfg.Logger = logger })
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Logger = logger })
 	c.Leader().Create("t")
 	for i, n := range c.Nodes {
 		if n == c.Leader() {

@@ -18,7 +18,7 @@ func TestNode_BackSoon(t *testing.T) {
 		links.Join(cfg)
 		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
 	}
-	c := clustertest.NewWith(t, 3, patient)
+	c := clustertest.New(t, 3, patient)
 	reader := c.Add(func(cfg *cluster.Config) {
 		patient(cfg)
 		cfg.Nonvoter = true

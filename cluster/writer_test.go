@@ -106,7 +106,7 @@ func TestNode_WaitsOnce(t *testing.T) {
 func TestNode_WaitsSeldom(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.NewWith(t, 3, func(cfg *cluster.Config) {
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 		if cfg.Name == "n1" {
 			links.Join(cfg)
 		}

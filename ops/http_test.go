@@ -60,7 +60,7 @@ func testConditions(t *testing.T, _ *Client, r *remote) {
 func TestAPI_OneCreator(t *testing.T) {
 	t.Parallel()
 	var relays []*remote
-	for i, n := range clustertest.NewWith(t, 2, nil).Nodes {
+	for i, n := range clustertest.New(t, 2).Nodes {
 		local, r := serveRemote(t, tables.Node{Node: n.Node}, nil)
 		r.token = token(t, local, Token{Name: fmt.Sprint("script", i), Write: true})
 		testkit.Eventually(t, "the relay answers", func() error { return n.CheckServing(dict.TokenTable) })

@@ -21,7 +21,7 @@ import (
 // newNode starts a cluster of one node. Its table t has the entries a=1, b=2 and ba=3.
 func newNode(t *testing.T, edit func(*cluster.Config)) tables.Node {
 	t.Helper()
-	n := tables.Node{Node: clustertest.NewWith(t, 1, edit).Nodes[0].Node}
+	n := tables.Node{Node: clustertest.New(t, 1, edit).Nodes[0].Node}
 	fill(t, n, pairs("a", "1", "b", "2", "ba", "3"))
 	return n
 }

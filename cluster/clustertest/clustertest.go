@@ -35,23 +35,16 @@ type Node struct {
 	c             *Cluster
 }
 
-// New starts n nodes that form a cluster, and waits until all are ready.
-func New(t testing.TB, n int) *Cluster {
-	t.Helper()
-	return NewWith(t, n, nil)
-}
+// An Edit changes the configuration of a node before its first start; nil changes nothing.
+type Edit = func(*cluster.Config)
 
-// NewWith is New with configurations that edit has changed.
-func NewWith(t testing.TB, n int, edit func(*cluster.Config)) *Cluster {
+// New starts n nodes that form a cluster, and waits until all are ready.
+func New(t testing.TB, n int, edits ...Edit) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Secret: trust.NewSecret()}
+	expect := func(cfg *cluster.Config) { cfg.BootstrapExpect = n }
 	for range n {
-		c.Add(func(cfg *cluster.Config) {
-			cfg.BootstrapExpect = n
-			if edit != nil {
-				edit(cfg)
-			}
-		})
+		c.Add(append([]Edit{expect}, edits...)...)
 	}
 	for _, node := range c.Nodes {
 		node.WaitReady()
@@ -59,8 +52,8 @@ func NewWith(t testing.TB, n int, edit func(*cluster.Config)) *Cluster {
 	return c
 }
 
-// Add starts one more node, which joins the first ones. edit changes its configuration.
-func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
+// Add starts one more node, which joins the first ones.
+func (c *Cluster) Add(edits ...Edit) *Node {
 	c.t.Helper()
 	level := slog.LevelError + 1
 	if os.Getenv("POSTRAFT_TEST_LOG") != "" {
@@ -78,8 +71,10 @@ func (c *Cluster) Add(edit func(*cluster.Config)) *Node {
 	for _, other := range c.Nodes {
 		node.Config.Join = append(node.Config.Join, other.Config.Gossip)
 	}
-	if edit != nil {
-		edit(&node.Config)
+	for _, edit := range edits {
+		if edit != nil {
+			edit(&node.Config)
+		}
 	}
 	c.Nodes = append(c.Nodes, node)
 	node.Start()

@@ -12,7 +12,7 @@ import (
 // cluster, and that a table which needs the setting is still refused.
 func TestPlan_ImportWithOldNode(t *testing.T) {
 	t.Parallel()
-	client := clientOf(t, clustertest.NewWith(t, 1, func(c *cluster.Config) { c.CommandLevel = 1 }).Nodes[0].Node)
+	client := clientOf(t, clustertest.New(t, 1, func(c *cluster.Config) { c.CommandLevel = 1 }).Nodes[0].Node)
 	g := newGenuine(t, "smtputf8_enable = no")
 	for name, text := range map[string]string{"ascii": "Info@x a@x\n", "upper": "Äb@x a@x\n", "latin": "a@x \xe4@x\n"} {
 		p := plan(t, Options{}, "smtputf8_enable = no", "virtual_alias_maps = texthash:"+g.write(name, text))

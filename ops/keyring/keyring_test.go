@@ -17,7 +17,7 @@ import (
 
 // newCluster starts n nodes. Each has a Ring with a secret file of this name, which begins with a comment.
 func newCluster(t *testing.T, n int, name string, edit func(*cluster.Config)) (c *clustertest.Cluster, files []string) {
-	c = clustertest.NewWith(t, n, func(cfg *cluster.Config) {
+	c = clustertest.New(t, n, func(cfg *cluster.Config) {
 		if edit != nil {
 			edit(cfg)
 		}

@@ -18,7 +18,7 @@ func newCluster(t testing.TB, n int) *clustertest.Cluster { return newWith(t, n,
 
 func newWith(t testing.TB, n int, edit func(*cluster.Config)) *clustertest.Cluster {
 	t.Helper()
-	return clustertest.NewWith(t, n, func(cfg *cluster.Config) {
+	return clustertest.New(t, n, func(cfg *cluster.Config) {
 		cfg.Lead = tables.Leader{}.Lead
 		if edit != nil {
 			edit(cfg)
