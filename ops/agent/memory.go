@@ -27,10 +27,10 @@ func tuneCollector() (stop func()) {
 	stopCh := make(chan struct{})
 	var tuning sync.WaitGroup
 	tuning.Go(func() {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 		for percent := 0; ; {
-			metrics.Read(live)
-			if next := gcPercent(live[0].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
+			metrics.Read(heap)
+			if next := gcPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
 				percent = next
 				debug.SetGCPercent(percent)
 			}
@@ -44,10 +44,11 @@ func tuneCollector() (stop func()) {
 	return func() { close(stopCh); tuning.Wait() }
 }
 
-// gcPercent returns by how much a heap of this size may grow between two collections. A large heap consists of tables, which have
-// few pointers, so collections are cheap. A small heap keeps Go's default: with 25 it would be collected after each megabyte.
-func gcPercent(liveBytes uint64) int {
-	if liveBytes < 32<<20 {
+// gcPercent returns by how much a heap may grow between two collections. Tables have few pointers, so a heap that consists of them
+// is cheap to collect. Go's default stays for a small heap, which would else be collected after each megabyte. It also stays where
+// much of the heap has pointers, as the history of a busy cache has: frequent collections would slow its updates down.
+func gcPercent(liveBytes, bytesWithPointers uint64) int {
+	if liveBytes < 32<<20 || bytesWithPointers > liveBytes/3 {
 		return 100
 	}
 	return 25

@@ -49,22 +49,23 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// TestTuneCollector ensures that only a large heap is collected more often, and that GOGC comes first.
+// TestTuneCollector ensures that only a large heap with few pointers is collected more often, and that GOGC comes first.
 func TestTuneCollector(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(77))
 	t.Setenv("GOMEMLIMIT", "off")
 	for _, tt := range []struct {
-		gogc           string
-		bytes, percent int
-	}{{"", 0, 100}, {"", 64 << 20, 25}, {"77", 64 << 20, 77}} {
+		gogc                   string
+		bytes, slices, percent int
+	}{{"", 0, 0, 100}, {"", 64 << 20, 0, 25}, {"", 32 << 20, 2 << 20, 100}, {"77", 64 << 20, 0, 77}} {
 		t.Setenv("GOGC", tt.gogc)
-		tables := make([]byte, tt.bytes)
+		tables, history := make([]byte, tt.bytes), make([][]byte, tt.slices)
 		runtime.GC()
 		stop := tuneCollector()
 		stop()
 		if got := debug.SetGCPercent(77); got != tt.percent {
-			t.Errorf("GOGC=%q, %d bytes: %d percent, want %d", tt.gogc, tt.bytes, got, tt.percent)
+			t.Errorf("GOGC=%q, %d bytes, %d slices: %d percent, want %d", tt.gogc, tt.bytes, tt.slices, got, tt.percent)
 		}
 		runtime.KeepAlive(tables)
+		runtime.KeepAlive(history)
 	}
 }
