@@ -108,28 +108,43 @@ func (m *Members) joinUnheard(ctx context.Context, names []string) error {
 	for _, member := range m.Alive() {
 		targets = slices.DeleteFunc(targets, func(a string) bool { return a == member.Gossip && !member.heardSince.IsZero() })
 	}
+	if len(targets) <= maxContacts {
+		return m.contact(targets, err, 0)
+	}
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
-	return m.contact(targets[:min(len(targets), maxContacts)], err)
+	return m.contact(targets[:maxContacts], err, joinTimeout/10)
 }
 
 // Join contacts the gossip of all members with these names (see Resolve). One answer is enough.
 func (m *Members) Join(names []string) error {
 	targets, err := Resolve(m.port.ctx, names...)
-	return m.contact(targets, err)
+	return m.contact(targets, err, 0)
 }
 
-// contact tries all addresses at once. If none answers, it returns all errors.
-func (m *Members) contact(targets []string, unresolved error) error {
+// contact tries the addresses, and returns all errors if none answers. With a headStart of 0 it tries all at once. Else it tries
+// the next one only if none has answered by then.
+func (m *Members) contact(targets []string, unresolved error, headStart time.Duration) error {
 	targets = slices.DeleteFunc(targets, func(a string) bool { return a == m.address })
-	errs := make([]error, len(targets))
-	var joining sync.WaitGroup
-	for i, target := range targets {
-		joining.Go(func() {
+	results, started := make(chan error, len(targets)), 0
+	var errs []error
+	for ; started < len(targets) && !slices.Contains(errs, nil); started++ {
+		target := targets[started]
+		go func() {
 			_, err := m.list.Join([]string{target})
-			errs[i] = errors.Unwrap(err) // without "1 error occurred"
-		})
+			results <- errors.Unwrap(err) // without "1 error occurred"
+		}()
+		if headStart == 0 {
+			continue
+		}
+		select {
+		case err := <-results:
+			errs = append(errs, err)
+		case <-time.After(headStart):
+		}
 	}
-	joining.Wait()
+	for len(errs) < started {
+		errs = append(errs, <-results)
+	}
 	if failed := errors.Join(append(errs, unresolved)...); failed != nil && !slices.Contains(errs, nil) {
 		return errors.New(strings.ReplaceAll(failed.Error(), "\n", "; "))
 	}
