@@ -28,11 +28,16 @@ func tuneCollector() (stop func()) {
 	var tuning sync.WaitGroup
 	tuning.Go(func() {
 		heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
-		for percent := 0; ; {
+		percent, decidedFor := 0, uint64(math.MaxUint64)
+		for {
 			metrics.Read(heap)
-			if next := gcPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
-				percent = next
-				debug.SetGCPercent(percent)
+			// Only a collection changes live. Later on, the bytes with pointers include more and more garbage.
+			if live := heap[0].Value.Uint64(); live != decidedFor {
+				if next := gcPercent(live, heap[1].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
+					percent = next
+					debug.SetGCPercent(percent)
+				}
+				decidedFor = live
 			}
 			select {
 			case <-time.After(time.Second):

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestMemoryLimit ensures that the least limit of the process's cgroup, those above it and the machine counts.
@@ -68,4 +70,25 @@ func TestTuneCollector(t *testing.T) {
 		runtime.KeepAlive(tables)
 		runtime.KeepAlive(history)
 	}
+}
+
+// TestTuneCollector_Garbage ensures that garbage with pointers does not let large tables take twice their memory.
+func TestTuneCollector_Garbage(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(77))
+	t.Setenv("GOMEMLIMIT", "off")
+	t.Setenv("GOGC", "")
+	tables, history := make([]byte, 96<<20), make([]*byte, 36<<17)
+	runtime.GC()
+	synctest.Test(t, func(t *testing.T) {
+		stop := tuneCollector()
+		synctest.Wait()
+		runtime.KeepAlive(make([]*byte, 12<<17))
+		time.Sleep(time.Minute)
+		stop()
+	})
+	if got := debug.SetGCPercent(77); got != 25 {
+		t.Errorf("%d percent, want 25", got)
+	}
+	runtime.KeepAlive(tables)
+	runtime.KeepAlive(history)
 }
