@@ -44,7 +44,7 @@ func (n *Node) askForProof() error {
 	if err != nil {
 		return err
 	}
-	if len(wrong) > 0 {
+	if len(wrong) > 0 { // only from a leader of version 1.0; later ones send askDiscard
 		return n.lookups.discardAndRestart(string(wrong))
 	}
 	if err = n.Barrier(ctx); err == nil {

@@ -39,21 +39,22 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 		time.AfterFunc(maxTurn, endTurn)
 		defer endTurn()
 	}
+	sent := time.Now()
 	err := t.sendEntries(id, target, m, resp)
 	if large && !bulk && err == nil && resp.Success && !t.raft.isVoter(string(id)) {
-		t.pauseAfter(m)
+		t.pauseAfter(m, sent)
 	}
 	return err
 }
 
 // pauseAfter holds back a nonvoter's answer to m, and with it raft's next message. No election, lease or commit depends on that
 // answer. Raft sends heartbeats and entries from different goroutines, so a pause of one kind does not delay the other.
-func (t *transport) pauseAfter(m *raft.AppendEntriesRequest) {
+func (t *transport) pauseAfter(m *raft.AppendEntriesRequest, sent time.Time) {
 	last, added := t.raft.disk.Log.Added()
 	isCommand := func(e *raft.Log) bool { return e.Type != raft.LogConfiguration }
 	switch {
 	case isHeartbeat(m):
-		sleep(t.raft.ctx, t.raft.cfg.HeartbeatTimeout/4)
+		sleep(t.raft.ctx, t.raft.cfg.HeartbeatTimeout/4-time.Since(sent))
 	case len(m.Entries) > 0 && !slices.ContainsFunc(m.Entries, isCommand):
 		sleep(t.raft.ctx, admissionPause)
 	case m.LeaderCommitIndex == last: // the nonvoter has all entries, and knows that they are committed

@@ -186,7 +186,7 @@ func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Ser
 // reconfigure has raft commit a change, and logs it.
 func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
 	switch id := raft.ServerID(c.id); c.kind {
-	case addNonvoter, move: // raft leaves a voter its vote
+	case addNonvoter, move: // of a voter, AddNonvoter changes only the address
 		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.address), 0, enqueueTimeout))
 	case promote:
 		err = l.raft.await(ctx, l.raft.AddVoter(id, l.raft.server(c.id).Address, 0, enqueueTimeout))

@@ -64,7 +64,7 @@ func (l *leader) serveRemove(ctx context.Context, id string) error {
 	if id == l.id {
 		return cmp.Or(l.transferTo(ctx, ""), errNotLeader)
 	}
-	return l.reconfigure(ctx, change{kind: remove, id: id, why: "it leaves, or an operator has asked for it"})
+	return l.reconfigure(ctx, change{kind: remove, id: id, why: "asked for with leave, leave_on_stop or remove"})
 }
 
 // passVote prepares the removal of a voter. It promotes a nonvoter that has caught up, without waiting for StableFor: containers

@@ -98,10 +98,10 @@ func (n *Node) start() (err error) {
 	if err := n.raft.start(); err != nil {
 		return err
 	}
-	n.port.Serve(n.serveRequest)
 	if err := n.members.Start(n.identity.GossipKeys()); err != nil {
 		return fmt.Errorf("start gossip on %s: %w", n.cfg.Gossip, err)
 	}
+	n.port.Serve(n.serveRequest) // last: a request may need any part
 	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
 	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){

@@ -172,7 +172,7 @@ func (r *raftNode) serverIDs(others ...string) []string {
 	return slices.Compact(ids)
 }
 
-// server returns the server with this id in the newest configuration, or one without an ID.
+// server returns the server with this id in the newest configuration, or else a nonvoter without an ID.
 func (r *raftNode) server(id string) raft.Server {
 	for _, s := range r.servers() {
 		if string(s.ID) == id {

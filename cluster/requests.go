@@ -17,7 +17,7 @@ import (
 // Kinds of requests between nodes, each with its payload and its answer. Each Topic is one more kind.
 const (
 	askPropose     = 1 // encoded command; answer: JSON position
-	askApplied     = 2 // JSON position of the newest applied entry; answer: empty, or from version 1.0 why they are wrong
+	askApplied     = 2 // JSON position of the newest applied entry; answer: empty, or (version 1.0) why the tables are wrong
 	askStatus      = 3 // from a leader a JSON notice, else empty; answer: JSON peerStatus
 	askPledge      = 4 // empty; answer: empty
 	askRemove      = 5 // server id; answer: empty

@@ -57,22 +57,25 @@ func (l *leader) handOver(ctx context.Context, why string) {
 func (l *leader) transferTo(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("no answer in time"))
 	defer cancel()
-	if id != "" && !l.raft.isVoter(id) {
+	switch {
+	case id == l.id:
+		return nil // an earlier request has succeeded
+	case id != "" && !l.raft.isVoter(id):
 		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(id))
 	}
-	for id != l.id { // else an earlier request has succeeded
+	for {
 		next, err := l.successor(ctx, id)
-		if to := l.raft.server(next); err == nil {
+		if err == nil {
+			to := l.raft.server(next)
 			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(to.ID, to.Address))
 		}
-		if err == nil || !l.raft.leads() {
-			break
+		if err == nil || l.raft.leaderID() != l.id {
+			return nil
 		}
 		if l.raft.backOff(ctx) != nil {
 			return fmt.Errorf("hand over leadership: %w", err)
 		}
 	}
-	return nil
 }
 
 // successor returns id, or the voter with the newest tables if id is empty. The successor must answer: raft refuses all writes

@@ -213,3 +213,15 @@ func TestStatus_Fields(t *testing.T) {
 		t.Errorf("completion of tables: %+v", r)
 	}
 }
+
+// TestAgent_HandsOver ensures that a leader hands its leadership over at SIGTERM. The other of two voters could not win it alone.
+func TestAgent_HandsOver(t *testing.T) {
+	t.Parallel()
+	first := startAgent(t, "--heartbeat-timeout", "2s")
+	second := joinAgent(t, first, "--name", "n2", "--heartbeat-timeout", "2s")
+	first.waitFor("it leads two voters", func(s map[string]any) bool {
+		return s["state"] == "leader" && fmt.Sprint(s["voters"]) == "[n1 n2]"
+	})
+	first.end(syscall.SIGTERM)
+	testkit.Eventually(t, "the other voter has led", func() error { return second.said("leadership begins") })
+}

@@ -317,9 +317,7 @@ func (g *agent) stop(stopServing func(), leave bool) {
 	done := make(chan struct{})
 	go func() { // the select below waits for it; if it takes too long, the process exits
 		defer close(done)
-		if s := g.node.Status(); s.State == "leader" && len(s.Voters) > 1 {
-			withTimeout(time.Second, func(ctx context.Context) error { return g.node.TransferLeader(ctx, "") })
-		}
+		withTimeout(time.Second, g.handOver) // close tries again
 		stopServing()
 		if err := withTimeout(time.Second, g.admin.Shutdown); err != nil {
 			g.log.Warn("requests of operators were interrupted", "err", err)
@@ -338,6 +336,14 @@ func (g *agent) stop(stopServing func(), leave bool) {
 	case <-time.After(StopTimeout): // safe: even after kill -9 no write is lost that was answered OK
 		g.log.Warn("clean stop takes too long, agent exits now", "after", StopTimeout)
 	}
+}
+
+// handOver transfers the leadership, if this node has it and another one can take it.
+func (g *agent) handOver(ctx context.Context) error {
+	if s := g.node.Status(); s.State != "leader" || len(s.Voters) < 2 {
+		return nil
+	}
+	return g.node.TransferLeader(ctx, "")
 }
 
 func withTimeout(d time.Duration, f func(context.Context) error) error {
@@ -359,6 +365,9 @@ func (g *agent) close() {
 		withTimeout(time.Second, g.admin.Shutdown)
 	}
 	if g.node.Node != nil {
+		if err := withTimeout(3*time.Second, g.handOver); err != nil {
+			g.log.Warn("leadership not handed over", "err", err)
+		}
 		g.node.Close()
 	}
 	if g.frontEnds != nil {
