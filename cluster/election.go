@@ -26,13 +26,13 @@ const electionStep = 400 * time.Millisecond
 func (r *raftNode) watchLeader(port *peer.Port) {
 	connected := "" // the leader to which there was a connection; a port that always refused may be behind a firewall
 	for r.ctx.Err() == nil {
-		term := r.CurrentTerm() // before leader: if the term changes in between, callElection waits for another step
+		term := r.CurrentTerm() // before leader: if the term changes in between, callElection calls no election
 		leader, address, leadership := r.leader()
 		if leader == "" || leader == r.id {
 			<-leadership.Done()
 			continue
 		}
-		if len(r.servers()) >= largeCluster && !slices.Contains(r.voters(), r.id) { // only voters call elections
+		if len(r.servers()) >= largeCluster && !r.isVoter(r.id) { // only voters call elections
 			sleep(leadership, time.Second)
 			continue
 		}
@@ -49,25 +49,26 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 	}
 }
 
-// callElection starts an election when it is this voter's turn, unless there is another leader by then. The voters take
-// turns in the order of their ids.
-func (r *raftNode) callElection(leader string, term uint64) {
+// callElection starts an election when it is this voter's turn. The voters take turns in the order of their ids. It returns as soon
+// as a later term has a leader: that one has to be watched, and may be the former leader after a quick restart.
+func (r *raftNode) callElection(leader string, leaderTerm uint64) {
 	turn := slices.Index(slices.DeleteFunc(r.voters(), func(id string) bool { return id == leader }), r.id)
 	if turn < 0 {
 		return // a nonvoter
 	}
-	after := time.Duration(turn) * electionStep
-	for {
-		sleep(r.ctx, after)
-		if now := r.leaderID(); now != "" && now != leader || r.State() != raft.Follower || r.ctx.Err() != nil {
+	term, due := leaderTerm, time.Now().Add(time.Duration(turn)*electionStep)
+	for r.ctx.Err() == nil && r.State() == raft.Follower {
+		switch now := r.CurrentTerm(); {
+		case now != leaderTerm && r.leaderID() != "":
+			return
+		case time.Now().Before(due):
+			r.backOff(r.ctx)
+		case now != term: // another voter has called an election: wait for its result
+			term, due = now, time.Now().Add(electionStep)
+		default:
+			r.logger.Info("the leader's process has ended: calling an election", "leader", nameOf(leader))
+			r.transport.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 			return
 		}
-		now := r.CurrentTerm()
-		if now == term {
-			break
-		}
-		term, after = now, electionStep // another voter has called an election: wait for its result
 	}
-	r.logger.Info("the leader's process has ended: calling an election", "leader", nameOf(leader))
-	r.transport.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
