@@ -8,14 +8,15 @@ import (
 )
 
 // This file decides whether a node may go on running. Once a second, the node asks other agents for their claims, and compares
-// each claim with its own. Every agent does the same, so the rules only ever stop the node that applies them. All functions here
-// are pure.
+// each claim with its own. A node only ever stops itself: the other agent applies the same rules to its own node. All functions
+// here are pure.
 //
+// An agent is the process that runs a node. A server is a node in raft's configuration, and a newcomer is a node that is in none.
 // A server id is NAME/RANDOM. The operator chooses the name. The random part is made once for each data directory.
 
 // The conflicts for which a node stops.
 var (
-	// The node was removed while it was away. It never uses its data again. If it is set to rejoin, it starts anew without them.
+	// The node was removed while it was away. It never uses its data again. With Config.Rejoin, it joins as a new server.
 	errRemoved = errors.New("this node was removed from its cluster")
 
 	// A leader began to add the node, and the next leader knows nothing of that. The node discards its data and joins anew.
@@ -53,7 +54,7 @@ type ownClaim struct {
 func (own ownClaim) conflictWith(other claim) error {
 	switch {
 	case other.id == own.id:
-		if own.uptime <= other.uptime { // the younger process stops
+		if own.uptime <= other.uptime { // the younger process stops, as the cluster already relies on the older one
 			return fmt.Errorf("the agent at %s %w; start this one with: postraft agent --reset, and under another --name",
 				other.address, errCopiedData)
 		}
@@ -71,9 +72,10 @@ func (own ownClaim) conflictWith(other claim) error {
 }
 
 // isDisownedBy reports whether other leads this node's cluster and no longer counts this node as a server. This node believes only
-// a leader that it knows as a server, or that has the same cluster id. A node that still hears a leader was not removed.
+// a leader that it knows as a server, or that has the same cluster id. While this node hears a leader, it believes
+// no such claim: the claim may come from a deposed leader.
 func (own ownClaim) isDisownedBy(other claim) bool {
-	sameCluster := own.lists(other.id) || own.formed && own.cluster != "" && own.cluster == other.cluster
+	sameCluster := own.lists(other.id) || (own.formed && own.cluster != "" && own.cluster == other.cluster)
 	return other.leads && sameCluster && !other.lists(own.id) && !own.hearsLeader
 }
 
@@ -82,7 +84,7 @@ func (own ownClaim) losesNameTo(other claim) bool {
 	switch {
 	case own.formed != other.formed: // a server wins against a newcomer
 		return other.formed
-	case own.formed: // of two servers, this node loses only if its cluster has replaced it by the other
+	case own.formed: // of two servers, this node loses only if its own configuration has the other server in its place
 		return own.lists(other.id) && !own.lists(own.id)
 	}
 	return own.uptime <= other.uptime // of two newcomers, the younger process loses

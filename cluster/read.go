@@ -12,9 +12,9 @@ import (
 // mail. An error only defers mail. So a node answers in two cases:
 //
 //   - The tables are current: a leader has proved that they have all that was committed a moment ago.
-//   - The node hears no leader, so no better tables will come. If the tables were not current when the last leader was heard, the
-//     node first waits leaderWait for another leader. This is a deliberate risk: else a lost majority would stop all mail.
-//     Operators limit the risk with max-staleness.
+//   - The node hears no leader, so it cannot get better tables. Other nodes may have newer ones. This is a deliberate risk: else a
+//     lost majority would stop all mail. The node first waits leaderWait for a leader if it has just started, has stood still,
+//     or was behind when it lost the leader. Node.CheckServing ends this case after the operator's max-staleness.
 //
 // All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0
 // when the node is opened.
@@ -40,8 +40,8 @@ const (
 	tablesWrong                         // the leader has found that the tables differ; the node restarts without them
 )
 
-// A proof says: "when your clock showed Clock, no log entry after Commit was committed". The node tells the leader its clock, and
-// the leader sends that reading back in a proof. A proof that arrives late is still true.
+// A proof says: "when your clock showed Clock, the commit index was at most Commit". It is raft's ReadIndex, sent unasked. The node
+// tells the leader its clock, and the leader sends that reading back in a proof. A proof that arrives late is still true.
 type proof struct {
 	Clock  time.Duration
 	Commit uint64
@@ -51,7 +51,7 @@ type proof struct {
 type moment struct {
 	clock       time.Duration
 	applied     uint64 // index of the newest log entry that the tables contain
-	hearsLeader bool   // the node leads or follows, and its disk takes new entries
+	hearsLeader bool   // the node leads or follows; false also with a failing disk, as no entries can come then
 }
 
 // A view is what a node remembers about its tables. A view is immutable: the methods named after… return the next view.
@@ -78,7 +78,9 @@ func (v view) check(now moment) error {
 		return errNeverReady
 	case v.missedTicks(now):
 		return errBehind
-	case v.isCurrent(now), !now.hearsLeader && now.clock >= v.waitForLeaderUntil:
+	case v.isCurrent(now):
+		return nil
+	case !now.hearsLeader && now.clock >= v.waitForLeaderUntil: // the deliberate risk
 		return nil
 	}
 	return errBehind
@@ -99,8 +101,9 @@ func (v view) afterTick(now moment) view {
 	}
 	v.lastTick = now.clock
 	switch {
-	case v.isCurrent(now): // if the leader is lost now, lookups go on without a break
-		v.tables, v.waitForLeaderUntil = max(v.tables, tablesReceived), 0
+	case v.isCurrent(now):
+		v.tables = max(v.tables, tablesReceived) // incomplete tables become received, wrong ones stay wrong
+		v.waitForLeaderUntil = 0                 // if the leader is lost now, lookups go on without a break
 	case now.hearsLeader:
 		v.waitForLeaderUntil = now.clock + leaderWait
 	}
@@ -108,15 +111,15 @@ func (v view) afterTick(now moment) view {
 }
 
 // afterStandstill returns the view of a node whose process was stopped, or whose machine was suspended. The cluster has gone on
-// meanwhile, so the node knows as little as after a start. A suspended machine misses no ticks, because its clock stands still
-// too: lookupGuard notices that case by the leader's clock.
+// meanwhile, so the node knows as little as after a start. afterTick notices a stopped process. A suspension stops the clock
+// too, so lookupGuard notices that case by the leader's clock.
 func (v view) afterStandstill(now moment) view {
 	v.proofs, v.awakeSince, v.waitForLeaderUntil = nil, now.clock, now.clock+leaderWait
 	return v
 }
 
-// afterProof returns the view with one more proof, which must be for this run of the node. Earlier proofs stay until they are too
-// old: a busy node may have applied their Commit, but not yet the Commit of p.
+// afterProof returns the view with one more proof. lookupGuard has checked that p is not from before a restart. Earlier proofs stay
+// until they are too old: a busy node may have applied their Commit, but not yet the Commit of p.
 func (v view) afterProof(p proof) view {
 	if p.Clock > max(v.awakeSince, v.provedAt()) {
 		recent := slices.DeleteFunc(slices.Clone(v.proofs), func(old proof) bool { return p.Clock-old.Clock >= v.maxProofAge })

@@ -14,11 +14,13 @@ import (
 // This file decides what becomes of a write. Callers put their writes into the node's writeQueue. The node's one sender takes a
 // batch of them and proposes it to the leader, as one command. All writes of a batch share its state:
 //
-//	waiting ──> sent ──> done
-//	   ^─────────┤
-//	             └─────> refused
+//	waiting ──> sent ──> done      this node has applied the batch
+//	            sent ──> refused   the leader has rejected it
+//	            sent ──> waiting   the proposal certainly had no effect
+//	            sent ──> sent      the effect is unknown: the sender proposes the same batch again
 //
-// A write can end in each of the four states, because its time can run out. The state then says whether the write can still happen.
+// Done and refused are final. A caller can also give up while its write is waiting or sent. The state then says whether the write
+// can still happen.
 
 // A writeState says how far a write has come.
 type writeState int
@@ -60,8 +62,8 @@ func (o outcome) err() error {
 		return fmt.Errorf("%w: %w", ErrNoLeader, o.cause)
 	case writeSent: // the cause is not wrapped: it must not make the caller believe that nothing has happened
 		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.cause)
-	case writeRefused: // Postfix must defer the mail, not bounce it
-		return fmt.Errorf("%w%.0w", o.cause, dict.ErrRetry) // without the text "try again later": waiting does not help
+	case writeRefused: // ErrRetry makes Postfix defer the mail; %.0w hides its text "try again later", as an operator must act
+		return fmt.Errorf("%w%.0w", o.cause, dict.ErrRetry)
 	}
 	return nil
 }
@@ -72,13 +74,13 @@ type sender struct {
 	queue    *writeQueue
 	raft     *raftNode
 	peers    *peers
-	batchID  fsm.WriteID // of the latest batch; the state machine ignores a repeated or older id
+	batchID  fsm.WriteID // of the latest batch: a random session for each start, and a number; each id is applied once
 }
 
 // run sends batches until ctx ends.
 func (s *sender) run(ctx context.Context) {
 	for s.queue.waitForBatch(ctx) == nil && s.raft.waitForLeader(ctx) == nil {
-		command, deadline := s.queue.beginBatch() // its writes, if any are left, are writeSent from here on
+		command, deadline := s.queue.beginBatch() // its writes are writeSent from here on; an empty batch tests the leader
 		s.batchID.Seq++
 		command.ID, command.Origin.Node = s.batchID, s.nodeName
 		batchCtx, cancel := context.WithDeadline(ctx, deadline)
@@ -99,10 +101,11 @@ func (s *sender) send(ctx context.Context, command []byte) outcome {
 	for repeated := false; ; repeated = true {
 		result, err := s.propose(ctx, command)
 		o := outcome{stateAfter(err, repeated), result, err}
-		if o.state != writeSent || errors.Is(err, peer.ErrRefused) { // repeating a refused command would only block the next batch
+		// A refused repetition stays writeSent. It ends all the same: more attempts would only block the next batch.
+		if o.state != writeSent || errors.Is(err, peer.ErrRefused) {
 			return o
 		}
-		if timeUp := s.raft.backOff(ctx); timeUp != nil {
+		if s.raft.backOff(ctx) != nil { // the time has run out
 			return o
 		}
 	}
