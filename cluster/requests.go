@@ -64,6 +64,9 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
 		return answer(n, nameOf(from), payload), nil
 	}
+	if Topic(kind) == TopicLeader { // this node does not do a leader's work outside this package
+		return nil, errNotLeader
+	}
 	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
 }
 
