@@ -49,8 +49,8 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 	}
 }
 
-// callElection starts an election when it is this voter's turn. The voters take turns in the order of their ids. It returns as soon
-// as a later term has a leader: that one has to be watched, and may be the former leader after a quick restart.
+// callElection starts an election when it is this voter's turn. The voters take turns in the order of their ids. It returns as
+// soon as a later term has a leader: that one has to be watched, and may be the former leader after a quick restart.
 func (r *raftNode) callElection(leader string, leaderTerm uint64) {
 	turn := slices.Index(slices.DeleteFunc(r.voters(), func(id string) bool { return id == leader }), r.id)
 	if turn < 0 {

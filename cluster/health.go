@@ -156,7 +156,8 @@ func (l *leader) publishFaults(found map[string]string) {
 // isSilent reports whether a request to a server would only wait for its timeout.
 func (l *leader) isSilent(id string) bool { return l.report.Load().Silent[id] >= silentAfter }
 
-// A lasting is a set of ids that knows how long each has been in it without a break. Its methods may be called from any goroutine.
+// A lasting is a set of ids that knows how long each has been in it without a break. Its methods may be called from any
+// goroutine.
 type lasting struct {
 	mu    sync.Mutex
 	since map[string]time.Time // guarded by mu

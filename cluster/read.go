@@ -12,8 +12,8 @@ import (
 // mail. An error only defers mail. So a node answers in two cases:
 //
 //   - The tables are current: a leader has proved that they have all that was committed a moment ago.
-//   - The node hears no leader, so it cannot get better tables. Other nodes may have newer ones. This is a deliberate risk: else a
-//     lost majority would stop all mail. The node first waits leaderWait for a leader if it has just started, has stood still,
+//   - The node hears no leader, so it cannot get better tables. Other nodes may have newer ones. This is a deliberate risk: else
+//     a lost majority would stop all mail. The node first waits leaderWait for a leader if it has just started, has stood still,
 //     or was behind when it lost the leader. Node.CheckServing ends this case after the operator's max-staleness.
 //
 // All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0
@@ -40,8 +40,8 @@ const (
 	tablesWrong                         // the leader has found that the tables differ; the node restarts without them
 )
 
-// A proof says: "when your clock showed Clock, the commit index was at most Commit". It is raft's ReadIndex, sent unasked. The node
-// tells the leader its clock, and the leader sends that reading back in a proof. A proof that arrives late is still true.
+// A proof says: "when your clock showed Clock, the commit index was at most Commit". It is raft's ReadIndex, sent unasked. The
+// node tells the leader its clock, and the leader sends that reading back in a proof. A proof that arrives late is still true.
 type proof struct {
 	Clock  time.Duration
 	Commit uint64
@@ -118,8 +118,8 @@ func (v view) afterStandstill(now moment) view {
 	return v
 }
 
-// afterProof returns the view with one more proof. lookupGuard has checked that p is not from before a restart. Earlier proofs stay
-// until they are too old: a busy node may have applied their Commit, but not yet the Commit of p.
+// afterProof returns the view with one more proof. lookupGuard has checked that p is not from before a restart. Earlier proofs
+// stay until they are too old: a busy node may have applied their Commit, but not yet the Commit of p.
 func (v view) afterProof(p proof) view {
 	if p.Clock > max(v.awakeSince, v.provedAt()) {
 		recent := slices.DeleteFunc(slices.Clone(v.proofs), func(old proof) bool { return p.Clock-old.Clock >= v.maxProofAge })

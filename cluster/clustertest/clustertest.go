@@ -65,7 +65,8 @@ func (c *Cluster) Add(edits ...Edit) *Node {
 		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: time.Second, // twice the default, as the machine may be busy
 		CheckEvery:       time.Hour,   // else the repair of tables that differ would hide the fault
-		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t), Advertise: "127.0.0.1", GossipIP: net.IPv4(127, 0, 0, 1),
+		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
+		Advertise: "127.0.0.1", GossipIP: net.IPv4(127, 0, 0, 1),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
 	}}
 	for _, other := range c.Nodes {

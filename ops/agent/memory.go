@@ -49,9 +49,9 @@ func tuneCollector() (stop func()) {
 	return func() { close(stopCh); tuning.Wait() }
 }
 
-// gcPercent returns by how much a heap may grow between two collections. Tables have few pointers, so a heap that consists of them
-// is cheap to collect. Go's default stays for a small heap, which would else be collected after each megabyte. It also stays where
-// much of the heap has pointers, as the history of a busy cache has: frequent collections would slow its updates down.
+// gcPercent returns by how much a heap may grow between two collections. Tables have few pointers, so a heap that consists of
+// them is cheap to collect. Go's default stays for a small heap, which would else be collected after each megabyte. It also stays
+// where much of the heap has pointers, as the history of a busy cache has: frequent collections would slow its updates down.
 func gcPercent(liveBytes, bytesWithPointers uint64) int {
 	if liveBytes < 32<<20 || bytesWithPointers > liveBytes/3 {
 		return 100
