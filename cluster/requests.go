@@ -64,7 +64,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
 		return answer(n, nameOf(from), payload), nil
 	}
-	if Topic(kind) == TopicLeader { // this node does not do a leader's work outside this package
+	if Topic(kind) == TopicLeader { // a node without an Answerer for the topic counts as no leader
 		return nil, errNotLeader
 	}
 	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
