@@ -81,3 +81,12 @@ func (n *Node) Send(to *Node, m *raft.AppendEntriesRequest) error {
 	m.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.port.Address())}
 	return n.raft.transport.AppendEntries(raft.ServerID(to.id), "", m, new(raft.AppendEntriesResponse))
 }
+
+// Move has this leader write another address of a server into the configuration.
+func (n *Node) Move(server *Node, address string) error {
+	l := n.leader.Load()
+	if l == nil {
+		return errNotLeader
+	}
+	return l.makeChange(n.ctx, change{kind: move, id: server.id, address: address}, n.raft.servers())
+}

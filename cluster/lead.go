@@ -186,7 +186,9 @@ func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Ser
 // reconfigure has raft commit a change, and logs it.
 func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
 	switch id := raft.ServerID(c.id); c.kind {
-	case addNonvoter, move: // of a voter, AddNonvoter changes only the address
+	case move:
+		err = l.raft.await(ctx, l.raft.transport.changeAddress(ctx, id, raft.ServerAddress(c.address)))
+	case addNonvoter:
 		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.address), 0, enqueueTimeout))
 	case promote:
 		err = l.raft.await(ctx, l.raft.AddVoter(id, l.raft.server(c.id).Address, 0, enqueueTimeout))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -296,8 +297,9 @@ func (r *raftNode) notifyCommitted(at position) {
 type transport struct {
 	*raft.NetworkTransport
 	raft     *raftNode
-	requests chan raft.RPC // to this node's raft, from other nodes and from sendToRaft
-	turns    chan struct{} // has an element for each large message under way; see bulkTurns
+	requests chan raft.RPC          // to this node's raft, from other nodes and from sendToRaft
+	turns    chan struct{}          // has an element for each large message under way; see bulkTurns
+	moving   atomic.Pointer[moving] // the latest one; see changeAddress
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {

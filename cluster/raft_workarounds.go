@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -56,6 +57,10 @@ func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, arg
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		*resp = raft.AppendEntriesResponse{}
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		if m := t.moving.Load(); m != nil && m.id == id && !isHeartbeat(args) {
+			for range m.held { // until changeAddress closes it
+			}
+		}
 		if err == nil || !t.shouldResend(id, args) {
 			return err
 		}
@@ -72,6 +77,30 @@ func (t *transport) shouldResend(id raft.ServerID, m *raft.AppendEntriesRequest)
 
 func isHeartbeat(m *raft.AppendEntriesRequest) bool {
 	return m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
+}
+
+// A moving is a server whose address is being changed.
+type moving struct {
+	id   raft.ServerID
+	held chan struct{} // sendEntries takes a value from it to say that it waits
+}
+
+// changeAddress gives a server another address; a voter stays a voter. The caller must hold raftNode.reconfiguring.
+//
+// Raft's main loop overwrites what the goroutine that sends entries to the server reads without a lock (issue 681). So that
+// goroutine waits in sendEntries meanwhile. It comes there soon, unless it sends a snapshot or the server is this node.
+func (t *transport) changeAddress(ctx context.Context, id raft.ServerID, address raft.ServerAddress) raft.Future {
+	m := &moving{id, make(chan struct{})}
+	t.moving.Store(m)
+	defer close(m.held)
+	select {
+	case m.held <- struct{}{}:
+	case <-time.After(time.Second):
+	case <-ctx.Done():
+	}
+	committed := t.raft.AddNonvoter(id, address, 0, enqueueTimeout)
+	t.raft.await(ctx, t.raft.VerifyLeader()) // the main loop answers this after it has written the address
+	return committed
 }
 
 // acceptAfterSnapshot lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the

@@ -1,14 +1,17 @@
 package cluster_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 )
 
 // TestNode_CommitsOnlyTheLeadersEntries ensures that a node does not commit what a former leader has left in its log, when the next
@@ -90,5 +93,29 @@ func TestNode_SendsOnlySafeMessages(t *testing.T) {
 	m := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 2}
 	if err := c.Nodes[0].Send(c.Nodes[1].Node, m); !errors.Is(err, raft.ErrLeadershipLost) || m.LeaderCommitIndex != 1 {
 		t.Errorf("a message of a former term: commit index %d, error %v", m.LeaderCommitIndex, err)
+	}
+}
+
+// TestNode_MovesWhileWriting has the race detector watch a leader that changes the address of a follower and sends it entries.
+// Each change needs that follower, as there are two voters.
+func TestNode_MovesWhileWriting(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 2)
+	leader, follower := c.Leader(), c.Followers()[0]
+	leader.Create("t")
+	ctx, stop := context.WithCancel(t.Context())
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop()
+	writing.Go(func() {
+		for ctx.Err() == nil {
+			if err := leader.TryPut("t", "k", "v", testkit.Patience); err != nil {
+				t.Errorf("write during a move: %v", err)
+				return
+			}
+		}
+	})
+	for i := range 30 {
+		c.Eventually("the address is changed", func() error { return leader.Move(follower.Node, fmt.Sprint("127.0.0.1:", 1+i)) })
 	}
 }
