@@ -28,7 +28,7 @@ func (c countedConn) Write(b []byte) (int, error) {
 }
 
 // TestNode_LargeCluster ensures that the nonvoters of a large cluster get fewer messages than the voters, and yet every change.
-// New members that catch up do not wait for each other's pauses.
+// A large message, which holds a turn, is followed by no pause. A nonvoter that was away gets its proof soon.
 func TestNode_LargeCluster(t *testing.T) {
 	t.Parallel()
 	var counters sync.Map
@@ -38,9 +38,6 @@ func TestNode_LargeCluster(t *testing.T) {
 	}
 	edit := func(cfg *cluster.Config) {
 		cfg.Voters, cfg.HeartbeatTimeout = 3, 2*time.Second
-		if cfg.Name == "n3" {
-			cfg.CommandLevel = 1 // of version 1.0
-		}
 		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			return countedConn{conn, writesTo(address)}, err
@@ -67,24 +64,36 @@ func TestNode_LargeCluster(t *testing.T) {
 	})
 
 	// Many new members need the admissions before their own. The log has the first entry already, so raft ignores the data.
-	leader := c.Leader()
 	testkit.Promptly(t, "sending earlier admissions", testkit.Busy*time.Second, func() time.Duration {
 		began := time.Now()
-		var sending sync.WaitGroup
-		for range 160 {
-			sending.Go(func() {
-				admissions := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: make([]byte, 32<<10)}
-				m := &raft.AppendEntriesRequest{Term: leader.Status().Term, Entries: []*raft.Log{admissions}}
-				if err := leader.Send(nonvoter.Node, m); err != nil {
-					t.Error(err)
-				}
+		for range 10 { // a pause after each would take 5 s
+			admissions := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: make([]byte, 32<<10)}
+			c.Eventually("the leader sends", func() error {
+				leader := c.Leader()
+				return leader.Send(nonvoter.Node, &raft.AppendEntriesRequest{Term: leader.Status().Term, Entries: []*raft.Log{admissions}})
 			})
 		}
-		sending.Wait()
 		return time.Since(began)
 	})
 
+	// Nobody asks for a proof here. By the leader's usual requests alone, it would never come within a second.
+	var away time.Duration
+	c.Eventually("a node that was away gets its proof within a second", func() error {
+		began := time.Now()
+		away += time.Hour
+		c.Nodes[8].Suspend(away)
+		c.Nodes[8].WaitReady()
+		if took := time.Since(began); took > 900*time.Millisecond {
+			return fmt.Errorf("it took %v", took)
+		}
+		return nil
+	})
+
 	// Among voters of version 1.0, a leader makes no proofs.
+	old := c.Followers()[0]
+	old.Kill()
+	old.Config.CommandLevel = 1
+	old.Start()
 	nonvoter.Forget()
 	nonvoter.Suspend(time.Hour)
 	c.Eventually("a nonvoter asks for a proof", func() error { return nonvoter.CheckServing("t") })

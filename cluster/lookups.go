@@ -72,7 +72,8 @@ func (g *lookupGuard) tick() {
 func (g *lookupGuard) statement() statement {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return statement{g.run, g.uptime(), g.toCompare}
+	v, now := g.view.Load(), g.uptime()
+	return statement{g.run, now, g.toCompare, v.provedAt() == 0 || now-v.provedAt() >= v.maxProofAge}
 }
 
 // addProof adds the proof of a leader to the view, unless the proof is for another run of this node.

@@ -23,6 +23,7 @@ type statement struct {
 	Run     uint64        // random number of this run of the node, whose clock began at 0; 0 means no statement
 	Clock   time.Duration // of the node
 	Applied position      // an entry in the node's tables, which the leader's log must have
+	Waits   bool          `json:",omitempty"` // the node has no proof that still counts
 }
 
 // A notice is what the leader sends with each request for a server's status.
@@ -64,23 +65,29 @@ func (p *proving) takeConfirmed(voters []proving) (s statement) {
 	return s
 }
 
-// statusPause is the time between two requests for the status of a server.
-const statusPause = 500 * time.Millisecond
+// statusPause is the time between two requests for the status of a server. A server that waits for a proof defers mail, and the
+// proof takes three requests. So that server and the voters are asked quickRounds times as often.
+const (
+	statusPause = 500 * time.Millisecond
+	quickRounds = 5
+)
 
 // askServers asks every server for its status until ctx ends. A server that does not answer delays no other one.
 func (l *leader) askServers(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	for ; ctx.Err() == nil; sleep(ctx, statusPause) {
-		for id, s := range l.takeIdleServers() {
+	for round := 0; ctx.Err() == nil; round++ {
+		for id, s := range l.takeDueServers(round%quickRounds == 0) {
 			asking.Go(func() { l.askServer(ctx, id, s) })
 		}
+		sleep(ctx, statusPause/quickRounds)
 	}
 }
 
-// takeIdleServers returns the servers that are not being asked, by id, and marks them as asked.
-func (l *leader) takeIdleServers() map[string]*serverHealth {
-	ids := l.raft.serverIDs()
+// takeDueServers returns the servers to ask now, by id, and marks them as being asked. Unless all are due, these are the servers that
+// wait for a proof, and with them the voters.
+func (l *leader) takeDueServers(all bool) map[string]*serverHealth {
+	ids, voters := l.raft.serverIDs(), l.raft.voters()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := len(l.health)
@@ -88,16 +95,17 @@ func (l *leader) takeIdleServers() map[string]*serverHealth {
 	if len(l.health) < before {
 		l.raft.transport.CloseStreams() // raft would keep its idle connections to a removed server for ever
 	}
-	idle := map[string]*serverHealth{}
+	anyWaits := slices.ContainsFunc(ids, func(id string) bool { return l.health[id] != nil && l.health[id].latest.Waits })
+	due := map[string]*serverHealth{}
 	for _, id := range ids {
 		if l.health[id] == nil {
 			l.health[id] = l.newHealth(id)
 		}
-		if s := l.health[id]; !s.beingAsked {
-			s.beingAsked, idle[id] = true, s
+		if s := l.health[id]; !s.beingAsked && (all || s.latest.Waits || anyWaits && slices.Contains(voters, id)) {
+			s.beingAsked, due[id] = true, s
 		}
 	}
-	return idle
+	return due
 }
 
 // askServer asks a server for its status, and sends it a proof if there is one.
