@@ -90,3 +90,6 @@ func (n *Node) Move(server *Node, address string) error {
 	}
 	return l.makeChange(n.ctx, change{kind: move, id: server.id, address: address}, n.raft.servers())
 }
+
+// NoticeEnd has this node find that the process of a leader of this term has ended.
+func (n *Node) NoticeEnd(leader *Node, term uint64) { n.raft.callElection(leader.id, term) }

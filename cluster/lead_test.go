@@ -98,3 +98,21 @@ func TestNode_TransferToSilent(t *testing.T) {
 		t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
 	}
 }
+
+// TestNode_LeaderBackBeforeTurn ensures that a voter calls no election against a leader that has restarted and won a later term
+// before it is that voter's turn.
+func TestNode_LeaderBackBeforeTurn(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 3 * time.Second }) // no other election
+	leader := c.Leader()
+	leader.Create("t")
+	term := leader.Status().Term
+	for _, n := range c.Followers() {
+		n.Put("t", "k", "v") // so it knows the leader
+		n.NoticeEnd(leader.Node, term-1)
+		n.Put("t", "k", "v")
+		if now := n.Status().Term; now != term {
+			t.Fatalf("%s has gone from term %d to %d", n.Config.Name, term, now)
+		}
+	}
+}
