@@ -23,7 +23,7 @@ var (
 	errAdmissionLost = errors.New("the leader that added this new node was lost before the others knew")
 
 	// Two agents have the same server id. Together they could vote twice in one election.
-	errCopiedData = errors.New("runs on a copy of this data directory")
+	errCopiedData = errors.New("has the same server id, so one of the two data directories is a copy")
 
 	// Two agents with different data directories have the same name. Commands could not tell them apart.
 	errSameName = errors.New("give one of them another --name")
@@ -55,8 +55,8 @@ func (own ownClaim) conflictWith(other claim) error {
 	switch {
 	case other.id == own.id:
 		if own.uptime <= other.uptime { // the younger process stops, as the cluster already relies on the older one
-			return fmt.Errorf("the agent at %s %w; start this one with: postraft agent --reset, and under another --name",
-				other.address, errCopiedData)
+			return fmt.Errorf("the agent at %s %w; start the agent that has the copy under another --name, once with: "+
+				"postraft agent --reset", other.address, errCopiedData)
 		}
 	case own.isDisownedBy(other) && own.leaving:
 		return nil

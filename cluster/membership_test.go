@@ -167,7 +167,8 @@ func TestNode_SameDataDirectory(t *testing.T) {
 	case <-time.After(testkit.Patience):
 		t.Fatal("it goes on")
 	}
-	if err := second.Err(); !errors.Is(err, cluster.ErrRefused) {
+	// The younger process may be the original after a restart, so the advice must not be to reset that one.
+	if err := second.Err(); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "the agent that has the copy") {
 		t.Errorf("it ended because: %v", err)
 	}
 	c.Leader().Create("t")
