@@ -55,8 +55,8 @@ func (own ownClaim) conflictWith(other claim) error {
 	switch {
 	case other.id == own.id:
 		if own.uptime <= other.uptime { // the younger process stops, as the cluster already relies on the older one
-			return fmt.Errorf("the agent at %s %w; start the agent that has the copy under another --name, once with: "+
-				"postraft agent --reset", other.address, errCopiedData)
+			return fmt.Errorf("the agent at %s %w; the original needs only a new start; give the agent that has the copy "+
+				"another --name, and start it once with: postraft agent --reset", other.address, errCopiedData)
 		}
 	case own.isDisownedBy(other) && own.leaving:
 		return nil

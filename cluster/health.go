@@ -12,7 +12,7 @@ import (
 	"postraft/cluster/peer"
 )
 
-// serverHealth is what the leader knows about a server. The leader asks every server for its status twice a second.
+// serverHealth is what the leader knows about a server. The leader asks every server for its status at least twice a second.
 type serverHealth struct {
 	status     peerStatus // its latest answer
 	answered   bool       // it has answered this leader at least once

@@ -44,6 +44,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, m
 	if large && !bulk && err == nil && resp.Success && !t.raft.isVoter(string(id)) {
 		t.pauseAfter(m, sent)
 	}
+	if !isHeartbeat(m) {
+		t.waitForChange(id)
+	}
 	return err
 }
 

@@ -76,7 +76,7 @@ func TestNode_LargeCluster(t *testing.T) {
 		return time.Since(began)
 	})
 
-	// Nobody asks for a proof here. By the leader's usual requests alone, it would never come within a second.
+	// Nodes of a large cluster do not ask for proofs. The leader's usual requests alone would bring none within a second.
 	var away time.Duration
 	c.Eventually("a node that was away gets its proof within a second", func() error {
 		began := time.Now()

@@ -66,10 +66,10 @@ func (p *proving) takeConfirmed(voters []proving) (s statement) {
 }
 
 // statusPause is the time between two requests for the status of a server. A server that waits for a proof defers mail, and the
-// proof takes three requests. So that server and the voters are asked quickRounds times as often.
+// proof takes three requests. Therefore the leader asks such a server and the voters more often, by the factor hurry.
 const (
 	statusPause = 500 * time.Millisecond
-	quickRounds = 5
+	hurry       = 5
 )
 
 // askServers asks every server for its status until ctx ends. A server that does not answer delays no other one.
@@ -77,15 +77,15 @@ func (l *leader) askServers(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for round := 0; ctx.Err() == nil; round++ {
-		for id, s := range l.takeDueServers(round%quickRounds == 0) {
+		for id, s := range l.takeDueServers(round%hurry == 0) {
 			asking.Go(func() { l.askServer(ctx, id, s) })
 		}
-		sleep(ctx, statusPause/quickRounds)
+		sleep(ctx, statusPause/hurry)
 	}
 }
 
-// takeDueServers returns the servers to ask now, by id, and marks them as being asked. Unless all are due, these are the servers that
-// wait for a proof, and with them the voters.
+// takeDueServers returns the servers to ask now, by id, and marks them as being asked. If all is false, it returns only the
+// urgentServers.
 func (l *leader) takeDueServers(all bool) map[string]*serverHealth {
 	ids, voters := l.raft.serverIDs(), l.raft.voters()
 	l.mu.Lock()
@@ -95,17 +95,29 @@ func (l *leader) takeDueServers(all bool) map[string]*serverHealth {
 	if len(l.health) < before {
 		l.raft.transport.CloseStreams() // raft would keep its idle connections to a removed server for ever
 	}
-	anyWaits := slices.ContainsFunc(ids, func(id string) bool { return l.health[id] != nil && l.health[id].latest.Waits })
-	due := map[string]*serverHealth{}
+	urgent, due := urgentServers(l.health, voters), map[string]*serverHealth{}
 	for _, id := range ids {
 		if l.health[id] == nil {
 			l.health[id] = l.newHealth(id)
 		}
-		if s := l.health[id]; !s.beingAsked && (all || s.latest.Waits || anyWaits && slices.Contains(voters, id)) {
+		if s := l.health[id]; !s.beingAsked && (all || slices.Contains(urgent, id)) {
 			s.beingAsked, due[id] = true, s
 		}
 	}
 	return due
+}
+
+// urgentServers returns the ids of the servers that wait for a proof and can get one. If there are any, it adds the voters.
+func urgentServers(health map[string]*serverHealth, voters []string) (ids []string) {
+	for id, s := range health {
+		if s.latest.Waits && s.wrongTables == "" {
+			ids = append(ids, id)
+		}
+	}
+	if ids == nil {
+		return nil
+	}
+	return append(ids, voters...)
 }
 
 // askServer asks a server for its status, and sends it a proof if there is one.

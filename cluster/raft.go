@@ -297,9 +297,9 @@ func (r *raftNode) notifyCommitted(at position) {
 type transport struct {
 	*raft.NetworkTransport
 	raft     *raftNode
-	requests chan raft.RPC          // to this node's raft, from other nodes and from sendToRaft
-	turns    chan struct{}          // has an element for each large message under way; see bulkTurns
-	moving   atomic.Pointer[moving] // the latest one; see changeAddress
+	requests chan raft.RPC                 // to this node's raft, from other nodes and from sendToRaft
+	turns    chan struct{}                 // has an element for each large message under way; see bulkTurns
+	changing atomic.Pointer[addressChange] // the latest change of an address; nil before the first
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {

@@ -57,10 +57,6 @@ func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, arg
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		*resp = raft.AppendEntriesResponse{}
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
-		if m := t.moving.Load(); m != nil && m.id == id && !isHeartbeat(args) {
-			for range m.held { // until changeAddress closes it
-			}
-		}
 		if err == nil || !t.shouldResend(id, args) {
 			return err
 		}
@@ -79,28 +75,35 @@ func isHeartbeat(m *raft.AppendEntriesRequest) bool {
 	return m.PrevLogEntry == 0 && m.LeaderCommitIndex == 0 && len(m.Entries) == 0
 }
 
-// A moving is a server whose address is being changed.
-type moving struct {
+// An addressChange holds up the goroutine of raft that replicates to one server.
+type addressChange struct {
 	id   raft.ServerID
-	held chan struct{} // sendEntries takes a value from it to say that it waits
+	held chan struct{} // waitForChange takes a value to say that it waits; closed after the change
 }
 
 // changeAddress gives a server another address; a voter stays a voter. The caller must hold raftNode.reconfiguring.
 //
-// Raft's main loop overwrites what the goroutine that sends entries to the server reads without a lock (issue 681). So that
-// goroutine waits in sendEntries meanwhile. It comes there soon, unless it sends a snapshot or the server is this node.
+// Raft's main loop overwrites its record of the server. The replicating goroutine reads that record without a lock, just after
+// AppendEntries has returned (issue 681). Therefore AppendEntries does not return during the change.
 func (t *transport) changeAddress(ctx context.Context, id raft.ServerID, address raft.ServerAddress) raft.Future {
-	m := &moving{id, make(chan struct{})}
-	t.moving.Store(m)
-	defer close(m.held)
-	select {
-	case m.held <- struct{}{}:
-	case <-time.After(time.Second):
-	case <-ctx.Done():
+	c := &addressChange{id, make(chan struct{})}
+	t.changing.Store(c)
+	defer close(c.held)
+	select { // the goroutine may have returned a moment ago
+	case c.held <- struct{}{}:
+	case <-time.After(100 * time.Millisecond):
 	}
 	committed := t.raft.AddNonvoter(id, address, 0, enqueueTimeout)
 	t.raft.await(ctx, t.raft.VerifyLeader()) // the main loop answers this after it has written the address
 	return committed
+}
+
+// waitForChange returns when the address of a server is not being changed.
+func (t *transport) waitForChange(id raft.ServerID) {
+	if c := t.changing.Load(); c != nil && c.id == id {
+		for range c.held {
+		}
+	}
 }
 
 // acceptAfterSnapshot lets raft accept entries that follow this node's snapshot. Raft looks for the entry before them only in the

@@ -101,21 +101,23 @@ func TestNode_SendsOnlySafeMessages(t *testing.T) {
 func TestNode_MovesWhileWriting(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 2)
-	leader, follower := c.Leader(), c.Followers()[0]
-	leader.Create("t")
+	writer := c.Leader()
+	writer.Create("t")
 	ctx, stop := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	defer stop()
 	writing.Go(func() {
 		for ctx.Err() == nil {
-			if err := leader.TryPut("t", "k", "v", testkit.Patience); err != nil {
+			if err := writer.TryPut("t", "k", "v", testkit.Patience); err != nil {
 				t.Errorf("write during a move: %v", err)
 				return
 			}
 		}
 	})
 	for i := range 30 {
-		c.Eventually("the address is changed", func() error { return leader.Move(follower.Node, fmt.Sprint("127.0.0.1:", 1+i)) })
+		c.Eventually("the address is changed", func() error {
+			return c.Leader().Move(c.Followers()[0].Node, fmt.Sprint("127.0.0.1:", 1+i))
+		})
 	}
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -189,5 +190,23 @@ func TestServerHealth_AnswersNow(t *testing.T) {
 	s.lastAnswer = s.lastAnswer.Add(-silentAfter)
 	if s.answersNow() {
 		t.Error("remembered for ever")
+	}
+}
+
+// TestUrgentServers ensures that the leader asks more often only while a server waits for a proof that it can get.
+func TestUrgentServers(t *testing.T) {
+	waits := proving{latest: heard{statement: statement{Waits: true}}}
+	for name, c := range map[string]struct {
+		nonvoter serverHealth
+		want     []string
+	}{
+		"nobody waits":     {serverHealth{}, nil},
+		"a nonvoter waits": {serverHealth{proving: waits}, []string{"nonvoter", "voter"}},
+		"wrong tables":     {serverHealth{proving: waits, wrongTables: "they differ"}, nil},
+	} {
+		health := map[string]*serverHealth{"voter": {}, "other": {}, "nonvoter": &c.nonvoter}
+		if got := urgentServers(health, []string{"voter"}); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
 	}
 }
