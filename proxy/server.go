@@ -67,13 +67,17 @@ type Service struct {
 // Approve replaces the tables that the service may open. Open connections use the new ones from their next request on.
 func (s *Service) Approve(a *Approval) { s.approved.Store(a) }
 
-// parameter returns the main.cf parameter that approves tables for the service, and the kind of access as proxymap(8)
+// parameter returns the FILE:PARAMETER that approves tables for the service, and the kind of access as proxymap(8)
 // names it in its log.
 func (s *Service) parameter() (name, access string) {
-	if s.Write {
-		return "proxy_write_maps", "read-write"
+	file := "main.cf"
+	if a := s.approved.Load(); a != nil && a.File != "" {
+		file = a.File
 	}
-	return "proxy_read_maps", "read-only"
+	if s.Write {
+		return file + ":proxy_write_maps", "read-write"
+	}
+	return file + ":proxy_read_maps", "read-only"
 }
 
 // Config has the settings of a Server. A zero value means the default.

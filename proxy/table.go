@@ -78,10 +78,15 @@ func (c *conn) deny(t *table) bool {
 		c.warn("passthrough", t.name, "table %q is not a raft table and there is no passthrough: %s", name, c.svc.Hint)
 		return true
 	}
+	if c.approved.allowsAllRaft() && t.raftName == "" { // no list would help
+		c.warn("deny", t.name, "only raft tables are approved: replace proxy:%s by %s in main.cf "+
+			"(request for unapproved table: %q)", name, name, name)
+		return true
+	}
 	if c.svc.RefreshApproval != nil && c.svc.RefreshApproval() {
 		return false
 	}
-	c.warn("deny", t.name, "to approve this table for %s access, list proxy:%s in main.cf:%s (request for unapproved table: %q)",
+	c.warn("deny", t.name, "to approve this table for %s access, list proxy:%s in %s (request for unapproved table: %q)",
 		access, name, parameter, name)
 	return true
 }

@@ -204,12 +204,7 @@ func (g *agent) configure(s *Settings, instance proxy.Instance) {
 	g.level.Set(s.logLevel)
 	g.proxy.SetAliases(aliases)
 	g.postfix.Configure(ops.PostfixSettings{ConfigDir: s.postfixConfig, Stock: g.settings.passthroughRead, Aliases: aliases})
-	for _, svc := range g.services {
-		if !svc.approve(s, g.instance) && len(svc.sockets) > 0 {
-			g.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",
-				"service", svc.Name)
-		}
-	}
+	g.approveTables(s)
 }
 
 // serve starts all tasks. They end with ctx.

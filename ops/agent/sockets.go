@@ -70,17 +70,34 @@ func (svc *socketService) close() {
 	}
 }
 
+// approveTables sets the tables that Postfix may use on the agent's own sockets.
+func (g *agent) approveTables(s *Settings) {
+	if s.approveRaft && s.readMaps+s.writeMaps != "" {
+		g.log.Warn("approve_all_raft lets Postfix use every raft table: " +
+			"remove it, so that proxy_read_maps and proxy_write_maps count")
+	}
+	for _, svc := range g.services {
+		if !svc.approve(s, g.instance) && len(svc.sockets) > 0 {
+			g.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",
+				"service", svc.Name)
+		}
+	}
+}
+
 // approve sets the approved tables. It returns false if there are none.
 func (svc *socketService) approve(s *Settings, instance proxy.Instance) bool {
 	if s.approveRaft {
 		svc.Approve(proxy.ApproveAllRaft())
 		return true
 	}
-	list := cmp.Or(s.readMaps, instance.ReadMaps)
+	own, postfix := s.readMaps, instance.ReadMaps
 	if svc.Write {
-		list = cmp.Or(s.writeMaps, instance.WriteMaps)
+		own, postfix = s.writeMaps, instance.WriteMaps
 	}
-	approval := proxy.ParseApproval(list)
+	approval := proxy.ParseApproval(cmp.Or(own, postfix))
+	if own != "" || instance == (proxy.Instance{}) {
+		approval.File = "postraft.cf"
+	}
 	svc.Approve(approval)
 	return len(approval.Tables()) > 0
 }
