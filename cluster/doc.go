@@ -27,7 +27,7 @@
 // A voter that gossip calls dead keeps its vote until it is replaced (membership.go).
 //
 // A raft server id belongs to a data directory. A host with a new disk is therefore a new server, and replaces the dead server
-// of the same name.
+// of the same name. A server that starts at another address tells the others (moved.go).
 //
 // When the leader's process ends, the other voters see their connections to it end and call an election at once (election.go).
 // When the leader's host is down or unreachable, they call it after the heartbeat timeout.

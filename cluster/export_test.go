@@ -93,3 +93,12 @@ func (n *Node) Move(server *Node, address string) error {
 
 // NoticeEnd has this node find that the process of a leader of this term has ended.
 func (n *Node) NoticeEnd(leader *Node, term uint64) { n.raft.callElection(leader.id, term) }
+
+// GossipAddressOf returns where this node's gossip has heard another node.
+func (n *Node) GossipAddressOf(other *Node) string {
+	m, _ := n.members.Member(other.id)
+	return m.Gossip
+}
+
+// AddressInRaft returns this node's address in its raft configuration.
+func (n *Node) AddressInRaft() string { return string(n.raft.server(n.id).Address) }

@@ -17,6 +17,8 @@ type lookupGuard struct {
 	view     atomic.Pointer[view]
 	received chan struct{} // closed when the tables have become tablesReceived
 
+	expectsLeader atomic.Bool // this node has moved, and the others have a leader that has not reached it yet
+
 	mu        sync.Mutex    // guards the fields below, and is held while view is replaced
 	run       uint64        // random number of this run of the node; see statement
 	provedBy  string        // server id of the present leader, once that leader has sent a proof; else empty
@@ -39,7 +41,8 @@ func newLookupGuard(r *raftNode) *lookupGuard {
 // now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader, and goes on
 // answering lookups.
 func (g *lookupGuard) now() moment {
-	return moment{g.uptime(), g.raft.fsm.State().Index, g.raft.leaderID() != "" && g.raft.disk.err() == nil}
+	hearsLeader := g.raft.leaderID() != "" || g.expectsLeader.Load()
+	return moment{g.uptime(), g.raft.fsm.State().Index, hearsLeader && g.raft.disk.err() == nil}
 }
 
 func (g *lookupGuard) tables() tablesState { return g.view.Load().tables }

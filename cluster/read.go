@@ -51,7 +51,7 @@ type proof struct {
 type moment struct {
 	clock       time.Duration
 	applied     uint64 // index of the newest log entry that the tables contain
-	hearsLeader bool   // the node leads or follows; false also with a failing disk, as no entries can come then
+	hearsLeader bool   // the node leads, follows or is about to; false with a failing disk, as no entries can come then
 }
 
 // A view is what a node remembers about its tables. A view is immutable: the methods named after… return the next view.

@@ -24,6 +24,7 @@ const (
 	askTransfer    = 6 // server id, or empty for any voter; answer: empty
 	askCheckpoints = 7 // empty; answer: JSON []fsm.Checkpoint
 	askDiscard     = 8 // why the tables are wrong; answer: empty
+	askAddress     = 9 // address of the asking node; answer: JSON true while gossip has another one
 )
 
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a
@@ -53,6 +54,8 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return nil, leader.serveRemove(ctx, string(payload))
 	case askTransfer:
 		return nil, leader.transferTo(ctx, string(payload))
+	case askAddress:
+		return n.peers.serveAddress(ctx, from, string(payload))
 	case askCheckpoints:
 		return json.Marshal(n.fsm.Checkpoints())
 	case askDiscard:

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"log"
 	"log/slog"
-	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -49,7 +48,19 @@ type Member struct {
 	Gossip string // address of its gossip
 	Meta          // what it has said last
 
-	heardSince time.Time // zero if gossip calls it gone
+	heardSince  time.Time // zero if gossip calls it gone
+	toldAddress string    // see SetAddress
+	toldUntil   time.Time
+}
+
+func (m Member) hasTold() bool { return time.Now().Before(m.toldUntil) }
+
+// asTold returns the member with the address of SetAddress, while that holds.
+func (m Member) asTold() Member {
+	if m.hasTold() {
+		m.Address = m.toldAddress
+	}
+	return m
 }
 
 // Config configures Members. Its functions must not block, and must not call methods of Members.
@@ -136,13 +147,17 @@ func (m *Members) HealthScore() int { return m.list.GetHealthScore() }
 func (m *Members) Alive() map[string]Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	alive := maps.Clone(m.seen)
-	maps.DeleteFunc(alive, func(_ string, member Member) bool { return !m.isAlive(member) })
+	alive := make(map[string]Member, len(m.seen))
+	for id, member := range m.seen {
+		if m.isAlive(member) {
+			alive[id] = member.asTold()
+		}
+	}
 	return alive
 }
 
 func (m *Members) isAlive(member Member) bool {
-	return !member.heardSince.IsZero() || member.Address != "" && m.cfg.Answers(member.ID)
+	return !member.heardSince.IsZero() || member.hasTold() || member.Address != "" && m.cfg.Answers(member.ID)
 }
 
 // Member returns the member with this id, and whether it is alive.
@@ -150,7 +165,27 @@ func (m *Members) Member(id string) (member Member, alive bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	member = m.seen[id]
-	return member, m.isAlive(member)
+	return member.asTold(), m.isAlive(member)
+}
+
+// ToldFor is how long an address of SetAddress holds.
+const ToldFor = 10 * time.Second
+
+// SetAddress takes the TCP address that a member has told by another way than gossip. It reports whether gossip has another
+// address. If so, the member counts as alive at the told address for ToldFor, or until gossip hears something new from it.
+func (m *Members) SetAddress(id, address string) (differs bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	member := m.seen[id]
+	if member.Address == "" {
+		return false
+	}
+	member.toldAddress, member.toldUntil = address, time.Time{}
+	if differs = member.Address != address; differs {
+		member.toldUntil = time.Now().Add(ToldFor)
+	}
+	m.seen[id] = member
+	return differs
 }
 
 // Unheard returns those of the ids that gossip calls gone, or has called alive for less than this time.
@@ -222,7 +257,7 @@ func (m *Members) onChange(what string, n *memberlist.Node, encoded []byte) {
 	member := m.seen[n.Name]
 	before := m.isAlive(member)
 	if json.Unmarshal(encoded, &said) == nil && said.Address != "" {
-		member = Member{n.Name, n.Address(), said, cmp.Or(member.heardSince, time.Now())}
+		member = Member{ID: n.Name, Gossip: n.Address(), Meta: said, heardSince: cmp.Or(member.heardSince, time.Now())}
 	} else {
 		member.heardSince = time.Time{}
 	}

@@ -1,0 +1,94 @@
+package cluster_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+)
+
+// giveNewAddress stops a node, and gives it other addresses for its next start.
+func giveNewAddress(t *testing.T, n *clustertest.Node) {
+	n.Kill()
+	n.Config.Bind, n.Config.Gossip = testkit.FreePort(t), testkit.FreePort(t)
+}
+
+// TestNode_NewAddress ensures that a node which starts at another address is reached there long before gossip has given up the old
+// address, and stays reached until then, also after one more start. It never misses what was written meanwhile.
+func TestNode_NewAddress(t *testing.T) {
+	t.Parallel()
+	var links network
+	c := clustertest.New(t, 3, links.Join)
+	c.Leader().Create("t")
+	c.Agree()
+	n := c.Followers()[0]
+	links.Block(n.Config.Bind) // the old host is gone
+	giveNewAddress(t, n)
+	c.Leader().Put("t", "new", "v")
+	began := time.Now()
+	n.Start()
+	neverMissing(t, n, func() bool { return false })
+	if took := time.Since(began); took > testkit.Busy*3*time.Second {
+		t.Errorf("it answers after %v", took)
+	}
+	c.Eventually("raft has the new address", func() error {
+		if got := n.AddressInRaft(); got != n.Config.Bind {
+			return fmt.Errorf("it has %s", got)
+		}
+		return nil
+	})
+	n.Kill()
+	n.Start()
+	c.Eventually("gossip has the new address", func() error {
+		if err := n.TryPut("t", "k", "v", testkit.Busy*2*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		for _, other := range c.Nodes {
+			members, _ := other.Members(t.Context())
+			if !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Address == n.Config.Bind }) {
+				return fmt.Errorf("%s has %+v", other.Config.Name, members)
+			}
+			if got := other.GossipAddressOf(n.Node); got != n.Config.Gossip {
+				return fmt.Errorf("%s has %s", other.Config.Name, got)
+			}
+		}
+		return nil
+	})
+}
+
+// TestNode_NewAddressIsNeeded ensures that a leader is elected soon if a majority needs a node that has moved and cannot win itself.
+func TestNode_NewAddressIsNeeded(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 3)
+	c.Leader().Create("t")
+	c.Agree()
+	n := c.Followers()[0]
+	giveNewAddress(t, n)
+	c.Leader().Put("t", "new", "v")
+	c.Leader().Kill()
+	n.Start()
+	if err := n.TryPut("t", "k", "v", testkit.Busy*4*time.Second); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestNode_NewAddressIsBlocked ensures that a node which the leader cannot reach at its new address does not answer from old tables.
+func TestNode_NewAddressIsBlocked(t *testing.T) {
+	t.Parallel()
+	var links network
+	c := clustertest.New(t, 3, links.Join, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 2 * time.Second })
+	c.Leader().Create("t")
+	c.Agree()
+	n := c.Followers()[0]
+	giveNewAddress(t, n)
+	links.Block(n.Config.Bind)
+	c.Leader().Put("t", "new", "v")
+	n.Start()
+	heal := time.AfterFunc(7*time.Second, links.Heal) // a node that hears nobody answers after 5 s
+	defer heal.Stop()
+	neverMissing(t, n, func() bool { return false })
+}
