@@ -34,7 +34,7 @@
 //	I16  a node that the leader reaches becomes ready and answers lookups, even while the fault lasts
 //
 // I15 and I16 are checked during the lasting faults (faults_lasting_test.go): slow disks, closed ports, quick restarts, a stopped
-// leader and two silent hosts.
+// leader, two silent hosts and new addresses.
 //
 // # Running it
 //

@@ -21,7 +21,7 @@ func lastingFaults(m means) []fault {
 	faults := []fault{{"quick-restart", alone, 4, quickRestart}, {"stopped-leader", alone, 4, stoppedLeader}}
 	if m.namespaces {
 		faults = append(faults, fault{"closed-to-relay", alone, 4, closedToRelay}, fault{"closed-leader", alone, 4, closedLeader},
-			fault{"two-silent", alone, 4, twoSilent})
+			fault{"two-silent", alone, 4, twoSilent}, fault{"new-address", alone, 4, newAddress})
 	}
 	if m.disks {
 		faults = append(faults, fault{"slow-disk", alone, 4, slowDisk}, fault{"slow-disk-restart", alone, 4, slowDiskRestart})
@@ -118,6 +118,28 @@ func twoSilent(r *rand.Rand) act {
 		}
 		l.awaitAnswers(ctx, l.s.except(silent...), demand{steady: silence})
 		return l.awaitWrites(ctx, l.s.except(silent...))
+	}}
+}
+
+// newAddress restarts one or two agents on other ports, and then on their own again. Half of the time the old ports are silent, as
+// those of a host that is gone.
+func newAddress(r *rand.Rand) act {
+	who, away, silent := randomNodes(r, 1+r.IntN(2)), randomDuration(r, 0, 12*time.Second), r.IntN(2) == 0
+	return act{fmt.Sprintf("%s, away %v, old ports silent %t", namesOf(who), away, silent), func(ctx context.Context, l *load) error {
+		defer l.s.network.heal()
+		for _, shift := range []int{10, 0} {
+			l.s.network.change(func(_, to int) bool { return slices.Contains(who, to) },
+				func(r *rule) { r.closed = silent && shift != 0 })
+			for _, n := range l.pick(who) {
+				n.args[slices.Index(n.args, "--bind")+1] = fmt.Sprint(nodeIP(n.number), ":", peerPort+shift)
+				n.args[slices.Index(n.args, "--gossip")+1] = fmt.Sprint(nodeIP(n.number), ":", gossipPort+shift)
+			}
+			if err := restartNodes(ctx, l, l.pick(who), away, (*node).kill); err != nil {
+				return err
+			}
+			l.awaitAnswers(ctx, l.s.nodes, demand{readyLimit, 2 * steadyFor})
+		}
+		return nil
 	}}
 }
 
