@@ -36,6 +36,7 @@ type claim struct {
 	address string // only for messages
 	uptime  time.Duration
 	formed  bool     // the agent has a raft configuration: it is a server, not a newcomer
+	led     bool     // the agent follows a leader, or leads
 	leads   bool     // the agent is the leader of its cluster
 	servers []string // the ids in its raft configuration; known only for this node and for leaders
 }
@@ -45,18 +46,17 @@ func (c claim) lists(id string) bool { return slices.Contains(c.servers, id) }
 // An ownClaim is the claim of this node, with what the node knows only about itself.
 type ownClaim struct {
 	claim
-	hearsLeader bool
-	leaving     bool // an operator has told the node to leave, so the node expects its removal
-	neverReady  bool // the node has never caught up with its cluster
+	leaving    bool // an operator has told the node to leave, so the node expects its removal
+	neverReady bool // the node has never caught up with its cluster
 }
 
 // conflictWith returns why this node must stop because of another live agent, or nil if the node may go on.
 func (own ownClaim) conflictWith(other claim) error {
 	switch {
 	case other.id == own.id:
-		if own.uptime <= other.uptime { // the younger process stops, as the cluster already relies on the older one
-			return fmt.Errorf("the agent at %s %w; the original needs only a new start; give the agent that has the copy "+
-				"another --name, and start it once with: postraft agent --reset", other.address, errCopiedData)
+		if own.losesIDTo(other) {
+			return fmt.Errorf("the agent at %s %w; stop the agent that has the copy before you start the original again; "+
+				"give the copy another --name, and start it once with: postraft agent --reset", other.address, errCopiedData)
 		}
 	case own.isDisownedBy(other) && own.leaving:
 		return nil
@@ -76,7 +76,15 @@ func (own ownClaim) conflictWith(other claim) error {
 // no such claim: the claim may come from a deposed leader.
 func (own ownClaim) isDisownedBy(other claim) bool {
 	sameCluster := own.lists(other.id) || (own.formed && own.cluster != "" && own.cluster == other.cluster)
-	return other.leads && sameCluster && !other.lists(own.id) && !own.hearsLeader
+	return other.leads && sameCluster && !other.lists(own.id) && !own.led
+}
+
+// losesIDTo reports whether the cluster relies on another agent with the same server id, and not on this node.
+func (own ownClaim) losesIDTo(other claim) bool {
+	if own.led != other.led {
+		return other.led
+	}
+	return own.uptime <= other.uptime // the younger process loses
 }
 
 // losesNameTo reports whether another agent of the same name has the better right to that name.

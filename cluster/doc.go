@@ -6,7 +6,7 @@
 // Each node has all tables in memory (FSM), so lookups need no leader. There are two cases in which a node cannot know the
 // answer. It then returns dict.ErrRetry instead of "not found" (read.go):
 //
-//   - The node was away, is in contact with a leader again, and has not caught up yet.
+//   - The node was away, knows of a leader, and has not caught up yet.
 //   - The key is changed by an entry at the end of the node's log that may not be committed.
 //
 // The leader tells each node again and again up to which entry its tables have to be (proof.go). So a node need not reach the

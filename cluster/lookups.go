@@ -17,7 +17,7 @@ type lookupGuard struct {
 	view     atomic.Pointer[view]
 	received chan struct{} // closed when the tables have become tablesReceived
 
-	expectsLeader atomic.Bool // this node has moved, and the others have a leader that has not reached it yet
+	expectsLeader atomic.Bool // this node has started, and the others have a leader that has not reached it yet (moved.go)
 
 	mu        sync.Mutex    // guards the fields below, and is held while view is replaced
 	run       uint64        // random number of this run of the node; see statement

@@ -1,60 +1,74 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"postraft/cluster/gossip"
 )
 
-// A server that starts at another address tells the others itself. Memberlist refuses the new address until it has given up the
-// old one. Until then the server would hear no leader, and would answer from old tables.
+// A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has
+// given up the old one. Until then the server would hear no leader, and would answer from old tables.
+//
+// The answers also say whether there is a leader. If so, the server defers lookups until that leader has reached it.
 
-// tellAddress tells the other servers this node's address. Every server does so after its start: it may have moved one start
-// earlier. tellAddress returns when this node has a leader, and no gossip of the others has had an old address for a while.
-func (n *Node) tellAddress() {
+// An addressAnswer is the answer to askAddress.
+type addressAnswer struct {
+	Other string `json:"other,omitempty"` // another address that the answering node has for the asking one
+	Led   bool   `json:"led,omitempty"`   // the answering node follows a leader, or leads
+}
+
+// sendAddress sends this node's address to the other servers once a second. It returns when this node has a leader, and no server
+// has reported another address for gossip.OverrideFor.
+func (n *Node) sendAddress() {
 	defer n.lookups.expectsLeader.Store(false)
-	address := n.port.Address()
-	var outdatedAt time.Time // when an old address of this node was last found; zero if never
-	if string(n.raft.server(n.id).Address) != address {
-		outdatedAt = time.Now()
+	var otherAt time.Time // when another address of this node was last found; zero if never
+	if string(n.raft.server(n.id).Address) != n.port.Address() {
+		otherAt = time.Now()
 	}
 	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); sleep(n.ctx, time.Second) {
-		ids := n.raft.serverIDs()
-		if len(ids) >= largeCluster { // only a voter can come to lead
-			ids = n.raft.voters()
-		}
-		answers := slices.Collect(maps.Values(askAll[bool](n.ctx, n.peers, ids, askAddress, []byte(address))))
-		if slices.ContainsFunc(answers, func(a answer[bool]) bool { return a.value }) {
-			outdatedAt = time.Now()
+		others := n.peers.askAddress(n.ctx)
+		n.lookups.expectsLeader.Store(others.Led && n.raft.leaderID() == "")
+		if others.Other != "" && n.ctx.Err() == nil {
+			otherAt = time.Now()
+			n.survey.setCopyAddress(n.id, others.Other) // if an agent answers there, one of the two stops
 			n.members.Announce()
 		}
-		led := n.raft.leaderID() != ""
-		n.lookups.expectsLeader.Store(!led && !outdatedAt.IsZero() && n.peers.knowLeader(n.ctx, ids))
-		if led && time.Since(outdatedAt) > gossip.ToldFor {
+		if n.raft.leaderID() != "" && time.Since(otherAt) > gossip.OverrideFor {
 			return
 		}
 	}
 }
 
-// knowLeader reports whether one of these servers knows a leader.
-func (p *peers) knowLeader(ctx context.Context, ids []string) bool {
-	for _, a := range askAll[peerStatus](ctx, p, ids, askStatus, nil) {
-		if a.value.Led {
-			return true
+// askAddress sends this node's address to the servers, and merges their answers. In a large cluster only the voters get it.
+func (p *peers) askAddress(ctx context.Context) (merged addressAnswer) {
+	ids := p.raft.serverIDs()
+	if len(ids) >= largeCluster {
+		ids = p.raft.voters()
+	}
+	var failed []string
+	for id, a := range askAll[addressAnswer](ctx, p, ids, askAddress, []byte(p.port.Address())) {
+		merged = addressAnswer{cmp.Or(merged.Other, a.value.Other), merged.Led || a.value.Led}
+		if a.err != nil {
+			failed = append(failed, id)
 		}
 	}
-	return false
+	if !merged.Led { // version 1.0 does not know the request
+		for _, a := range askAll[peerStatus](ctx, p, failed, askStatus, nil) {
+			merged.Led = merged.Led || a.value.Led
+		}
+	}
+	return merged
 }
 
-// serveAddress answers askAddress. It takes the address that a server tells, unless an agent with the same id answers at the old one.
+// serveAddress answers askAddress. It takes the address, unless an agent with the same id answers at the address used so far.
+// So a copy of a data directory can take the place of an original that does not answer for a second, until one of the two stops.
 func (p *peers) serveAddress(ctx context.Context, from, address string) ([]byte, error) {
-	if old := p.address(from); old != address && p.ask(ctx, from, old, askStatus, nil, nil) == nil {
-		return nil, fmt.Errorf("%w: the agent at %s %w", ErrRefused, old, errCopiedData)
+	a := addressAnswer{Other: p.address(from), Led: p.raft.leaderID() != "" && p.raft.disk.err() == nil}
+	if a.Other == address || p.ask(ctx, from, a.Other, askStatus, nil, nil) != nil {
+		a.Other = p.members.OverrideAddress(from, address)
 	}
-	return json.Marshal(p.members.SetAddress(from, address))
+	return json.Marshal(a)
 }

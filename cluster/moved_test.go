@@ -1,6 +1,8 @@
 package cluster_test
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -76,19 +78,46 @@ func TestNode_NewAddressIsNeeded(t *testing.T) {
 	}
 }
 
-// TestNode_NewAddressIsBlocked ensures that a node which the leader cannot reach at its new address does not answer from old tables.
-func TestNode_NewAddressIsBlocked(t *testing.T) {
+// TestNode_StartsUnreachable ensures that a node does not answer from old tables while the others have a leader that cannot reach
+// it. Its address may be new, or a name that the others still resolve to the old host.
+func TestNode_StartsUnreachable(t *testing.T) {
 	t.Parallel()
 	var links network
 	c := clustertest.New(t, 3, links.Join, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 2 * time.Second })
 	c.Leader().Create("t")
 	c.Agree()
-	n := c.Followers()[0]
-	giveNewAddress(t, n)
+	n, leader := c.Followers()[0], c.Leader()
+	n.Kill()
 	links.Block(n.Config.Bind)
-	c.Leader().Put("t", "new", "v")
+	leader.Put("t", "new", "v")
+	term := leader.Status().Term
 	n.Start()
 	heal := time.AfterFunc(7*time.Second, links.Heal) // a node that hears nobody answers after 5 s
 	defer heal.Stop()
-	neverMissing(t, n, func() bool { return false })
+	neverMissing(t, n, func() bool { s := leader.Status(); return s.State != "leader" || s.Term != term })
+}
+
+// TestNode_CopyStartsFirst ensures that two agents on copies of one data directory find each other, although the cluster has
+// taken the first one for a node that has moved.
+func TestNode_CopyStartsFirst(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t, 3)
+	c.Leader().Create("t")
+	c.Agree()
+	original := c.Followers()[0]
+	original.Kill()
+	copied := t.TempDir()
+	copyDir(t, original.Config.DataDir, copied)
+	second := c.Add(func(cfg *cluster.Config) {
+		cfg.Name, cfg.DataDir = original.Config.Name, copied
+		cfg.Join = []string{c.Leader().Config.Gossip} // not the original's address
+	})
+	second.Put("t", "k", "v")
+	original.Start()
+	c.Eventually("one of the two ends", func() error {
+		if err := cmp.Or(original.Err(), second.Err()); !errors.Is(err, cluster.ErrRefused) {
+			return fmt.Errorf("the error is %v", err)
+		}
+		return nil
+	})
 }

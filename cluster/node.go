@@ -110,7 +110,7 @@ func (n *Node) start() (err error) {
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
-		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.tellAddress,
+		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress,
 	} {
 		n.tasks.Go(task)
 	}

@@ -24,7 +24,7 @@ const (
 	askTransfer    = 6 // server id, or empty for any voter; answer: empty
 	askCheckpoints = 7 // empty; answer: JSON []fsm.Checkpoint
 	askDiscard     = 8 // why the tables are wrong; answer: empty
-	askAddress     = 9 // address of the asking node; answer: JSON true while gossip has another one
+	askAddress     = 9 // address of the asking node; answer: JSON addressAnswer
 )
 
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a

@@ -92,13 +92,14 @@ func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 	unlisted := false
 	compare := func(id, address string, a peerStatus) {
 		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.raft.serverIDs()},
-			hearsLeader: s.raft.leaderID() != "", leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
-		own.cluster = *s.raft.disk.cluster.Load()
-		other := claim{id, a.Cluster, address, a.Uptime, a.Formed, len(a.Servers) > 0, a.Servers}
+			leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
+		own.cluster, own.led = *s.raft.disk.cluster.Load(), s.raft.leaderID() != ""
+		other := claim{id, a.Cluster, address, a.Uptime, a.Formed, a.Led, len(a.Servers) > 0, a.Servers}
 		conflict, unlisted = cmp.Or(conflict, own.conflictWith(other)), unlisted || own.isDisownedBy(other)
 	}
 	var a peerStatus
-	if address := s.copyAddress.Swap(nil); address != nil && s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a) == nil {
+	if address := s.copyAddress.Swap(nil); address != nil && s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a) == nil &&
+		a.Statement.Run != s.lookups.statement().Run { // a former address of this host may lead to this very node
 		compare(s.id, *address, a)
 	}
 	for id, a := range answers {

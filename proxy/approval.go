@@ -11,7 +11,7 @@ import (
 // An Approval is the set of tables that a service may open, as proxymap(8) reads it from proxy_read_maps or
 // proxy_write_maps. It is immutable. The zero value approves no table.
 type Approval struct {
-	File    string // has the list, for the log; main.cf if empty. Set it before Service.Approve.
+	File    string // name of the file that lists the tables, for the log; main.cf if empty; set before Service.Approve
 	tables  map[string]struct{}
 	allRaft bool
 }

@@ -49,16 +49,16 @@ type Member struct {
 	Meta          // what it has said last
 
 	heardSince  time.Time // zero if gossip calls it gone
-	toldAddress string    // see SetAddress
-	toldUntil   time.Time
+	override    string    // see OverrideAddress
+	overrideEnd time.Time
 }
 
-func (m Member) hasTold() bool { return time.Now().Before(m.toldUntil) }
+func (m Member) isOverridden() bool { return time.Now().Before(m.overrideEnd) }
 
-// asTold returns the member with the address of SetAddress, while that holds.
-func (m Member) asTold() Member {
-	if m.hasTold() {
-		m.Address = m.toldAddress
+// withOverride returns the member with the address of OverrideAddress, while that holds.
+func (m Member) withOverride() Member {
+	if m.isOverridden() {
+		m.Address = m.override
 	}
 	return m
 }
@@ -150,14 +150,14 @@ func (m *Members) Alive() map[string]Member {
 	alive := make(map[string]Member, len(m.seen))
 	for id, member := range m.seen {
 		if m.isAlive(member) {
-			alive[id] = member.asTold()
+			alive[id] = member.withOverride()
 		}
 	}
 	return alive
 }
 
 func (m *Members) isAlive(member Member) bool {
-	return !member.heardSince.IsZero() || member.hasTold() || member.Address != "" && m.cfg.Answers(member.ID)
+	return !member.heardSince.IsZero() || member.isOverridden() || member.Address != "" && m.cfg.Answers(member.ID)
 }
 
 // Member returns the member with this id, and whether it is alive.
@@ -165,27 +165,27 @@ func (m *Members) Member(id string) (member Member, alive bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	member = m.seen[id]
-	return member.asTold(), m.isAlive(member)
+	return member.withOverride(), m.isAlive(member)
 }
 
-// ToldFor is how long an address of SetAddress holds.
-const ToldFor = 10 * time.Second
+// OverrideFor is how long OverrideAddress holds.
+const OverrideFor = 10 * time.Second
 
-// SetAddress takes the TCP address that a member has told by another way than gossip. It reports whether gossip has another
-// address. If so, the member counts as alive at the told address for ToldFor, or until gossip hears something new from it.
-func (m *Members) SetAddress(id, address string) (differs bool) {
+// OverrideAddress overrides the TCP address that gossip has for a member, and returns gossip's address. The member then counts as
+// alive for OverrideFor, or until gossip hears something new from it. The result is empty if gossip has no other address.
+func (m *Members) OverrideAddress(id, address string) (overridden string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	member := m.seen[id]
 	if member.Address == "" {
-		return false
+		return ""
 	}
-	member.toldAddress, member.toldUntil = address, time.Time{}
-	if differs = member.Address != address; differs {
-		member.toldUntil = time.Now().Add(ToldFor)
+	member.override, member.overrideEnd = address, time.Time{}
+	if member.Address != address {
+		overridden, member.overrideEnd = member.Address, time.Now().Add(OverrideFor)
 	}
 	m.seen[id] = member
-	return differs
+	return overridden
 }
 
 // Unheard returns those of the ids that gossip calls gone, or has called alive for less than this time.
