@@ -27,9 +27,20 @@ func (n *Node) sendAddress() {
 	var otherAt time.Time // when another address of this node was last found; zero if never
 	if string(n.raft.server(n.id).Address) != n.port.Address() {
 		otherAt = time.Now()
+	} else {
+		// Mostly the leader comes by itself, which spares the others a handshake. After this wait, there is still time to ask.
+		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(leaderWait-3*askTimeout))
+		n.raft.waitForLeader(soon)
+		cancel()
 	}
 	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); sleep(n.ctx, time.Second) {
-		others := n.peers.askAddress(n.ctx)
+		ids := n.raft.serverIDs()
+		if leader := n.raft.leaderID(); leader != "" && otherAt.IsZero() {
+			ids = []string{leader} // its gossip may have an address from before the previous start
+		} else if len(ids) >= largeCluster {
+			ids = n.raft.voters()
+		}
+		others := n.peers.askAddress(n.ctx, ids)
 		n.lookups.expectsLeader.Store(others.Led && n.raft.leaderID() == "")
 		if others.Other != "" && n.ctx.Err() == nil {
 			otherAt = time.Now()
@@ -42,12 +53,8 @@ func (n *Node) sendAddress() {
 	}
 }
 
-// askAddress sends this node's address to the servers, and merges their answers. In a large cluster only the voters get it.
-func (p *peers) askAddress(ctx context.Context) (merged addressAnswer) {
-	ids := p.raft.serverIDs()
-	if len(ids) >= largeCluster {
-		ids = p.raft.voters()
-	}
+// askAddress sends this node's address to these servers, and merges their answers.
+func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAnswer) {
 	var failed []string
 	for id, a := range askAll[addressAnswer](ctx, p, ids, askAddress, []byte(p.port.Address())) {
 		merged = addressAnswer{cmp.Or(merged.Other, a.value.Other), merged.Led || a.value.Led}
