@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"postraft/cluster/gossip"
@@ -55,15 +56,15 @@ func (n *Node) sendAddress() {
 
 // askAddress sends this node's address to these servers, and merges their answers.
 func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAnswer) {
-	var failed []string
+	var old []string // servers of version 1.0, which do not know the request
 	for id, a := range askAll[addressAnswer](ctx, p, ids, askAddress, []byte(p.port.Address())) {
 		merged = addressAnswer{cmp.Or(merged.Other, a.value.Other), merged.Led || a.value.Led}
-		if a.err != nil {
-			failed = append(failed, id)
+		if errors.Is(a.err, ErrRefused) {
+			old = append(old, id)
 		}
 	}
-	if !merged.Led { // version 1.0 does not know the request
-		for _, a := range askAll[peerStatus](ctx, p, failed, askStatus, nil) {
+	if !merged.Led {
+		for _, a := range askAll[peerStatus](ctx, p, old, askStatus, nil) {
 			merged.Led = merged.Led || a.value.Led
 		}
 	}
