@@ -70,7 +70,8 @@ func TestNode_LargeCluster(t *testing.T) {
 			admissions := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: make([]byte, 32<<10)}
 			c.Eventually("the leader sends", func() error {
 				leader := c.Leader()
-				return leader.Send(nonvoter.Node, &raft.AppendEntriesRequest{Term: leader.Status().Term, Entries: []*raft.Log{admissions}})
+				m := &raft.AppendEntriesRequest{Term: leader.Status().Term, Entries: []*raft.Log{admissions}}
+				return leader.Send(nonvoter.Node, m)
 			})
 		}
 		return time.Since(began)

@@ -19,8 +19,8 @@ func giveNewAddress(t *testing.T, n *clustertest.Node) {
 	n.Config.Bind, n.Config.Gossip = testkit.FreePort(t), testkit.FreePort(t)
 }
 
-// TestNode_NewAddress ensures that a node which starts at another address is reached there long before gossip has given up the old
-// address, and stays reached until then, also after one more start. It never misses what was written meanwhile.
+// TestNode_NewAddress ensures that a node which starts at another address is reached there long before gossip has given up the
+// old address. It stays reached until then, also after one more start. It never misses what was written meanwhile.
 func TestNode_NewAddress(t *testing.T) {
 	t.Parallel()
 	var links network
@@ -62,7 +62,8 @@ func TestNode_NewAddress(t *testing.T) {
 	})
 }
 
-// TestNode_NewAddressIsNeeded ensures that a leader is elected soon if a majority needs a node that has moved and cannot win itself.
+// TestNode_NewAddressIsNeeded ensures that a leader is elected soon if a majority needs a node that has moved, and whose
+// log is too short to win.
 func TestNode_NewAddressIsNeeded(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)

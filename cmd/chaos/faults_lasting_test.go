@@ -121,8 +121,8 @@ func twoSilent(r *rand.Rand) act {
 	}}
 }
 
-// newAddress restarts one or two agents on other ports, and then on their own again. Half of the time the old ports are silent, as
-// those of a host that is gone.
+// newAddress restarts one or two agents on other ports, and then on their own again. Half of the time the old ports are silent,
+// as those of a host that is gone.
 func newAddress(r *rand.Rand) act {
 	who, away, silent := randomNodes(r, 1+r.IntN(2)), randomDuration(r, 0, 12*time.Second), r.IntN(2) == 0
 	return act{fmt.Sprintf("%s, away %v, old ports silent %t", namesOf(who), away, silent), func(ctx context.Context, l *load) error {
