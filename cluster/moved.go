@@ -65,7 +65,7 @@ func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAns
 	}
 	if !merged.Led {
 		for _, a := range askAll[peerStatus](ctx, p, old, askStatus, nil) {
-			merged.Led = merged.Led || a.value.Led
+			merged.Led = merged.Led || a.value.Led && a.value.Disk == ""
 		}
 	}
 	return merged
@@ -74,8 +74,12 @@ func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAns
 // serveAddress answers askAddress. It takes the address, unless an agent with the same id answers at the address used so far.
 // So a copy of a data directory can take the place of an original that does not answer for a second, until one of the two stops.
 func (p *peers) serveAddress(ctx context.Context, from, address string) ([]byte, error) {
-	a := addressAnswer{Other: p.address(from), Led: p.raft.leaderID() != "" && p.raft.disk.err() == nil}
-	if a.Other == address || p.ask(ctx, from, a.Other, askStatus, nil, nil) != nil {
+	a := addressAnswer{Led: p.raft.leaderID() != "" && p.raft.disk.err() == nil}
+	switch known, _ := p.members.Member(from); {
+	case from == p.id || known.Address == "":
+	case known.Address != address && p.ask(ctx, from, known.Address, askStatus, nil, nil) == nil:
+		a.Other = known.Address
+	default:
 		a.Other = p.members.OverrideAddress(from, address)
 	}
 	return json.Marshal(a)

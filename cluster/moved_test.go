@@ -98,27 +98,45 @@ func TestNode_StartsUnreachable(t *testing.T) {
 	neverMissing(t, n, func() bool { s := leader.Status(); return s.State != "leader" || s.Term != term })
 }
 
-// TestNode_CopyStartsFirst ensures that two agents on copies of one data directory find each other, although the cluster has
-// taken the first one for a node that has moved.
-func TestNode_CopyStartsFirst(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Leader().Create("t")
-	c.Agree()
-	original := c.Followers()[0]
-	original.Kill()
-	copied := t.TempDir()
-	copyDir(t, original.Config.DataDir, copied)
-	second := c.Add(func(cfg *cluster.Config) {
-		cfg.Name, cfg.DataDir = original.Config.Name, copied
-		cfg.Join = []string{c.Leader().Config.Gossip} // not the original's address
-	})
-	second.Put("t", "k", "v")
-	original.Start()
-	c.Eventually("one of the two ends", func() error {
-		if err := cmp.Or(original.Err(), second.Err()); !errors.Is(err, cluster.ErrRefused) {
-			return fmt.Errorf("the error is %v", err)
-		}
-		return nil
-	})
+// TestNode_CopyTakesOver ensures that two agents on copies of one data directory find each other, although the cluster has taken
+// the copy for a node that has moved.
+func TestNode_CopyTakesOver(t *testing.T) {
+	for name, runs := range map[string]bool{"the original starts later": false, "the original was not reached": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var links network
+			c := clustertest.New(t, 3, links.Join)
+			c.Leader().Create("t")
+			c.Agree()
+			original := c.Followers()[0]
+			original.Kill()
+			copied := t.TempDir()
+			copyDir(t, original.Config.DataDir, copied)
+			if runs {
+				original.Start()
+				original.Put("t", "k", "v")
+				links.Block(original.Config.Bind)
+			}
+			second := c.Add(links.Join, func(cfg *cluster.Config) {
+				cfg.Name, cfg.DataDir = original.Config.Name, copied
+				cfg.Join = []string{c.Leader().Config.Gossip} // not the original's address
+			})
+			ended := func() error { return cmp.Or(original.Err(), second.Err()) }
+			c.Eventually("the copy writes", func() error {
+				if runs && ended() != nil {
+					return nil // the original has reached the copy
+				}
+				return second.TryPut("t", "k", "v", time.Second)
+			})
+			if links.Heal(); !runs {
+				original.Start()
+			}
+			c.Eventually("one of the two ends", func() error {
+				if err := ended(); !errors.Is(err, cluster.ErrRefused) {
+					return fmt.Errorf("the error is %v", err)
+				}
+				return nil
+			})
+		})
+	}
 }

@@ -30,7 +30,7 @@ type survey struct {
 	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	reporter string      // id of the leader that the latest answers have named; only run uses it
 
-	copyAddress  atomic.Pointer[string] // where gossip has seen another agent with this node's server id; nil if nowhere
+	copyAddress  atomic.Pointer[string] // where another agent with this node's server id may run; nil if nowhere
 	silentLeader lasting                // id of the leader while that does not answer
 	foreign      lasting                // ids of the members that belong to another cluster
 }
@@ -79,7 +79,7 @@ func (s *survey) shouldAsk(id string, members int) bool {
 		searches && (id == s.reporter || sampled)
 }
 
-// setCopyAddress is called when gossip has found two agents with the same server id. It must not block.
+// setCopyAddress is called when two agents may have the same server id. It must not block.
 func (s *survey) setCopyAddress(id, address string) {
 	if id == s.id && address != s.peers.port.Address() {
 		s.copyAddress.Store(&address)
@@ -100,7 +100,9 @@ func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
 	var a peerStatus
 	if address := s.copyAddress.Swap(nil); address != nil && s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a) == nil &&
 		a.Statement.Run != s.lookups.statement().Run { // a former address of this host may lead to this very node
-		compare(s.id, *address, a)
+		if compare(s.id, *address, a); conflict == nil { // then the other agent has to stop, and may not know of this one
+			s.peers.ask(s.ctx, s.id, *address, askAddress, []byte(s.peers.port.Address()), nil)
+		}
 	}
 	for id, a := range answers {
 		compare(id, s.peers.address(id), a)
