@@ -30,9 +30,10 @@ RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
+SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image cross run test long vet lint unit installation testdata postfix bench chaos growth fuzz install clean
+.PHONY: help build packages packages-check image cross run test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
@@ -44,6 +45,7 @@ help:
 	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
 	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
+	@echo 'explore  SCENARIOS (default 2000) random membership changes and failures on a simulated network, from SEED on'
 	@echo 'growth   25, 50 and 100 agents, 20 ms apart: forming, an import, a killed leader, a restart of half'
 	@echo 'fuzz     each fuzz target for FUZZTIME (default 60s)'
 	@echo 'install  into DESTDIR and PREFIX (default /usr/local)'
@@ -117,6 +119,10 @@ bench: build
 # See cmd/chaos/doc.go for the other settings.
 chaos:
 	CHAOS_DURATION=$(DURATION) CHAOS_SEED=$(SEED) $(GO) test -v -count=1 -timeout 0 -run '^TestCluster_KeepsItsPromises$$' ./cmd/chaos
+
+# See cluster/simulation/doc.go.
+explore:
+	EXPLORE_SCENARIOS=$(SCENARIOS) EXPLORE_SEED=$(SEED) $(GO) test -count=1 -timeout 0 -run '^TestExplore$$' ./cluster/simulation
 
 growth:
 	$(GO) test -v -timeout 0 -run '^$$' -bench Growth -benchtime 1x ./cmd/chaos

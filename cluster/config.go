@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/fsm"
@@ -48,7 +49,10 @@ type Config struct {
 	MaxStaleness time.Duration // lookups return ErrRetry after this long without contact to a leader; 0: never
 	Version      string        // of the program, as Members reports it
 
-	// Dial opens connections to the TCP ports of other nodes; nil is net.Dialer. Tests use it to cut connections.
+	// Network opens the sockets of the node; nil is peer.SystemNetwork. Tests use it to simulate a network.
+	Network peer.Network
+
+	// Dial opens connections to the TCP ports of other nodes; nil is Network.Dial. Tests use it to cut connections.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// MaxTableBytes limits the memory of the tables on this node, as fsm.State.Size counts it. The lowest limit of all voters
@@ -82,7 +86,7 @@ var ErrNoLeader = fmt.Errorf("no leader: %w", dict.ErrRetry)
 // ErrClosed says that the node was closed. It wraps dict.ErrRetry.
 var ErrClosed = fmt.Errorf("node is closed: %w", dict.ErrRetry)
 
-// ErrNoMember says that no member has the given name.
+// ErrNoMember says that no member has the given name or server id.
 var ErrNoMember = errors.New("no such member")
 
 // ErrRestart says that the node has ended because of a fault that a restart repairs. The caller should open it again.

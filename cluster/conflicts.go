@@ -16,24 +16,26 @@ import (
 
 // The conflicts for which a node stops.
 var (
-	// The node was removed while it was away. It never uses its data again. With Config.Rejoin, it joins as a new server.
+	// The node was removed while it was down. It never uses its data again. With Config.Rejoin, it joins as a new server.
 	errRemoved = errors.New("this node was removed from its cluster")
 
-	// A leader began to add the node, and the next leader knows nothing of that. The node discards its data and joins anew.
+	// A leader began to add the node, and the next leader knows nothing of that. The node discards its data and joins again.
 	errAdmissionLost = errors.New("the leader that added this new node was lost before the others knew")
 
 	// Two agents have the same server id. Together they could vote twice in one election.
 	errCopiedData = errors.New("has the same server id, so one of the two data directories is a copy")
 
 	// Two agents with different data directories have the same name. Commands could not tell them apart.
-	errSameName = errors.New("give one of them another --name")
+	errSameName = errors.New("node names must be unique, and default to the short host name: set another name for this node " +
+		"in postraft.cf or with --name, such as the full host name, and start it again")
 )
 
 // A claim is what an agent says about its place in a cluster.
 type claim struct {
-	id      string // server id
-	cluster string // id of its cluster; empty if it knows none
-	address string // only for messages
+	id      string    // server id
+	cluster string    // id of its cluster; empty if it knows none
+	address string    // only for messages
+	started time.Time // by the agent's wall clock; zero for version 1.1 and earlier
 	uptime  time.Duration
 	formed  bool     // the agent has a raft configuration: it is a server, not a newcomer
 	led     bool     // the agent follows a leader, or leads
@@ -66,7 +68,7 @@ func (own ownClaim) conflictWith(other claim) error {
 		return fmt.Errorf("%w, as the leader %s says; to join again, start it once with: postraft agent --reset",
 			errRemoved, nameOf(other.id))
 	case nameOf(other.id) == nameOf(own.id) && own.losesNameTo(other):
-		return fmt.Errorf("another live agent is called %s, as %s; %w", nameOf(other.id), other.id, errSameName)
+		return fmt.Errorf("the agent at %s is also named %s (ID %s); %w", other.address, nameOf(other.id), other.id, errSameName)
 	}
 	return nil
 }
@@ -95,5 +97,17 @@ func (own ownClaim) losesNameTo(other claim) bool {
 	case own.formed: // of two servers, this node loses only if its own configuration has the other server in its place
 		return own.lists(other.id) && !own.lists(own.id)
 	}
-	return own.uptime <= other.uptime // of two newcomers, the younger process loses
+	return own.isYoungerThan(other) // of two newcomers, the younger process loses
+}
+
+// isYoungerThan orders two agents so that both come to the same result. Uptimes cannot do that if the agents started together,
+// because the other agent's uptime is out of date when it arrives.
+func (c claim) isYoungerThan(other claim) bool {
+	switch {
+	case other.started.IsZero():
+		return c.uptime <= other.uptime
+	case c.started.Equal(other.started):
+		return c.id > other.id
+	}
+	return c.started.After(other.started)
 }

@@ -5,12 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/cluster/store"
-	"postraft/cluster/trust"
-)
+	"github.com/hashicorp/raft"
 
-// nameOf returns the node name in a server id.
-func nameOf(id string) string { return trust.NameOf(id) }
+	"postraft/cluster/store"
+)
 
 // If a write takes longer than this many leader leases, the leader stops sending, so that another node is elected.
 const stuckLeases = 4
@@ -51,9 +49,26 @@ func openDisk(p *nodeBase) (d *disk, err error) {
 		err = d.Stable.SetUint64([]byte("CurrentTerm"), 0)
 	}
 	if err == nil {
-		d.id, err = d.dir.ServerID(d.cfg.Name)
+		d.id, err = d.loadServerID()
 	}
 	return d, err
+}
+
+// loadServerID returns the server id, and creates it at the first start. A node without raft state has never voted, so it may
+// take a new id. That lets an operator rename a node that was refused because of its name.
+func (d *disk) loadServerID() (string, error) {
+	hasState, err := raft.HasExistingState(d.Log, d.Stable, d.Snapshots)
+	if err != nil {
+		return "", fmt.Errorf("read the raft state in %s: %w", d.dir, err)
+	}
+	if hasState {
+		return d.dir.RequireID(d.cfg.Name)
+	}
+	if id, err := d.dir.RequireID(d.cfg.Name); err == nil {
+		return id, nil
+	}
+	id := store.NewServerID(d.cfg.Name)
+	return id, d.dir.Write(store.IDFile, id)
 }
 
 // err returns why this node cannot write, or nil if it can.
@@ -121,10 +136,15 @@ func (d *disk) setCluster(id string) {
 	}
 }
 
+// clusterID returns the id of this node's cluster, or "" if it is not known yet.
+func (d *disk) clusterID() string {
+	return *d.cluster.Load()
+}
+
 // saveCluster writes the id of the cluster whenever it has changed, until the node ends. So no request waits for the disk.
 func (d *disk) saveCluster() {
 	for saved := ""; d.ctx.Err() == nil; sleep(d.ctx, time.Second) {
-		if id := *d.cluster.Load(); id != saved && d.dir.Write(store.ClusterFile, id) == nil {
+		if id := d.clusterID(); id != saved && d.dir.Write(store.ClusterFile, id) == nil {
 			saved = id
 		}
 	}

@@ -3,10 +3,11 @@
 //
 // # Reads
 //
-// Each node has all tables in memory (FSM), so lookups need no leader. There are two cases in which a node cannot know the
+// Each node has all tables in memory (FSM), so lookups need no leader. There are three cases in which a node cannot know the
 // answer. It then returns dict.ErrRetry instead of "not found" (read.go):
 //
-//   - The node was away, knows of a leader, and has not caught up yet.
+//   - The node knows of a leader, and has not caught up yet.
+//   - Another node has reported a change that this node lacks (progress.go).
 //   - The key is changed by an entry at the end of the node's log that may not be committed.
 //
 // The leader tells each node again and again up to which entry its tables have to be (proof.go). So a node need not reach the
@@ -22,12 +23,13 @@
 //
 // # Members
 //
-// Gossip finds members and their addresses. The leader connects to each new member over mutual TLS to verify its id, and adds
-// it as a nonvoter. It promotes a nonvoter that has caught up while the cluster has fewer voters than Config.Voters.
-// A voter that gossip calls dead keeps its vote until it is replaced (membership.go).
+// Gossip finds members and their addresses. New nodes that find no cluster form one (bootstrap.go). The leader connects to each
+// new member over mutual TLS to verify its id, and adds it as a nonvoter. It promotes a nonvoter that has caught up while the
+// cluster has fewer voters than Config.Voters. A voter that gossip calls dead keeps its vote until it is replaced (membership.go).
 //
 // A raft server id belongs to a data directory. A host with a new disk is therefore a new server, and replaces the dead server
-// of the same name. A server that starts at another address tells the others (moved.go).
+// of the same name. An address is not an identity: a server that starts at another address tells the others (moved.go), and one
+// whose address is reused remains a member. Package simulation explores these rules with random scenarios.
 //
 // When the leader's process ends, the other voters see their connections to it end and call an election at once (election.go).
 // When the leader's host is down or unreachable, they call it after the heartbeat timeout.

@@ -102,3 +102,8 @@ func (n *Node) GossipAddressOf(other *Node) string {
 
 // AddressInRaft returns this node's address in its raft configuration.
 func (n *Node) AddressInRaft() string { return string(n.raft.server(n.id).Address) }
+
+// AddDeadNonvoter has this leader add a server that does not exist, without the checks of an admission.
+func (n *Node) AddDeadNonvoter(id string) error {
+	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1"+vacatedMark+id), 0, 0).Error()
+}

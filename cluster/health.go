@@ -2,11 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
 	"postraft/cluster/peer"
@@ -18,6 +14,7 @@ type serverHealth struct {
 	answered   bool       // it has answered this leader at least once
 	err        error      // why it did not answer the latest request; nil if it did
 	behind     uint64     // how many committed entries it lacked then
+	stalled    bool       // it lacked committed entries, and had received nothing since its previous answer
 	lastAnswer time.Time  // when it answered last; before its first answer, see leader.newHealth
 	// healthySince is since when it has answered every time, been caught up and been able to write; zero if it is not healthy.
 	healthySince time.Time
@@ -57,7 +54,9 @@ func isFit(a answer[peerStatus], commit uint64) bool {
 
 // update takes the answer of a round. commit is the commit index from before the server was asked.
 func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
-	s.err, s.behind = a.err, commit-min(commit, a.value.AppliedIndex)
+	s.err = a.err
+	s.behind = commit - min(commit, a.value.AppliedIndex)
+	s.stalled = a.value.storedIndex() < commit && a.value.storedIndex() == s.status.storedIndex() && a.value.Received == s.status.Received
 	if !isFit(a, commit) {
 		s.healthySince = time.Time{}
 	} else if s.healthySince.IsZero() {
@@ -111,110 +110,4 @@ func (l *leader) checkSupport(level int) error {
 		}
 	}
 	return nil
-}
-
-// faultAfter is how long a fault must last before it is shown and logged. By then an election, a restart or a short cut of the
-// network is over, and gossip has noticed if a process has ended.
-const faultAfter = 10 * time.Second
-
-// gossipSettles is how long gossip may take to find a member that starts or comes back. If a firewall blocks the gossip port of a
-// member, gossip hears it again for some seconds now and then.
-const gossipSettles = 20 * time.Second
-
-// A report is what the leader knows of the members. The other nodes ask it for its report (survey.go).
-type report struct {
-	Faults    map[string]string `json:"faults,omitempty"`    // what is wrong with members, in words for an operator, by server id
-	Answering []string          `json:"answering,omitempty"` // ids of the servers that answer the leader
-
-	AllWatched []WatchedFile            `json:"all_watched,omitempty"` // of all servers
-	Silent     map[string]time.Duration `json:"silent,omitempty"`      // for how long the other servers have not answered, by id
-}
-
-// publishFaults replaces the faults by those that the leader has found in this round. It shows and logs those that have
-// lasted for faultAfter.
-func (l *leader) publishFaults(found map[string]string) {
-	r := &report{Faults: map[string]string{}, Silent: map[string]time.Duration{}}
-	l.faulty.set(slices.Collect(maps.Keys(found)))
-	for _, id := range l.faulty.longerThan(faultAfter) {
-		r.Faults[id] = found[id]
-		if _, known := l.report.Load().Faults[id]; !known {
-			l.logger.Warn("a member has a fault", "member", nameOf(id), "fault", found[id])
-		}
-	}
-	for _, id := range l.raft.serverIDs() {
-		s := l.healthOf(id)
-		r.AllWatched = append(r.AllWatched, s.status.Watched...)
-		if s.answersNow() {
-			r.Answering = append(r.Answering, id)
-		} else {
-			r.Silent[id] = time.Since(s.lastAnswer)
-		}
-	}
-	l.report.Store(r)
-}
-
-// isSilent reports whether a request to a server would only wait for its timeout.
-func (l *leader) isSilent(id string) bool { return l.report.Load().Silent[id] >= silentAfter }
-
-// A lasting is a set of ids that knows how long each has been in it without a break. Its methods may be called from any
-// goroutine.
-type lasting struct {
-	mu    sync.Mutex
-	since map[string]time.Time // guarded by mu
-}
-
-// set replaces the ids.
-func (l *lasting) set(ids []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	since := map[string]time.Time{}
-	for _, id := range ids {
-		since[id] = cmp.Or(l.since[id], time.Now())
-	}
-	l.since = since
-}
-
-// longerThan returns the ids that have been in the set for this time, sorted.
-func (l *lasting) longerThan(d time.Duration) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.since)), func(id string) bool { return time.Since(l.since[id]) < d })
-}
-
-// serverFaults returns what is wrong with the servers as of the latest round. It leaves out those that gossip calls failed,
-// because each node sees that without the leader.
-func (l *leader) serverFaults() map[string]string {
-	found := map[string]string{}
-	steady := slices.DeleteFunc(l.raft.serverIDs(), func(id string) bool { return !l.healthOf(id).isSteady() })
-	unheard := map[string]int{} // by how many steady servers
-	for _, id := range steady {
-		for _, other := range l.healthOf(id).status.Unheard {
-			unheard[other]++
-		}
-	}
-	for _, id := range l.raft.serverIDs() {
-		s := l.healthOf(id)
-		m, alive := l.peers.members.Member(id)
-		switch {
-		case s.wrongTables != "":
-			found[id] = s.wrongTables
-		case s.err != nil && alive:
-			found[id] = fmt.Sprintf("%s gets no entries: %s", nameOf(id), describeSilence(m.Address, s.err))
-		case s.err != nil:
-		case s.status.Disk != "":
-			found[id] = s.status.Disk
-		case s.isSteady() && 2*unheard[id] >= len(steady) && m.Gossip != "":
-			found[id] = fmt.Sprintf("%s gets no gossip: %s", nameOf(id), describeSilence(m.Gossip, context.DeadlineExceeded))
-		case s.status.LeaderSilent:
-			found[id] = describeLeaderSilence(id)
-		case s.behind > maxLag:
-			found[id] = fmt.Sprintf("%s is %d entries behind", nameOf(id), s.behind)
-		}
-	}
-	return found
-}
-
-// describeLeaderSilence says that a server gets entries from the leader, but no answers to its requests.
-func describeLeaderSilence(id string) string {
-	return fmt.Sprintf("changes on %s wait: the leader's port does not answer there; does a firewall block it?", nameOf(id))
 }

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -33,24 +34,37 @@ func TestForm_AfterFailedCoordinator(t *testing.T) {
 	pledged.WaitReady()
 }
 
-// TestForm_PledgeHolds ensures that a node stays pledged to a coordinator that has formed a cluster, or may have.
+// TestForm_PledgeHolds ensures that a node stays pledged to a coordinator that may have formed a cluster, and that it pledges
+// nothing once it has seen a cluster.
 func TestForm_PledgeHolds(t *testing.T) {
 	t.Parallel()
 	links := &network{}
-	c := clustertest.New(t, 1, links.Join)
-	n := c.Add(func(cfg *cluster.Config) {
-		links.Join(cfg)
-		links.Block(cfg.Bind) // so the node gets no configuration
-	})
-	coordinator := c.Nodes[0]
-	if err := errors.Join(n.Join(t.Context(), n.Config.Join), n.PledgeTo(coordinator.Status().ID)); err != nil {
+	c := clustertest.New(t, 0)
+	coordinator := c.Add(links.Join)
+	n := c.Add(links.Join)
+	if err := n.PledgeTo(coordinator.Status().ID); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.PledgeTo("a/1"); !errors.Is(err, cluster.ErrRefused) {
-		t.Fatalf("the coordinator has a cluster: %v", err)
-	}
-	links.Block(n.Config.Bind, coordinator.Config.Bind)
+	links.Block(coordinator.Config.Bind)
 	if err := n.PledgeTo("a/1"); !errors.Is(err, cluster.ErrRefused) {
 		t.Fatalf("the coordinator does not answer: %v", err)
 	}
+	links.Heal()
+	c.Eventually("the coordinator releases the pledge", func() error { return n.PledgeTo("a/1") })
+
+	links.Block(n.Config.Bind) // So the node gets no configuration.
+	member := c.Add(links.Join, func(cfg *cluster.Config) {
+		cfg.BootstrapExpect = 1
+		cfg.Join = nil
+	})
+	member.WaitReady()
+	c.Eventually("the node has seen the cluster", func() error {
+		if err := n.Join(t.Context(), []string{member.Config.Gossip}); err != nil {
+			return err
+		}
+		if err := n.PledgeTo("a/1"); !errors.Is(err, cluster.ErrRefused) {
+			return fmt.Errorf("pledge: %v", err)
+		}
+		return nil
+	})
 }

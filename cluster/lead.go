@@ -52,7 +52,7 @@ func (n *Node) lead(ctx context.Context) {
 	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
 		health: map[string]*serverHealth{}, silentBefore: n.report.Load().Silent}
 	if l.commitFirst(ctx) == nil {
-		n.disk.setCluster(cmp.Or(*n.disk.cluster.Load(), rand.Text()))
+		n.disk.setCluster(cmp.Or(n.disk.clusterID(), rand.Text()))
 		n.leader.Store(l)
 		var work sync.WaitGroup
 		if n.cfg.Lead != nil {
@@ -70,11 +70,8 @@ func (n *Node) lead(ctx context.Context) {
 // was committed before (raft paper, section 8).
 func (l *leader) commitFirst(ctx context.Context) error {
 	l.logger.Info("leadership begins", "term", l.raft.CurrentTerm())
-	command := &fsm.Command{ID: fsm.WriteID{Seq: 1}, Body: &fsm.Write{}}
-	rand.Read(command.ID.Session[:])
-	encoded := fsm.EncodeCommand(command)
 	for {
-		_, err := l.raft.propose(ctx, encoded)
+		err := l.commitEmpty(ctx)
 		if err == nil {
 			l.events.add(EventElection)
 			return nil
@@ -86,6 +83,14 @@ func (l *leader) commitFirst(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// commitEmpty commits an entry that changes no table.
+func (l *leader) commitEmpty(ctx context.Context) error {
+	command := &fsm.Command{ID: fsm.WriteID{Seq: 1}, Body: &fsm.Write{}}
+	rand.Read(command.ID.Session[:])
+	_, err := l.raft.propose(ctx, fsm.EncodeCommand(command))
+	return err
 }
 
 // run works until ctx ends with the leadership.
@@ -145,7 +150,7 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		a, m := answers[id], v.alive[id]
 		if a.err != nil {
-			found[id] = fmt.Sprintf("%s cannot join: %s", nameOf(id), describeSilence(m.Address, a.err))
+			found[id] = fmt.Sprintf("%s cannot join: %s", nameOf(id), l.peers.describeLink(m.Address, a.err))
 			continue
 		}
 		if a.value.Leaving || a.value.Excludes {
@@ -171,8 +176,10 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 // makeChange carries out a change, unless the servers are no longer those for which it was planned: a server that has left
 // meanwhile must not come back.
 func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) error {
-	l.raft.reconfiguring.Lock()
-	defer l.raft.reconfiguring.Unlock()
+	if l.raft.reconfiguring.acquire(ctx) != nil {
+		return nil // The leadership has ended.
+	}
+	defer l.raft.reconfiguring.release()
 	if !slices.Equal(plannedFor, l.raft.servers()) {
 		return nil
 	}
@@ -186,7 +193,7 @@ func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Ser
 // reconfigure has raft commit a change, and logs it.
 func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
 	switch id := raft.ServerID(c.id); c.kind {
-	case move:
+	case move, vacate:
 		err = l.raft.await(ctx, l.raft.transport.changeAddress(ctx, id, raft.ServerAddress(c.address)))
 	case addNonvoter:
 		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.address), 0, enqueueTimeout))

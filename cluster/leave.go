@@ -1,34 +1,34 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"postraft/cluster/peer"
 )
 
-// This file has two commands of operators: Remove for a dead server, and Leave for a live node. Each sends a request to the
-// leader, which answers with serveRemove.
+// A server is taken out of the cluster by Remove if it is dead, and by Leave if it runs. Both send a request to the leader, which
+// answers with serveRemove.
 
-// serverNamed returns the id of the server with this name.
-func (r *raftNode) serverNamed(name string) (string, error) {
-	for _, id := range r.serverIDs() {
-		if nameOf(id) == name {
-			return id, nil
-		}
-	}
-	return "", fmt.Errorf("%s: %w", name, ErrNoMember)
-}
+// DefaultLeaveTimeout is how long a stopping agent should let LeaveUntilRestart try. Together with the rest of the shutdown it
+// fits the 30 seconds that Kubernetes grants by default.
+const DefaultLeaveTimeout = 25 * time.Second
 
-// Remove removes a server that will not come back. It refuses to remove one that is alive, because that would join again:
-// use Leave there.
+// refusedLeavePause is the time between two attempts of LeaveUntilRestart while the leader refuses.
+const refusedLeavePause = 250 * time.Millisecond
+
+// ErrLastMember says that a node cannot leave because no other member exists. It wraps ErrRefused.
+var ErrLastMember = fmt.Errorf("%w: this is the only member of the cluster", ErrRefused)
+
+// Remove removes the server with this name or id, which is down permanently. It refuses to remove one that is alive: use Leave
+// there.
 func (n *Node) Remove(ctx context.Context, name string) error {
-	id, err := n.raft.serverNamed(name)
+	id, err := n.raft.findServer(name)
 	if err != nil {
 		return err
 	}
@@ -38,15 +38,70 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	return n.removeServer(ctx, id)
 }
 
-// removeServer makes the leader remove a server. It tries again if the leader is lost.
+// Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first.
+func (n *Node) Leave(ctx context.Context) error {
+	n.survey.leaving.Store(true)
+	if err := n.removeServer(ctx, n.id); err != nil {
+		n.survey.leaving.Store(false)
+		return fmt.Errorf("leave: %w", err)
+	}
+	n.disk.markLeft()
+	n.stopAfterLeaving()
+	return nil
+}
+
+// LeaveUntilRestart is Leave for a node that is being shut down. At its next start the node discards its data for this reason,
+// and joins as a new member.
+//
+// LeaveUntilRestart keeps trying until ctx ends, even while the leader refuses, because the node that will take over its vote may
+// still be starting. It fails with ErrLastMember once all other members have left.
+func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
+	n.survey.leaving.Store(true)
+	if err := n.removeSelfPatiently(ctx); err != nil {
+		n.survey.leaving.Store(false)
+		return fmt.Errorf("leave: %w", err)
+	}
+	if err := n.disk.dir.Discard(reason); err != nil {
+		n.disk.markLeft()
+	}
+	n.stopAfterLeaving()
+	return nil
+}
+
+// removeSelfPatiently repeats the removal of this node while the leader refuses it.
+func (n *Node) removeSelfPatiently(ctx context.Context) error {
+	for {
+		if slices.Equal(n.raft.serverIDs(), []string{n.id}) {
+			return ErrLastMember
+		}
+		err := n.removeServer(ctx, n.id)
+		if !errors.Is(err, ErrRefused) {
+			return err
+		}
+		sleep(ctx, refusedLeavePause)
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+func (n *Node) stopAfterLeaving() {
+	if err := n.members.Leave(); err != nil {
+		n.logger.Info("gossip has not confirmed the departure", "err", err)
+	}
+	n.logger.Info("left the cluster")
+	n.cancel(ErrClosed)
+}
+
+// removeServer asks the leader to remove a server. It tries again until ctx ends, unless the leader refuses.
 func (n *Node) removeServer(ctx context.Context, id string) error {
 	for {
 		_, err := n.peers.askLeader(ctx, askRemove, []byte(id))
 		if err == nil || errors.Is(err, ErrRefused) {
 			return err
 		}
-		if id == n.id && n.survey.unlisted.Load() { // the answer to an earlier request was lost
-			return nil
+		if id == n.id && n.survey.unlisted.Load() {
+			return nil // An earlier request has succeeded, and its answer was lost.
 		}
 		if n.raft.backOff(ctx) != nil {
 			return fmt.Errorf("%w: %w", ErrNoLeader, err)
@@ -54,76 +109,85 @@ func (n *Node) removeServer(ctx context.Context, id string) error {
 	}
 }
 
-// serveRemove serves askRemove. A leader does not remove itself: the next one is asked again.
+// serveRemove serves askRemove. A leader does not remove itself: it transfers its leadership, and the next leader is asked.
 func (l *leader) serveRemove(ctx context.Context, id string) error {
-	l.raft.reconfiguring.Lock()
-	defer l.raft.reconfiguring.Unlock()
-	if err := l.passVote(ctx, id); err != nil {
+	if err := l.raft.reconfiguring.acquire(ctx); err != nil {
+		return fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+	}
+	defer l.raft.reconfiguring.release()
+
+	if l.raft.isVoter(id) {
+		if err := l.prepareVoterRemoval(ctx, id); err != nil {
+			return err
+		}
+	}
+	if id != l.id {
+		return l.reconfigure(ctx, change{kind: remove, id: id, why: "requested by leave, leave_on_stop or remove"})
+	}
+	if err := l.transferTo(ctx, ""); err != nil {
 		return err
 	}
-	if id == l.id {
-		return cmp.Or(l.transferTo(ctx, ""), errNotLeader)
-	}
-	return l.reconfigure(ctx, change{kind: remove, id: id, why: "asked for with leave, leave_on_stop or remove"})
+	return errNotLeader
 }
 
-// passVote prepares the removal of a voter. It promotes a nonvoter that has caught up, without waiting for StableFor: containers
-// may be replaced faster than that. It fails if no majority would be left, because raft would lose its leader for good.
-func (l *leader) passVote(ctx context.Context, from string) error {
-	if !l.raft.isVoter(from) {
-		return nil
-	}
-	others := slices.DeleteFunc(l.peers.mayVote(), func(id string) bool { return id == from || l.isSilent(id) })
-	told, _ := json.Marshal(notice{Cluster: *l.raft.disk.cluster.Load(), Now: time.Now()}) // a successor needs the cluster id
+// prepareVoterRemoval promotes a replacement for a voter if there is one, and checks that the others are a quorum without it.
+func (l *leader) prepareVoterRemoval(ctx context.Context, departing string) error {
+	others := slices.DeleteFunc(l.peers.mayVote(), func(id string) bool { return id == departing || l.isSilent(id) })
+	// The notice has the cluster id, which a successor must know.
+	payload, _ := json.Marshal(notice{Cluster: l.raft.disk.clusterID(), Now: time.Now()}) // A notice always encodes.
 	commit := l.raft.CommitIndex()
-	answers := askAll[peerStatus](ctx, l.peers, others, askStatus, told)
-	for id, a := range answers {
-		fit := isFit(a, commit) && !a.value.Leaving && l.report.Load().Faults[id] == ""
-		if fit && !l.raft.isVoter(id) && len(l.raft.voters()) <= l.peers.votersToKeep() {
-			if err := l.reconfigure(ctx, change{kind: promote, id: id, why: nameOf(from) + " goes"}); err != nil {
-				return err
-			}
+	answers := askAll[peerStatus](ctx, l.peers, others, askStatus, payload)
+
+	if err := l.promoteReplacements(ctx, departing, answers, commit); err != nil {
+		return err
+	}
+	remaining := slices.DeleteFunc(l.raft.voters(), func(id string) bool { return id == departing })
+	if err := l.checkQuorum(departing, remaining, answers); err != nil {
+		return err
+	}
+	// If all voters are leaving, the leader goes last. Otherwise the leadership would circle among them.
+	staying := slices.ContainsFunc(remaining, func(id string) bool { return !answers[id].value.Leaving })
+	if departing == l.id && !staying {
+		return fmt.Errorf("%w: the other voters are leaving too, and go first", peer.ErrNotDone)
+	}
+	return nil
+}
+
+// promoteReplacements promotes nonvoters until the cluster has enough voters without the departing one. It does not wait for
+// Config.StableFor, because containers may be replaced faster than that.
+func (l *leader) promoteReplacements(ctx context.Context, departing string, answers map[string]answer[peerStatus], commit uint64) error {
+	for _, id := range slices.Sorted(maps.Keys(answers)) {
+		a := answers[id]
+		healthy := isFit(a, commit) && !a.value.Leaving && l.report.Load().Faults[id] == ""
+		if !healthy || l.raft.isVoter(id) || len(l.raft.voters()) > l.peers.votersToKeep() {
+			continue
+		}
+		if err := l.reconfigure(ctx, change{kind: promote, id: id, why: "it replaces " + nameOf(departing)}); err != nil {
+			return err
 		}
 	}
-	left := slices.DeleteFunc(l.raft.voters(), func(id string) bool { return id == from })
-	runs := func(id string) bool {
+	return nil
+}
+
+// checkQuorum fails unless a majority of the remaining voters has answered and can write. Raft would lose its leader permanently
+// otherwise.
+func (l *leader) checkQuorum(departing string, remaining []string, answers map[string]answer[peerStatus]) error {
+	answered := func(id string) bool {
+		a, asked := answers[id]
+		return asked && a.err == nil && a.value.Disk == ""
+	}
+	running := func(id string) bool {
 		_, alive := l.peers.members.Member(id)
-		return alive && !nodeIsGone(answers[id].err)
+		return alive && !nodeIsGone(answers[id].err) && answers[id].value.Disk == ""
 	}
 	switch {
-	case len(left) == 0:
-		return fmt.Errorf("%w: this is the only voter; stop the agent and remove its data directory to end the cluster", ErrRefused)
-	case isMajority(left, func(id string) bool { a, asked := answers[id]; return asked && a.err == nil }):
+	case len(remaining) == 0:
+		return fmt.Errorf("%w: this is the only voter; to dissolve the cluster, stop the agent and delete its data directory", ErrRefused)
+	case isMajority(remaining, answered):
 		return nil
-	case isMajority(left, runs):
+	case isMajority(remaining, running):
 		return fmt.Errorf("%w: too few of the other voters answer in time", peer.ErrNotDone)
 	}
-	return fmt.Errorf("%w: without %s no majority of the voters answers; start or remove the silent ones", ErrRefused, nameOf(from))
-}
-
-// Leave removes this node from the cluster for good and stops it. A leader transfers its leadership first.
-func (n *Node) Leave(ctx context.Context) error { return n.leave(ctx, n.disk.markLeft) }
-
-// LeaveUntilRestart is Leave, but at its next start the node discards its data for this reason, and joins anew.
-func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
-	return n.leave(ctx, func() {
-		if n.disk.dir.Discard(reason) != nil {
-			n.disk.markLeft()
-		}
-	})
-}
-
-func (n *Node) leave(ctx context.Context, markData func()) error {
-	n.survey.leaving.Store(true)
-	if err := n.removeServer(ctx, n.id); err != nil {
-		n.survey.leaving.Store(false)
-		return fmt.Errorf("leave: %w", err)
-	}
-	markData()
-	if err := n.members.Leave(); err != nil {
-		n.logger.Warn("leaving not confirmed by gossip", "err", err)
-	}
-	n.logger.Info("left the cluster")
-	n.cancel(ErrClosed)
-	return nil
+	return fmt.Errorf("%w: without %s the cluster would lose quorum; first start, repair or remove the voters that have failed",
+		ErrRefused, nameOf(departing))
 }

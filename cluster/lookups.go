@@ -24,6 +24,7 @@ type lookupGuard struct {
 	provedBy  string        // server id of the present leader, once that leader has sent a proof; else empty
 	toCompare position      // the newest entry that was applied before raft started, or while provedBy was set
 	ahead     time.Duration // the leader's wall clock minus this node's clock; 0 before the first notice
+	hearsay   leaderHearsay // see presumedLeader
 }
 
 // newLookupGuard must be called before raft is started.
@@ -38,11 +39,27 @@ func newLookupGuard(r *raftNode) *lookupGuard {
 	return g
 }
 
-// now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader, and goes on
-// answering lookups.
+// now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader.
 func (g *lookupGuard) now() moment {
 	hearsLeader := g.raft.leaderID() != "" || g.expectsLeader.Load()
-	return moment{g.uptime(), g.raft.fsm.State().Index, hearsLeader && g.raft.disk.err() == nil}
+	diskFails := g.raft.disk.err() != nil
+	return moment{
+		clock:       g.uptime(),
+		applied:     g.raft.fsm.State().Index,
+		hearsLeader: hearsLeader && !diskFails,
+		diskFails:   diskFails,
+	}
+}
+
+// isCurrent reports whether a leader has just proved that the tables are current.
+func (g *lookupGuard) isCurrent() bool {
+	return g.view.Load().isCurrent(g.now())
+}
+
+// isKnownBehind reports whether another node is known to have changes that the tables lack.
+func (g *lookupGuard) isKnownBehind() bool {
+	v := g.view.Load()
+	return v.missing != 0 && v.isKnownBehind(g.now()) // The first test keeps the usual case cheap.
 }
 
 func (g *lookupGuard) tables() tablesState { return g.view.Load().tables }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/cluster/gossip"
@@ -31,7 +32,7 @@ type clusterView struct {
 type change struct {
 	kind    changeKind
 	id      string
-	address string // only for addNonvoter and move
+	address string // only for addNonvoter, move and vacate
 	why     string // for the log
 	event   string // counted when the change is done; may be empty
 }
@@ -42,6 +43,7 @@ const (
 	none        changeKind = ""
 	addNonvoter changeKind = "member became a nonvoter"
 	move        changeKind = "server got a new address"
+	vacate      changeKind = "server's address was reused"
 	promote     changeKind = "member became a voter"
 	demote      changeKind = "voter became a nonvoter"
 	remove      changeKind = "server removed"
@@ -49,8 +51,7 @@ const (
 
 // plan returns the next change, or one of kind none. The first rule that applies decides:
 //
-//   - A server that has proved its id at another address gets that address, unless raft knows the address as another
-//     server's. The nodes find it in any case, because they prefer the address in gossip.
+//   - A server that has proved its id at another address gets that address.
 //   - A voter is demoted if it was started with --nonvoter, if there are too many voters, or if it was silent for deadAfter and a
 //     nonvoter can take its place. The remaining voters must be a quorum.
 //   - A nonvoter is promoted if there are too few voters, or if that spreads the voters better over the zones. Then there is one
@@ -60,13 +61,8 @@ const (
 // So a dead voter is demoted before a nonvoter is promoted in its place: the other way round, more voters would have to run in
 // between. It remains a server, and can be promoted again when it is back. Members that are not servers yet are handled by admit.
 func (v *clusterView) plan() change {
-	for _, s := range v.servers {
-		id := string(s.ID)
-		m, there := v.alive[id]
-		taken := slices.ContainsFunc(v.servers, func(s raft.Server) bool { return string(s.Address) == m.Address })
-		if there && !taken && v.state(id).answersNow() {
-			return change{kind: move, id: id, address: m.Address, why: "it has moved"}
-		}
+	if c := v.planMove(); c.kind != none {
+		return c
 	}
 	voters, dead := v.voterIDs()
 	if c := v.planDemotion(voters, dead); c.kind != none {
@@ -85,6 +81,55 @@ func (v *clusterView) plan() change {
 		}
 	}
 	return change{}
+}
+
+// planMove returns the next step towards a configuration that has the current address of every server.
+func (v *clusterView) planMove() change {
+	for _, s := range v.servers {
+		id := string(s.ID)
+		m, alive := v.alive[id]
+		if !alive || m.Address == string(s.Address) || !v.state(id).answersNow() {
+			continue
+		}
+		holder, taken := v.serverAt(m.Address)
+		if !taken {
+			return change{kind: move, id: id, address: m.Address, why: "it has moved"}
+		}
+		// Gossip may be out of date about either of the two, so a holder that still answers at the address keeps it.
+		if v.alive[string(holder.ID)].Address != m.Address || !v.state(string(holder.ID)).answersNow() {
+			return vacateAddress(holder, id)
+		}
+	}
+	return change{}
+}
+
+// serverAt returns the server that has an address in the configuration.
+func (v *clusterView) serverAt(address string) (server raft.Server, found bool) {
+	i := slices.IndexFunc(v.servers, func(s raft.Server) bool { return string(s.Address) == address })
+	if i < 0 {
+		return raft.Server{}, false
+	}
+	return v.servers[i], true
+}
+
+// vacatedMark separates an address from the id of the server that has vacated it.
+const vacatedMark = "@"
+
+// vacateAddress returns the change that frees a server's address for another node, because raft accepts an address only once. An
+// address is not an identity: the server may be starting elsewhere, so it remains a member and keeps its vote.
+func vacateAddress(holder raft.Server, newHolder string) change {
+	return change{
+		kind:    vacate,
+		id:      string(holder.ID),
+		address: string(holder.Address) + vacatedMark + string(holder.ID),
+		why:     nameOf(newHolder) + " has the address now",
+	}
+}
+
+// lastAddress returns the HOST:PORT that a server has in the configuration, or had before it was vacated.
+func lastAddress(s raft.Server) string {
+	address, _, _ := strings.Cut(string(s.Address), vacatedMark)
+	return address
 }
 
 // voterIDs returns the voters, and those of them that were silent for deadAfter, the longest silent first.
@@ -162,31 +207,37 @@ func (v *clusterView) nextVoter(voters []string) (id string) {
 	return id
 }
 
-// admit decides about a member that is not a server yet. It becomes a nonvoter. If a dead server has the same name or
-// address, that server is removed first: the host was installed again, perhaps under another name, and raft accepts an
-// address only once. A dead voter is not part of the quorum that commits its removal, and fewer voters never need a larger
-// quorum.
+// admit returns the next step towards making a member a nonvoter.
+//
+// If a dead server has the same name, it is removed first: its host has lost its disk or was installed again. A dead voter is not
+// part of the quorum that commits its removal, and fewer voters never need a larger quorum.
 //
 // alive tells whether the process of a server runs.
 func (v *clusterView) admit(m gossip.Member, status peerStatus, alive func(id string) bool) (change, error) {
-	former := ""
+	var namesakes []string
 	for _, s := range v.servers {
-		other := string(s.ID)
-		if nameOf(other) != nameOf(m.ID) && string(s.Address) != m.Address {
-			continue
+		if nameOf(string(s.ID)) == nameOf(m.ID) {
+			namesakes = append(namesakes, string(s.ID))
 		}
-		if alive(other) {
-			return change{}, fmt.Errorf("%w: the live agent %s has this name or address; give one of them another --name or --advertise",
-				ErrRefused, other)
-		}
-		former = other
 	}
-	switch {
-	case status.Formed: // before the next case: this member cannot join, so it must not replace a server
+	if len(namesakes) > 1 || slices.ContainsFunc(namesakes, alive) {
+		return change{}, fmt.Errorf("%w: its name is in use by %s; set another name for it in postraft.cf or with --name", ErrRefused,
+			strings.Join(namesakes, ", "))
+	}
+	if status.Formed {
 		return change{}, fmt.Errorf("%w: its data directory belongs to another cluster, or to a member that left or was "+
 			"removed; start it once with: postraft agent --reset", ErrRefused)
-	case former != "":
-		return change{kind: remove, id: former, why: "its name or address is that of a new server, " + m.ID}, nil
 	}
-	return change{kind: addNonvoter, id: m.ID, address: m.Address, why: "it has joined"}, nil
+	if len(namesakes) == 1 {
+		return change{kind: remove, id: namesakes[0], why: "a new server has its name: " + m.ID}, nil
+	}
+	holder, taken := v.serverAt(m.Address)
+	if !taken {
+		return change{kind: addNonvoter, id: m.ID, address: m.Address, why: "it has joined"}, nil
+	}
+	if v.alive[string(holder.ID)].Address == m.Address && alive(string(holder.ID)) {
+		return change{}, fmt.Errorf("%w: the live agent %s has its address %s; correct the setting advertise on one of them",
+			ErrRefused, holder.ID, m.Address)
+	}
+	return vacateAddress(holder, m.ID), nil
 }

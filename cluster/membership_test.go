@@ -222,26 +222,6 @@ func TestNode_TenAgents(t *testing.T) {
 	}
 }
 
-// TestNode_Renamed ensures that a host which was installed again, under another name at its old address, replaces the server
-// that it was, and that the server of a live node is not replaced.
-func TestNode_Renamed(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, 3)
-	former := c.Followers()[0]
-	former.Kill()
-	renamed := c.Add(func(cfg *cluster.Config) {
-		cfg.Name, cfg.Bind, cfg.Gossip = "renamed", former.Config.Bind, former.Config.Gossip
-	})
-	renamed.WaitReady()
-	c.Eventually("it votes in place of the former one", func() error {
-		got := c.Leader().Status().Voters
-		if len(got) != 3 || !slices.Contains(got, "renamed") || slices.Contains(got, former.Config.Name) {
-			return fmt.Errorf("voters %v", got)
-		}
-		return nil
-	})
-}
-
 // TestNode_RemoveKilled ensures that a node that was killed is known to be gone, and can be removed, at once, and that
 // it ends for good should it come back.
 func TestNode_RemoveKilled(t *testing.T) {

@@ -40,7 +40,7 @@ type model struct {
 }
 
 func (m *model) moment(n *modelNode) moment {
-	return moment{m.now - n.openedAt, n.applied, n.leads || n.heardAt == m.now}
+	return moment{clock: m.now - n.openedAt, applied: n.applied, hearsLeader: n.leads || n.heardAt == m.now}
 }
 
 func (m *model) runs(n *modelNode) bool { return m.now >= n.stoppedUntil }

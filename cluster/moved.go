@@ -35,7 +35,7 @@ func (n *Node) sendAddress() {
 		cancel()
 	}
 	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); sleep(n.ctx, time.Second) {
-		ids := n.raft.serverIDs()
+		ids := n.peers.memberIDs() // Servers may have joined while this node was down.
 		if leader := n.raft.leaderID(); leader != "" && otherAt.IsZero() {
 			ids = []string{leader} // its gossip may have an address from before the previous start
 		} else if len(ids) >= largeCluster {

@@ -50,7 +50,7 @@ func (l *network) Join(cfg *cluster.Config) {
 			case <-ctx.Done():
 			case <-time.After(2 * time.Second): // as the node's own dialer waits
 			}
-			return nil, errLinkCut
+			return nil, context.DeadlineExceeded
 		}
 		c, err := next.DialContext(ctx, network, to)
 		if err != nil {

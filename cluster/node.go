@@ -21,20 +21,20 @@ import (
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk     *disk                  // data directory, with raft's log and snapshots
-	identity *trust.Identity        // secrets and certificates
-	fsm      *fsm.FSM               // the replicated tables
-	port     *peer.Port             // TCP port for the other nodes
-	members  *gossip.Members        // the nodes that gossip knows
-	raft     *raftNode              // this node's server in the raft cluster
-	peers    *peers                 // sends requests to other nodes
-	queue    *writeQueue            // this node's writes, on their way to the leader
-	lookups  *lookupGuard           // decides whether lookups may be answered
-	survey   *survey                // finds conflicts with other agents
-	forming  forming                // of a new cluster
-	leader   atomic.Pointer[leader] // nil while this node does not lead
-	tasks    sync.WaitGroup
-	done     chan struct{} // closed when the node has ended
+	disk      *disk                  // data directory, with raft's log and snapshots
+	identity  *trust.Identity        // secrets and certificates
+	fsm       *fsm.FSM               // the replicated tables
+	port      *peer.Port             // TCP port for the other nodes
+	members   *gossip.Members        // the nodes that gossip knows
+	raft      *raftNode              // this node's server in the raft cluster
+	peers     *peers                 // sends requests to other nodes
+	queue     *writeQueue            // this node's writes, on their way to the leader
+	lookups   *lookupGuard           // decides whether lookups may be answered
+	survey    *survey                // finds conflicts with other agents
+	bootstrap *bootstrapper          // forms a new cluster
+	leader    atomic.Pointer[leader] // nil while this node does not lead
+	tasks     sync.WaitGroup
+	done      chan struct{} // closed when the node has ended
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.
@@ -91,7 +91,7 @@ func (n *Node) start() (err error) {
 		return err
 	}
 	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.identity, Logger: n.logger,
-		Dial: n.cfg.Dial}); err != nil {
+		Network: n.cfg.Network, Dial: n.cfg.Dial}); err != nil {
 		return err
 	}
 	n.connectParts()
@@ -106,11 +106,11 @@ func (n *Node) start() (err error) {
 	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch, n.disk.saveCluster,
-		n.Keys().watchCertificate, n.formCluster, n.raft.limitLog,
+		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
-		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress,
+		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress, n.exchangeProgress,
 	} {
 		n.tasks.Go(task)
 	}
@@ -120,11 +120,19 @@ func (n *Node) start() (err error) {
 // connectParts makes the parts of the node that use each other.
 func (n *Node) connectParts() {
 	n.members = n.newMembers()
-	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk}
+	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: newLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
 	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
+	n.bootstrap = &bootstrapper{
+		nodeBase: n.nodeBase,
+		raft:     n.raft,
+		peers:    n.peers,
+		members:  n.members,
+		dir:      n.disk.dir,
+		pledging: newLock(),
+	}
 	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
 }
 

@@ -39,7 +39,7 @@ func (p *peers) address(id string) string {
 	if m, alive := p.members.Member(id); alive || p.raft.Raft == nil { // raft may ask while it starts
 		return m.Address
 	}
-	return string(p.raft.server(id).Address)
+	return lastAddress(p.raft.server(id))
 }
 
 // ServerAddr implements raft.ServerAddressProvider.
@@ -61,11 +61,7 @@ func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 // ask sends a request to the node at address, and decodes the JSON answer. If answer is nil, it is ignored. The other end
 // must prove that it is the server id.
 func (p *peers) ask(ctx context.Context, id, address string, kind byte, payload []byte, answer any) error {
-	timeout := askTimeout
-	if Topic(kind) == TopicKeyring {
-		timeout = keyringTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeoutOf(kind))
 	defer cancel()
 	var body []byte
 	var err error
@@ -74,10 +70,24 @@ func (p *peers) ask(ctx context.Context, id, address string, kind byte, payload 
 	} else {
 		body, err = p.port.Ask(ctx, address+"#"+id, kind, payload)
 	}
-	if err != nil || answer == nil {
+	if _, ignored := answer.(*noContent); err != nil || answer == nil || ignored {
 		return err
 	}
 	return json.Unmarshal(body, answer)
+}
+
+// noContent is the type of an answer that has no body.
+type noContent struct{}
+
+// timeoutOf returns how long one request of a kind may take.
+func timeoutOf(kind byte) time.Duration {
+	switch kind {
+	case byte(TopicKeyring):
+		return keyringTimeout
+	case askPledge:
+		return pledgeTimeout
+	}
+	return askTimeout
 }
 
 // isAlive reports whether the process of a member runs, as far as this node can tell. It may be too busy to answer.
@@ -111,17 +121,26 @@ func askAll[T any](ctx context.Context, p *peers, ids []string, kind byte, paylo
 	return answers
 }
 
-// askMembers asks the servers and alive members that include accepts for their status. It returns the answers by id.
-func (p *peers) askMembers(ctx context.Context, include func(id string) bool) map[string]peerStatus {
-	ids := p.raft.serverIDs(slices.Collect(maps.Keys(p.members.Alive()))...)
-	ids = slices.DeleteFunc(ids, func(id string) bool { return id == p.id || !include(id) })
-	answered := map[string]peerStatus{}
-	for id, a := range askAll[peerStatus](ctx, p, ids, askStatus, nil) {
+// askMembers asks those other servers and alive members that include accepts for their status.
+func (p *peers) askMembers(ctx context.Context, include func(id string) bool) map[string]answer[peerStatus] {
+	ids := slices.DeleteFunc(p.memberIDs(), func(id string) bool { return id == p.id || !include(id) })
+	return askAll[peerStatus](ctx, p, ids, askStatus, nil)
+}
+
+// memberIDs returns the ids of the servers and of the alive members, sorted by name.
+func (p *peers) memberIDs() []string {
+	return p.raft.serverIDs(slices.Collect(maps.Keys(p.members.Alive()))...)
+}
+
+// answered returns the statuses of the members that have answered, by id.
+func answered(results map[string]answer[peerStatus]) map[string]peerStatus {
+	statuses := map[string]peerStatus{}
+	for id, a := range results {
 		if a.err == nil {
-			answered[id] = a.value
+			statuses[id] = a.value
 		}
 	}
-	return answered
+	return statuses
 }
 
 // excludes reports whether this node's configuration contains this node but not the one with the given id.
@@ -133,7 +152,7 @@ func (p *peers) excludes(id string) bool { return p.raft.isServer(p.id) && !p.ra
 // otherCluster returns the name of a member that belongs to another cluster, or "" if there is none. If led is set, that
 // cluster must have a leader.
 func (p *peers) otherCluster(ctx context.Context, led bool) string {
-	for id, s := range p.askMembers(ctx, p.excludes) {
+	for id, s := range answered(p.askMembers(ctx, p.excludes)) {
 		if s.Excludes && (s.Led || !led) {
 			return nameOf(id)
 		}

@@ -32,6 +32,8 @@ type notice struct {
 	Now     time.Time // the leader's wall clock
 	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
 	Proof   proof
+
+	Progress progress `json:"progress,omitzero"` // of the leader
 }
 
 // A proving is how far the leader has come with the next proof for a server.
@@ -127,6 +129,9 @@ func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	asked := time.Now()
 	var a answer[peerStatus]
 	a.err = l.peers.ask(ctx, id, l.peers.address(id), askStatus, payload, &a.value)
+	if a.value.Gossip != "" { // Gossip does not know a server that was down when this node joined.
+		l.peers.members.Remember(id, a.value.Gossip)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.beingAsked = false
@@ -144,11 +149,17 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 	l.mu.Lock()
 	said := s.takeConfirmed(voters)
 	l.mu.Unlock()
-	if l.raft.logHas(said.Applied) {
-		return notice{*l.raft.disk.cluster.Load(), time.Now(), said.Run, proof{said.Clock, l.raft.CommitIndex()}}
+	if !l.raft.logHas(said.Applied) {
+		l.replaceTables(ctx, id, said.Applied.Index)
+		return notice{Cluster: l.raft.disk.clusterID(), Now: time.Now()}
 	}
-	l.replaceTables(ctx, id, said.Applied.Index)
-	return notice{Cluster: *l.raft.disk.cluster.Load(), Now: time.Now()}
+	return notice{
+		Cluster:  l.raft.disk.clusterID(),
+		Now:      time.Now(),
+		Run:      said.Run,
+		Proof:    proof{Clock: said.Clock, Commit: l.raft.CommitIndex()},
+		Progress: l.lookups.progress(),
+	}
 }
 
 // logHas reports whether this leader's log has an entry that a server has applied. A leader's log has every committed entry, unless

@@ -41,7 +41,7 @@ type Reply struct {
 
 // AskMembers asks all servers, and all members that gossip calls alive. The replies are sorted by name.
 func (n *Node) AskMembers(ctx context.Context, topic Topic, question []byte) (replies []Reply) {
-	ids := n.raft.serverIDs(slices.Collect(maps.Keys(n.members.Alive()))...)
+	ids := n.peers.memberIDs()
 	others := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == n.id })
 	answers := askAll[json.RawMessage](ctx, n.peers, others, byte(topic), question)
 	// This node comes last: when it removes a secret, it closes connections, also those of requests that are not answered yet.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,7 +35,7 @@ type raftNode struct {
 
 	// reconfiguring is held while a server is added or removed. Raft's own guard for that needs the index of the configuration,
 	// which GetConfiguration always reports as 0.
-	reconfiguring sync.Mutex
+	reconfiguring lock
 
 	leaderChanged func() // called by raft when this node hears another leader, or none any more
 
@@ -290,61 +289,4 @@ func (r *raftNode) notifyCommitted(at position) {
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(address)},
 		Term:      term, PrevLogEntry: at.Index, PrevLogTerm: at.Term, LeaderCommitIndex: at.Index,
 	})
-}
-
-// transport is raft's TCP transport. This node can also use it to send requests to its own raft. The workarounds for faults
-// of raft are in raft_workarounds.go.
-type transport struct {
-	*raft.NetworkTransport
-	raft     *raftNode
-	requests chan raft.RPC                 // to this node's raft, from other nodes and from sendToRaft
-	turns    chan struct{}                 // has an element for each large message under way; see bulkTurns
-	changing atomic.Pointer[addressChange] // the latest change of an address; nil before the first
-}
-
-func newTransport(r *raftNode, peers *peers) *transport {
-	return &transport{raft: r, requests: make(chan raft.RPC), turns: make(chan struct{}, bulkTurns),
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: peers.port.RaftStream(), MaxPool: 3, Timeout: 10 * time.Second, Logger: raftLogger(r.logger).Named(transportName),
-			MaxRPCsInFlight: maxRPCsInFlight, ServerAddressProvider: peers,
-		})}
-}
-
-// Consumer implements raft.Transport.
-func (t *transport) Consumer() <-chan raft.RPC { return t.requests }
-
-// forwardRequests passes the requests of other nodes to raft until the node ends.
-func (t *transport) forwardRequests() {
-	for t.raft.ctx.Err() == nil {
-		select {
-		case r := <-t.NetworkTransport.Consumer():
-			t.forward(r)
-		case <-t.raft.ctx.Done():
-		}
-	}
-}
-
-// sendToRaft sends a request to this node's raft. It does not wait for the response.
-func (t *transport) sendToRaft(request any) {
-	t.forward(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
-}
-
-// forward passes a request to raft, by way of the workarounds.
-func (t *transport) forward(r raft.RPC) {
-	switch m := r.Command.(type) {
-	case *raft.InstallSnapshotRequest:
-		t.installSnapshot(r, m)
-		return
-	case *raft.AppendEntriesRequest:
-		limitCommit(m)
-		t.acceptAfterSnapshot(m)
-	}
-	t.pass(r)
-}
-
-func (t *transport) pass(r raft.RPC) {
-	select {
-	case t.requests <- r:
-	case <-t.raft.ctx.Done():
-	}
 }

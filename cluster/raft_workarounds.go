@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// This file works around faults of hashicorp/raft. Each workaround can be deleted when raft has mended the fault.
+// This file works around faults of hashicorp/raft. Each workaround can be deleted when raft has fixed the fault.
 
 // maxRPCsInFlight is how many messages to one follower may be unanswered. More than one means pipelining, which can
 // deadlock (issues 611 and 612).
@@ -26,6 +28,43 @@ func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // leader has left there, in place of the committed ones.
 func limitCommit(m *raft.AppendEntriesRequest) {
 	m.LeaderCommitIndex = min(m.LeaderCommitIndex, m.PrevLogEntry+uint64(len(m.Entries)))
+}
+
+// admitCandidate lets raft judge a candidate by its term and log alone, if this node's configuration may be outdated (raft
+// dissertation, section 4.1). Raft refuses every candidate that is not a voter in that configuration. A node that was down while
+// voters were added would never vote for them, even if they need its vote.
+//
+// Raft uses the id in the header only for that check, and an empty id in a pre-vote does not pass it. So the id is replaced by
+// that of a known voter. The vote itself is recorded under the header's address, which contains the real id.
+//
+// Only a candidate whose log is newer than this node's can know a newer configuration. All others remain subject to raft's
+// check, so a removed server cannot raise the term of a node that knows of the removal.
+func (t *transport) admitCandidate(header *raft.RPCHeader, candidateLast position) {
+	voters := t.raft.voters()
+	if len(voters) == 0 || slices.Contains(voters, string(header.ID)) {
+		return
+	}
+	if candidateLast.isNewerThan(t.raft.lastEntry()) {
+		header.ID = []byte(voters[0])
+	}
+}
+
+// lastEntry returns the position of the last entry in this node's log or snapshot.
+func (r *raftNode) lastEntry() position {
+	index := r.LastIndex()
+	if stamp, ok := r.disk.Log.Stamp(index); ok {
+		return position{Index: index, Term: stamp.Term}
+	}
+	term, _ := strconv.ParseUint(r.Stats()["last_snapshot_term"], 10, 64) // Raft has formatted the number.
+	return position{Index: index, Term: term}
+}
+
+// isNewerThan compares the last entries of two logs (raft paper, section 5.4.1).
+func (p position) isNewerThan(other position) bool {
+	if p.Term != other.Term {
+		return p.Term > other.Term
+	}
+	return p.Index > other.Index
 }
 
 // maxMessageBytes limits the entries in one message. A message must arrive within the transport's timeout, or raft sends it

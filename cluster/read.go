@@ -12,9 +12,12 @@ import (
 // mail. An error only defers mail. So a node answers in two cases:
 //
 //   - The tables are current: a leader has proved that they have all that was committed a moment ago.
-//   - The node hears no leader, so it cannot get better tables. Other nodes may have newer ones. This is a deliberate risk: else
-//     a lost majority would stop all mail. The node first waits leaderWait for a leader if it has just started, has stood still,
-//     or was behind when it lost the leader. Node.CheckServing ends this case after the operator's max-staleness.
+//   - The node has no leader and knows of no newer tables. This is a deliberate risk: otherwise the loss of quorum would stop all
+//     mail. The node first waits leaderWait for a leader if it has just started, has stood still, or was behind when it lost the
+//     leader. Node.CheckServing ends this case after the operator's max-staleness.
+//
+// A node whose disk fails cannot catch up. It keeps returning the entries that it has, but once it knows of newer tables it no
+// longer claims that a key does not exist (Node.CheckComplete).
 //
 // All functions here are pure; lookupGuard calls them. All times are readings of the node's own monotonic clock, which is 0
 // when the node is opened.
@@ -27,7 +30,7 @@ const (
 
 var (
 	errNeverReady  = fmt.Errorf("node has not received the cluster's tables yet: %w", dict.ErrRetry)
-	errBehind      = fmt.Errorf("node was away and has not caught up with the cluster yet: %w", dict.ErrRetry)
+	errBehind      = fmt.Errorf("node is behind the cluster and has not caught up yet: %w", dict.ErrRetry)
 	errWrongTables = fmt.Errorf("tables of this node are wrong and are being replaced: %w", dict.ErrRetry)
 )
 
@@ -52,6 +55,7 @@ type moment struct {
 	clock       time.Duration
 	applied     uint64 // index of the newest log entry that the tables contain
 	hearsLeader bool   // the node leads, follows or is about to; false with a failing disk, as no entries can come then
+	diskFails   bool
 }
 
 // A view is what a node remembers about its tables. A view is immutable: the methods named after… return the next view.
@@ -62,6 +66,8 @@ type view struct {
 	lastTick           time.Duration
 	awakeSince         time.Duration // when the node was opened, or when its last standstill ended
 	waitForLeaderUntil time.Duration // end of the leaderWait; 0 if the tables were current when a leader was last heard
+	currentAt          time.Duration // Clock of the newest proof whose entries the tables have had; 0 if there was none
+	missing            uint64        // index of a change that another node has reported and the tables lacked; 0 if there is none
 }
 
 // newView returns the view of a node that has just been opened.
@@ -80,6 +86,8 @@ func (v view) check(now moment) error {
 		return errBehind
 	case v.isCurrent(now):
 		return nil
+	case v.isKnownBehind(now) && !now.diskFails:
+		return errBehind
 	case !now.hearsLeader && now.clock >= v.waitForLeaderUntil: // the deliberate risk
 		return nil
 	}
@@ -91,6 +99,11 @@ func (v view) isCurrent(now moment) bool {
 	return slices.ContainsFunc(v.proofs, func(p proof) bool { return now.clock-p.Clock < v.maxProofAge && now.applied >= p.Commit })
 }
 
+// isKnownBehind reports whether the tables are not current, and lack a change that another node has reported.
+func (v view) isKnownBehind(now moment) bool {
+	return now.applied < v.missing && !v.isCurrent(now)
+}
+
 // missedTicks reports whether the process has stood still since the last tick.
 func (v view) missedTicks(now moment) bool { return now.clock-v.lastTick > maxTickGap }
 
@@ -100,10 +113,16 @@ func (v view) afterTick(now moment) view {
 		v = v.afterStandstill(now)
 	}
 	v.lastTick = now.clock
+	for _, p := range v.proofs {
+		if now.applied >= p.Commit {
+			v.currentAt = max(v.currentAt, p.Clock)
+		}
+	}
 	switch {
 	case v.isCurrent(now):
 		v.tables = max(v.tables, tablesReceived) // incomplete tables become received, wrong ones stay wrong
-		v.waitForLeaderUntil = 0                 // if the leader is lost now, lookups go on without a break
+		v.waitForLeaderUntil = 0                 // if the leader is lost now, lookups continue without a break
+		v.missing = 0
 	case now.hearsLeader:
 		v.waitForLeaderUntil = now.clock + leaderWait
 	}
@@ -125,6 +144,25 @@ func (v view) afterProof(p proof) view {
 		recent := slices.DeleteFunc(slices.Clone(v.proofs), func(old proof) bool { return p.Clock-old.Clock >= v.maxProofAge })
 		v.proofs = append(recent, p)
 	}
+	return v
+}
+
+// afterProgress returns the view after another node of the cluster has reported its progress.
+//
+// When the leader fails during a write, some followers have applied the write and others have not. That difference is within the
+// usual delay of replication, and must not stop lookups if quorum is lost at that moment. So the report is ignored if both nodes
+// were current until about the same time.
+func (v view) afterProgress(now moment, other progress) view {
+	if other.Changed <= now.applied || v.isCurrent(now) {
+		return v
+	}
+	if v.currentAt > 0 && other.CurrentAgo != nil {
+		otherCurrentAt := now.clock - *other.CurrentAgo
+		if otherCurrentAt < v.currentAt+v.maxProofAge/2 {
+			return v
+		}
+	}
+	v.missing = max(v.missing, other.Changed)
 	return v
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"syscall"
 	"time"
 
@@ -40,16 +39,10 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	case askApplied:
 		return nil, n.serveApplied(ctx, from, payload)
 	case askStatus:
-		if told := new(notice); json.Unmarshal(payload, told) == nil {
-			n.disk.setCluster(told.Cluster)
-			n.lookups.setLeaderTime(told.Now)
-			if told.Run != 0 {
-				n.lookups.addProof(from, told.Run, told.Proof)
-			}
-		}
+		n.takeNotice(from, payload)
 		return json.Marshal(n.peerStatus(from))
 	case askPledge:
-		return nil, n.pledgeTo(ctx, from)
+		return nil, n.bootstrap.pledgeTo(ctx, from)
 	case askRemove:
 		return nil, leader.serveRemove(ctx, string(payload))
 	case askTransfer:
@@ -72,6 +65,20 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return nil, errNotLeader
 	}
 	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
+}
+
+// takeNotice takes the notice in a status request, if the request comes from a leader and has one.
+func (n *Node) takeNotice(from string, payload []byte) {
+	var told notice
+	if err := json.Unmarshal(payload, &told); err != nil {
+		return
+	}
+	n.disk.setCluster(told.Cluster)
+	n.lookups.setLeaderTime(told.Now)
+	if told.Run != 0 {
+		n.lookups.addProof(from, told.Run, told.Proof)
+	}
+	n.lookups.addProgress(told.Progress)
 }
 
 // servePropose appends a command to the log. It works on the leader only.
@@ -121,15 +128,46 @@ type peerStatus struct {
 	Term      uint64        `json:"term,omitempty"`
 	Statement statement     `json:"statement,omitzero"`
 	report                  // only from a leader
+
+	// Version 1.1 and earlier send none of the following.
+	Started     time.Time `json:"started,omitzero"`       // by the node's wall clock
+	Gossip      string    `json:"gossip,omitempty"`       // address
+	LastIndex   uint64    `json:"last_index,omitempty"`   // of the log
+	Received    uint64    `json:"received,omitempty"`     // grows while entries or a snapshot arrive
+	LeaderFault string    `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
+	Progress    progress  `json:"progress,omitzero"`
+}
+
+// storedIndex returns the index up to which the node is known to have entries on disk.
+func (s peerStatus) storedIndex() uint64 {
+	return max(s.LastIndex, s.AppliedIndex)
 }
 
 // peerStatus returns the status of this node for the node from.
 func (n *Node) peerStatus(from string) peerStatus {
+	leader := n.raft.leaderID()
 	s := peerStatus{
-		Formed: n.raft.formed(), Leaving: n.survey.leaving.Load(), AppliedIndex: n.fsm.State().Index, Version: n.cfg.Version,
-		Level: n.cfg.CommandLevel, Excludes: n.peers.excludes(from), Led: n.raft.leaderID() != "", Leader: n.raft.leaderID(),
-		LeaderSilent: n.survey.isLeaderSilent(), Watched: n.cfg.WatchedFiles, Uptime: n.uptime(),
-		Term: n.raft.CurrentTerm(), Statement: n.lookups.statement(), Releases: n.releasesPledges(), Cluster: *n.disk.cluster.Load(),
+		Formed:       n.raft.formed(),
+		Leaving:      n.survey.leaving.Load(),
+		AppliedIndex: n.fsm.State().Index,
+		Version:      n.cfg.Version,
+		Level:        n.cfg.CommandLevel,
+		Excludes:     n.peers.excludes(from),
+		Led:          leader != "",
+		Leader:       leader,
+		Releases:     n.bootstrap.releasesPledges(),
+		LeaderSilent: n.survey.isSilent(leader),
+		Cluster:      n.disk.clusterID(),
+		Watched:      n.cfg.WatchedFiles,
+		Uptime:       n.uptime(),
+		Term:         n.raft.CurrentTerm(),
+		Statement:    n.lookups.statement(),
+		Started:      n.openedAt,
+		Gossip:       n.members.Address(),
+		LastIndex:    n.raft.LastIndex(),
+		Received:     n.raft.transport.received.Load(),
+		LeaderFault:  n.survey.faultWith(from),
+		Progress:     n.lookups.progress(),
 	}
 	if s.Uptime > 2*gossipSettles { // the leader ignores the list of a younger node
 		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)
@@ -150,13 +188,4 @@ var ErrRefused = peer.ErrRefused
 // does. Gossip needs about ten seconds to notice a killed process.
 func nodeIsGone(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, peer.ErrOtherNode)
-}
-
-// describeSilence says why the node at an address did not answer a request.
-func describeSilence(address string, err error) string {
-	host, port, _ := net.SplitHostPort(address)
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Sprintf("its port %s does not answer at %s; does a firewall block it?", port, host)
-	}
-	return err.Error()
 }

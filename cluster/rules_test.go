@@ -26,8 +26,8 @@ func viewOf(voters int, servers ...aServer) *clusterView {
 	states := map[string]serverHealth{}
 	for _, s := range servers {
 		id := s.name + "/1"
-		server := raft.Server{ID: raft.ServerID(id), Address: "old", Suffrage: raft.Nonvoter}
-		member := gossip.Member{ID: id, Meta: gossip.Meta{Address: "old"}}
+		server := raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress("old-" + s.name), Suffrage: raft.Nonvoter}
+		member := gossip.Member{ID: id, Meta: gossip.Meta{Address: "old-" + s.name}}
 		state := serverHealth{lastAnswer: now, healthySince: now.Add(-time.Minute), answered: true,
 			status: peerStatus{AppliedIndex: s.applied}}
 		for _, letter := range s.letters {
@@ -92,12 +92,12 @@ func TestClusterView_Plan(t *testing.T) {
 		"the only voter keeps its vote":   {viewOf(3, aServer{"a", "vx", 9}), ""},
 		"moved voter":                     {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "v", 9}), "move b"},
 		"moved nonvoter":                  {viewOf(1, aServer{"a", "v", 9}, aServer{"b", "nm", 9}), "move b"},
-		"moved to another's address":      {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "v", 9}).at("new"), ""},
+		"moved to another's address":      {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vm", 9}, aServer{"c", "vd", 9}).at("new"), "vacate c"},
 		"silent at an address it has not": {viewOf(3, aServer{"a", "v", 9}, aServer{"b", "vmd", 9}, aServer{"c", "v", 9}), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.view.plan()
-			text := map[changeKind]string{move: "move ", promote: "voter ", demote: "demote ", remove: "remove "}[got.kind]
+			text := map[changeKind]string{move: "move ", vacate: "vacate ", promote: "voter ", demote: "demote ", remove: "remove "}[got.kind]
 			if got.kind != none {
 				text += nameOf(got.id)
 			}
@@ -144,12 +144,12 @@ func TestClusterView_Admit(t *testing.T) {
 	}
 }
 
-// TestClusterView_AdmitAtOldAddress ensures that a new server replaces the one whose address it has, unless that one is alive.
+// TestClusterView_AdmitAtOldAddress ensures that a server gives up its address to a new node, but not its membership, unless it is
+// still alive there.
 func TestClusterView_AdmitAtOldAddress(t *testing.T) {
 	v := viewOf(3, aServer{"a", "v", 9}, aServer{"b", "v", 9})
-	v.servers[0].Address = "leader"
-	m := gossip.Member{ID: "c/1", Meta: gossip.Meta{Address: "old"}}
-	if got, err := v.admit(m, peerStatus{}, func(string) bool { return false }); got.kind != remove || got.id != "b/1" {
+	m := gossip.Member{ID: "c/1", Meta: gossip.Meta{Address: "old-b"}}
+	if got, err := v.admit(m, peerStatus{}, func(string) bool { return false }); got.kind != vacate || got.id != "b/1" {
 		t.Errorf("of a dead server: %+v, %v", got, err)
 	}
 	if got, err := v.admit(m, peerStatus{}, func(string) bool { return true }); !errors.Is(err, ErrRefused) {

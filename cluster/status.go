@@ -35,12 +35,13 @@ type Status struct {
 	Tables       []fsm.TableInfo `json:"tables"`
 	TableMemory  TableMemory     `json:"-"`
 	TooSmall     []TableMemory   `json:"-"`        // of the nonvoters whose limit the tables exceed
-	Warnings     []string        `json:"warnings"` // about certificates and other clusters; the packages above add more
+	Warnings     []string        `json:"warnings"` // the packages above add more
 
 	Voters       []string `json:"voters"`        // names
 	VotersWanted int      `json:"voters_wanted"` // how many voters the cluster keeps, at most the number of members that may vote
 	Alive        []string `json:"alive"`         // names of the servers that gossip calls alive
 	Failed       []string `json:"failed"`        // names of the other servers
+	VoterIDs     []string `json:"-"`             // server ids, in the order of Voters
 	GossipHealth int      `json:"-"`             // memberlist's health score of this node: 0 is healthy, 8 is the worst
 
 	// Faults are what the leader has found wrong with members, by server id.
@@ -69,11 +70,16 @@ func (n *Node) Status() Status {
 		Tables: state.Tables(), TableMemory: n.tableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
-		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: append(n.survey.warnings(), n.identity.Warnings()...),
+		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: n.warnings(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
-	if err := n.CheckServing(""); err != nil {
-		s.Ready, s.NotReady = false, err.Error()
+	err := n.CheckServing("")
+	if err == nil {
+		err = n.CheckComplete()
+	}
+	if err != nil {
+		s.Ready = false
+		s.NotReady = err.Error()
 	}
 	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	n.addServers(&s)
@@ -91,6 +97,7 @@ func (n *Node) addServers(s *Status) {
 		}
 		if n.raft.isVoter(id) {
 			s.Voters = append(s.Voters, nameOf(id))
+			s.VoterIDs = append(s.VoterIDs, id)
 		} else if taken := s.TableMemory.Taken; m.TooSmallFor(taken) {
 			s.TooSmall = append(s.TooSmall, TableMemory{taken, m.MaxBytes, nameOf(id)})
 		}

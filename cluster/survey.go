@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -12,7 +11,7 @@ import (
 )
 
 // otherClusterAfter is how long a member must seem to belong to another cluster before it is reported. A server that was
-// removed while it was away needs some time to notice that.
+// removed while it was down needs some time to notice that.
 const otherClusterAfter = 3 * time.Second
 
 // A survey asks other agents for their status once a second. Gossip is not enough: it calls a killed agent alive for some seconds.
@@ -20,7 +19,8 @@ const otherClusterAfter = 3 * time.Second
 //
 //   - conflicts for which this node stops (conflicts.go);
 //   - other clusters with the same secret, as when the old servers come back after a recovery;
-//   - the leader's report about all members (health.go), or that the leader's port does not answer.
+//   - the leader's report about all members (faults.go), or that the leader's port does not answer;
+//   - whether this node is behind (progress.go).
 type survey struct {
 	*nodeBase
 	raft     *raftNode
@@ -30,33 +30,43 @@ type survey struct {
 	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	reporter string      // id of the leader that the latest answers have named; only run uses it
 
-	copyAddress  atomic.Pointer[string] // where another agent with this node's server id may run; nil if nowhere
-	silentLeader lasting                // id of the leader while that does not answer
-	foreign      lasting                // ids of the members that belong to another cluster
+	copyAddress  atomic.Pointer[string]      // where another agent with this node's server id may run; nil if nowhere
+	leaderFault  atomic.Pointer[leaderFault] // nil if the latest request to the leader was answered
+	silentLeader lasting                     // id of the leader while that does not answer
+	foreign      lasting                     // ids of the members that belong to another cluster
+}
+
+// A leaderFault says why this node gets no answers from a leader.
+type leaderFault struct {
+	leader      string // server id
+	description string
 }
 
 // run returns when the node has ended.
 func (s *survey) run() {
 	for ; s.ctx.Err() == nil; sleep(s.ctx, time.Second) {
-		leader := s.raft.leaderID()
+		leader := s.lookups.presumedLeader()
 		members := s.peers.count()
-		answers := s.peers.askMembers(s.ctx, func(id string) bool { return s.shouldAsk(id, members) })
+		results := s.peers.askMembers(s.ctx, func(id string) bool { return id == leader || s.shouldAsk(id, members) })
+		answers := answered(results)
 		if conflict := s.findConflict(answers); conflict != nil {
 			s.stopNode(conflict)
 			return
 		}
-		s.remember(leader, answers)
+		for _, a := range answers {
+			s.lookups.addProgress(a.Progress)
+		}
+		s.noteLeaderAnswer(leader, results[leader].err)
+		s.noteForeignMembers(answers)
 		if leader != s.id {
 			s.storeReport(answers)
 		}
-		for _, warning := range s.warnings() { // a throttle drops repeated warnings
-			s.logger.Warn(warning)
-		}
-		if s.raft.formed() && s.raft.leaderID() == "" && min(s.raft.sinceContact(), s.uptime()) > leaderWait {
-			s.logger.Warn("no leader: lookups go on, changes wait until a majority of the voters runs and reaches each other")
-		}
-		if now, _, leadership := s.raft.leader(); now == leader && answers[leader].Servers != nil {
-			sleep(leadership, time.Duration(members/25)*time.Second) // the report grows with the cluster, and all nodes fetch it
+		s.logWarnings()
+
+		// The report grows with the cluster, and all nodes fetch it. So a large cluster does that less often.
+		current, _, leadership := s.raft.leader()
+		if current == leader && answers[leader].Servers != nil {
+			sleep(leadership, time.Duration(members/25)*time.Second)
 		}
 	}
 }
@@ -68,15 +78,30 @@ func (s *survey) run() {
 // member, which names the leader. A new node searches only after a long wait, because the leader may know the reason.
 // A node that cannot write searches too: its raft waits for the disk, and learns of no new leader.
 func (s *survey) shouldAsk(id string, members int) bool {
+	if nameOf(id) == nameOf(s.id) {
+		return true
+	}
 	leader := s.raft.leaderID()
-	small, chosen := members < largeCluster, rand.IntN(members) == 0
-	sampled := small || chosen && min(s.raft.sinceContact(), s.uptime()) > silentAfter
-	// A node that lags excludes the newest servers only because it does not know them yet.
-	current := small || leader == "" && chosen || s.lookups.view.Load().isCurrent(s.lookups.now())
 	m, _ := s.peers.members.Member(id)
-	searches := s.raft.disk.err() != nil || leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
-	return id == leader || nameOf(id) == nameOf(s.id) || s.peers.excludes(id) && (m.Formed && current || leader == s.id) ||
-		searches && (id == s.reporter || sampled)
+	small := members < largeCluster
+	chosen := rand.IntN(members) == 0
+
+	if s.peers.excludes(id) {
+		// A node that lags excludes the newest servers only because it does not know them yet.
+		knowsAll := small || leader == "" && chosen || s.lookups.isCurrent()
+		if leader == s.id || m.Formed && knowsAll {
+			return true
+		}
+	}
+	needsLeader := leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
+	searches := needsLeader || s.raft.disk.err() != nil
+	sampled := small || chosen && s.timeWithoutLeader() > silentAfter
+	return searches && (id == s.reporter || sampled)
+}
+
+// timeWithoutLeader returns the time since the last contact with a leader, or since the start.
+func (s *survey) timeWithoutLeader() time.Duration {
+	return min(s.raft.sinceContact(), s.uptime())
 }
 
 // setCopyAddress is called when two agents may have the same server id. It must not block.
@@ -86,83 +111,156 @@ func (s *survey) setCopyAddress(id, address string) {
 	}
 }
 
-// findConflict compares the claim of this node with the answers. It also asks the agent at copyAddress, once,
-// and sets unlisted.
-func (s *survey) findConflict(answers map[string]peerStatus) (conflict error) {
+// findConflict compares the claim of this node with the answers, and sets unlisted.
+func (s *survey) findConflict(answers map[string]peerStatus) error {
+	if conflict := s.checkCopy(); conflict != nil {
+		return conflict
+	}
+	own := s.ownClaim()
 	unlisted := false
-	compare := func(id, address string, a peerStatus) {
-		own := ownClaim{claim: claim{id: s.id, uptime: s.uptime(), formed: s.raft.formed(), servers: s.raft.serverIDs()},
-			leaving: s.leaving.Load(), neverReady: s.lookups.tables() == tablesIncomplete}
-		own.cluster, own.led = *s.raft.disk.cluster.Load(), s.raft.leaderID() != ""
-		other := claim{id, a.Cluster, address, a.Uptime, a.Formed, a.Led, len(a.Servers) > 0, a.Servers}
-		conflict, unlisted = cmp.Or(conflict, own.conflictWith(other)), unlisted || own.isDisownedBy(other)
-	}
-	var a peerStatus
-	if address := s.copyAddress.Swap(nil); address != nil && s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a) == nil &&
-		a.Statement.Run != s.lookups.statement().Run { // a former address of this host may lead to this very node
-		if compare(s.id, *address, a); conflict == nil { // then the other agent has to stop, and may not know of this one
-			s.peers.ask(s.ctx, s.id, *address, askAddress, []byte(s.peers.port.Address()), nil)
-		}
-	}
 	for id, a := range answers {
-		compare(id, s.peers.address(id), a)
+		other := claimOf(id, s.peers.address(id), a)
+		if conflict := own.conflictWith(other); conflict != nil {
+			return conflict
+		}
+		unlisted = unlisted || own.isDisownedBy(other)
 	}
 	s.unlisted.Store(unlisted)
+	return nil
+}
+
+// checkCopy asks the agent at copyAddress, once, and returns the conflict if this node has to give way to it.
+func (s *survey) checkCopy() error {
+	address := s.copyAddress.Swap(nil)
+	if address == nil {
+		return nil
+	}
+	var a peerStatus
+	err := s.peers.ask(s.ctx, s.id, *address, askStatus, nil, &a)
+	if err != nil || a.Statement.Run == s.lookups.statement().Run { // A previous address of this host may lead to this very node.
+		return nil
+	}
+	conflict := s.ownClaim().conflictWith(claimOf(s.id, *address, a))
+	if conflict == nil { // The other agent has to stop, and may not know of this one.
+		s.peers.ask(s.ctx, s.id, *address, askAddress, []byte(s.peers.port.Address()), nil)
+	}
 	return conflict
+}
+
+func (s *survey) ownClaim() ownClaim {
+	return ownClaim{
+		claim: claim{
+			id:      s.id,
+			cluster: s.raft.disk.clusterID(),
+			started: s.openedAt.Round(0), // The other agent gets no monotonic reading either.
+			uptime:  s.uptime(),
+			formed:  s.raft.formed(),
+			led:     s.raft.leaderID() != "",
+			servers: s.raft.serverIDs(),
+		},
+		leaving:    s.leaving.Load(),
+		neverReady: s.lookups.tables() == tablesIncomplete,
+	}
+}
+
+func claimOf(id, address string, status peerStatus) claim {
+	return claim{
+		id:      id,
+		cluster: status.Cluster,
+		address: address,
+		started: status.Started,
+		uptime:  status.Uptime,
+		formed:  status.Formed,
+		led:     status.Led,
+		leads:   len(status.Servers) > 0,
+		servers: status.Servers,
+	}
 }
 
 // stopNode stops this node because of a conflict.
 func (s *survey) stopNode(conflict error) {
 	switch {
-	case errors.Is(conflict, errAdmissionLost), errors.Is(conflict, errRemoved) && s.cfg.Rejoin:
-		reason := cmp.Or(errors.Unwrap(conflict), conflict) // without the advice
-		if err := s.lookups.discardAndRestart(reason.Error()); err != nil {
-			s.fail(err)
-		}
+	case errors.Is(conflict, errAdmissionLost):
+		s.rejoin(errAdmissionLost)
+		return
+	case errors.Is(conflict, errRemoved) && s.cfg.Rejoin:
+		s.rejoin(errRemoved)
 		return
 	case errors.Is(conflict, errRemoved):
 		s.raft.disk.markLeft()
+	case errors.Is(conflict, errSameName):
+		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}
 	s.fail(fmt.Errorf("%w: %w", ErrRefused, conflict))
 }
 
-// remember updates silentLeader and foreign.
-func (s *survey) remember(leader string, answers map[string]peerStatus) {
-	var silent, foreign []string
-	if _, answered := answers[leader]; !answered && leader != "" && leader != s.id {
-		silent = []string{leader}
+// rejoin restarts the node without its data, so that it joins as a new member.
+func (s *survey) rejoin(reason error) {
+	if err := s.lookups.discardAndRestart(reason.Error()); err != nil {
+		s.fail(err)
 	}
+}
+
+// noteLeaderAnswer takes the outcome of the request to the leader.
+func (s *survey) noteLeaderAnswer(leader string, err error) {
+	if err == nil {
+		s.leaderFault.Store(nil)
+		s.silentLeader.set(nil)
+		return
+	}
+	link := s.peers.describeLink(s.peers.address(leader), err)
+	s.leaderFault.Store(&leaderFault{leader: leader, description: describeLeaderFault(s.id, leader, link)})
+	s.silentLeader.set([]string{leader})
+}
+
+// faultWith describes why this node gets no answers from a leader. It returns "" if it gets them.
+func (s *survey) faultWith(leader string) string {
+	fault := s.leaderFault.Load()
+	if fault == nil || fault.leader != leader {
+		return ""
+	}
+	return fault.description
+}
+
+// isSilent reports whether a leader's port has not answered for faultAfter.
+func (s *survey) isSilent(leader string) bool {
+	return slices.Contains(s.silentLeader.longerThan(faultAfter), leader)
+}
+
+func (s *survey) noteForeignMembers(answers map[string]peerStatus) {
+	var foreign []string
 	for id, a := range answers {
 		if a.Excludes && s.peers.excludes(id) {
 			foreign = append(foreign, id)
 		}
 	}
-	s.silentLeader.set(silent)
 	s.foreign.set(foreign)
 }
 
 // storeReport takes the report of the leader from the answers. If the leader does not answer, that is a fault too.
 func (s *survey) storeReport(answers map[string]peerStatus) {
-	found := report{AllWatched: s.report.Load().AllWatched, Silent: s.report.Load().Silent}
+	previous := s.report.Load()
+	found := report{AllWatched: previous.AllWatched, Silent: previous.Silent}
 	for id, a := range answers {
-		s.reporter = cmp.Or(a.Leader, s.reporter)
+		if a.Leader != "" {
+			s.reporter = a.Leader
+		}
 		if len(a.Servers) > 0 && !s.peers.excludes(id) {
-			found, s.reporter = a.report, id
+			found = a.report
+			s.reporter = id
 		}
 	}
-	if s.isLeaderSilent() {
-		found.Faults, found.Silent = map[string]string{s.id: describeLeaderSilence(s.id)}, nil
+	if fault := s.leaderFault.Load(); fault != nil && s.isSilent(fault.leader) {
+		found.Faults = map[string]string{s.id: fault.description}
+		found.Silent = nil
 	}
 	s.report.Store(&found)
 }
 
-// isLeaderSilent reports whether the present leader's port has not answered for faultAfter.
-func (s *survey) isLeaderSilent() bool {
-	return slices.Contains(s.silentLeader.longerThan(faultAfter), s.raft.leaderID())
-}
-
 // foreignMembers returns the ids of the members of other clusters, sorted.
-func (s *survey) foreignMembers() []string { return s.foreign.longerThan(otherClusterAfter) }
+func (s *survey) foreignMembers() []string {
+	return s.foreign.longerThan(otherClusterAfter)
+}
 
 // warnings tells the operator what to do about other clusters, if there are any.
 func (s *survey) warnings() []string {
@@ -175,4 +273,19 @@ func (s *survey) warnings() []string {
 	}
 	return []string{fmt.Sprintf("another cluster with this secret runs on %s and has tables of its own: decide which cluster has the "+
 		"right ones; stop all agents of the other one, and start each once with: postraft agent --reset", strings.Join(names, ", "))}
+}
+
+// logWarnings logs what is wrong in every round. The logger drops repeated warnings.
+func (s *survey) logWarnings() {
+	for _, warning := range s.warnings() {
+		s.logger.Warn(warning)
+	}
+	if !s.raft.formed() || s.raft.leaderID() != "" || s.timeWithoutLeader() <= leaderWait {
+		return
+	}
+	if leader := s.lookups.presumedLeader(); leader != "" {
+		s.logger.Warn("the leader does not reach this node; postraft status names the likely cause", "leader", nameOf(leader))
+		return
+	}
+	s.logger.Warn("no leader: writes wait until a majority of the voters is running and connected")
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrStale says that lookups are deferred because of max-staleness.
-var ErrStale = fmt.Errorf("node has not heard of a leader for longer than max-staleness: %w", dict.ErrRetry)
+var ErrStale = fmt.Errorf("node has had no contact with a leader for longer than max-staleness: %w", dict.ErrRetry)
 
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
 // max-staleness of their own.
@@ -32,6 +32,15 @@ func (n *Node) CheckServing(table string) error {
 	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
 	if t, ok := n.fsm.State().Table(table); isStale(n.cfg.MaxStaleness) || ok && isStale(t.Settings.MaxStaleness) {
 		return ErrStale
+	}
+	return nil
+}
+
+// CheckComplete returns an error if a key that this node's tables lack may well exist. Callers of CheckServing must call it before
+// they answer "not found" or list a table.
+func (n *Node) CheckComplete() error {
+	if n.lookups.isKnownBehind() {
+		return errBehind
 	}
 	return nil
 }
@@ -54,6 +63,9 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // State returns a consistent view of all tables. It fails if some lookup would fail.
 func (n *Node) State() (*fsm.State, error) {
 	if err := n.CheckServing(""); err != nil {
+		return nil, err
+	}
+	if err := n.CheckComplete(); err != nil {
 		return nil, err
 	}
 	s := n.fsm.State()

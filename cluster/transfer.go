@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,92 +10,152 @@ import (
 	"postraft/dict"
 )
 
+// Raft refuses all writes while it transfers the leadership, and waits for the successor to catch up. A transfer therefore begins
+// only when the successor is known to be healthy and up to date.
+
 const (
 	transferCommandTimeout = 5 * time.Second // for Node.TransferLeader
 	transferTimeout        = 3 * time.Second // for all attempts of one leader
 )
 
-// TransferLeader transfers the leadership to the voter with this name, or to any voter if name is empty.
-func (n *Node) TransferLeader(ctx context.Context, name string) (err error) {
-	to := ""
+// TransferLeader transfers the leadership to the voter with this name or id, or to any healthy voter if name is empty. The error
+// is ErrRefused if the named server is no voter or cannot write.
+func (n *Node) TransferLeader(ctx context.Context, name string) error {
+	target := ""
 	if name != "" {
-		if to, err = n.raft.serverNamed(name); err != nil {
+		id, err := n.raft.findServer(name)
+		if err != nil {
 			return err
 		}
+		target = id
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferCommandTimeout)
 	defer cancel()
 	if err := n.raft.waitForLeader(ctx); err != nil {
-		return fmt.Errorf("hand over leadership: %w: %w", ErrNoLeader, err)
+		return fmt.Errorf("transfer leadership: %w: %w", ErrNoLeader, err)
 	}
-	for before := n.raft.leaderID(); ; {
-		now := n.raft.leaderID()
-		if now != "" && (now == to || to == "" && now != before) {
+
+	previous := n.raft.leaderID()
+	var reason error // of the latest attempt that was not cut short
+	for {
+		current := n.raft.leaderID()
+		if current != "" && (current == target || target == "" && current != previous) {
 			return nil
 		}
-		_, err := n.peers.askLeader(ctx, askTransfer, []byte(to))
+		_, err := n.peers.askLeader(ctx, askTransfer, []byte(target))
 		if errors.Is(err, ErrRefused) {
 			return err
 		}
+		if reason == nil || ctx.Err() == nil {
+			reason = err
+		}
 		if ended := n.raft.backOff(ctx); ended != nil {
-			return fmt.Errorf("hand over leadership: %s still leads: %w: %w", nameOf(now), dict.ErrRetry, cmp.Or(err, ended))
+			if reason == nil {
+				reason = ended
+			}
+			return fmt.Errorf("transfer leadership: %s is still the leader: %w: %w", nameOf(current), dict.ErrRetry, reason)
 		}
 	}
 }
 
 // handOver transfers the leadership to any other voter, because this node is not fit to lead.
 func (l *leader) handOver(ctx context.Context, why string) {
-	l.logger.Warn("leadership is handed over", "reason", why)
+	l.logger.Warn("transferring the leadership", "reason", why)
 	if err := l.transferTo(ctx, ""); err != nil {
-		l.logger.Warn("leadership not handed over", "err", err)
+		l.logger.Warn("leadership transfer failed", "err", err)
 	}
 }
 
-// transferTo transfers the leadership to the server with this id, or to any voter if id is empty. It tries again for
-// transferTimeout, because the other server may be starting, or its log may lack entries.
-func (l *leader) transferTo(ctx context.Context, id string) error {
+// transferTo transfers the leadership to the server with this id, or to any voter if target is empty. It tries again for
+// transferTimeout, because the successor may be starting or catching up.
+func (l *leader) transferTo(ctx context.Context, target string) error {
+	if target == l.id {
+		return nil // An earlier request has succeeded.
+	}
+	if target != "" && !l.raft.isVoter(target) {
+		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(target))
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("no answer in time"))
 	defer cancel()
-	switch {
-	case id == l.id:
-		return nil // an earlier request has succeeded
-	case id != "" && !l.raft.isVoter(id):
-		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(id))
+
+	// In an idle cluster, a node notices a full disk or a broken link only at the next entry. So a named successor has to store one.
+	if target != "" {
+		if err := l.commitEmpty(ctx); err != nil {
+			return fmt.Errorf("transfer leadership: %w", err)
+		}
 	}
+	required := l.raft.CommitIndex()
+	var reason error // of the latest attempt that was not cut short
 	for {
-		next, err := l.successor(ctx, id)
+		successor, err := l.chooseSuccessor(ctx, target, required)
 		if err == nil {
-			to := l.raft.server(next)
-			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(to.ID, to.Address))
+			server := l.raft.server(successor)
+			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(server.ID, server.Address))
 		}
 		if err == nil || l.raft.leaderID() != l.id {
 			return nil
 		}
+		if target != "" && errors.Is(err, errUnfitToLead) {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
+		if reason == nil || ctx.Err() == nil {
+			reason = err
+		}
 		if l.raft.backOff(ctx) != nil {
-			return fmt.Errorf("hand over leadership: %w", err)
+			return fmt.Errorf("transfer leadership: %w", reason)
 		}
 	}
 }
 
-// successor returns id, or the voter with the newest tables if id is empty. The successor must answer: raft refuses all writes
-// while it waits for one that does not. A voter that leaves is chosen only if there is no other.
-func (l *leader) successor(ctx context.Context, id string) (next string, err error) {
-	voters := slices.DeleteFunc(l.raft.voters(), func(other string) bool {
-		return other == l.id || id != "" && other != id || id == "" && l.isSilent(other)
-	})
-	newest := uint64(0)
-	for other, a := range askAll[peerStatus](ctx, l.peers, voters, askStatus, nil) {
-		switch {
-		case a.err != nil:
-			err = errors.Join(err, fmt.Errorf("%s does not answer: %w", nameOf(other), a.err))
-		case a.value.Leaving:
-			next = cmp.Or(next, other)
-		case a.value.AppliedIndex >= newest:
-			next, newest = other, a.value.AppliedIndex
+// chooseSuccessor returns target if that can take over. If target is empty, it returns the voter with the newest tables among
+// those that can. A voter that is leaving is chosen only if there is no other.
+func (l *leader) chooseSuccessor(ctx context.Context, target string, required uint64) (string, error) {
+	candidates := []string{target}
+	if target == "" {
+		candidates = slices.DeleteFunc(l.raft.voters(), func(id string) bool { return id == l.id || l.isSilent(id) })
+	}
+	if len(candidates) == 0 {
+		return "", errors.New("no other voter answers")
+	}
+
+	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
+	best := ""
+	var objections []error
+	for _, id := range candidates {
+		if err := l.checkSuccessor(id, answers[id], required); err != nil {
+			objections = append(objections, err)
+		} else if best == "" || isBetterSuccessor(answers[id].value, answers[best].value) {
+			best = id
 		}
 	}
-	if next == "" {
-		return "", cmp.Or(err, errors.New("no other voter answers"))
+	if best == "" {
+		return "", errors.Join(objections...)
 	}
-	return next, nil
+	return best, nil
+}
+
+// errUnfitToLead marks the objections to a successor that waiting a moment does not resolve.
+var errUnfitToLead = errors.New("cannot become the leader")
+
+// checkSuccessor returns why a voter cannot take over now. Its log must reach the index required.
+func (l *leader) checkSuccessor(id string, a answer[peerStatus], required uint64) error {
+	wrongTables := l.healthOf(id).wrongTables
+	switch {
+	case a.err != nil:
+		return fmt.Errorf("%s does not answer: %w", nameOf(id), a.err)
+	case a.value.Disk != "":
+		return fmt.Errorf("%s %w: %s", nameOf(id), errUnfitToLead, a.value.Disk)
+	case wrongTables != "":
+		return fmt.Errorf("%s %w: %s", nameOf(id), errUnfitToLead, wrongTables)
+	case a.value.storedIndex() < required:
+		return fmt.Errorf("%s has not caught up: its log ends at index %d, the leader's at %d", nameOf(id), a.value.storedIndex(), required)
+	}
+	return nil
+}
+
+func isBetterSuccessor(a, b peerStatus) bool {
+	if a.Leaving != b.Leaving {
+		return b.Leaving
+	}
+	return a.AppliedIndex > b.AppliedIndex
 }

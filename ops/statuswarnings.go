@@ -27,7 +27,7 @@ func nodeWarnings(s cluster.Status) []string {
 	case len(s.Voters) == 0:
 		warn("this node belongs to no cluster yet: check that the members in join answer, and have a leader and the same secret")
 	case s.Leader == "":
-		warn("no leader: lookups go on, writes are deferred; if the majority is lost for good, see postraft-operations(7)")
+		warn("no leader: writes are deferred; if quorum is lost permanently, see postraft-operations(7)")
 	}
 	if s.Disk != nil {
 		warn("%v", s.Disk)

@@ -158,7 +158,11 @@ func (n *Node) Lookup(table, key string) (value []byte, found bool, err error) {
 	if err := n.CheckServing(table); err != nil {
 		return nil, false, err
 	}
-	return n.FSM().State().Lookup(table, []byte(key))
+	value, found, err = n.FSM().State().Lookup(table, []byte(key))
+	if err == nil && !found {
+		err = n.CheckComplete()
+	}
+	return value, found, err
 }
 
 // Want looks a key up on this node; an empty value means that there must be none.

@@ -2,54 +2,67 @@ package gossip
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"postraft/dict/private"
 )
 
-// rejoinEvery is how often missing members are contacted. Memberlist forgets dead members. Without this, the two sides of a
-// long network partition would not find each other again.
-const rejoinEvery = 5 * time.Second
+const (
+	// The pause between two rounds of Run doubles from firstPause to maxPause.
+	firstPause = 250 * time.Millisecond
+	maxPause   = 5 * time.Second
 
-// enoughKnown is how many saved addresses suffice to find the cluster again. Further changes wait for the next round of Run.
-const enoughKnown = 8
+	// maxContacts is how many addresses one round of Run tries. Gossip finds the other members through one that answers.
+	maxContacts = 8
 
-// Run contacts missing members, and those in Config.Join. It saves the addresses of the others for the next start.
-// It returns when ctx ends.
+	// headStart is how long one of many addresses may take to answer before the next one is tried.
+	headStart = joinTimeout / 10
+
+	// enoughKnown is how many saved addresses suffice to find the cluster again. Further changes wait for the next round of Run.
+	enoughKnown = 8
+
+	// resolveEvery is how often a member that needs no join address checks whether the names in Config.Join still resolve.
+	resolveEvery = time.Minute
+
+	// resolveTimeout is how long ContactAll waits for DNS.
+	resolveTimeout = 3 * time.Second
+)
+
+// Run contacts missing members and the addresses in Config.Join, and saves the addresses of the others for the next start. It
+// returns when ctx ends.
 func (m *Members) Run(ctx context.Context) {
-	known, err := ReadKnown(m.cfg.KnownFile)
-	if err != nil {
-		m.cfg.Logger.Warn("known members not read", "err", err)
-	}
-	for pause := 250 * time.Millisecond; ; pause = min(2*pause, rejoinEvery) {
-		m.update(known)
-		away := maps.Clone(known)
-		maps.DeleteFunc(away, func(id, _ string) bool { member, _ := m.Member(id); return !member.heardSince.IsZero() })
-		var joining sync.WaitGroup                           // the known addresses must not wait for DNS
-		if rand.IntN(1+len(known)-len(away)) < maxContacts { // in a large cluster, only a few members try in each round
-			joining.Go(func() { m.joinUnheard(ctx, slices.Collect(maps.Values(away))) })
+	var saved map[string]string
+	var resolvedAt time.Time
+	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+		known := m.refreshKnown()
+		if len(known) > 0 && !maps.Equal(known, saved) && m.saveKnown(known) {
+			saved = known
 		}
-		var err error
+
+		// The known addresses must not wait for DNS. In a large cluster, only a few members try them in each round.
+		var rejoining sync.WaitGroup
+		missing := m.missingAddresses()
+		heard := max(0, len(known)-len(missing))
+		if rand.IntN(1+heard) < maxContacts {
+			rejoining.Go(func() { m.contactSome(ctx, missing) })
+		}
+
+		// A member without a leader keeps trying Config.Join, because two groups of new members may not know of each other.
 		alone := len(m.Alive()) < 2
-		if alone || !m.cfg.Led() { // two groups of new members may not know of each other
-			err = m.joinUnheard(ctx, m.cfg.Join)
+		if alone || !m.cfg.Led() {
+			// The others may start a little later, so the first rounds do not warn.
+			m.contactJoinAddresses(ctx, alone && pause == maxPause)
+			resolvedAt = time.Now()
+		} else if time.Since(resolvedAt) >= resolveEvery || len(m.Unresolved()) > 0 {
+			m.resolveJoin(ctx)
+			resolvedAt = time.Now()
 		}
-		joining.Wait()
-		if err != nil && alone && len(m.cfg.Servers()) == 0 && pause == rejoinEvery { // others may start a little later
-			m.cfg.Logger.Warn("no member to join answers yet: they have to run, be at this address and have the same secret",
-				"join", strings.Join(m.cfg.Join, ","), "err", err)
-		}
+		rejoining.Wait()
+
 		changes := m.changes
 		if len(known) >= enoughKnown {
 			changes = nil
@@ -63,116 +76,148 @@ func (m *Members) Run(ctx context.Context) {
 	}
 }
 
-// update adds the addresses of alive members to known, removes those that are not servers if there are any servers, and saves
-// the result. It forgets the members that are gone and are no servers.
-func (m *Members) update(known map[string]string) {
-	for id, member := range m.Alive() {
-		known[id] = member.Gossip
+// contactJoinAddresses contacts some of the addresses in Config.Join. If warn is set and this member has no cluster, it logs a
+// failure.
+func (m *Members) contactJoinAddresses(ctx context.Context, warn bool) {
+	addresses, resolveErr := m.resolveJoin(ctx)
+	answered, contactErr := m.contactSome(ctx, addresses)
+	err := errors.Join(contactErr, resolveErr)
+	if warn && !answered && err != nil && len(m.cfg.Servers()) == 0 {
+		m.cfg.Logger.Warn("no member to join answers yet: check that they run, have these addresses and use the same secret",
+			"join", strings.Join(m.cfg.Join, ","), "err", oneLine(err))
 	}
-	servers := m.cfg.Servers()
+}
+
+// resolveJoin returns the addresses in Config.Join, and records the names that do not resolve.
+func (m *Members) resolveJoin(ctx context.Context) ([]string, error) {
+	var addresses []string
+	var errs []error
+	unresolved := map[string]error{}
+	for i, r := range resolveEach(ctx, m.cfg.Network, m.cfg.Join) {
+		addresses = append(addresses, r.addresses...)
+		errs = append(errs, r.err)
+		if r.err != nil {
+			unresolved[m.cfg.Join[i]] = oneLine(r.err)
+		}
+	}
 	m.mu.Lock()
-	maps.DeleteFunc(m.seen, func(id string, s Member) bool { return s.heardSince.IsZero() && !slices.Contains(servers, id) })
-	m.mu.Unlock()
-	maps.DeleteFunc(known, func(id, _ string) bool {
-		return id == m.cfg.ID || len(servers) > 0 && !slices.Contains(servers, id)
-	})
-	if len(known) == 0 {
-		return
-	}
-	b, _ := json.Marshal(known) // cannot fail
-	if err := private.WriteFile(m.cfg.KnownFile, b); err != nil {
-		m.cfg.Logger.Warn("known members not written", "err", err)
-	}
+	defer m.mu.Unlock()
+	m.joinAddresses = addresses
+	m.unresolved = unresolved
+	return slices.Clone(addresses), errors.Join(errs...)
 }
 
-// ReadKnown returns the gossip addresses that a member knew when it stopped, by id. So a member that once joined by command
-// finds its cluster again without Config.Join.
-func ReadKnown(file string) (map[string]string, error) {
-	known := map[string]string{}
-	b, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return known, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &known)
-	}
-	return known, err
+// Unresolved returns the names in Config.Join that did not resolve in the latest attempt, with the reasons. The caller must not
+// change the map.
+func (m *Members) Unresolved() map[string]error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unresolved
 }
 
-// maxContacts is how many addresses one round of Run tries. Gossip finds the other members through one that answers.
-const maxContacts = 8
+// ContactAll returns when every address in Config.Join, and every known address, has answered, refused or timed out. Alive then
+// includes all members that those which answered know. ContactAll takes at most eight seconds.
+func (m *Members) ContactAll(ctx context.Context) {
+	resolving, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	addresses, _ := m.resolveJoin(resolving) // Unresolved reports the error.
+	addresses = append(addresses, m.missingAddresses()...)
 
-// joinUnheard contacts the addresses at which gossip hears no member. Of many addresses, it contacts only some.
-func (m *Members) joinUnheard(ctx context.Context, names []string) error {
-	targets, err := Resolve(ctx, names...)
-	for _, member := range m.Alive() {
-		targets = slices.DeleteFunc(targets, func(a string) bool { return a == member.Gossip && !member.heardSince.IsZero() })
-	}
-	if len(targets) <= maxContacts {
-		return m.contact(targets, err, 0)
-	}
-	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
-	return m.contact(targets[:maxContacts], err, joinTimeout/10)
+	contacting, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	m.contact(contacting, m.withoutHeard(addresses), 0)
 }
 
 // Join contacts the gossip of all members with these names (see Resolve). One answer is enough.
 func (m *Members) Join(names []string) error {
-	targets, err := Resolve(m.port.ctx, names...)
-	return m.contact(targets, err, 0)
+	addresses, resolveErr := resolveAll(m.port.ctx, m.cfg.Network, names)
+	answered, contactErr := m.contact(m.port.ctx, addresses, 0)
+	if answered {
+		return nil
+	}
+	return oneLine(errors.Join(contactErr, resolveErr))
 }
 
-// contact tries the addresses, and returns all errors if none answers. With a headStart of 0 it tries all at once. Else it tries
-// the next one only if none has answered by then.
-func (m *Members) contact(targets []string, unresolved error, headStart time.Duration) error {
-	targets = slices.DeleteFunc(targets, func(a string) bool { return a == m.address })
-	results, started := make(chan error, len(targets)), 0
-	var errs []error
-	for ; started < len(targets) && !slices.Contains(errs, nil); started++ {
-		target := targets[started]
-		go func() {
-			_, err := m.list.Join([]string{target})
-			results <- errors.Unwrap(err) // without "1 error occurred"
-		}()
-		if headStart == 0 {
-			continue
+// withoutHeard returns the distinct addresses at which gossip hears no member.
+func (m *Members) withoutHeard(addresses []string) []string {
+	heard := map[string]bool{}
+	for _, member := range m.Alive() {
+		if member.isHeard() {
+			heard[member.Gossip] = true
 		}
+	}
+	addresses = slices.DeleteFunc(addresses, func(address string) bool { return heard[address] })
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
+}
+
+// contactSome contacts the addresses at which gossip hears no member, or a random sample if there are many.
+func (m *Members) contactSome(ctx context.Context, addresses []string) (answered bool, err error) {
+	addresses = m.withoutHeard(addresses)
+	if len(addresses) <= maxContacts {
+		return m.contact(ctx, addresses, 0)
+	}
+	return m.contact(ctx, sample(addresses, maxContacts), headStart)
+}
+
+// contact exchanges the member list with the addresses. If stagger is 0, it contacts all of them at once. Otherwise it contacts
+// the next one only if none has answered within that time. It returns the errors of those that did not answer.
+func (m *Members) contact(ctx context.Context, addresses []string, stagger time.Duration) (answered bool, err error) {
+	results := make(chan error, len(addresses))
+	var errs []error
+	pending := 0
+	awaitOne := func(timeout <-chan time.Time) {
 		select {
 		case err := <-results:
+			pending--
+			answered = answered || err == nil
 			errs = append(errs, err)
-		case <-time.After(headStart):
+		case <-timeout:
+		case <-ctx.Done():
 		}
 	}
-	for len(errs) < started {
-		errs = append(errs, <-results)
+	for _, address := range addresses {
+		if address == m.address || answered || !m.startExchange(address, results) {
+			continue
+		}
+		pending++
+		if stagger > 0 {
+			awaitOne(time.After(stagger))
+		}
 	}
-	if failed := errors.Join(append(errs, unresolved)...); failed != nil && !slices.Contains(errs, nil) {
-		return errors.New(strings.ReplaceAll(failed.Error(), "\n", "; "))
+	for pending > 0 && ctx.Err() == nil {
+		awaitOne(nil)
 	}
-	return nil
+	return answered, errors.Join(append(errs, ctx.Err())...)
 }
 
-// Resolve returns all addresses IP:PORT of these names, and the errors of the names that have none. A name is HOST, HOST:PORT,
-// or _SERVICE._tcp.DOMAIN for SRV records. Memberlist's own resolver would ask the first name server before /etc/hosts.
-func Resolve(ctx context.Context, names ...string) (addresses []string, failed error) {
-	add := func(host, port string) {
-		ips, err := net.DefaultResolver.LookupHost(ctx, host)
-		failed = errors.Join(failed, err)
-		for _, ip := range ips {
-			addresses = append(addresses, net.JoinHostPort(ip, port))
-		}
+// startExchange contacts an address in the background, and sends the outcome to result. It reports false after Close, which
+// interrupts the exchange and waits for it.
+func (m *Members) startExchange(address string, result chan<- error) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed {
+		return false
 	}
-	for _, name := range names {
-		if host, port, err := net.SplitHostPort(name); err == nil {
-			add(host, port)
-		} else if !strings.HasPrefix(name, "_") {
-			add(strings.Trim(name, "[]"), DefaultPort)
-		} else {
-			_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", name)
-			failed = errors.Join(failed, err)
-			for _, r := range records {
-				add(r.Target, fmt.Sprint(r.Port))
-			}
-		}
+	m.exchanges.Go(func() {
+		_, err := m.list.Join([]string{address})
+		result <- errors.Unwrap(err) // The outer error only says "1 error occurred".
+	})
+	return true
+}
+
+// sample returns at most n of the addresses, chosen at random. It reorders its argument.
+func sample(addresses []string, n int) []string {
+	rand.Shuffle(len(addresses), func(i, j int) {
+		addresses[i], addresses[j] = addresses[j], addresses[i]
+	})
+	return addresses[:min(n, len(addresses))]
+}
+
+// oneLine turns the result of errors.Join into an error that fits a log line.
+func oneLine(err error) error {
+	if err == nil {
+		return nil
 	}
-	return addresses, failed
+	return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"postraft/cluster/peer"
 )
 
 // DefaultPort is the gossip port of addresses without a port.
@@ -53,6 +55,8 @@ type Member struct {
 	overrideEnd time.Time
 }
 
+func (m Member) isHeard() bool { return !m.heardSince.IsZero() }
+
 func (m Member) isOverridden() bool { return time.Now().Before(m.overrideEnd) }
 
 // withOverride returns the member with the address of OverrideAddress, while that holds.
@@ -78,6 +82,7 @@ type Config struct {
 	Changed  func(what, id string)    // called when a member has joined or gone
 	Conflict func(id, address string) // called when two agents use the same id; address is the TCP port of one of them
 
+	Network peer.Network // nil is peer.SystemNetwork
 	Logger  *slog.Logger
 	Library *log.Logger // for memberlist's own messages
 }
@@ -91,15 +96,35 @@ type Members struct {
 	address string                 // set by Start
 	changes chan struct{}          // wakes Run after a change
 
-	announcing sync.Mutex // held by Announce
+	messages  chan []byte    // see Messages
+	exchanges sync.WaitGroup // see startExchange
 
-	mu   sync.Mutex
-	seen map[string]Member // by id; guarded by mu
+	// These locks are channels, because waiting for a mutex would stop the clock of testing/synctest.
+	announcing chan struct{} // held by Announce: concurrent calls of UpdateNode are a data race in memberlist
+	leaving    chan struct{} // held by Leave and Close: memberlist panics if it leaves after its shutdown
+
+	mu            sync.Mutex        // guards the fields below
+	seen          map[string]Member // by id
+	known         map[string]string // gossip addresses by id; see known.go
+	joinAddresses []string          // to which Config.Join resolved last
+	unresolved    map[string]error  // see Unresolved
+	closed        bool
 }
 
 // New returns Members that know no other member until Start is called.
 func New(cfg Config) *Members {
-	return &Members{cfg: cfg, changes: make(chan struct{}, 1), seen: map[string]Member{}}
+	if cfg.Network == nil {
+		cfg.Network = peer.SystemNetwork{}
+	}
+	return &Members{
+		cfg:        cfg,
+		changes:    make(chan struct{}, 1),
+		messages:   make(chan []byte, maxQueuedMessages),
+		announcing: make(chan struct{}, 1),
+		leaving:    make(chan struct{}, 1),
+		seen:       map[string]Member{},
+		known:      map[string]string{},
+	}
 }
 
 // Start opens the gossip port and starts memberlist with these keys, see SetKeys. The caller must call Close.
@@ -107,9 +132,10 @@ func (m *Members) Start(keys [][]byte) (err error) {
 	if m.keyring, err = memberlist.NewKeyring(keys, keys[0]); err != nil {
 		return err
 	}
-	if m.port, err = listen(m.cfg.Bind); err != nil {
+	if m.port, err = listen(m.cfg.Network, m.cfg.Bind); err != nil {
 		return err
 	}
+	m.loadKnown()
 	c := memberlist.DefaultLANConfig()
 	c.Transport, c.BindPort = m.port, m.port.tcp.Addr().(*net.TCPAddr).Port
 	c.AdvertiseAddr, c.AdvertisePort = m.cfg.Advertise.String(), c.BindPort
@@ -130,11 +156,28 @@ func (m *Members) Close() error {
 	if m.list == nil {
 		return nil
 	}
-	return m.list.Shutdown()
+	m.mu.Lock()
+	m.closed = true
+	m.mu.Unlock()
+	m.leaving <- struct{}{}
+	err := m.list.Shutdown()
+	<-m.leaving
+	m.exchanges.Wait()
+	return err
 }
 
-// Leave tells the others that this member leaves for good.
-func (m *Members) Leave() error { return m.list.Leave(time.Second) }
+// Leave tells the others that this member leaves, so that they need not wait for its failure.
+func (m *Members) Leave() error {
+	m.leaving <- struct{}{}
+	defer func() { <-m.leaving }()
+	m.mu.Lock()
+	closed := m.closed
+	m.mu.Unlock()
+	if closed {
+		return net.ErrClosed
+	}
+	return m.list.Leave(time.Second)
+}
 
 // Address returns the address of this member's gossip, which other members can pass to Join.
 func (m *Members) Address() string { return m.address }
@@ -157,7 +200,7 @@ func (m *Members) Alive() map[string]Member {
 }
 
 func (m *Members) isAlive(member Member) bool {
-	return !member.heardSince.IsZero() || member.isOverridden() || member.Address != "" && m.cfg.Answers(member.ID)
+	return member.isHeard() || member.isOverridden() || member.Address != "" && m.cfg.Answers(member.ID)
 }
 
 // Member returns the member with this id, and whether it is alive.
@@ -203,8 +246,8 @@ func (m *Members) Unheard(ids []string, settled time.Duration) (unheard []string
 
 // Announce sends the current result of Config.Self to the other members.
 func (m *Members) Announce() {
-	m.announcing.Lock() // concurrent calls of UpdateNode are a data race in memberlist
-	defer m.announcing.Unlock()
+	m.announcing <- struct{}{}
+	defer func() { <-m.announcing }()
 	if err := m.list.UpdateNode(time.Second); err != nil {
 		m.cfg.Logger.Debug("gossip update not confirmed", "err", err)
 	}
@@ -235,7 +278,6 @@ func (d delegate) NodeMeta(limit int) []byte {
 	return b
 }
 
-func (delegate) NotifyMsg([]byte)                {} // members send no messages of their own
 func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}

@@ -33,8 +33,9 @@ const (
 //     port limits both.
 //   - Memberlist allocates 64 KiB for each packet. In a large cluster, that keeps the garbage collector busy.
 type port struct {
+	network   peer.Network
 	tcp       net.Listener
-	udp       *net.UDPConn
+	udp       net.PacketConn
 	packets   chan *memberlist.Packet
 	streams   chan net.Conn
 	receiving sync.WaitGroup
@@ -43,18 +44,23 @@ type port struct {
 }
 
 // listen opens the same port for TCP and UDP.
-func listen(bind string) (*port, error) {
-	tcp, err := net.Listen("tcp", bind)
+func listen(network peer.Network, bind string) (*port, error) {
+	tcp, err := network.Listen(bind)
 	if err != nil {
 		return nil, err
 	}
-	udp, err := net.ListenUDP("udp", (*net.UDPAddr)(tcp.Addr().(*net.TCPAddr)))
+	udp, err := network.ListenPacket(tcp.Addr().String())
 	if err != nil {
 		tcp.Close()
 		return nil, err
 	}
-	udp.SetReadBuffer(1 << 20) // if the system refuses, its default has to do
-	g := &port{tcp: tcp, udp: udp, packets: make(chan *memberlist.Packet, maxWaiting), streams: make(chan net.Conn, maxWaiting)}
+	g := &port{
+		network: network,
+		tcp:     tcp,
+		udp:     udp,
+		packets: make(chan *memberlist.Packet, maxWaiting),
+		streams: make(chan net.Conn, maxWaiting),
+	}
 	g.ctx, g.hangUp = context.WithCancel(context.Background())
 	g.receiving.Go(g.receivePackets)
 	g.receiving.Go(g.acceptStreams)
@@ -109,7 +115,9 @@ func (g *port) StreamCh() <-chan net.Conn { return g.streams }
 
 // DialTimeout implements memberlist.Transport. Answers are filtered too.
 func (g *port) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: timeout}).DialContext(g.ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(g.ctx, timeout)
+	defer cancel()
+	c, err := g.network.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}

@@ -34,11 +34,16 @@ func Protocols() []string { return []string{raftProtocol, requestProtocol} }
 
 const (
 	connectTimeout = 2 * time.Second // for the TCP connection, without TLS
+	stalledAfter   = 3 * time.Second // a handshake that fails after this time has stalled
 	maxHandshakes  = 128             // at the same time
 )
 
 // ErrOtherNode says that another node than the expected one answers at an address.
 var ErrOtherNode = errors.New("another node")
+
+// ErrStalled says that a TCP connection was opened, but its TLS handshake timed out. The handshake has the first large packets of
+// a connection, so the usual cause is a link that drops those.
+var ErrStalled = errors.New("connected, but the handshake timed out")
 
 // Config configures a Port.
 type Config struct {
@@ -47,7 +52,9 @@ type Config struct {
 	Identity *trust.Identity
 	Logger   *slog.Logger
 
-	// Dial opens TCP connections to other nodes; nil is net.Dialer.
+	Network Network // nil is SystemNetwork
+
+	// Dial opens TCP connections to other nodes; nil is Network.Dial.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -65,6 +72,7 @@ type Port struct {
 	mu        sync.Mutex              // guards the fields below
 	conns     map[*conn]struct{}      // all open connections, accepted and dialed
 	idle      map[string]chan *client // connections without a request, by the address of the other node
+	failures  map[string]error        // why the latest connection to HOST:PORT could not be opened; no element if it could
 	strangers Strangers
 }
 
@@ -77,18 +85,23 @@ type Strangers struct {
 
 // Listen opens the port. Connections wait until Serve is called. The caller must call Close.
 func Listen(cfg Config) (*Port, error) {
-	if cfg.Dial == nil {
-		cfg.Dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	if cfg.Network == nil {
+		cfg.Network = SystemNetwork{}
 	}
-	// A node that waits for more of a raft snapshot does nothing else, so it must soon notice that the sender's host is gone.
-	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3}
-	ln, err := (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(context.Background(), "tcp", cfg.Bind)
+	if cfg.Dial == nil {
+		cfg.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+			defer cancel()
+			return cfg.Network.Dial(ctx, address)
+		}
+	}
+	ln, err := cfg.Network.Listen(cfg.Bind)
 	if err != nil {
 		return nil, err
 	}
 	p := &Port{
 		cfg: cfg, ln: ln, handshakes: NewLimiter(maxHandshakes), raftConns: make(chan net.Conn),
-		conns: map[*conn]struct{}{}, idle: map[string]chan *client{},
+		conns: map[*conn]struct{}{}, idle: map[string]chan *client{}, failures: map[string]error{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p, nil
@@ -157,19 +170,56 @@ func (p *Port) dial(ctx context.Context, address, protocol string) (*conn, error
 	if id == "" {
 		return nil, fmt.Errorf("dial %s: %w: no id is expected there", host, ErrOtherNode)
 	}
-	raw, err := p.cfg.Dial(ctx, "tcp", host)
+	proved, err := p.connect(ctx, host, protocol)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		p.recordDial(host, err)
+	}
 	if err != nil {
 		return nil, err
-	}
-	proved, err := p.cfg.Identity.Client(ctx, raw, protocol)
-	if err != nil {
-		return nil, fmt.Errorf("dial %s: %w", host, err)
 	}
 	if proved.ID != id {
 		proved.Close()
 		return nil, fmt.Errorf("dial %s: %w: it is %s, not %s", host, ErrOtherNode, proved.ID, id)
 	}
 	return p.register(proved)
+}
+
+// connect opens a connection to HOST:PORT and does the handshake.
+func (p *Port) connect(ctx context.Context, host, protocol string) (*trust.Conn, error) {
+	raw, err := p.cfg.Dial(ctx, "tcp", host)
+	if err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	proved, err := p.cfg.Identity.Client(ctx, raw, protocol)
+	if err != nil && time.Since(began) >= stalledAfter { // The error depends on which end has given up first.
+		return nil, fmt.Errorf("dial %s: %w: %w", host, ErrStalled, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", host, err)
+	}
+	return proved, nil
+}
+
+func (p *Port) recordDial(host string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.failures) > maxNodes { // Most of these nodes have left.
+		clear(p.failures)
+	}
+	if err == nil {
+		delete(p.failures, host)
+	} else {
+		p.failures[host] = err
+	}
+}
+
+// DialError returns why the latest connection to HOST:PORT could not be opened, or nil if it could. A request usually times out
+// before its connection does, so this error tells more about the cause than the request's.
+func (p *Port) DialError(host string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failures[host]
 }
 
 // Hold connects to the node at address and waits. It returns nil when the connection or ctx has ended. If the connection

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -98,13 +99,38 @@ func (d Dir) ReadID(name string) (string, error) {
 	return id, err
 }
 
+// serverIDSyntax matches the results of NewServerID.
+var serverIDSyntax = regexp.MustCompile(`^[A-Za-z0-9._-]+/[0-9a-f]{16}$`)
+
+// RequireID is ReadID for a directory that must have a server id. The error is ErrDamaged if the id is missing or incomplete.
+// With another id the cluster would not recognize the node, and tell it that it was removed.
+func (d Dir) RequireID(name string) (string, error) {
+	id, err := d.Read(IDFile)
+	if err != nil {
+		return "", err
+	}
+	problem := ""
+	switch {
+	case !d.Has(IDFile):
+		problem = "missing"
+	case id == "":
+		problem = "empty"
+	case !serverIDSyntax.MatchString(id):
+		problem = "malformed"
+	default:
+		return d.ReadID(name)
+	}
+	return "", fmt.Errorf("the node ID file %s is %s, so the data directory is %w; to keep the data, write into that file the ID "+
+		"that \"postraft members\" shows for %s on another node", d.Path(IDFile), problem, ErrDamaged, name)
+}
+
 // Discard makes the next Prepare discard the node's data. The node then keeps its name, gets a new server id and
 // receives all tables from the cluster. The old files are kept in the directory "discarded" until the node has caught up. The agent
 // must not be running.
 //
 // The node contacts the members that it knew before. If it knew none, it must be told whom to join.
 func (d Dir) Discard(reason string) error {
-	if d.Has(IDFile) {
+	if d.Has(IDFile) || d.Has("stable.db") {
 		return d.Write(DiscardMark, reason)
 	}
 	return nil // nothing to discard

@@ -46,6 +46,26 @@ func TestAgent_LeaveOnStop(t *testing.T) {
 	}
 }
 
+// TestAgent_LeaveOnStopFails ensures that an agent whose departure would lose quorum exits with an error after leave_timeout, and
+// that the member which has failed can be removed by its ID.
+func TestAgent_LeaveOnStopFails(t *testing.T) {
+	t.Parallel()
+	first := startAgent(t, "--voters", "1", "--leave-on-stop", "--leave-timeout", "1s")
+	second := joinAgent(t, first, "--name", "n2", "--nonvoter", "--join", first.gossip)
+	code, _ := first.end(syscall.SIGTERM)
+	if err := first.said("could not leave the cluster within leave_timeout (1s)"); code != 75 || err != nil {
+		t.Fatalf("exit %d: %v", code, err)
+	}
+
+	id := fmt.Sprint(second.object("status")["id"])
+	second.end(syscall.SIGTERM)
+	first = startAgentIn(t, first.dir, "--voters", "1")
+	first.ok("remove", id)
+	if members := first.ok("members"); strings.Contains(members, id) {
+		t.Errorf("members: %s", members)
+	}
+}
+
 // TestAgent_JoinBySRV ensures that agents find each other by SRV records. Two pairs that each know only themselves at first must
 // ask again, and form one cluster.
 func TestAgent_JoinBySRV(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cluster"
+	"postraft/cluster/trust"
 	"postraft/ops"
 )
 
@@ -122,7 +123,7 @@ its agent stops. It starts only with --reset again. To stop a node for a while, 
 
 func (a *app) removeCmd() *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove NAME",
+		Use:   "remove NAME|ID",
 		Short: "End the membership of a node that will not come back",
 		Args:  argCount(1, 1),
 		RunE: action(func(ctx context.Context, args []string) error {
@@ -136,7 +137,7 @@ func (a *app) removeCmd() *cobra.Command {
 
 func (a *app) transferCmd() *cobra.Command {
 	return &cobra.Command{
-		Use:   "transfer-leader [NAME]",
+		Use:   "transfer-leader [NAME|ID]",
 		Short: "Hand leadership over, to a node or to any",
 		Args:  argCount(0, 1),
 		RunE: action(func(ctx context.Context, args []string) error {
@@ -153,7 +154,11 @@ func (a *app) transferCmd() *cobra.Command {
 				return err
 			}
 			done := func(s ops.Status) bool {
-				return s.Leader != "" && (s.Leader == name || name == "" && s.Leader != before.Leader)
+				if name != "" {
+					return s.Leader == trust.NameOf(name)
+				}
+				// The term tells a new leader from the previous one if both have the same name.
+				return s.Leader != "" && (s.Leader != before.Leader || s.Term != before.Term)
 			}
 			s, err := a.waitStatus(ctx, c, done)
 			if err != nil {

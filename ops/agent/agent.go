@@ -29,7 +29,7 @@ import (
 )
 
 const (
-	// StopTimeout limits a clean stop as a whole. Each step also has a limit of its own.
+	// StopTimeout limits a clean stop as a whole, besides the leave_timeout of an agent with leave_on_stop. Each step also has a limit of its own.
 	StopTimeout = 4800 * time.Millisecond
 
 	// readyTimeout is how long a new node may catch up before the agent accepts connections of Postfix. After that,
@@ -141,8 +141,11 @@ func (g *agent) run(ctx context.Context, hup <-chan os.Signal) error {
 		g.notify("STOPPING=1")
 		signal.Reset(os.Interrupt, syscall.SIGTERM) // a second signal ends the process at once
 	}
-	g.stop(stopServing, g.settings.leaveOnStop && ctx.Err() != nil)
-	return err
+	leaveErr := g.stop(stopServing, g.settings.leaveOnStop && ctx.Err() != nil)
+	if err != nil {
+		return err
+	}
+	return leaveErr
 }
 
 // open starts the node and opens all sockets. It accepts no connections yet.
@@ -308,18 +311,27 @@ func (g *agent) reload(ctx context.Context) error {
 //  1. Transfer leadership, while lookups are still answered.
 //  2. Stop serving; running writes are answered first.
 //  3. Leave the cluster, if leave is set, and close the node.
-func (g *agent) stop(stopServing func(), leave bool) {
+//
+// It returns an error if the node should have left and has not.
+func (g *agent) stop(stopServing func(), leave bool) error {
+	timeout := StopTimeout
+	if leave {
+		timeout += g.settings.leaveTimeout
+	}
 	done := make(chan struct{})
+	left := make(chan error, 1)
 	go func() { // the select below waits for it; if it takes too long, the process exits
 		defer close(done)
-		withTimeout(time.Second, g.handOver) // close tries again
+		if !leave { // A leaving leader chooses its successor later, when it knows which voters stay.
+			withTimeout(time.Second, g.handOver) // close tries again
+		}
 		stopServing()
 		if err := withTimeout(time.Second, g.admin.Shutdown); err != nil {
 			g.log.Warn("requests of operators were interrupted", "err", err)
 		}
 		withTimeout(200*time.Millisecond, g.web.Shutdown)
 		if leave {
-			g.leaveCluster()
+			left <- g.leaveCluster()
 		}
 		closing := time.AfterFunc(time.Second, g.node.Close) // ends writes that wait for a leader
 		g.tasks.Wait()
@@ -328,8 +340,17 @@ func (g *agent) stop(stopServing func(), leave bool) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(StopTimeout): // safe: even after kill -9 no write is lost that was answered OK
-		g.log.Warn("clean stop takes too long, agent exits now", "after", StopTimeout)
+	case <-time.After(timeout): // safe: even after kill -9 no write is lost that was answered OK
+		g.log.Warn("clean stop takes too long, agent exits now", "after", timeout)
+	}
+	if !leave {
+		return nil
+	}
+	select {
+	case err := <-left:
+		return err
+	default:
+		return ops.Errorf(ops.Retry, "the agent did not stop in time, and its node may still be a member")
 	}
 }
 

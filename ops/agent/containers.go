@@ -3,9 +3,11 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
@@ -13,9 +15,6 @@ import (
 )
 
 // This file supports short-lived relays, such as containers.
-
-// leaveTimeout is the share of StopTimeout for leave_on_stop.
-const leaveTimeout = 2500 * time.Millisecond
 
 // minRemoveAfter is longer than gossip needs to miss a member.
 const minRemoveAfter = 5 * time.Second
@@ -43,13 +42,20 @@ func (s *Settings) keepName() {
 	}
 }
 
-// leaveCluster carries out leave_on_stop. The last member stays, and keeps the tables for the next start.
-func (g *agent) leaveCluster() {
-	if s := g.node.Status(); s.Role == "" || len(s.Alive)+len(s.Failed) == 1 {
-		return
+// leaveCluster carries out leave_on_stop, and returns an error if the node may still be a member after leave_timeout. The last
+// member stays, and keeps the tables for the next start.
+func (g *agent) leaveCluster() error {
+	status := g.node.Status()
+	if status.Role == "" {
+		return nil
 	}
-	leave := func(ctx context.Context) error { return g.node.LeaveUntilRestart(ctx, ops.AskedWith+"leave_on_stop") }
-	if err := withTimeout(leaveTimeout, leave); err != nil {
-		g.log.Warn("this node may still be a member; if it will not come back, run: postraft remove "+g.node.Name(), "err", err)
+	ctx, cancel := context.WithTimeout(context.Background(), g.settings.leaveTimeout)
+	defer cancel()
+	err := g.node.LeaveUntilRestart(ctx, ops.AskedWith+"leave_on_stop")
+	if err == nil || errors.Is(err, cluster.ErrLastMember) {
+		return nil
 	}
+	return ops.Errorf(ops.Retry, "%s could not leave the cluster within leave_timeout (%v) and may still be a member: %v",
+		status.Name, g.settings.leaveTimeout, err).
+		Advise("start it again with its data directory, or run on another node: postraft remove %s", status.Name)
 }

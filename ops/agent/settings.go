@@ -25,11 +25,12 @@ type Settings struct {
 	Node        cluster.Config // as far as there are settings
 	CheckConfig bool
 
-	config      string
-	runDir      string
-	secretFile  string
-	reset       bool
-	leaveOnStop bool
+	config       string
+	runDir       string
+	secretFile   string
+	reset        bool
+	leaveOnStop  bool
+	leaveTimeout time.Duration
 
 	snapshotDir   string
 	snapshotEvery time.Duration
@@ -144,6 +145,8 @@ func NewSettings() *Settings {
 	add(f, &n.Zone, "zone", "NAME", "", text(checkZone), "where this relay is; the voters are spread over the zones")
 	add(f, &n.RemoveAfter, "remove-after", "DURATION", "never", parseRemoveAfter, "a member that is silent for so long is removed")
 	flag(&s.leaveOnStop, "leave-on-stop", "leave the cluster at SIGTERM, as a container does whose disk ends with it")
+	add(f, &s.leaveTimeout, "leave-timeout", "DURATION", cluster.DefaultLeaveTimeout.String(), duration(time.Second),
+		"how long --leave-on-stop keeps trying before the agent exits with an error")
 	add(f, &s.secretFile, "secret-file", "FILE", "/etc/postraft/secret", text(notEmpty), "the cluster secret (postraft keygen)")
 	add(f, &n.Certificates.Cert, "tls-cert", "FILE", "", text(),
 		"the operator's certificate for this node, needed besides the secret; with --tls-key and --tls-ca")

@@ -59,6 +59,9 @@ func (n Node) ExplainFlags(table string, key []byte, flags dict.Flags) (e Explan
 		return e, err
 	}
 	m, err := t.Match(asked, flags&dict.NoRegSub)
+	if err == nil && !m.Found {
+		err = n.CheckComplete()
+	}
 	status := n.Status()
 	return Explanation{Table: table, Type: t.Type, Key: string(key), Asked: string(asked), Found: m.Found, Value: string(m.Value),
 		Line: m.Line, Rule: m.Rule, Version: t.Version, Index: s.Index, Node: status.Name, Leader: status.Leader,

@@ -35,7 +35,11 @@ func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found b
 	if err := t.node.CheckServing(t.name); err != nil {
 		return nil, false, err
 	}
-	return t.node.FSM().State().LookupFlags(t.name, key, flags)
+	value, found, err = t.node.FSM().State().LookupFlags(t.name, key, flags)
+	if err == nil && !found {
+		err = t.node.CheckComplete()
+	}
+	return value, found, err
 }
 
 // AppendFold implements dict.Folder.
@@ -46,6 +50,9 @@ func (t *Table) AppendFold(dst, key []byte) []byte {
 // Next implements dict.Reader.
 func (t *Table) Next(after []byte) (key, value []byte, found bool, err error) {
 	if err := t.node.CheckServing(t.name); err != nil {
+		return nil, nil, false, err
+	}
+	if err := t.node.CheckComplete(); err != nil {
 		return nil, nil, false, err
 	}
 	if t.Kind() == dict.Pattern {

@@ -7,6 +7,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     restart: unless-stopped
+    stop_grace_period: 30s
     environment:
       POSTRAFT_JOIN: "${RELAYS:?}"
       POSTRAFT_BOOTSTRAP_EXPECT: "3"

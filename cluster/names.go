@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	"postraft/cluster/trust"
+)
+
+// A server id is NAME/RANDOM. Operators use the names, which are unique unless an earlier version has bootstrapped the cluster
+// from nodes with the same name. Commands therefore accept a server id wherever they accept a name.
+
+// nameOf returns the node name in a server id.
+func nameOf(id string) string {
+	return trust.NameOf(id)
+}
+
+// groupByName returns the server ids by their node name.
+func groupByName(ids []string) map[string][]string {
+	byName := map[string][]string{}
+	for _, id := range ids {
+		byName[nameOf(id)] = append(byName[nameOf(id)], id)
+	}
+	return byName
+}
+
+// findServer returns the id of the server with this name or id.
+func (r *raftNode) findServer(nameOrID string) (string, error) {
+	if r.isServer(nameOrID) {
+		return nameOrID, nil
+	}
+	ids := groupByName(r.serverIDs())[nameOrID]
+	switch len(ids) {
+	case 0:
+		return "", fmt.Errorf("%s: %w", nameOrID, ErrNoMember)
+	case 1:
+		return ids[0], nil
+	}
+	return "", fmt.Errorf("%w: %d members are named %s; give one of their IDs instead: %s", ErrRefused, len(ids), nameOrID,
+		strings.Join(ids, ", "))
+}
+
+// uniqueName returns the name of a server, or its id if another server has the same name.
+func (r *raftNode) uniqueName(id string) string {
+	if len(groupByName(r.serverIDs())[nameOf(id)]) > 1 {
+		return id
+	}
+	return nameOf(id)
+}

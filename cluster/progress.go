@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// This file lets a node find out that it is behind although no leader reaches it, as behind a firewall or on a link that drops
+// large packets. Other nodes tell it their progress: in answers to status requests, in the leader's notices, and in gossip
+// messages, which are small enough to pass such a link. The view then decides what that means for lookups (read.go).
+//
+// Progress can only make a node defer lookups. So it does no harm that gossip messages are not authenticated per node.
+
+// progressQueryEvery is how often a node whose tables are not current asks others for their progress.
+const progressQueryEvery = time.Second
+
+// progress says how far the tables of a node are.
+type progress struct {
+	Cluster string `json:"cluster,omitempty"` // see disk.setCluster
+	Leader  string `json:"leader,omitempty"`  // server id of the leader that the node follows; empty if there is none
+
+	// Changed is the index of the newest change of a table. Caches are left out: they change all the time, and a missing entry in
+	// one bounces no mail.
+	Changed uint64 `json:"changed,omitempty"`
+
+	// CurrentAgo is how long ago the tables were last proved current. It is nil if they have not been since the node started.
+	CurrentAgo *time.Duration `json:"current_ago,omitempty"`
+}
+
+// A progressMessage is a gossip message: a query if ReplyTo is set, and otherwise the answer to one.
+type progressMessage struct {
+	ReplyTo  string   `json:"reply_to,omitempty"` // gossip address
+	Progress progress `json:"progress,omitzero"`
+}
+
+// progress returns the progress of this node. It is empty if the tables are known to be wrong.
+func (g *lookupGuard) progress() progress {
+	v := g.view.Load()
+	if v.tables == tablesWrong {
+		return progress{}
+	}
+	p := progress{Cluster: g.raft.disk.clusterID()}
+	if g.raft.disk.err() == nil {
+		p.Leader = g.raft.leaderID()
+	}
+	for _, table := range g.raft.fsm.State().Each() {
+		isCache := table.Settings.ExpireAfter > 0 || table.Settings.MaxEntries > 0
+		if !isCache {
+			p.Changed = max(p.Changed, table.Version)
+		}
+	}
+	if v.currentAt > 0 {
+		p.CurrentAgo = new(g.uptime() - v.currentAt)
+	}
+	return p
+}
+
+// addProgress takes the progress of another node into account, if that belongs to the same cluster.
+func (g *lookupGuard) addProgress(p progress) {
+	if p.Cluster == "" || p.Cluster != g.raft.disk.clusterID() {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if p.Leader != "" && p.Leader != g.id {
+		g.hearsay = leaderHearsay{id: p.Leader, at: time.Now()}
+	}
+	g.view.Store(new(g.view.Load().afterProgress(g.now(), p)))
+}
+
+// A leaderHearsay is the leader that another node has named last.
+type leaderHearsay struct {
+	id string
+	at time.Time
+}
+
+// presumedLeader returns the server id of the leader that this node follows, or else of one that another node has just named.
+func (g *lookupGuard) presumedLeader() string {
+	if id := g.raft.leaderID(); id != "" {
+		return id
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Since(g.hearsay.at) > leaderWait {
+		return ""
+	}
+	return g.hearsay.id
+}
+
+// exchangeProgress answers the queries of other nodes, and sends its own while the tables are not current. It returns when the
+// node ends.
+func (n *Node) exchangeProgress() {
+	ticker := time.NewTicker(progressQueryEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if n.raft.formed() && !n.lookups.isCurrent() {
+				n.members.SendToSome(progressMessage{ReplyTo: n.members.Address()}.encode())
+			}
+		case encoded := <-n.members.Messages():
+			n.handleProgressMessage(encoded)
+		case <-n.ctx.Done():
+			return
+		}
+	}
+}
+
+func (n *Node) handleProgressMessage(encoded []byte) {
+	var m progressMessage
+	if err := json.Unmarshal(encoded, &m); err != nil {
+		n.logger.Debug("malformed gossip message", "err", err)
+		return
+	}
+	if m.ReplyTo != "" {
+		n.members.Send(m.ReplyTo, progressMessage{Progress: n.lookups.progress()}.encode())
+		return
+	}
+	n.lookups.addProgress(m.Progress)
+}
+
+func (m progressMessage) encode() []byte {
+	encoded, _ := json.Marshal(m) // These types always encode.
+	return encoded
+}

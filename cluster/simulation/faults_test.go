@@ -1,0 +1,229 @@
+package simulation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/internal/simnet"
+	"postraft/dict"
+)
+
+// dropLargePackets gives the link of an agent a smaller MTU than its neighbours assume.
+func (w *world) dropLargePackets(a *agent) {
+	ip := a.ip
+	w.drop("large packets from and to "+a.name, func(p simnet.Packet) bool {
+		return p.Size > 1350 && p.From.Addr() != p.To.Addr() && (p.From.Addr() == ip || p.To.Addr() == ip)
+	})
+}
+
+func (w *world) dropGossip() {
+	w.drop("gossip", isGossip)
+}
+
+func isGossip(p simnet.Packet) bool {
+	return p.To.Port() == gossipPort || p.From.Port() == gossipPort
+}
+
+// writeLargeValue writes an entry that does not fit into one packet, and returns its key.
+func (w *world) writeLargeValue(through *agent) []byte {
+	w.t.Helper()
+	key := []byte("everybody@example.com")
+	value := bytes.Repeat([]byte("member@example.com, "), 200)
+	node := through.node
+	err := w.command(writeTimeout, func(ctx context.Context) error { return w.checker.writer.write(ctx, node, key, value) })
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return key
+}
+
+// warningsOf returns the warnings and the faults in the status of an agent, one on each line.
+func warningsOf(a *agent) string {
+	status := a.node.Status()
+	return strings.Join(slices.AppendSeq(status.Warnings, maps.Values(status.Faults)), "\n")
+}
+
+// awaitWarning waits until one line of an agent's warnings has all the words, and fails if that takes longer than limit.
+func (w *world) awaitWarning(a *agent, limit time.Duration, words ...string) {
+	w.t.Helper()
+	for end := time.Now().Add(limit); time.Now().Before(end); w.run(tick) {
+		for line := range strings.Lines(warningsOf(a)) {
+			if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(line, word) }) {
+				return
+			}
+		}
+	}
+	w.t.Fatalf("%s does not warn of %q within %v", a, words, limit)
+}
+
+func (w *world) awaitNoWarnings() {
+	w.t.Helper()
+	w.await("no node warns", func() bool {
+		return !slices.ContainsFunc(w.running(), func(a *agent) bool { return warningsOf(a) != "" })
+	})
+}
+
+// TestLink_DropsLargePackets ensures that a node behind a link with too small an MTU defers lookups once it is behind, also after
+// a restart, and that both ends name the node, the port and the cause.
+func TestLink_DropsLargePackets(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		w.found()
+		w.checker.awaitConvergence()
+		leader := w.leader()
+		victim := w.followers()[0]
+		w.dropLargePackets(victim)
+		key := w.writeLargeValue(leader)
+		w.run(staleLimit)
+		if answersNotFound(victim.node, key) {
+			w.t.Fatalf("%s answers from outdated tables", victim)
+		}
+		w.awaitWarning(leader, 15*time.Second, victim.name, "7950", "MTU")
+		w.awaitWarning(victim, 15*time.Second, victim.name, "7950", "MTU")
+
+		w.kill(victim)
+		w.start(victim)
+		w.awaitWarning(victim, 30*time.Second, victim.name, leader.name, "7950", "MTU")
+		w.awaitWarning(leader, 30*time.Second, victim.name, "7950", "MTU")
+		if err := victim.node.CheckServing(table); !errors.Is(err, dict.ErrRetry) {
+			w.t.Errorf("after the restart: %v", err)
+		}
+
+		w.heal()
+		w.checker.awaitConvergence()
+		w.awaitNoWarnings()
+	})
+}
+
+// TestLink_InboundBlocked ensures that a node which the leader cannot reach serves for as long as no table changes, and no longer.
+func TestLink_InboundBlocked(t *testing.T) {
+	for name, gossipToo := range map[string]bool{"raft port": false, "both ports": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+				w.found()
+				w.checker.writer.paused = true
+				w.run(2 * time.Second)
+				leader := w.leader()
+				victim := w.followers()[0]
+				ip := victim.ip
+				w.drop("packets to the ports of "+victim.name, func(p simnet.Packet) bool {
+					return p.To.Addr() == ip && (p.To.Port() == raftPort || gossipToo && p.To.Port() == gossipPort)
+				})
+				w.run(20 * time.Second)
+				if err := victim.node.CheckServing(table); err != nil {
+					w.t.Errorf("although nothing has changed: %v", err)
+				}
+				key := w.writeLargeValue(leader)
+				w.run(3 * time.Second)
+				if answersNotFound(victim.node, key) {
+					w.t.Errorf("%s answers from outdated tables", victim)
+				}
+				if !gossipToo {
+					w.awaitWarning(leader, tick, victim.name, "7950", "firewall")
+					w.awaitWarning(victim, tick, victim.name, "7950", "firewall")
+				}
+			})
+		})
+	}
+}
+
+// TestLink_FollowerCannotReachLeader ensures that both ends report a follower whose writes cannot reach the leader.
+func TestLink_FollowerCannotReachLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		w.found()
+		w.checker.awaitConvergence()
+		leader := w.leader()
+		victim := w.followers()[0]
+		w.drop("packets from "+victim.name+" to the leader's port", func(p simnet.Packet) bool {
+			return isBetween(p, victim, leader) && p.To.Port() == raftPort
+		})
+		w.awaitWarning(leader, 14*time.Second, victim.name, leader.name, "7950", "firewall")
+		w.awaitWarning(victim, 4*time.Second, victim.name, leader.name, "7950", "firewall")
+		w.heal()
+		w.awaitNoWarnings()
+	})
+}
+
+// TestLookups_QuorumLostDuringWrite ensures that the survivors keep serving, although one of them has missed the last write.
+func TestLookups_QuorumLostDuringWrite(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 5, voters: 5}, func(w *world) {
+		w.found()
+		w.checker.awaitConvergence()
+		leader := w.leader()
+		followers := w.followers()
+		w.partition(followers[0])
+		w.writeLargeValue(leader)
+		w.kill(leader, followers[2], followers[3])
+		w.heal()
+		for range 80 {
+			w.run(tick)
+			for _, a := range followers[:2] {
+				if status := a.node.Status(); !status.Ready {
+					w.t.Fatalf("%s: %s", a, status.NotReady)
+				}
+			}
+		}
+	})
+}
+
+// TestLookups_FullDisk ensures that a node which cannot store entries returns those that it has, but does not deny newer ones.
+func TestLookups_FullDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		disks := w.foundOnFaultyDisks()
+		w.checker.awaitConvergence()
+		full := w.followers()[0]
+		disks[full.name].Fail(syscall.ENOSPC)
+		key := w.writeLargeValue(w.leader())
+		w.run(staleLimit)
+		if answersNotFound(full.node, key) {
+			w.t.Errorf("%s denies an acknowledged write", full)
+		}
+		if err := full.node.CheckServing(table); err != nil {
+			w.t.Errorf("%s does not return the entries that it has: %v", full, err)
+		}
+		disks[full.name].Heal()
+		w.checker.awaitConvergence()
+	})
+}
+
+// TestStatus_UnresolvedJoinName ensures that a join name without an address is reported, although the node does not need it.
+func TestStatus_UnresolvedJoinName(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		const name = "mx4.example"
+		a := w.found(func(cfg *cluster.Config) { cfg.Join = append(cfg.Join, name) })[0]
+		w.awaitWarning(a, tick, name, "does not resolve")
+		w.network.SetName(name, a.ip.String())
+		w.awaitNoWarnings()
+		w.network.SetName(name)
+		w.awaitWarning(a, 70*time.Second, name, "does not resolve")
+	})
+}
+
+// TestStatus_TwoZones ensures that voters in two zones are reported, and voters in one or three zones are not.
+func TestStatus_TwoZones(t *testing.T) {
+	t.Parallel()
+	inZone := func(zone string) edit {
+		return func(cfg *cluster.Config) { cfg.Zone = zone }
+	}
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		a := w.found(inZone("east"))[0]
+		w.awaitNoWarnings()
+		w.start(w.newAgent(w.newIP(0), inZone("west")))
+		w.awaitWarning(a, 20*time.Second, "two zones", "2 in east", "1 in west")
+		w.start(w.newAgent(w.newIP(0), inZone("north")))
+		w.awaitNoWarnings()
+	})
+}

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// warnings returns what this node has found wrong with the cluster and with its own configuration.
+func (n *Node) warnings() []string {
+	return slices.Concat(
+		n.lagWarnings(),
+		n.survey.warnings(),
+		n.nameWarnings(),
+		n.zoneWarnings(),
+		n.joinWarnings(),
+		n.identity.Warnings(),
+	)
+}
+
+func (n *Node) lagWarnings() []string {
+	if !n.lookups.isKnownBehind() || n.raft.leaderID() != "" && n.disk.err() == nil {
+		return nil // A node that follows a leader catches up in a moment, or the leader reports why it does not.
+	}
+	return []string{"other members have newer tables than this node, so it defers lookups until it has caught up"}
+}
+
+// nameWarnings reports servers that share a name.
+func (n *Node) nameWarnings() []string {
+	var warnings []string
+	byName := groupByName(n.raft.serverIDs())
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		ids := byName[name]
+		if len(ids) > 1 {
+			warnings = append(warnings, fmt.Sprintf("%d members have the same name %s (%s): address them by ID, as in "+
+				"\"postraft remove ID\"; to rename one, run \"postraft leave\" on it, set a unique name in postraft.cf, and start it "+
+				"once with: postraft agent --reset", len(ids), name, strings.Join(ids, ", ")))
+		}
+	}
+	return warnings
+}
+
+// zoneWarnings reports voters in exactly two zones. One of the two has at least half of the votes.
+func (n *Node) zoneWarnings() []string {
+	voters := map[string]int{}
+	for _, id := range n.raft.voters() {
+		m, _ := n.members.Member(id)
+		if m.Address == "" {
+			return nil // This voter has been down since this node started, so its zone is not known.
+		}
+		voters[m.Zone]++
+	}
+	if len(voters) != 2 {
+		return nil
+	}
+	var counts []string
+	for _, zone := range slices.Sorted(maps.Keys(voters)) {
+		if zone == "" {
+			counts = append(counts, fmt.Sprintf("%d without a zone", voters[zone]))
+		} else {
+			counts = append(counts, fmt.Sprintf("%d in %s", voters[zone], zone))
+		}
+	}
+	return []string{fmt.Sprintf("the voters are in only two zones (%s), so the failure of one zone can lose quorum: add a node in a "+
+		"third zone", strings.Join(counts, ", "))}
+}
+
+// joinWarnings reports the names in Config.Join that do not resolve.
+func (n *Node) joinWarnings() []string {
+	var warnings []string
+	unresolved := n.members.Unresolved()
+	for _, name := range slices.Sorted(maps.Keys(unresolved)) {
+		warnings = append(warnings, fmt.Sprintf("the join address %s does not resolve (%v): correct the setting join, or the DNS record",
+			name, unresolved[name]))
+	}
+	return warnings
+}
