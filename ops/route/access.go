@@ -2,104 +2,197 @@ package route
 
 import (
 	"cmp"
-	"regexp"
 	"strconv"
 	"strings"
 )
 
-// actions are what access tables have ordered for an accepted mail.
-type actions struct {
-	discard, hold    bool
-	filter, redirect string
-	bcc              []string
+// accessMapsFeature is the name of the access tables in parent_domain_matches_subdomains.
+const accessMapsFeature = "smtpd_access_maps"
+
+// checkClientAccess searches an access(5) table for the client's name and its parent domains, and then for its IP
+// address and its networks (check_namadr_access).
+func (c *checker) checkClientAccess(r restriction) verdict {
+	client := c.session.client
+
+	var keys []lookupKey
+	if client.name != "" {
+		keys = keySequence(domainKeys(c.config, client.name, accessMapsFeature))
+	} else if !strings.Contains(r.argument, "cidr:") {
+		// Any table but a cidr table could have an entry for the name.
+		c.skipClientName(r.list.parameter)
+	}
+	keys = append(keys, keySequence(networkKeys(client.addr))...)
+
+	r.subject = c.session.clientSubject()
+	return c.checkAccess(r, keys)
 }
 
-// clientAccess looks for the name of the client, then for its address and ever shorter parts of the address.
-func (s *session) clientAccess(table string) verdict {
-	var byName, byAddress []key
-	if s.clientName != "" {
-		byName = wholeFirst(s.domainKeys(s.clientName, "smtpd_access_maps"))
-	} else if !strings.Contains(table, "cidr:") {
-		s.passOverName(s.parameter)
-	}
-	for ip := s.client.String(); ip != ""; ip = ip[:max(0, strings.LastIndexAny(ip, ".:"))] {
-		byAddress = append(byAddress, key{text: ip})
-	}
-	return s.access(table, append(byName, wholeFirst(byAddress)...), s.clientHost())
+// checkAddressAccess searches an access(5) table for user@domain, then for the domain and its parents, and then for
+// user@ (check_mail_access).
+func (c *checker) checkAddressAccess(r restriction, address string) verdict {
+	localPart, domain := splitAddress(address)
+	keys := keySequence(
+		localPartKeys(c.config, localPart, "@"+domain),
+		domainKeys(c.config, domain, accessMapsFeature),
+		localPartKeys(c.config, localPart, "@"),
+	)
+	return c.checkAccess(r, keys)
 }
 
-// access asks an access(5) table and does what it says.
-func (s *session) access(table string, keys []key, who subject) verdict {
-	if !strings.Contains(table, ":") {
-		s.tell(s.parameter, "A restriction lacks its table.")
-		return configError
+// checkAccess searches the table of a check_*_access restriction, and applies the action of the first matching key.
+func (c *checker) checkAccess(r restriction, keys []lookupKey) verdict {
+	if !isTableName(r.argument) {
+		c.explain(r.scope, "A restriction lacks its table.")
+		return serverConfigError()
 	}
-	about := strings.ToLower(who.kind) + " " + cmp.Or(strings.TrimPrefix(who.name, "NAME"), "<>")
-	h, err := s.disclose(s.find(search{s.parameter, []string{table}, keys, about, "For the %[1]s the table says %[2]q.", false}))
+
+	m, err := c.searcher.findVisible(search{
+		parameter:   r.list.parameter,
+		tables:      []string{r.argument},
+		keys:        keys,
+		matchFormat: "For the %[1]s the table says %[2]q.",
+		subject:     describeSubject(r.subject),
+	})
 	if err != nil {
-		return s.refuse(who.reply(451, "4.3.5", "Server configuration error"))
+		return c.reject(r.scope, r.subject.rejection(codeLocalError, statusConfigError, "Server configuration error"))
 	}
-	if !h.Found {
+	if !m.found {
 		return dunno
 	}
-	return s.act(h.Value, who)
+	return c.applyAction(r.scope, parseAccessAction(m.value))
 }
 
-var replyCode = regexp.MustCompile(`^[45]\d\d$`)
+// describeSubject returns a phrase such as "sender address ann@example.com" or "client host [192.0.2.1]".
+func describeSubject(subj subject) string {
+	name := cmp.Or(subj.name, nullSender)
+	if strings.HasPrefix(name, placeholderClientName+"[") {
+		name = strings.TrimPrefix(name, placeholderClientName)
+	}
+	return strings.ToLower(string(subj.class)) + " " + name
+}
 
-// act does what the value of an access table says.
-func (s *session) act(value string, who subject) verdict {
-	action, text, _ := strings.Cut(strings.ReplaceAll(value, "\t", " "), " ")
-	action, text = strings.ToLower(action), strings.TrimLeft(text, " ")
-	status, reason := cutStatus(text, "5.7.1")
-	switch action {
+// An accessAction is the value of an access(5) entry, such as "REJECT 5.7.1 No thanks".
+type accessAction struct {
+	value string // the complete value
+	name  string // the first word, in lower case
+	text  string // the rest, which may start with an enhanced status code
+}
+
+// parseAccessAction splits the value of an access(5) entry at the first space or tab.
+func parseAccessAction(value string) accessAction {
+	name, text, _ := strings.Cut(strings.ReplaceAll(value, "\t", " "), " ")
+	return accessAction{
+		value: value,
+		name:  strings.ToLower(name),
+		text:  strings.TrimLeft(text, " "),
+	}
+}
+
+// isAllNumeric reports whether the value consists only of digits. Postfix treats such a value as OK, for the sake of
+// pop-before-smtp tables that store a timestamp.
+func (a accessAction) isAllNumeric() bool {
+	return strings.Trim(a.value, "0123456789") == ""
+}
+
+// replyCode returns the code of an action of the form "4NN text" or "5NN text", and whether the action has that form.
+func (a accessAction) replyCode() (code int, ok bool) {
+	const codeLength = 3
+	if len(a.name) != codeLength || a.text == "" {
+		return 0, false
+	}
+	code, err := strconv.Atoi(a.name)
+	if err != nil || code < minTemporaryCode || code > maxPermanentCode {
+		return 0, false
+	}
+	return code, true
+}
+
+// rejection returns the reply for an action that rejects subj. It uses defaultText if the action has no text.
+func (a accessAction) rejection(subj subject, code int, defaultText string) *reply {
+	status, text := splitStatus(a.text, statusNotAuthorized)
+	return subj.rejection(code, status, cmp.Or(text, defaultText))
+}
+
+// applyAction applies the value of an access(5) entry (check_table_result).
+func (c *checker) applyAction(sc scope, action accessAction) verdict {
+	switch action.name {
 	case "ok", "relay":
 		return permit
 	case "dunno", "info", "warn", "prepend":
-	case "reject", "defer":
-		return s.refuse(who.reply(s.number("access_map_"+action+"_code"), status, cmp.Or(reason, "Access denied")))
-	case "defer_if_permit", "defer_if_reject":
-		s.deferIf(action, who.reply(s.number("access_map_defer_code"), status, cmp.Or(reason, "Service unavailable")))
+		return dunno
+	case "reject":
+		code := c.config.number("access_map_reject_code")
+		return c.reject(sc, action.rejection(sc.subject, code, "Access denied"))
+	case "defer":
+		code := c.config.number("access_map_defer_code")
+		return c.reject(sc, action.rejection(sc.subject, code, "Access denied"))
+	case "defer_if_permit":
+		code := c.config.number("access_map_defer_code")
+		c.session.requestDeferIfPermit(sc, action.rejection(sc.subject, code, "Service unavailable"))
+		return dunno
+	case "defer_if_reject":
+		code := c.config.number("access_map_defer_code")
+		c.session.requestDeferIfReject(action.rejection(sc.subject, code, "Service unavailable"))
+		return dunno
 	case "discard", "hold", "filter", "redirect", "bcc":
-		return s.order(action, text)
+		return c.applyQueueAction(sc, action)
 	case "hangup":
-		s.giveUp(Step{Parameter: s.parameter, Why: "Postfix hangs up without a reply."})
+		c.recorder.abort(sc.list.parameter, "Postfix hangs up without a reply.")
+		return dunno
 	default:
-		switch {
-		case strings.Trim(value, "0123456789") == "":
-			return permit
-		case replyCode.MatchString(action) && text != "":
-			code, _ := strconv.Atoi(action)
-			return s.refuse(who.reply(code, status, cmp.Or(reason, "Access denied")))
-		case strings.Contains(value, ":"):
-			s.tell(s.parameter, "The value of an access table may not name a table.")
-			return configError
-		}
-		return s.apply(value, who)
+		return c.applyUnnamedAction(sc, action)
 	}
-	return dunno
 }
 
-// order notes an action that takes effect in the queue.
-func (s *session) order(action, text string) verdict {
-	switch {
-	case s.get("smtpd_proxy_filter") != "":
-		s.tell(s.parameter, "Postfix ignores %s, because of smtpd_proxy_filter.", strings.ToUpper(action))
-	case !s.sawMail:
-		s.tell(s.parameter, "Postfix ignores %s before MAIL FROM.", strings.ToUpper(action))
-	case action == "discard":
-		s.discard = true
+// applyUnnamedAction applies a value that does not start with the name of an action. It must be a number, an SMTP reply
+// or a list of restrictions.
+func (c *checker) applyUnnamedAction(sc scope, action accessAction) verdict {
+	if action.isAllNumeric() {
 		return permit
-	case action == "hold":
-		s.hold = true
-	case action == "filter" && strings.Contains(text, ":"):
-		s.filter = text
-	case action == "redirect" && strings.Contains(text, "@"):
-		s.redirect = text
-	case action == "bcc" && strings.Contains(text, "@"):
-		s.bcc = append(s.bcc, text)
+	}
+	code, ok := action.replyCode()
+	if ok {
+		return c.reject(sc, action.rejection(sc.subject, code, "Access denied"))
+	}
+
+	// Postfix opens all tables at startup, so it cannot use one that is named only in a lookup result.
+	if isTableName(action.value) {
+		c.explain(sc, "The value of an access table may not name a table.")
+		return serverConfigError()
+	}
+	return c.evaluateAll(action.value, sc)
+}
+
+// applyQueueAction saves an action that smtpd(8) delegates to cleanup(8) or the queue manager. Postfix ignores such an
+// action if the session has no queue file to attach it to (can_delegate_action), or if its argument is malformed.
+func (c *checker) applyQueueAction(sc scope, action accessAction) verdict {
+	keyword := strings.ToUpper(action.name)
+	if c.config.isSet("smtpd_proxy_filter") {
+		c.explain(sc, "Postfix ignores %s, because of smtpd_proxy_filter.", keyword)
+		return dunno
+	}
+	if !c.session.sawMailFrom {
+		c.explain(sc, "Postfix ignores %s before MAIL FROM.", keyword)
+		return dunno
+	}
+
+	hasTransport := strings.Contains(action.text, ":")
+	hasAddress := strings.Contains(action.text, "@")
+	saved := &c.session.actions
+	switch {
+	case action.name == "discard":
+		saved.discard = true
+		return permit
+	case action.name == "hold":
+		saved.hold = true
+	case action.name == "filter" && hasTransport:
+		saved.filter = action.text
+	case action.name == "redirect" && hasAddress:
+		saved.redirect = action.text
+	case action.name == "bcc" && hasAddress:
+		saved.bcc = append(saved.bcc, action.text)
 	default:
-		s.tell(s.parameter, "Postfix ignores %s, because %q is not complete.", strings.ToUpper(action), text)
+		c.explain(sc, "Postfix ignores %s, because %q is not complete.", keyword, action.text)
 	}
 	return dunno
 }

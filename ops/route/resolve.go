@@ -3,144 +3,327 @@ package route
 import (
 	"cmp"
 	"strings"
-	"unicode/utf8"
 
 	"postraft/dict"
 )
 
-// A class is an address class of Postfix.
-type class struct {
-	domains    string // parameter with its domains
-	is         string // what such a domain is, for a reader
-	transport  string // parameter with its transport
-	recipients string // parameter with its valid recipients
-	rejectCode string // parameter with the reply code for other recipients
-	tableName  string // in that reply
-}
-
-var (
-	localClass = class{"mydestination", "a domain of this host", "local_transport", "local_recipient_maps",
-		"unknown_local_recipient_reject_code", "local recipient"}
-	aliasClass = class{"virtual_alias_domains", "a domain that has only aliases", "", "",
-		"unknown_virtual_alias_reject_code", "virtual alias"}
-	mailboxClass = class{"virtual_mailbox_domains", "a domain with virtual mailboxes", "virtual_transport", "virtual_mailbox_maps",
-		"unknown_virtual_mailbox_reject_code", "virtual mailbox"}
-	relayClass = class{"relay_domains", "a domain that this host relays for", "relay_transport", "relay_recipient_maps",
-		"unknown_relay_recipient_reject_code", "relay recipient"}
-	defaultClass = class{transport: "default_transport"}
+// Transports that have a special meaning. For error, retry and discard, the next hop is the text of the diagnostic.
+const (
+	transportError   = "error"   // bounces the message
+	transportRetry   = "retry"   // leaves the message in the queue
+	transportDiscard = "discard" // drops the message
+	transportLocal   = "local"   // delivers through local(8)
 )
 
-// remote reports whether another host is the final destination.
-func (c class) remote() bool { return c == relayClass || c == defaultClass }
+// An addressClass is one of the five kinds of domain in ADDRESS_CLASS_README, with the parameters that configure it. A
+// parameter name is empty if the class has no such parameter.
+type addressClass struct {
+	domainsParameter    string // lists the domains in the class
+	transportParameter  string // gives the default transport
+	recipientsParameter string // names the tables of valid recipients
+	rejectCodeParameter string // gives the reply code for other recipients
 
-// A destination is what trivial-rewrite(8) makes of an address (resolve.c).
-type destination struct {
-	class              class
-	transport, nexthop string
-	parameter          string // that chose the transport
-	hidden             bool   // the asker may not see transport and nexthop
-	malformed          bool
+	includesSubdomains bool   // the list of domains can match a parent domain
+	description        string // completes the sentence "example.com is ..."
+	tableName          string // completes Postfix's "User unknown in ... table"
 }
 
-func (t *trace) classify(domain string) (class, error) {
-	for _, c := range []class{localClass, aliasClass, mailboxClass, relayClass} {
-		if in, err := t.inList(c.domains, domain); err != nil {
-			return c, err
-		} else if in {
-			t.tell(c.domains, "%s is %s.", domain, c.is)
-			return c, nil
-		}
+// The address classes. A domain that none of the first four lists is in the default class.
+var (
+	localClass = addressClass{
+		domainsParameter:    "mydestination",
+		transportParameter:  "local_transport",
+		recipientsParameter: "local_recipient_maps",
+		rejectCodeParameter: "unknown_local_recipient_reject_code",
+		description:         "a domain of this host",
+		tableName:           "local recipient",
 	}
-	t.tell("relay_domains", "%s is none of the domains that this host takes mail for.", domain)
-	return defaultClass, nil
+	virtualAliasClass = addressClass{
+		domainsParameter:    "virtual_alias_domains",
+		rejectCodeParameter: "unknown_virtual_alias_reject_code",
+		description:         "a domain that has only aliases",
+		tableName:           "virtual alias",
+	}
+	virtualMailboxClass = addressClass{
+		domainsParameter:    "virtual_mailbox_domains",
+		transportParameter:  "virtual_transport",
+		recipientsParameter: "virtual_mailbox_maps",
+		rejectCodeParameter: "unknown_virtual_mailbox_reject_code",
+		description:         "a domain with virtual mailboxes",
+		tableName:           "virtual mailbox",
+	}
+	relayClass = addressClass{
+		domainsParameter:    "relay_domains",
+		transportParameter:  "relay_transport",
+		recipientsParameter: "relay_recipient_maps",
+		rejectCodeParameter: "unknown_relay_recipient_reject_code",
+		includesSubdomains:  true,
+		description:         "a domain that this host relays for",
+		tableName:           "relay recipient",
+	}
+	defaultClass = addressClass{
+		transportParameter: "default_transport",
+	}
+)
+
+// isRemote reports whether the final destination of the class is another host.
+func (c addressClass) isRemote() bool {
+	return c == relayClass || c == defaultClass
 }
 
-func (t *trace) userUnknown(c class) string {
-	if t.yes("show_user_unknown_table_name") {
+// recipientMaps returns the tables that list the valid recipients of the class.
+func (c addressClass) recipientMaps() addressMaps {
+	return addressMaps{
+		parameter:   c.recipientsParameter,
+		kind:        existenceSearch,
+		matchFormat: "%[1]s is a known address.",
+	}
+}
+
+// userUnknownText returns Postfix's diagnostic for an address that does not exist in the class.
+func (c addressClass) userUnknownText(cfg *config) string {
+	if cfg.enabled("show_user_unknown_table_name") {
 		return "User unknown in " + c.tableName + " table"
 	}
 	return "User unknown"
 }
 
-// resolve finds the destination of an address in standard form. sender is empty for the null sender.
-func (t *trace) resolve(address, sender string) (d destination, err error) {
-	_, domain := split(address)
-	if !validDomain(domain) || utf8.RuneCountInString(domain) < len(domain) && !t.yes("smtputf8_enable") {
+// A destination says where Postfix sends mail for an address.
+type destination struct {
+	class     addressClass
+	transport string
+	nexthop   string
+	parameter string // the main.cf parameter that chose the transport
+	hidden    bool   // transport and nexthop come from an entry that the caller may not see
+	malformed bool   // the address has bad syntax, so transport and nexthop must not be used
+}
+
+// A resolver finds the destination of an address. It models the resolve service of trivial-rewrite(8); see resolve.c.
+type resolver struct {
+	recorder  *recorder
+	config    *config
+	searcher  *searcher
+	lists     *listMatcher
+	finder    *addressFinder
+	hasSender bool // the sender is known, so sender-dependent tables can be evaluated
+}
+
+// resolve returns the destination of an address. Both addresses must be in standard form, and the null sender is empty.
+//
+// The address class provides a default, which transport_maps and then relocated_maps can override. If a lookup fails,
+// resolve returns the error together with the destination as far as it was determined.
+func (r *resolver) resolve(address, sender string) (destination, error) {
+	_, domain := splitAddress(address)
+	if !r.isValidDomain(domain) {
 		return destination{malformed: true}, nil
 	}
-	if d.class, err = t.classify(domain); err != nil {
-		return d, err
+
+	class, err := r.classify(domain)
+	if err != nil {
+		return destination{}, err
 	}
-	if d.class == aliasClass {
-		d.transport, d.nexthop, d.parameter = "error", "5.1.1 "+t.userUnknown(d.class), d.class.domains
-	} else if err := t.setByClass(&d, domain, sender); err != nil {
-		return d, err
-	} else if err := t.setByTransportMaps(&d, address); err != nil {
-		return d, err
+
+	dest := destination{class: class}
+	if err := r.chooseTransport(&dest, address, sender); err != nil {
+		return dest, err
 	}
-	moved, err := t.findAddress("relocated_maps", address, "%[1]s has moved: %[2]s.")
-	if moved.Found {
-		d.transport, d.nexthop, d.parameter, d.hidden = "error", moved.Value, "relocated_maps", moved.hidden
-		if !strings.EqualFold(t.get("relocated_prefix_enable"), "no") { // Postfix has the parameter since 3.11
-			d.nexthop = "5.1.6 User has moved to " + moved.Value
-		} else if status, text := cutStatus(moved.Value, ""); status == "" || text == "" {
-			d.nexthop = "5.2.0 Mailbox is unavailable"
+	if err := r.applyRelocatedMaps(&dest, address); err != nil {
+		return dest, err
+	}
+
+	// A delivery command could mistake a leading hyphen for an option.
+	dest.malformed = strings.HasPrefix(address, "-") && !r.config.enabled("allow_min_user")
+	return dest, nil
+}
+
+// isValidDomain reports whether Postfix accepts the syntax of a domain.
+func (r *resolver) isValidDomain(domain string) bool {
+	if !isValidHostname(domain) {
+		return false
+	}
+	return dict.IsASCII([]byte(domain)) || r.config.enabled("smtputf8_enable")
+}
+
+// classify returns the address class of a domain. If several classes list the domain, the first one wins.
+func (r *resolver) classify(domain string) (addressClass, error) {
+	for _, class := range []addressClass{localClass, virtualAliasClass, virtualMailboxClass, relayClass} {
+		listed, err := r.classContains(class, domain)
+		if err != nil {
+			return addressClass{}, err
+		}
+		if listed {
+			r.recorder.explain(class.domainsParameter, "%s is %s.", domain, class.description)
+			return class, nil
 		}
 	}
-	d.malformed = err == nil && address[0] == '-' && !t.yes("allow_min_user")
-	return d, err
+	r.recorder.explain(relayClass.domainsParameter, "%s is none of the domains that this host takes mail for.", domain)
+	return defaultClass, nil
 }
 
-// setByClass gives d the transport and the next hop of its class.
-func (t *trace) setByClass(d *destination, domain, sender string) (err error) {
-	transport, relayhost := t.get(d.class.transport), ""
-	if d.class == defaultClass {
-		transport, err = t.forSender("default_transport", sender)
+// classContains reports whether a domain is in the domain list of a class.
+func (r *resolver) classContains(class addressClass, domain string) (bool, error) {
+	if class.includesSubdomains {
+		return r.lists.containsDomainOrParent(class.domainsParameter, domain)
 	}
-	if err == nil && d.class.remote() {
-		relayhost, err = t.forSender("relayhost", sender)
-	}
-	d.transport, d.nexthop, _ = strings.Cut(transport, ":")
-	d.nexthop, d.parameter = cmp.Or(d.nexthop, relayhost, domain), d.class.transport
-	if d.transport == "" && err == nil {
-		t.add(Step{Parameter: d.parameter, Why: d.parameter + " names no transport."})
-		return dict.ErrRetry
-	}
-	return err
+	return r.lists.containsName(class.domainsParameter, domain)
 }
 
-// forSender returns default_transport or relayhost, or what replaces that parameter for a sender.
-func (t *trace) forSender(parameter, sender string) (string, error) {
-	maps := "sender_dependent_" + parameter + "_maps"
-	if !t.hasFrom {
-		if t.get(maps) != "" && !t.quiet {
-			t.passOver(maps, maps, noSender)
-		}
-		return t.get(parameter), nil
+// chooseTransport sets the transport and next hop of dest, whose class must already be set.
+func (r *resolver) chooseTransport(dest *destination, address, sender string) error {
+	// Aliases are expanded before resolution, so an address that is still in a virtual alias domain does not exist.
+	if dest.class == virtualAliasClass {
+		dest.transport = transportError
+		dest.nexthop = statusBadRecipientMailbox.prefix(dest.class.userUnknownText(r.config))
+		dest.parameter = dest.class.domainsParameter
+		return nil
 	}
-	sender = cmp.Or(sender, t.get("empty_address_"+parameter+"_maps_lookup_key"))
-	h, err := t.disclose(t.findAddress(maps, sender, "For mail from %[1]s the table says %[2]s."))
-	if !h.Found || strings.EqualFold(h.Value, "DUNNO") {
-		return t.get(parameter), err
-	}
-	return h.Value, nil
-}
 
-// setByTransportMaps changes d as transport(5) says.
-func (t *trace) setByTransportMaps(d *destination, address string) error {
-	const maps = "transport_maps"
-	local, domain := split(address)
-	keys := wholeFirst(t.userKeys(local, "@"+domain), t.domainKeys(domain, maps), []key{{text: "*", whole: true}})
-	h, err := t.find(search{maps, dict.Words(t.get(maps)), keys, address, "The transport for %[1]s is %[2]q.", false})
-	if !h.Found {
+	if err := r.applyClassDefault(dest, address, sender); err != nil {
 		return err
 	}
-	transport, nexthop, _ := strings.Cut(h.Value, ":")
-	if transport == "error" || transport == "retry" {
-		d.nexthop = "Address is undeliverable"
-	} else if transport != "" {
-		d.nexthop = domain
+	return r.applyTransportMaps(dest, address)
+}
+
+// applyClassDefault sets the transport that is configured for the class of dest. The next hop is the one given with
+// that transport, or else the relay host for a remote class, or else the recipient domain.
+func (r *resolver) applyClassDefault(dest *destination, address, sender string) error {
+	dest.parameter = dest.class.transportParameter
+	setting := r.config.value(dest.parameter)
+
+	var err error
+	if dest.class == defaultClass {
+		setting, err = r.senderDependentValue(defaultClass.transportParameter, sender)
+		if err != nil {
+			return err
+		}
 	}
-	d.transport, d.nexthop, d.parameter, d.hidden = cmp.Or(transport, d.transport), cmp.Or(nexthop, d.nexthop), maps, h.hidden
+
+	var relayhost string
+	if dest.class.isRemote() {
+		relayhost, err = r.senderDependentValue("relayhost", sender)
+		if err != nil {
+			return err
+		}
+	}
+
+	transport, nexthop, _ := strings.Cut(setting, ":")
+	if transport == "" {
+		r.recorder.record(Step{
+			Parameter: dest.parameter,
+			Why:       dest.parameter + " names no transport.",
+		})
+		return dict.ErrRetry
+	}
+
+	_, domain := splitAddress(address)
+	dest.transport = transport
+	dest.nexthop = cmp.Or(nexthop, relayhost, domain)
 	return nil
+}
+
+// senderDependentValue returns the value of default_transport or relayhost, unless the corresponding
+// sender_dependent_*_maps parameter overrides it for this sender.
+func (r *resolver) senderDependentValue(parameter, sender string) (string, error) {
+	maps := addressMaps{
+		parameter:   "sender_dependent_" + parameter + "_maps",
+		matchFormat: "For mail from %[1]s the table says %[2]s.",
+	}
+
+	if !r.hasSender {
+		// A muted resolution only validates an address, and does not decide where the message goes.
+		if r.config.isSet(maps.parameter) && !r.recorder.muted {
+			r.recorder.skip(condition{
+				parameter: maps.parameter,
+				check:     maps.parameter,
+				reason:    reasonNoSender,
+			})
+		}
+		return r.config.value(parameter), nil
+	}
+
+	nullSenderKey := r.config.value("empty_address_" + parameter + "_maps_lookup_key")
+	m, err := r.finder.findVisible(maps, cmp.Or(sender, nullSenderKey))
+
+	// The result DUNNO ends the search without overriding the parameter.
+	if m.found && !strings.EqualFold(m.value, "DUNNO") {
+		return m.value, nil
+	}
+	return r.config.value(parameter), err
+}
+
+// applyTransportMaps overrides dest with the transport(5) entry for an address, if there is one (transport.c).
+func (r *resolver) applyTransportMaps(dest *destination, address string) error {
+	const parameter = "transport_maps"
+
+	localPart, domain := splitAddress(address)
+	keys := keySequence(
+		localPartKeys(r.config, localPart, "@"+domain),
+		domainKeys(r.config, domain, parameter),
+		[]lookupKey{fullKey("*")},
+	)
+	m, err := r.searcher.find(search{
+		parameter:   parameter,
+		tables:      r.config.words(parameter),
+		keys:        keys,
+		noRegSub:    true,
+		matchFormat: "The transport for %[1]s is %[2]q.",
+		subject:     address,
+	})
+	if err != nil || !m.found {
+		return err
+	}
+
+	// An empty field keeps the current value, except that a new transport does not inherit the old next hop.
+	transport, nexthop, _ := strings.Cut(m.value, ":")
+	if transport != "" {
+		dest.transport = transport
+		dest.nexthop = defaultNexthop(transport, domain)
+	}
+	if nexthop != "" {
+		dest.nexthop = nexthop
+	}
+	dest.parameter = parameter
+	dest.hidden = m.hidden
+	return nil
+}
+
+// defaultNexthop returns the next hop for a transport(5) entry that names only a transport.
+func defaultNexthop(transport, domain string) string {
+	if transport == transportError || transport == transportRetry {
+		return "Address is undeliverable"
+	}
+	return domain
+}
+
+// applyRelocatedMaps sends dest to the error transport if the address has a relocated(5) entry.
+func (r *resolver) applyRelocatedMaps(dest *destination, address string) error {
+	maps := addressMaps{
+		parameter:   "relocated_maps",
+		matchFormat: "%[1]s has moved: %[2]s.",
+	}
+	m, err := r.finder.find(maps, address)
+	if err != nil || !m.found {
+		return err
+	}
+
+	dest.transport = transportError
+	dest.nexthop = r.relocatedDiagnostic(m.value)
+	dest.parameter = maps.parameter
+	dest.hidden = m.hidden
+	return nil
+}
+
+// relocatedDiagnostic returns the status code and text with which mail bounces for a relocated(5) value.
+func (r *resolver) relocatedDiagnostic(value string) string {
+	// Postfix before 3.11 lacks relocated_prefix_enable and always adds the prefix, so only "no" disables it.
+	if !strings.EqualFold(r.config.value("relocated_prefix_enable"), "no") {
+		return statusMailboxMoved.prefix("User has moved to " + value)
+	}
+
+	// Without the prefix, the value must provide both a status code and a text.
+	status, text := splitStatus(value, "")
+	if status == "" || text == "" {
+		return statusMailboxUnavailable.prefix("Mailbox is unavailable")
+	}
+	return value
 }

@@ -1,112 +1,181 @@
-// Package route tells what Postfix would do with a mail for an address. It follows the mail through smtpd(8), cleanup(8),
-// trivial-rewrite(8) and the queue manager, up to the transport. It knows parameters and a function that looks up keys.
-//
-// The package never guesses. A check of something that the question leaves open, such as the HELO name or the content, is
-// passed over and named in Result.Unless. Anything else that cannot be known makes the outcome Unknown if it could change it.
 package route
 
-import "time"
+import "strings"
 
-// A Mail is what the question says about a mail.
-type Mail struct {
-	To     string
-	From   string // empty if it is left open; "<>" is the null sender
-	Client string // IP or NAME[IP]; empty means a client outside mynetworks
-}
-
-// A Postfix is the instance that gets the mail.
-type Postfix struct {
-	Service    string            // names the SMTP server for a reader
-	Parameters map[string]string // all of them, expanded
-	Overridden map[string]string // parameters that differ between the daemons, each with a service that has -o for it
-	Transports []string          // the services of type unix in master.cf; nil if they are not known
-	Screened   bool              // postscreen(8) gets the client first
-
-	// Lookup asks one table. dict.ErrRetry means that the lookup fails for Postfix too. After any other error it is not
-	// known what Postfix would get.
-	Lookup func(Query) (Answer, error)
-
-	// ReadFile reads a file that a list such as mydestination names.
-	ReadFile func(path string) ([]byte, error)
-
-	// Hidden reports whether the asker may not see a key of a table. The Result then has neither the key nor its value.
-	// It may be nil.
-	Hidden func(table, key string) bool
-
-	// Foreign reports whether the asker may learn nothing about an address. It may be nil.
-	Foreign func(address string) bool
-}
-
-// A Query is one lookup.
-type Query struct {
-	Table    string // as main.cf names it
-	Key      string // not folded
-	Partial  bool   // Key is only a part of an address or name, so a table of patterns is not asked
-	NoRegSub bool   // Postfix wants no rules that have $number in their result
-}
-
-// An Answer is the result of a Query.
-type Answer struct {
-	Found   bool
-	Value   string
-	Entry   *Entry // nil unless the key was found in a raft table
-	Skipped bool   // the table was not asked, see Query.Partial
-}
-
-// An Entry is the entry or rule of a raft table that has answered.
-type Entry struct {
-	Table string `json:"table"`
-	Key   string `json:"key,omitempty"`  // as it is stored; empty for a rule
-	Line  int    `json:"line,omitempty"` // of the rule
-	Rule  string `json:"rule,omitempty"`
-
-	// The last change of the entry, or of the table of the rule. The fields are empty if the history has forgotten it.
-	Changed time.Time `json:"changed,omitzero"`
-	Node    string    `json:"node,omitempty"`
-	Token   string    `json:"token,omitempty"`
-}
-
-// An Outcome is what the SMTP server does with the mail.
+// An Outcome is the SMTP server's decision about a message.
 type Outcome string
 
+// The possible outcomes of a trace.
 const (
-	Accepted Outcome = "accepted"
-	Rejected Outcome = "rejected"
-	Deferred Outcome = "deferred"
-	Unknown  Outcome = "unknown"
+	Accepted Outcome = "accepted" // a 2xx reply; the message may still bounce later
+	Rejected Outcome = "rejected" // a 5xx reply
+	Deferred Outcome = "deferred" // a 4xx reply, or an SMTP server that does not start
+	Unknown  Outcome = "unknown"  // the decision depends on something that the trace could not evaluate
 )
 
-// A Result is the way of one mail.
+// A Result describes what Postfix would do with one message.
 type Result struct {
-	Address string  `json:"address"`
+	// Address is Mail.To, unchanged.
+	Address string `json:"address"`
+
 	Outcome Outcome `json:"outcome"`
-	Summary string  `json:"summary"` // the outcome in a sentence or two
-	Assumes string  `json:"assumes"` // a sentence about the client
 
-	// Unless names the checks that were passed over. If they make the outcome Unknown, Otherwise, Reply and Recipients say
-	// what happens when these checks decide nothing.
-	Unless    []string `json:"unless,omitempty"`
-	Otherwise Outcome  `json:"otherwise,omitempty"`
+	// Summary states the outcome in one or two sentences.
+	Summary string `json:"summary"`
 
-	Reply      string      `json:"reply,omitempty"` // the refusal, or else the reply to RCPT TO
+	// Assumes is a sentence that names the service and the client that the trace assumed.
+	Assumes string `json:"assumes"`
+
+	// Unless names the checks that were not evaluated.
+	Unless []string `json:"unless,omitempty"`
+
+	// Otherwise is set if the checks in Unless make the outcome Unknown. Otherwise, Reply and Recipients then describe
+	// what happens if none of those checks makes a decision.
+	Otherwise Outcome `json:"otherwise,omitempty"`
+
+	// Reply is the SMTP reply that rejects the message or, for an accepted message, the reply to RCPT TO.
+	Reply string `json:"reply,omitempty"`
+
+	// Recipients lists the final recipients of an accepted message. It is never nil.
 	Recipients []Recipient `json:"recipients"`
-	Steps      []Step      `json:"steps"`
+
+	// Steps lists the lookups and decisions in the order of their first occurrence. It is never nil.
+	Steps []Step `json:"steps"`
 }
 
 // A Recipient is an address that the queue manager hands to a transport.
 type Recipient struct {
 	Address   string `json:"address"`
-	Transport string `json:"transport"` // transport:nexthop; empty if the asker may not see it
+	Transport string `json:"transport"` // transport:nexthop; empty if the caller may not see it
 }
 
-// A Step is one thing that Postfix asks or decides.
+// A Step is one lookup or decision.
 type Step struct {
-	Parameter string `json:"parameter"`
-	Table     string `json:"table"` // as main.cf names it; empty if no table was asked
-	Key       string `json:"key"`   // the key that was found, or else the first that was tried
-	Value     string `json:"value"`
-	Why       string `json:"why"` // the step in whole sentences
-	Found     bool   `json:"found"`
-	Unknown   bool   `json:"unknown,omitempty"` // what Postfix gets here is not known
-	Entry     *Entry `json:"entry,omitempty"`
+	Parameter string `json:"parameter"`         // the main.cf parameter responsible, if there is one
+	Table     string `json:"table"`             // as written in main.cf; empty if the step is not a lookup
+	Key       string `json:"key"`               // the key that was found or, after a miss, the first key tried
+	Value     string `json:"value"`             // the lookup result
+	Why       string `json:"why"`               // the explanation, in complete sentences
+	Found     bool   `json:"found"`             // the lookup found Key
+	Unknown   bool   `json:"unknown,omitempty"` // Postfix's result for this step is unknown
+	Entry     *Entry `json:"entry,omitempty"`   // nil unless Key was found in a raft table
+}
+
+// A disposition is what Postfix does with a message, assuming that no skipped check intervenes. The recorder knows how
+// safe that assumption is, and newResult combines the two.
+type disposition struct {
+	serverDown bool   // smtpd(8) refuses to start with this configuration
+	rejection  *reply // nil unless the message is rejected or deferred
+
+	// The remaining fields describe an accepted message.
+	discarded  bool
+	held       bool
+	deliveries []delivery
+}
+
+// newResult builds the Result of a finished trace, except for Address and Assumes.
+func newResult(disp disposition, rec *recorder) Result {
+	result := Result{
+		Recipients: []Recipient{},
+		Steps:      rec.steps,
+	}
+	if rec.aborted() {
+		result.Outcome = Unknown
+		result.Summary = rec.abortReason
+		return result
+	}
+
+	result.Outcome = disp.outcome()
+	result.Unless = rec.skippedChecks
+	if disp.serverDown {
+		result.Summary = "The SMTP server does not start, so the client has to try again later."
+		return result
+	}
+
+	result.Summary = summarize(disp, rec.skippedChecks)
+	result.Reply = disp.replyLine()
+	for _, d := range disp.deliveries {
+		result.Recipients = append(result.Recipients, d.Recipient)
+	}
+	if !rec.isCertain(result.Outcome) {
+		result.Otherwise = result.Outcome
+		result.Outcome = Unknown
+	}
+	return result
+}
+
+// outcome returns Accepted, Rejected or Deferred.
+func (d disposition) outcome() Outcome {
+	switch {
+	case d.serverDown:
+		return Deferred
+	case d.rejection == nil:
+		return Accepted
+	case d.rejection.isPermanent():
+		return Rejected
+	default:
+		return Deferred
+	}
+}
+
+// replyLine returns the text for Result.Reply.
+func (d disposition) replyLine() string {
+	if d.rejection == nil {
+		return recipientAcceptedLine
+	}
+	return d.rejection.line()
+}
+
+// summarize returns the sentence for Result.Summary.
+func summarize(disp disposition, skippedChecks []string) string {
+	var summary string
+	switch disp.outcome() {
+	case Accepted:
+		summary = describeAcceptance(disp)
+	case Rejected:
+		summary = "Postfix rejects the mail"
+	default:
+		summary = "Postfix tells the client to try again later"
+	}
+	if len(skippedChecks) > 0 {
+		summary += ", unless " + joinWithOr(skippedChecks) + " decides otherwise"
+	}
+	return summary + "."
+}
+
+// describeAcceptance returns the main clause of the summary of an accepted message. If the message will not reach every
+// recipient, the clause gives the most serious reason.
+func describeAcceptance(disp disposition) string {
+	var bounced, queued []string
+	for _, d := range disp.deliveries {
+		if d.bounces() {
+			bounced = append(bounced, d.Address)
+		}
+		if d.staysQueued {
+			queued = append(queued, d.Address)
+		}
+	}
+
+	const accepts = "Postfix accepts the mail"
+	switch {
+	case disp.discarded:
+		return accepts + " and discards it"
+	case disp.held:
+		return accepts + " and keeps it in the hold queue"
+	case len(bounced) > 0:
+		return accepts + " but cannot deliver it to " + joinWithOr(bounced)
+	case len(queued) > 0:
+		return accepts + " but keeps it in the queue for " + strings.Join(queued, ", ")
+	default:
+		return accepts
+	}
+}
+
+// joinWithOr joins words in the form "a, b or c".
+func joinWithOr(words []string) string {
+	if len(words) < 2 {
+		return strings.Join(words, "")
+	}
+	last := len(words) - 1
+	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

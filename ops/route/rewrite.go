@@ -1,140 +1,114 @@
 package route
 
 import (
-	"errors"
+	"fmt"
 	"regexp"
 	"strings"
-
-	"postraft/dict"
 )
+
+// Local parts that have a special meaning to Postfix.
+const (
+	postmaster   = "postmaster"
+	mailerDaemon = "mailer-daemon"
+)
+
+// maxHostnameLength is the maximum length of a hostname, in bytes.
+const maxHostnameLength = 255
 
 const (
-	maxCanonical = 10 // how often cleanup(8) applies a canonical table to its own result
+	// atomSyntax matches an atom of RFC 5322, except one that contains "%" or "!", which Postfix may treat as a source
+	// route, or "|", which introduces a command.
+	atomSyntax = `[^\x00-\x20\x7f()<>@,;:\\".\[\]%!|]+`
 
-	saysCanonical = "The canonical form of %[1]s is %[2]s."
-	saysAlias     = "%[1]s is an alias for %[2]s."
-	saysKnown     = "%[1]s is a known address."
+	localPartSyntax = atomSyntax + `(\.` + atomSyntax + `)*`
+	domainSyntax    = `[-.\w\pL]+`
 )
 
-// errExpansion means that virtual aliases exceed one of their limits.
-var errExpansion = errors.New("alias expansion error")
+var (
+	// plainAddressPattern matches the addresses that the model can follow: user or user@domain, without quotes,
+	// comments, source routes or address literals.
+	plainAddressPattern = regexp.MustCompile(`^` + localPartSyntax + `(@` + domainSyntax + `)?$`)
 
-// joint matches a dot or @ with the blanks around it. Such blanks do not end an address.
-var joint = regexp.MustCompile(`\s*([.@])\s*`)
+	// labelPattern matches one label of a hostname: up to 63 characters that neither start nor end with a hyphen.
+	labelPattern = regexp.MustCompile(`^[\w\pL]([-\w\pL]{0,61}[\w\pL])?$`)
+)
 
-// mapAddress returns the addresses that the tables of a parameter give for an address, or nil (mail_addr_map.c).
-func (t *trace) mapAddress(parameter, address string) ([]string, error) {
-	feature, says := "canonical", saysCanonical
-	if parameter == "virtual_alias_maps" {
-		feature, says = "virtual", saysAlias
-	}
-	if t.foreign(address) {
-		return nil, nil
-	}
-	h, err := t.disclose(t.findAddress(parameter, address, says))
-	if !h.Found {
-		return nil, err
-	}
-	list := strings.FieldsFunc(joint.ReplaceAllString(bracketed.ReplaceAllString(h.Value, ",$1,"), "$1"),
-		func(r rune) bool { return strings.ContainsRune(dict.Separators, r) })
-	if h.Value[0] == '@' { // Postfix takes all of such a value for one address
-		local, _ := split(address)
-		list = []string{strings.TrimSuffix(local, h.extension) + h.Value}
-	}
-	if len(list) == 0 {
-		t.tell(parameter, "The value for %s has no address.", address)
-		return nil, dict.ErrRetry
-	}
-	for i := range list {
-		list[i] = t.complete(list[i])
-		if h.extension != "" && t.lists("propagate_unmatched_extensions", feature) {
-			list[i] = strings.Replace(list[i], "@", h.extension+"@", 1)
-			t.tell("propagate_unmatched_extensions", "The extension %s is kept.", h.extension)
-		}
-	}
-	return list, nil
+// A rewriter converts addresses to the standard user@domain form. It models the rewrite service of trivial-rewrite(8);
+// see rewrite.c, and "Rewrite addresses to standard form" in ADDRESS_REWRITING_README.
+type rewriter struct {
+	recorder *recorder
+	config   *config
 }
 
-// canonical applies the canonical tables and masquerading to an address. role is "sender" or "recipient".
-func (t *trace) canonical(address, role string) (string, error) {
-	for _, name := range []string{role + "_canonical", "canonical"} {
-		for i := 0; i < maxCanonical && t.lists(name+"_classes", "envelope_"+role); i++ {
-			list, err := t.mapAddress(name+"_maps", address)
-			if err != nil {
-				return address, err
-			}
-			before := address
-			if list != nil {
-				address = list[0]
-			}
-			if t.fold(address) == t.fold(before) {
-				break
-			}
-		}
+// standardize returns the standard form of an address. It aborts the trace at an address that the model cannot follow,
+// and then returns the address unchanged.
+func (r *rewriter) standardize(address string) string {
+	if !r.canFollow(address) {
+		why := fmt.Sprintf("The address %q is not of the plain form user@domain, so it is not followed.", address)
+		r.recorder.abort("", why)
+		return address
 	}
-	if t.get("masquerade_domains") == "" || !t.lists("masquerade_classes", "envelope_"+role) {
-		return address, nil
+
+	localPart, domain := splitAddress(address)
+	if domain == "" {
+		domain = r.config.myorigin()
+		r.recorder.explain("myorigin", "%s has no domain and becomes %s@%s.", address, localPart, domain)
 	}
-	return t.masquerade(address)
+	if !strings.Contains(domain, ".") && r.config.enabled("append_dot_mydomain") {
+		domain += "." + r.config.value("mydomain")
+		r.recorder.explain("append_dot_mydomain", "%s becomes %s@%s.", address, localPart, domain)
+	}
+	return localPart + "@" + trimTrailingDot(domain)
 }
 
-func (t *trace) masquerade(address string) (string, error) {
-	local, domain := split(address)
-	if exempt, err := t.inList("masquerade_exceptions", local); exempt || err != nil {
-		return address, err
+// canFollow reports whether the model covers the way in which Postfix handles an address. It does not cover addresses
+// that stay without a domain, or numeric domains that Postfix turns into address literals.
+func (r *rewriter) canFollow(address string) bool {
+	if !plainAddressPattern.MatchString(address) {
+		return false
 	}
-	for _, word := range dict.Words(t.fold(t.get("masquerade_domains"))) {
-		parent, excluded := strings.CutPrefix(word, "!")
-		below := strings.HasSuffix(t.fold(domain), "."+parent)
-		if below && !excluded {
-			t.tell("masquerade_domains", "%s becomes %s@%s.", address, local, parent)
-			return local + "@" + parent, nil
-		}
-		if below || t.fold(domain) == parent {
-			break
-		}
+
+	_, domain := splitAddress(address)
+	switch {
+	case domain == "":
+		return r.config.enabled("append_at_myorigin")
+	case isNumericDomain(domain):
+		return !r.config.enabled("resolve_numeric_domain")
+	default:
+		return true
 	}
-	return address, nil
 }
 
-// expand applies virtual_alias_maps until no alias is left. The order matters for the limits: Postfix counts as recursion
-// only the chain of first addresses, and counts duplicates as recipients (cleanup_map1n.c).
-func (t *trace) expand(address string) (done []string, err error) {
-	exceeds := func(limit string, n int, what string) bool {
-		if n > t.number(limit) {
-			t.tell(limit, "The aliases of %s "+what+".", address, t.number(limit))
-		}
-		return n > t.number(limit)
+// trimTrailingDot removes a single dot from the end of a domain. Like Postfix, it leaves "." and "example.com.."
+// unchanged, so that they are rejected as malformed later.
+func trimTrailingDot(domain string) string {
+	if domain == "." || strings.HasSuffix(domain, "..") {
+		return domain
 	}
-	final := map[string]bool{} // aliases that list themselves
-	for todo, depth := []string{address}, 1; len(todo) > 0; depth++ {
-		if depth == 1 && exceeds("virtual_alias_expansion_limit", len(done)+len(todo), "form a loop or give over %d addresses") {
-			return nil, errExpansion
-		}
-		var list []string
-		alias := t.fold(todo[0])
-		if !final[alias] {
-			if exceeds("virtual_alias_recursion_limit", depth, "form a loop or are nested %d deep") {
-				return nil, errExpansion
-			}
-			if list, err = t.mapAddress("virtual_alias_maps", todo[0]); err != nil {
-				return nil, err
-			}
-		}
-		if list == nil {
-			done, todo, depth = append(done, todo[0]), todo[1:], 0
-			continue
-		}
-		for _, member := range list {
-			if exceeds("virtual_alias_address_length_limit", len(member), "give an address of over %d bytes") {
-				return nil, errExpansion
-			}
-			final[alias] = final[alias] || t.fold(member) == alias
-		}
-		todo[0] = list[0]
-		if todo = append(todo, list[1:]...); len(todo) > t.number("virtual_alias_expansion_limit") {
-			depth = 0 // Postfix fails too, at the end of this chain
+	return strings.TrimSuffix(domain, ".")
+}
+
+// splitAddress splits a plain address at its "@". The domain is empty if there is none.
+func splitAddress(address string) (localPart, domain string) {
+	localPart, domain, _ = strings.Cut(address, "@")
+	return localPart, domain
+}
+
+// isValidHostname reports whether name is a syntactically valid hostname or domain (valid_hostname.c). It accepts
+// non-ASCII letters.
+func isValidHostname(name string) bool {
+	if len(name) > maxHostnameLength || isNumericDomain(name) {
+		return false
+	}
+	for label := range strings.SplitSeq(name, ".") {
+		if !labelPattern.MatchString(label) {
+			return false
 		}
 	}
-	return done, nil
+	return true
+}
+
+// isNumericDomain reports whether a domain consists only of digits and dots.
+func isNumericDomain(domain string) bool {
+	return strings.Trim(domain, "0123456789.") == ""
 }

@@ -1,301 +1,296 @@
 package route
 
-import (
-	"cmp"
-	"fmt"
-	"regexp"
-	"strings"
-)
+import "postraft/dict"
 
-// A verdict is the result of a restriction: dunno, permit, or else the reply that refuses the mail.
-type verdict string
+// An smtpServer models one session of smtpd(8). It decides which restriction lists run and in what order, and leaves
+// their evaluation to a checker. See SMTPD_ACCESS_README.
+type smtpServer struct {
+	*services // the recorder, config and other services of the trace
 
-const (
-	dunno       verdict = ""
-	permit      verdict = "OK"
-	configError verdict = "451 4.3.5 Server configuration error"
-
-	maxReply = 510 // bytes, without the line end
-)
-
-func (v verdict) refuses() bool { return v != dunno && v != permit }
-
-// A subject is what a reply names as rejected.
-type subject struct{ name, kind string }
-
-const (
-	senderKind    = "Sender address"
-	recipientKind = "Recipient address"
-)
-
-func (s subject) lookupFailure() verdict {
-	return verdict("451 4.3.0 <" + s.name + ">: Temporary lookup failure")
+	session  *session
+	checker  *checker
+	screened bool // postscreen(8) receives the connection first
 }
 
-// unknownStatus returns the status for an address that does not exist.
-func (s subject) unknownStatus() string {
-	if s.kind == senderKind {
-		return "5.1.0"
+// An smtpStage is one step of a session. It returns the reply that rejects the message, or nil to continue.
+type smtpStage func() *reply
+
+func newSMTPServer(svc *services, env envelope, screened bool) *smtpServer {
+	sess := &session{envelope: env}
+	return &smtpServer{
+		services: svc,
+		session:  sess,
+		checker:  newChecker(svc, sess),
+		screened: screened,
 	}
-	return "5.1.1"
 }
 
-// A session is the state of smtpd(8) while it applies its restrictions (smtpd_check.c).
-type session struct {
-	*trace
-	parameter string // with the current list of restrictions
-	implied   string // the restriction that a bare table means in that list
-	depth     int    // of restriction classes and restrictions in tables
-	warnOnly  bool   // warn_if_reject applies
-	mayPermit bool   // a check that was passed over could have ended the current list
-
-	sawMail, sawRcpt   bool             // the client has sent MAIL FROM, RCPT TO
-	ifPermit, ifReject verdict          // replies of defer_if_permit and defer_if_reject
-	listed             map[subject]bool // addresses that checkListed has seen
-}
-
-func (s *session) recipient() subject { return subject{s.to, recipientKind} }
-
-func (s *session) sender() subject {
-	if !s.hasFrom {
-		return subject{"SENDER", senderKind}
+// canStart reports whether smtpd(8) runs with this configuration. It exits unless the relay or recipient restrictions
+// can refuse to relay mail (smtpd_check_init).
+func (s *smtpServer) canStart() bool {
+	visited := make(map[string]bool)
+	for _, list := range []restrictionList{relayRestrictions, recipientRestrictions} {
+		if restrictsRelaying(s.config, list.parameter, visited) {
+			return true
+		}
 	}
-	return subject{s.from, senderKind}
+	s.recorder.explain(relayRestrictions.parameter, "This list or smtpd_recipient_restrictions must have a restriction "+
+		"such as reject_unauth_destination. Else anybody could relay.")
+	return false
 }
 
-func (s *session) clientHost() subject {
-	ip := "IP"
-	if s.client.IsValid() {
-		ip = s.client.String()
-	}
-	return subject{cmp.Or(s.clientName, "NAME") + "[" + ip + "]", "Client host"}
-}
-
-// receive returns the reply with which the SMTP server refuses the mail, or nothing.
-func (s *session) receive() (refusal string) {
-	s.listed = map[subject]bool{}
-	if s.clientName == "" && !s.yes("smtpd_peername_lookup") {
-		s.clientName = "unknown"
-	}
+// receive runs the session from the connection to the end of the message. It returns the reply that rejects the message
+// or, if that is nil, the actions that access tables have requested.
+func (s *smtpServer) receive() (accessActions, *reply) {
 	s.connect()
-	stages := []func() verdict{s.checkClient, s.mailFrom, s.checkSender, s.rcptTo, s.checkRecipient, s.checkData}
-	if s.yes("smtpd_delay_reject") {
-		stages = []func() verdict{s.mailFrom, s.rcptTo, s.checkClient, s.checkSender, s.checkRecipient, s.checkData}
-	}
-	for _, stage := range stages {
-		if v := stage(); v.refuses() {
-			return strings.ReplaceAll(string(v[:min(len(v), maxReply)]), "\t", " ")
+	for _, stage := range s.stages() {
+		rejection := stage()
+		if rejection != nil {
+			return accessActions{}, rejection
 		}
 	}
-	for _, filter := range []string{"smtpd_milters", "smtpd_milter_maps", "smtpd_proxy_filter"} {
-		if s.get(filter) != "" && (filter == "smtpd_proxy_filter" || !s.lists("receive_override_options", "no_milters")) {
-			s.passOver(filter, filter, "another program judges the mail")
+	s.skipBeforeQueueFilters()
+	return s.session.actions, nil
+}
+
+// stages returns the steps of the session in order. With smtpd_delay_reject, which is the default, Postfix postpones
+// the client, HELO and sender restrictions until RCPT TO.
+func (s *smtpServer) stages() []smtpStage {
+	if s.config.enabled("smtpd_delay_reject") {
+		return []smtpStage{
+			s.mailFrom,
+			s.rcptTo,
+			s.checkClient,
+			s.checkHelo,
+			s.checkSender,
+			s.checkRecipient,
+			s.checkData,
+			s.checkEndOfData,
 		}
 	}
-	return ""
+	return []smtpStage{
+		s.checkClient,
+		s.checkHelo,
+		s.mailFrom,
+		s.checkSender,
+		s.rcptTo,
+		s.checkRecipient,
+		s.checkData,
+		s.checkEndOfData,
+	}
 }
 
-func (s *session) mailFrom() verdict {
-	if s.sawMail = true; s.from == "" {
-		return dunno
+// connect accepts the connection, and records the checks that could stop the client before any restriction runs.
+func (s *smtpServer) connect() {
+	client := &s.session.client
+	if client.name == "" && !s.config.enabled("smtpd_peername_lookup") {
+		client.name = "unknown" // Postfix's name for a client whose address it has not resolved
 	}
-	return s.checkSyntax(s.sender(), "501 5.1.7 Bad sender address syntax")
+
+	if s.screened && !s.postscreenAllowlists(*client) && s.postscreenEnforcesLists() {
+		s.recorder.skip(condition{
+			check:  "postscreen",
+			reason: "it tests the client before the SMTP server does",
+		})
+		if client.specified() {
+			s.recorder.markMayReject()
+		}
+	}
+
+	if s.requiresTLS() {
+		s.recorder.skip(condition{
+			parameter: "smtpd_tls_security_level",
+			check:     "mandatory TLS",
+			reason:    "it refuses a client that does not use STARTTLS",
+		})
+	}
 }
 
-func (s *session) rcptTo() verdict {
-	s.sawRcpt = true
-	v := s.checkSyntax(s.recipient(), "501 5.1.3 Bad recipient address syntax")
-	if v == dunno {
-		_, domain := split(s.complete(s.to))
-		s.classify(domain) // for the reader; a restriction that needs the class meets the same error
+// postscreenAllowlists reports whether a client is certain to bypass the tests of postscreen(8). The model recognizes
+// only a postscreen_access_list that starts with permit_mynetworks, as the default does.
+func (s *smtpServer) postscreenAllowlists(client smtpClient) bool {
+	first, _ := dict.NextWord(s.config.value("postscreen_access_list"))
+	if first != "permit_mynetworks" || !client.specified() {
+		return false
 	}
-	return v
+
+	// postscreen(8) does not look up the client's name.
+	listed, err := s.lists.containsClient("mynetworks", smtpClient{addr: client.addr})
+	return err == nil && listed
 }
 
-func (s *session) checkSyntax(who subject, refusal verdict) verdict {
-	if _, d, _ := s.resolveQuietly(who); d.malformed {
-		s.tell("", "%s is not a valid address.", who.name)
-		return refusal
+// postscreenEnforcesLists reports whether postscreen(8) refuses clients that are on a DNS list or on its denylist.
+func (s *smtpServer) postscreenEnforcesLists() bool {
+	parameters := []string{
+		"postscreen_dnsbl_action",
+		"postscreen_denylist_action",
+		"postscreen_blacklist_action", // the name of postscreen_denylist_action before Postfix 3.6
 	}
-	return dunno
+	for _, parameter := range parameters {
+		if s.config.hasWord(parameter, "enforce") || s.config.hasWord(parameter, "drop") {
+			return true
+		}
+	}
+	return false
 }
 
-// exempt reports whether the recipient is "postmaster" without a domain, for which RCPT TO applies no restrictions.
-func (s *session) exempt() bool { return s.sawRcpt && strings.EqualFold(s.to, "postmaster") }
-
-func (s *session) checkClient() verdict {
-	if s.exempt() {
-		return dunno
+// requiresTLS reports whether the server refuses mail from a client that does not use STARTTLS.
+func (s *smtpServer) requiresTLS() bool {
+	if s.config.isSet("smtpd_tls_security_level") {
+		return s.config.hasWord("smtpd_tls_security_level", "encrypt")
 	}
-	if v := s.applyList("client", s.clientHost()); v.refuses() {
-		return v
-	}
-	s.ifReject = dunno
-	return s.applyList("helo", subject{"HELO", "Helo command"})
+	return s.config.enabled("smtpd_enforce_tls")
 }
 
-func (s *session) checkSender() verdict {
-	if s.ifReject = dunno; s.exempt() {
-		return dunno
+// mailFrom receives the MAIL FROM command, and checks the syntax of its address.
+func (s *smtpServer) mailFrom() *reply {
+	s.session.sawMailFrom = true
+	if s.session.sender == "" {
+		return nil
 	}
-	v := s.applyList("sender", s.sender())
-	if !v.refuses() && !s.discard && s.yes("smtpd_reject_unlisted_sender") {
-		return s.restrictSender("reject_unlisted_sender", "")
-	}
-	return v
+	malformed := newReply(codeSyntaxError, statusBadSenderSyntax, "Bad sender address syntax")
+	return s.checkSyntax(s.session.senderSubject(), malformed)
 }
 
-func (s *session) checkRecipient() verdict {
-	if s.ifReject = dunno; s.exempt() {
-		s.tell("", "Mail for postmaster without a domain is always taken.")
-		return dunno
+// rcptTo receives the RCPT TO command, and checks the syntax of its address.
+func (s *smtpServer) rcptTo() *reply {
+	s.session.sawRcptTo = true
+	malformed := newReply(codeSyntaxError, statusBadRecipientSyntax, "Bad recipient address syntax")
+	rejection := s.checkSyntax(s.session.recipientSubject(), malformed)
+	if rejection != nil {
+		return rejection
 	}
-	lists := []string{"recipient", "relay"}
-	if s.yes("smtpd_relay_before_recipient_restrictions") {
-		lists = []string{"relay", "recipient"}
+
+	// Classifying the domain here makes the trace start with its address class. An error can be ignored, because any
+	// restriction that needs the class repeats the lookup.
+	_, domain := splitAddress(s.rewriter.standardize(s.session.recipient))
+	_, _ = s.resolver.classify(domain)
+	return nil
+}
+
+// checkSyntax returns the given reply if the sender or recipient is malformed (smtpd_check_addr). It leaves lookup
+// errors to the restrictions.
+func (s *smtpServer) checkSyntax(subj subject, malformed *reply) *reply {
+	resolved, err := s.checker.resolveQuietly(subj)
+	if err != nil || !resolved.malformed {
+		return nil
 	}
+	s.recorder.explain("", "%s is not a valid address.", subj.name)
+	return malformed
+}
+
+// checkClient applies smtpd_client_restrictions (smtpd_check_client).
+func (s *smtpServer) checkClient() *reply {
+	if s.session.isForPostmaster() {
+		return nil
+	}
+	return s.checker.evaluateList(clientRestrictions, s.session.clientSubject())
+}
+
+// checkHelo applies smtpd_helo_restrictions (smtpd_check_helo). Like each of the following stages, it starts by
+// clearing defer_if_reject, whereas defer_if_permit stays in effect until RCPT TO is answered.
+func (s *smtpServer) checkHelo() *reply {
+	s.session.deferIfReject = nil
+	if s.session.isForPostmaster() {
+		return nil
+	}
+	return s.checker.evaluateList(heloRestrictions, subject{
+		class: heloReply,
+		name:  placeholderHelo,
+	})
+}
+
+// checkSender applies smtpd_sender_restrictions and smtpd_reject_unlisted_sender (smtpd_check_mail).
+func (s *smtpServer) checkSender() *reply {
+	s.session.deferIfReject = nil
+	if s.session.isForPostmaster() {
+		return nil
+	}
+
+	sender := s.session.senderSubject()
+	rejection := s.checker.evaluateList(senderRestrictions, sender)
+	if rejection != nil {
+		return rejection
+	}
+	if s.session.actions.discard || !s.config.enabled("smtpd_reject_unlisted_sender") {
+		return nil
+	}
+	return s.checker.evaluateImplicit("reject_unlisted_sender", senderRestrictions, sender)
+}
+
+// checkRecipient applies the relay and recipient restrictions, a pending defer_if_permit, and
+// smtpd_reject_unlisted_recipient (smtpd_check_rcpt).
+func (s *smtpServer) checkRecipient() *reply {
+	s.session.deferIfReject = nil
+	if s.session.isForPostmaster() {
+		s.recorder.explain("", "Mail for postmaster without a domain is always taken.")
+		return nil
+	}
+
+	lists := []restrictionList{recipientRestrictions, relayRestrictions}
+	if s.config.enabled("smtpd_relay_before_recipient_restrictions") {
+		lists = []restrictionList{relayRestrictions, recipientRestrictions}
+	}
+	recipient := s.session.recipientSubject()
 	for _, list := range lists {
-		if v := s.applyList(list, s.recipient()); v.refuses() {
-			return v
+		rejection := s.checker.evaluateList(list, recipient)
+		if rejection != nil {
+			return rejection
 		}
 	}
-	if s.ifPermit != dunno || s.discard || !s.yes("smtpd_reject_unlisted_recipient") {
-		return s.ifPermit
+
+	if s.session.deferIfPermit != nil {
+		return s.session.deferIfPermit
 	}
-	return s.checkListed(s.recipient())
+	if s.session.actions.discard || !s.config.enabled("smtpd_reject_unlisted_recipient") {
+		return nil
+	}
+	return s.checker.evaluateImplicit("reject_unlisted_recipient", recipientRestrictions, recipient)
 }
 
-func (s *session) checkData() verdict {
-	check := func(list string, who subject) verdict {
-		s.ifPermit, s.ifReject = dunno, dunno
-		if v := s.applyList(list, who); v.refuses() {
-			return v
-		}
-		return s.ifPermit
-	}
-	if v := check("data", subject{"DATA", "Data command"}); v.refuses() {
-		return v
-	}
-	return check("end_of_data", subject{"END-OF-MESSAGE", "End-of-data"})
+// checkData applies smtpd_data_restrictions (smtpd_check_data).
+func (s *smtpServer) checkData() *reply {
+	return s.checkMessage(dataRestrictions, subject{
+		class: dataReply,
+		name:  "DATA",
+	})
 }
 
-// resolveQuietly returns the folded standard form and the destination of the sender or recipient. It makes no steps, because
-// aliases may send the mail elsewhere.
-func (s *session) resolveQuietly(who subject) (address string, d destination, err error) {
-	s.quiet = true
-	defer func() { s.quiet = false }()
-	return s.resolveSubject(who)
+// checkEndOfData applies smtpd_end_of_data_restrictions (smtpd_check_eod).
+func (s *smtpServer) checkEndOfData() *reply {
+	return s.checkMessage(endOfDataRestrictions, subject{
+		class: endOfDataReply,
+		name:  "END-OF-MESSAGE",
+	})
 }
 
-func (s *session) resolveSubject(who subject) (address string, d destination, err error) {
-	other := s.from
-	if who.kind == senderKind {
-		if other = ""; s.sawRcpt {
-			other = s.to
-		}
+// checkMessage applies a list that runs after RCPT TO. Such a list inherits no deferral from earlier lists.
+func (s *smtpServer) checkMessage(list restrictionList, subj subject) *reply {
+	s.session.deferIfPermit = nil
+	s.session.deferIfReject = nil
+	rejection := s.checker.evaluateList(list, subj)
+	if rejection != nil {
+		return rejection
 	}
-	if other != "" {
-		other = s.complete(other)
-	}
-	address = s.complete(who.name)
-	d, err = s.resolve(address, other)
-	return s.fold(address), d, err
+	return s.session.deferIfPermit
 }
 
-// checkListed refuses an address that its class does not know, or whose transport is error or retry.
-func (s *session) checkListed(who subject) verdict {
-	if s.listed[who] || s.lists("receive_override_options", "no_unknown_recipient_checks") {
-		return dunno
+// skipBeforeQueueFilters records the milters and the proxy filter, which could still reject the message.
+func (s *smtpServer) skipBeforeQueueFilters() {
+	skip := func(parameter string) {
+		s.recorder.skip(condition{
+			parameter: parameter,
+			check:     parameter,
+			reason:    "another program judges the mail",
+		})
 	}
-	s.listed[who] = !s.warnOnly
-	address, d, err := s.resolveQuietly(who)
-	if err != nil {
-		return who.lookupFailure()
-	}
-	for _, maps := range []string{"recipient_canonical_maps", "sender_canonical_maps", "canonical_maps", "virtual_alias_maps"} {
-		says := saysCanonical
-		if maps == "virtual_alias_maps" {
-			says = saysAlias
-		} else if maps == "sender_canonical_maps" && who.kind != senderKind {
-			continue
-		}
-		if h, err := s.findAddress(maps, address, says); err != nil {
-			return who.lookupFailure()
-		} else if h.Found {
-			return dunno
+
+	for _, parameter := range []string{"smtpd_milters", "smtpd_milter_maps"} {
+		if s.config.isSet(parameter) && !s.config.hasReceiveOverride("no_milters") {
+			skip(parameter)
 		}
 	}
-	if d.transport == "error" || d.transport == "retry" {
-		return s.refuseUndeliverable(who, d)
+	if s.config.isSet("smtpd_proxy_filter") {
+		skip("smtpd_proxy_filter")
 	}
-	if local, _ := split(address); s.get(d.class.recipients) == "" || d.class == localClass && s.builtIn(local) {
-		return dunno
-	}
-	if h, err := s.findAddress(d.class.recipients, address, saysKnown); err != nil {
-		return who.lookupFailure()
-	} else if h.Found {
-		return dunno
-	}
-	s.tell(d.class.recipients, "%s is not a known address.", address)
-	return s.refuse(who.reply(s.number(d.class.rejectCode), who.unknownStatus(), s.userUnknown(d.class)))
-}
-
-func (s *session) refuseUndeliverable(who subject, d destination) verdict {
-	s.disclose(hit{hidden: d.hidden}, nil)
-	s.resolveSubject(who) // now the reader needs its steps
-	code := 550
-	if d.transport == "retry" {
-		code = 450
-	} else if d.class == aliasClass {
-		code = s.number(d.class.rejectCode)
-	}
-	status, text := cutStatus(d.nexthop, who.unknownStatus())
-	s.tell(d.parameter, "Mail for %s cannot be delivered: %s.", who.name, text)
-	return s.refuse(who.reply(code, status, text))
-}
-
-// refuse returns what becomes of a refusal under warn_if_reject and defer_if_reject.
-func (s *session) refuse(reply verdict) verdict {
-	if s.warnOnly {
-		s.tell(s.parameter, "Because of warn_if_reject, Postfix only logs %q.", reply)
-		return dunno
-	}
-	if reply[0] == '5' {
-		return cmp.Or(s.ifReject, reply)
-	}
-	return reply
-}
-
-var statusCode = regexp.MustCompile(`^\s*([245]\.\d{1,3}\.\d{1,3})(\s+|$)`)
-
-// cutStatus splits an enhanced status code from a text. It returns fallback if the text has none.
-func cutStatus(text, fallback string) (status, rest string) {
-	if m := statusCode.FindStringSubmatch(text); m != nil {
-		return m[1], text[len(m[0]):]
-	}
-	return fallback, strings.TrimLeft(text, " \t")
-}
-
-// reply returns the reply that rejects s. A status X.1.Y is about an address, and is made to fit s (smtpd_dsn_fix.c).
-func (s subject) reply(code int, status, text string) verdict {
-	if detail, ok := strings.CutPrefix(status[1:], ".1."); ok {
-		fitting := map[string]string{senderKind: "078770778", recipientKind: "012345632"}[s.kind] // Y for the details 0 to 8
-		switch {
-		case fitting == "":
-			status = "4.0.0"
-		case len(detail) == 1 && detail != "9":
-			status = "4.1." + string(fitting[detail[0]-'0'])
-		default:
-			status = "4.1.0"
-		}
-	}
-	return reply(code, status, fmt.Sprintf("<%s>: %s rejected: %s", s.name, s.kind, text))
-}
-
-// reply returns a refusal. The code decides the first digit of the status.
-func reply(code int, status, text string) verdict {
-	if code < 400 || code > 599 {
-		return "450 4.7.1 Service unavailable"
-	}
-	return verdict(fmt.Sprintf("%d %d%s %s", code, code/100, status[1:], text))
 }

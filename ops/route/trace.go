@@ -1,181 +1,158 @@
 package route
 
-import (
-	"errors"
-	"fmt"
-	"slices"
-	"strconv"
-	"strings"
+import "fmt"
 
-	"postraft/dict"
-)
+// Postfix describes the Postfix instance that receives the message. Trace does not modify it.
+type Postfix struct {
+	// Service names the SMTP service in Result.Assumes.
+	Service string
 
-// errGaveUp is the error of all lookups after giveUp.
-var errGaveUp = errors.New("the way of the mail is not known")
+	// Parameters holds every main.cf parameter, including defaults, with $name references expanded.
+	Parameters map[string]string
 
-// A trace follows one mail.
-type trace struct {
-	Postfix
-	envelope
-	actions
-	result  Result
-	waiting []string // recipients whose mail stays in the queue
+	// Overridden maps each parameter whose value differs between the daemons to a master.cf service that overrides it
+	// with -o. If the trace depends on such a parameter, its outcome is Unknown.
+	Overridden map[string]string
 
-	answers map[Query]Answer
-	cost    int           // of all lookups, see maxCost
-	told    map[Step]bool // steps in result, see add
-	quiet   bool          // only failures make steps
-	gaveUp  string        // why the mail cannot be followed further; empty while it can
-	unsure  bool          // something that is not known could change any outcome
-	mayStop bool          // something that is not known could reject the mail
+	// Transports lists the master.cf services of type unix. If it is nil, every transport is assumed to exist.
+	Transports []string
+
+	// Screened is true if postscreen(8) receives connections before the SMTP server does.
+	Screened bool
+
+	// Lookup looks up one key in one table. An error that wraps dict.ErrRetry means that the lookup would fail in
+	// Postfix too. Any other error means that Postfix's result is unknown, and aborts the trace.
+	Lookup func(Query) (Answer, error)
+
+	// ReadFile reads a file that is named in myorigin or in a list such as mydestination.
+	ReadFile func(path string) ([]byte, error)
+
+	// Hidden reports whether the caller may not see a key of a table. The Result then contains neither the key nor its
+	// value. If Hidden is nil, every key is visible.
+	Hidden func(table, key string) bool
+
+	// Foreign reports whether the caller may learn nothing about an address. The trace does not follow such an address.
+	// If Foreign is nil, every address is followed.
+	Foreign func(address string) bool
 }
 
-// Trace follows a mail through Postfix. It fails, with dict.ErrBadSource, only if no client could send such a Mail.
+// Trace predicts what p would do with m. It calls the functions in p only from the calling goroutine.
+//
+// The only error is one that wraps dict.ErrBadSource, for a Mail that no client could send. Problems with the
+// configuration or the tables are reported in the Result.
 func Trace(p Postfix, m Mail) (Result, error) {
-	e, err := parseMail(m)
+	env, err := parseEnvelope(m)
 	if err != nil {
 		return Result{}, err
 	}
-	t := &trace{Postfix: p, envelope: e, answers: map[Query]Answer{}, told: map[Step]bool{}}
+
+	svc := newServices(p, env)
+	disp := followMessage(svc, p, env)
+
+	result := newResult(disp, svc.recorder)
+	result.Address = m.To
+	result.Assumes = describeAssumptions(p, m)
+	return result, nil
+}
+
+// followMessage passes a message through the Postfix daemons until one rejects it or every recipient has a transport.
+func followMessage(svc *services, p Postfix, env envelope) disposition {
+	server := newSMTPServer(svc, env, p.Screened)
+	if !server.canStart() {
+		return disposition{serverDown: true}
+	}
+
+	actions, rejection := server.receive()
+	if rejection != nil {
+		return rejectedWith(rejection, svc.config)
+	}
+
+	file, rejection := newCleanup(svc, env, actions).enqueue()
+	if rejection != nil {
+		return rejectedWith(rejection, svc.config)
+	}
+	if actions.discard {
+		return disposition{discarded: true}
+	}
+
+	qmgr := newQueueManager(svc, p.Transports)
+	return disposition{
+		held:       actions.hold,
+		deliveries: qmgr.route(file),
+	}
+}
+
+// rejectedWith returns the disposition of a rejected message. With soft_bounce, every rejection is temporary.
+func rejectedWith(rejection *reply, cfg *config) disposition {
+	if rejection.isPermanent() && cfg.enabled("soft_bounce") {
+		rejection = rejection.asTemporary()
+	}
+	return disposition{rejection: rejection}
+}
+
+// describeAssumptions returns the sentence for Result.Assumes.
+func describeAssumptions(p Postfix, m Mail) string {
 	client := "a client outside mynetworks"
 	if m.Client != "" {
 		client = "a client at " + m.Client
 	}
-	t.result = Result{Address: m.To, Recipients: []Recipient{}, Steps: []Step{},
-		Assumes: fmt.Sprintf("The mail comes to %s from %s that has not logged in.", p.Service, client)}
-	if !t.starts() {
-		t.result.Outcome, t.result.Summary = Deferred, "The SMTP server does not start, so the client has to try again later."
-		return t.result, nil
-	}
-	refusal := (&session{trace: t}).receive()
-	if refusal == "" {
-		refusal = t.enqueue()
-	}
-	t.conclude(refusal)
-	return t.result, nil
+	return fmt.Sprintf("The mail comes to %s from %s that has not logged in.", p.Service, client)
 }
 
-// conclude sets the outcome. refusal is the reply of the SMTP server, or empty if the server takes the mail.
-func (t *trace) conclude(refusal string) {
-	r := &t.result
-	if t.gaveUp != "" {
-		r.Outcome, r.Summary, r.Recipients, r.Unless = Unknown, t.gaveUp, []Recipient{}, nil
-		return
-	}
-	var does string
-	switch {
-	case refusal == "":
-		r.Outcome, r.Reply, does = Accepted, "250 2.1.5 Ok", "accepts the mail"+t.afterwards()
-	case refusal[0] == '4' || t.yes("soft_bounce"):
-		r.Outcome, r.Reply, does = Deferred, "4"+refusal[1:4]+"4"+refusal[5:], "tells the client to try again later"
-	default:
-		r.Outcome, r.Reply, does = Rejected, refusal, "rejects the mail"
-	}
-	if len(r.Unless) > 0 {
-		does += ", unless " + either(r.Unless) + " decides otherwise"
-	}
-	r.Summary = "Postfix " + does + "."
-	if t.unsure || t.mayStop && r.Outcome != Rejected {
-		r.Outcome, r.Otherwise = Unknown, r.Outcome
-	}
+// services bundles what the daemon models have in common, as Postfix's libraries and trivial-rewrite(8) do for the real
+// daemons. Each trace has its own set, which is not safe for concurrent use.
+type services struct {
+	recorder *recorder
+	config   *config
+	privacy  *privacy
+	searcher *searcher
+	lists    *listMatcher
+	finder   *addressFinder
+	rewriter *rewriter
+	resolver *resolver
 }
 
-// afterwards returns the end of the sentence about an accepted mail that does not reach all recipients.
-func (t *trace) afterwards() string {
-	var bounced []string
-	for _, r := range t.result.Recipients {
-		if strings.HasPrefix(r.Transport, "error:") {
-			bounced = append(bounced, r.Address)
-		}
+// newServices builds the services for one trace, in dependency order.
+func newServices(p Postfix, env envelope) *services {
+	s := &services{recorder: newRecorder()}
+	s.config = &config{
+		recorder:   s.recorder,
+		parameters: p.Parameters,
+		overridden: p.Overridden,
+		readFile:   p.ReadFile,
 	}
-	switch {
-	case t.discard:
-		return " and discards it"
-	case t.hold:
-		return " and keeps it in the hold queue"
-	case len(bounced) > 0:
-		return " but cannot deliver it to " + either(bounced)
-	case len(t.waiting) > 0:
-		return " but keeps it in the queue for " + strings.Join(t.waiting, ", ")
+	s.privacy = &privacy{
+		recorder: s.recorder,
+		hidden:   p.Hidden,
+		foreign:  p.Foreign,
 	}
-	return ""
-}
-
-// either joins one or more words as in "a, b or c".
-func either(words []string) string {
-	last := len(words) - 1
-	if last == 0 {
-		return words[0]
+	s.searcher = &searcher{
+		recorder: s.recorder,
+		privacy:  s.privacy,
+		tables:   newTableReader(s.recorder, p.Lookup),
 	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
-}
-
-// add appends a step, unless it was told before: several daemons ask the same questions.
-func (t *trace) add(s Step) {
-	same := Step{Parameter: s.Parameter, Table: s.Table, Why: strings.ToLower(s.Why)}
-	if t.gaveUp == "" && !t.told[same] {
-		t.told[same] = true
-		t.result.Steps = append(t.result.Steps, s)
+	s.lists = &listMatcher{
+		recorder: s.recorder,
+		config:   s.config,
+		searcher: s.searcher,
 	}
-}
-
-// tell adds a step in which no table is asked.
-func (t *trace) tell(parameter, format string, args ...any) {
-	if !t.quiet {
-		t.add(Step{Parameter: parameter, Why: fmt.Sprintf(format, args...)})
+	s.finder = &addressFinder{
+		config:   s.config,
+		privacy:  s.privacy,
+		searcher: s.searcher,
+		lists:    s.lists,
 	}
-}
-
-// passOver notes a check whose result is not known. The trace goes on as if the check had decided nothing.
-func (t *trace) passOver(parameter, check, reason string) {
-	t.add(Step{Parameter: parameter, Unknown: true, Why: fmt.Sprintf("What %s does is not known: %s.", check, reason)})
-	if !slices.Contains(t.result.Unless, check) {
-		t.result.Unless = append(t.result.Unless, check)
+	s.rewriter = &rewriter{
+		recorder: s.recorder,
+		config:   s.config,
 	}
-}
-
-// giveUp makes s the last step, and the outcome Unknown. Callers unwind as after a lookup that has failed.
-func (t *trace) giveUp(s Step) error {
-	s.Unknown = true
-	if t.add(s); t.gaveUp == "" {
-		t.gaveUp = s.Why
+	s.resolver = &resolver{
+		recorder:  s.recorder,
+		config:    s.config,
+		searcher:  s.searcher,
+		lists:     s.lists,
+		finder:    s.finder,
+		hasSender: env.hasSender,
 	}
-	return errGaveUp
-}
-
-// get returns a parameter. The outcome becomes Unknown if the daemons have different values for it.
-func (t *trace) get(name string) string {
-	if service := t.Overridden[name]; service != "" {
-		t.unsure = true
-		t.passOver(name, "an option -o of the service "+service, "master.cf changes "+name+" for this service only")
-	}
-	return t.Parameters[name]
-}
-
-func (t *trace) yes(name string) bool { return strings.EqualFold(t.get(name), "yes") }
-
-// lists reports whether a word is in the value of a parameter.
-func (t *trace) lists(name, word string) bool {
-	return slices.Contains(dict.Words(strings.ToLower(t.get(name))), word)
-}
-
-func (t *trace) number(name string) int {
-	n, err := strconv.Atoi(t.get(name))
-	if err != nil {
-		t.giveUp(Step{Parameter: name, Why: name + " is not a number."})
-	}
-	return n
-}
-
-func (t *trace) fold(s string) string {
-	return string(dict.AppendFoldAs(nil, []byte(s), !t.yes("smtputf8_enable")))
-}
-
-// foreign reports whether the asker may not follow an address, and tells so.
-func (t *trace) foreign(address string) bool {
-	if t.Foreign == nil || !t.Foreign(address) {
-		return false
-	}
-	t.passOver("", "an entry of another domain", "the token may not follow "+address)
-	return true
+	return s
 }

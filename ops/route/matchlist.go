@@ -1,0 +1,206 @@
+package route
+
+import (
+	"net/netip"
+	"strings"
+
+	"postraft/dict"
+)
+
+// maxIncludeDepth limits how deeply the files of a list may include other files.
+const maxIncludeDepth = 10
+
+// A listPattern is one element of a list: a name, an IP address, a network or a type:name table.
+type listPattern struct {
+	text    string
+	negated bool // the pattern has a leading "!", so a match excludes the name from the list
+}
+
+// isTable reports whether the pattern is a table. An IPv6 address also contains colons, but is enclosed in brackets.
+func (p listPattern) isTable() bool {
+	return strings.Contains(p.text, ":") && !strings.HasPrefix(p.text, "[")
+}
+
+// canMatchHostname reports whether the pattern could match a client by its name instead of its IP address.
+func (p listPattern) canMatchHostname() bool {
+	isIPv4 := strings.Trim(p.text, "0123456789./") == ""
+	isIPv6 := strings.HasPrefix(p.text, "[")
+	isCIDRTable := strings.Contains(p.text, "cidr:")
+	return !isIPv4 && !isIPv6 && !isCIDRTable
+}
+
+// A listQuery asks whether the list in a parameter contains a name or an IP address.
+type listQuery struct {
+	parameter string
+	keys      []lookupKey // the case-folded forms of the name; never empty
+	addr      netip.Addr  // the address to compare with networks; the zero value matches none
+}
+
+// A listMatcher evaluates lists such as mydestination and mynetworks, in which the first matching pattern decides. It
+// models match_list.c and match_ops.c. Its errors are those of searcher.find.
+type listMatcher struct {
+	recorder *recorder
+	config   *config
+	searcher *searcher
+}
+
+// containsName reports whether the list in a parameter contains name itself.
+func (l *listMatcher) containsName(parameter, name string) (bool, error) {
+	return l.contains(listQuery{
+		parameter: parameter,
+		keys:      []lookupKey{fullKey(l.config.fold(name))},
+	})
+}
+
+// containsDomainOrParent reports whether the list in a parameter contains a domain or one of its parents.
+func (l *listMatcher) containsDomainOrParent(parameter, domain string) (bool, error) {
+	keys := domainKeys(l.config, l.config.fold(domain), parameter)
+	return l.contains(listQuery{
+		parameter: parameter,
+		keys:      keySequence(keys),
+	})
+}
+
+// containsClient reports whether the list in a parameter contains a client's IP address or, if it has one, its name.
+func (l *listMatcher) containsClient(parameter string, client smtpClient) (bool, error) {
+	keys := []lookupKey{fullKey(client.addr.String())}
+	if client.name != "" {
+		nameKeys := domainKeys(l.config, l.config.fold(client.name), parameter)
+		keys = append(keys, keySequence(nameKeys)...)
+	}
+	return l.contains(listQuery{
+		parameter: parameter,
+		keys:      keys,
+		addr:      client.addr,
+	})
+}
+
+// canMatchHostname reports whether the list in a parameter has a pattern that could match a client by its name.
+func (l *listMatcher) canMatchHostname(parameter string) bool {
+	for _, pattern := range l.patterns(parameter) {
+		if pattern.canMatchHostname() {
+			return true
+		}
+	}
+	return false
+}
+
+// contains reports whether a pattern matches the query, and the first one that does is not negated.
+func (l *listMatcher) contains(query listQuery) (bool, error) {
+	for _, pattern := range l.patterns(query.parameter) {
+		matched, err := l.matchPattern(query, pattern)
+		if err != nil {
+			return false, err
+		}
+		if matched {
+			return !pattern.negated, nil
+		}
+	}
+	return false, nil
+}
+
+// matchPattern reports whether a pattern matches the query, regardless of negation.
+func (l *listMatcher) matchPattern(query listQuery, pattern listPattern) (bool, error) {
+	if pattern.isTable() {
+		m, err := l.searcher.find(search{
+			kind:        listSearch,
+			parameter:   query.parameter,
+			tables:      []string{pattern.text},
+			keys:        query.keys,
+			matchFormat: "The table lists %[1]s.",
+			subject:     query.keys[0].text,
+		})
+		return m.found, err
+	}
+
+	text := l.config.fold(pattern.text)
+	for _, key := range query.keys {
+		if key.text == text {
+			return true, nil
+		}
+	}
+	if !query.addr.IsValid() {
+		return false, nil
+	}
+	return l.matchAddr(query, text), nil
+}
+
+// matchAddr reports whether a pattern is the IP address of the query, or a network that contains it (match_hostaddr).
+// It aborts the trace at a malformed network of the same address family.
+func (l *listMatcher) matchAddr(query listQuery, pattern string) bool {
+	pattern = strings.ReplaceAll(pattern, "[", "")
+	pattern = strings.ReplaceAll(pattern, "]", "")
+
+	isNetwork := strings.Contains(pattern, "/")
+	sameFamily := strings.Contains(pattern, ":") == query.addr.Is6()
+	if !isNetwork || !sameFamily {
+		addr, err := netip.ParseAddr(pattern)
+		return err == nil && addr == query.addr
+	}
+
+	// Postfix does not accept a network that has host bits set, such as 192.0.2.1/24.
+	network, err := netip.ParsePrefix(pattern)
+	if err != nil || network != network.Masked() {
+		l.recorder.abort(query.parameter, pattern+" in "+query.parameter+" is not a valid network.")
+		return false
+	}
+	return network.Contains(query.addr)
+}
+
+// patterns returns the patterns of the list in a parameter, with each /file/name replaced by the patterns in that file.
+func (l *listMatcher) patterns(parameter string) []listPattern {
+	return l.parse(parameter, l.config.value(parameter), 0)
+}
+
+// parse returns the patterns in text, which is nested in depth files (match_list_parse).
+func (l *listMatcher) parse(parameter, text string, depth int) []listPattern {
+	var patterns []listPattern
+	for _, word := range wordsWithoutComments(text) {
+		name := strings.TrimLeft(word, "!")
+		negations := len(word) - len(name)
+		pattern := listPattern{
+			text:    name,
+			negated: negations%2 == 1,
+		}
+
+		if strings.HasPrefix(name, "/") {
+			patterns = append(patterns, l.include(parameter, pattern, depth)...)
+		} else {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return patterns
+}
+
+// include returns the patterns in a file. Negating the file inverts each of them.
+func (l *listMatcher) include(parameter string, file listPattern, depth int) []listPattern {
+	if depth == maxIncludeDepth {
+		l.recorder.abort(parameter, "The files of "+parameter+" name each other.")
+	}
+	if l.recorder.aborted() {
+		return nil
+	}
+
+	contents := l.config.fileContents(parameter, file.text)
+	patterns := l.parse(parameter, contents, depth+1)
+	if file.negated {
+		for i := range patterns {
+			patterns[i].negated = !patterns[i].negated
+		}
+	}
+	return patterns
+}
+
+// wordsWithoutComments splits text into words. A word that starts with "#" comments out the rest of its line.
+func wordsWithoutComments(text string) []string {
+	var words []string
+	for line := range strings.Lines(text) {
+		for _, word := range dict.Words(line) {
+			if strings.HasPrefix(word, "#") {
+				break
+			}
+			words = append(words, word)
+		}
+	}
+	return words
+}
