@@ -42,7 +42,7 @@ func (c *checker) checkAddressAccess(r restriction, address string) verdict {
 // checkAccess searches the table of a check_*_access restriction, and applies the action of the first matching key.
 func (c *checker) checkAccess(r restriction, keys []lookupKey) verdict {
 	if !isTableName(r.argument) {
-		c.explain(r.scope, "A restriction lacks its table.")
+		c.explain(r.scope, "A restriction is missing its table argument.")
 		return serverConfigError()
 	}
 
@@ -192,7 +192,7 @@ func (c *checker) applyQueueAction(sc scope, action accessAction) verdict {
 	case action.name == "bcc" && hasAddress:
 		saved.bcc = append(saved.bcc, action.text)
 	default:
-		c.explain(sc, "Postfix ignores %s, because %q is not complete.", keyword, action.text)
+		c.explain(sc, "Postfix ignores %s, because %q is not a valid argument.", keyword, action.text)
 	}
 	return dunno
 }

@@ -120,7 +120,7 @@ func (c *checker) permitAuthDestination(r restriction, recipient resolvedAddress
 	if recipient.class == defaultClass {
 		return dunno
 	}
-	c.explain(r.scope, "This host takes mail for %s, so the rest of this list is skipped.", recipient.domain())
+	c.explain(r.scope, "This host accepts mail for %s, so the rest of this list is skipped.", recipient.domain())
 	return permit
 }
 

@@ -91,7 +91,7 @@ func (c *config) myorigin() string {
 func (c *config) fileContents(parameter, path string) string {
 	contents, err := c.readFile(path)
 	if err != nil {
-		c.recorder.abort(parameter, fmt.Sprintf("What %s has is not known: %v.", parameter, err))
+		c.recorder.abort(parameter, fmt.Sprintf("A file in %s cannot be read: %v.", parameter, err))
 		return ""
 	}
 	return string(contents)

@@ -175,7 +175,7 @@ func (l *listMatcher) parse(parameter, text string, depth int) []listPattern {
 // include returns the patterns in a file. Negating the file inverts each of them.
 func (l *listMatcher) include(parameter string, file listPattern, depth int) []listPattern {
 	if depth == maxIncludeDepth {
-		l.recorder.abort(parameter, "The files of "+parameter+" name each other.")
+		l.recorder.abort(parameter, "The files of "+parameter+" include each other.")
 	}
 	if l.recorder.aborted() {
 		return nil

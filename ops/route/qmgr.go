@@ -75,7 +75,7 @@ func (q *queueManager) distinct(addresses []string) []string {
 // routeToFilter sends a recipient to the content filter transport:nexthop. See FILTER_README.
 func (q *queueManager) routeToFilter(recipient, filter string) delivery {
 	q.recorder.explain("content_filter",
-		"The mail goes to the filter %s. What the filter sends back is a new mail.", filter)
+		"The mail goes to the filter %s. Whatever the filter re-injects is a new message.", filter)
 
 	transport, nexthop, _ := strings.Cut(filter, ":")
 	available := q.checkTransport(transport)
@@ -159,7 +159,7 @@ func (q *queueManager) explainDestination(recipient string, dest destination) {
 		q.recorder.explain(dest.parameter, "Mail for %s is discarded.", recipient)
 	case transportLocal:
 		q.recorder.explain(dest.parameter,
-			"Mail for %s goes to local(8), whose aliases and .forward files may send it on.", recipient)
+			"Mail for %s goes to local(8), whose aliases and .forward files may redirect it.", recipient)
 		q.explainLocalAlias(recipient)
 	default:
 		q.recorder.explain(dest.parameter, "Mail for %s goes by %s to %s.", recipient, dest.transport, dest.nexthop)

@@ -90,8 +90,8 @@ func (r *recorder) mute() (restore func()) {
 	return func() { r.muted = wasMuted }
 }
 
-// skip records a check that cannot be evaluated. The trace continues as if the check had made no decision. By itself
-// this leaves the outcome certain; see markMayReject and markInconclusive.
+// skip records a check that cannot be evaluated. The trace continues as if the check had made no decision. Skipping
+// alone leaves the outcome certain; see markMayReject and markInconclusive.
 func (r *recorder) skip(c condition) {
 	r.record(Step{
 		Parameter: c.parameter,

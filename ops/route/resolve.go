@@ -156,7 +156,7 @@ func (r *resolver) classify(domain string) (addressClass, error) {
 			return class, nil
 		}
 	}
-	r.recorder.explain(relayClass.domainsParameter, "%s is none of the domains that this host takes mail for.", domain)
+	r.recorder.explain(relayClass.domainsParameter, "%s is not a domain that this host accepts mail for.", domain)
 	return defaultClass, nil
 }
 

@@ -121,7 +121,7 @@ func (s *searcher) lookup(req search, query Query) (Answer, error) {
 // lookup is visible and would fail in Postfix too.
 func (s *searcher) recordFailure(req search, query Query, err error) error {
 	if s.privacy.hides(query) {
-		s.recorder.abort(req.parameter, "A lookup that the token may not see has no answer.")
+		s.recorder.abort(req.parameter, "A lookup that the token may not see has failed.")
 		return errAborted
 	}
 
@@ -199,7 +199,7 @@ func (p *privacy) requireVisible(m match) (match, error) {
 
 // abortAtHiddenEntry aborts a trace whose next steps would reveal a hidden value.
 func (p *privacy) abortAtHiddenEntry() {
-	p.recorder.abort("", "The rest of the way depends on something that the token may not see.")
+	p.recorder.abort("", "The rest of the route depends on an entry that the token may not see.")
 }
 
 // isForeign reports whether the caller may learn nothing about an address.

@@ -25,8 +25,8 @@ func newSMTPServer(svc *services, env envelope, screened bool) *smtpServer {
 	}
 }
 
-// canStart reports whether smtpd(8) runs with this configuration. It exits unless the relay or recipient restrictions
-// can refuse to relay mail (smtpd_check_init).
+// canStart reports whether smtpd(8) runs with this configuration. The daemon exits unless the relay or recipient
+// restrictions can refuse to relay mail (smtpd_check_init).
 func (s *smtpServer) canStart() bool {
 	visited := make(map[string]bool)
 	for _, list := range []restrictionList{relayRestrictions, recipientRestrictions} {
@@ -35,7 +35,7 @@ func (s *smtpServer) canStart() bool {
 		}
 	}
 	s.recorder.explain(relayRestrictions.parameter, "This list or smtpd_recipient_restrictions must have a restriction "+
-		"such as reject_unauth_destination. Else anybody could relay.")
+		"such as reject_unauth_destination. Otherwise the server would be an open relay.")
 	return false
 }
 
@@ -223,7 +223,7 @@ func (s *smtpServer) checkSender() *reply {
 func (s *smtpServer) checkRecipient() *reply {
 	s.session.deferIfReject = nil
 	if s.session.isForPostmaster() {
-		s.recorder.explain("", "Mail for postmaster without a domain is always taken.")
+		s.recorder.explain("", "Mail for postmaster without a domain is always accepted.")
 		return nil
 	}
 
@@ -281,7 +281,7 @@ func (s *smtpServer) skipBeforeQueueFilters() {
 		s.recorder.skip(condition{
 			parameter: parameter,
 			check:     parameter,
-			reason:    "another program judges the mail",
+			reason:    "an external program inspects the message",
 		})
 	}
 

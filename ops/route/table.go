@@ -73,7 +73,7 @@ func newTableReader(rec *recorder, backend func(Query) (Answer, error)) *tableRe
 // lookup answers q. It aborts the trace if the budget is exhausted, and returns errAborted after any abort.
 func (t *tableReader) lookup(q Query) (Answer, error) {
 	if t.spent > lookupBudget {
-		t.recorder.abort("", "The mail needs too many or too large lookups to be followed.")
+		t.recorder.abort("", "The trace exceeds the limit on the number and size of lookups.")
 	}
 	if t.recorder.aborted() {
 		return Answer{}, errAborted
