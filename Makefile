@@ -24,7 +24,7 @@ BUILDFLAGS   = -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSI
 # With the settings of the build, the other tools find most packages compiled already.
 AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath"
 # The race detector leaves out the arithmetic of TLS handshakes, which shares no memory and would take much of the time.
-# Pointers are not checked, because only the clock of the chaos tests uses package unsafe.
+# Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
 ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
 RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=false)
 FUZZTIME    ?= 60s

@@ -87,6 +87,6 @@ func (cl *clients) closeOneLocked(mayClose func(*conn) bool) bool {
 		return false
 	}
 	cl.removeLocked(oldest)
-	oldest.nc.Close()
+	oldest.socket.close()
 	return true
 }

@@ -12,23 +12,18 @@ import (
 const (
 	readSize     = 4096     // initial size of the receive buffer
 	maxKeptReply = 64 << 10 // a larger reply buffer is freed after use
-
-	// When the server stops, a connection still accepts requests for stopReadTimeout, because one may have been sent already.
-	// The client must read the last reply within stopWriteTimeout.
-	stopReadTimeout  = 50 * time.Millisecond
-	stopWriteTimeout = time.Second
 )
 
 // announcement is the attribute list that a server sends first, since Postfix 3.6.
 const announcement = "protocol\x00proxymap_protocol\x00\x00"
 
-// A conn is the connection of one Postfix process. Its own goroutine serves it. Other goroutines use only nc and the
-// last group of fields.
+// A conn is the connection of one Postfix process. Its own goroutine serves it, or waits while the event loop does. Other
+// goroutines use only socket and the last group of fields.
 type conn struct {
-	s   *Server
-	svc *Service
-	nc  net.Conn
-	pid int // process ID of the client; 0 if the system does not tell
+	s      *Server
+	svc    *Service
+	socket *socket
+	pid    int // process ID of the client; 0 if the system does not tell
 
 	in   []byte // received data that is not answered yet
 	out  []byte // replies that are not sent yet
@@ -51,35 +46,59 @@ type conn struct {
 
 func newConn(s *Server, svc *Service, nc net.Conn) *conn {
 	_, pid, _ := master.Peer(nc)
-	return &conn{s: s, svc: svc, nc: nc, pid: pid, in: make([]byte, 0, readSize)}
+	return &conn{
+		s:      s,
+		svc:    svc,
+		socket: newSocket(nc),
+		pid:    pid,
+		in:     make([]byte, 0, readSize),
+	}
 }
 
 // serve answers requests until the client closes the connection. When ctx ends, it answers the requests that were
-// already sent, then it returns.
-func (c *conn) serve(ctx context.Context) {
-	defer c.nc.Close()
+// already sent, then it returns. loop may be nil.
+func (c *conn) serve(ctx context.Context, loop *eventLoop) {
+	defer c.socket.close()
 	defer c.s.clients.remove(c)
 	c.counters = c.s.counters.connected(c.svc.Name)
 	defer c.counters.open.Add(-1)
-	stop := context.AfterFunc(ctx, func() {
-		c.nc.SetReadDeadline(time.Now().Add(stopReadTimeout))
-		c.nc.SetWriteDeadline(time.Now().Add(stopWriteTimeout))
-	})
+	stop := context.AfterFunc(ctx, c.socket.drain)
 	defer stop()
 	if c.svc.Announce {
 		c.out = append(c.out, announcement...)
 	}
-	for {
-		if !c.flush() || !c.read() {
-			return
+	for c.flush() && c.read() {
+		// Handing a connection over costs a few system calls. So it moves to the event loop only after a request that the loop could
+		// have answered, and a client that sends only other requests stays here.
+		if loop != nil && c.answerInline() {
+			if !c.flush() {
+				return
+			}
+			c.serveInLoop(loop)
 		}
 		c.arrived = time.Now()
 		if !c.answerReceived() {
 			return
 		}
-		c.s.counters.observe(time.Since(c.arrived), c.lookups, c.writes)
-		c.lookups, c.writes = 0, 0
+		c.observeLatency()
 	}
+}
+
+// serveInLoop lets the event loop serve the connection, if that is possible. Afterwards the buffers may hold requests and replies.
+func (c *conn) serveInLoop(loop *eventLoop) {
+	if !c.fitsEventLoop() || c.socket.isEnding() {
+		return
+	}
+	c.waitingSince.Store(time.Now().UnixNano())
+	defer c.waitingSince.Store(0)
+	loop.serve(c)
+}
+
+// observeLatency records the time since c.arrived for the requests that were answered since the previous call.
+func (c *conn) observeLatency() {
+	c.s.counters.observe(time.Since(c.arrived), c.lookups, c.writes)
+	c.lookups = 0
+	c.writes = 0
 }
 
 // flush sends the replies in c.out. It returns false if that fails.
@@ -89,7 +108,7 @@ func (c *conn) flush() bool {
 	}
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
-	if _, err := c.nc.Write(c.out); err != nil {
+	if _, err := c.socket.stream.Write(c.out); err != nil {
 		return false
 	}
 	c.out = c.out[:0]
@@ -109,7 +128,7 @@ func (c *conn) read() bool {
 	}
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
-	n, err := c.nc.Read(c.in[len(c.in):cap(c.in)])
+	n, err := c.socket.stream.Read(c.in[len(c.in):cap(c.in)])
 	c.in = c.in[:len(c.in)+n]
 	return err == nil
 }
@@ -144,18 +163,23 @@ func (c *conn) answerReceived() bool {
 			return false
 		}
 	}
+	if len(c.in)-used >= MaxList {
+		return c.answerTooLong() && c.answerReceived() // c.in holds at most MaxList bytes, so none of them is used
+	}
+	c.consume(used)
+	return true
+}
+
+// consume removes answered requests from the start of c.in, and frees the large buffers that are no longer needed.
+func (c *conn) consume(size int) {
 	if cap(c.fold) > readSize {
 		c.fold = nil
 	}
-	switch rest := len(c.in) - used; {
-	case rest >= MaxList:
-		return c.answerTooLong() && c.answerReceived() // c.in holds at most MaxList bytes, so none of them is used
-	case rest == 0 && cap(c.in) > readSize:
+	if size == len(c.in) && cap(c.in) > readSize {
 		c.freeInput()
-	default:
-		c.in = c.in[:copy(c.in, c.in[used:])]
+		return
 	}
-	return true
+	c.in = c.in[:copy(c.in, c.in[size:])]
 }
 
 // freeInput replaces c.in by a small, empty buffer. It clears c.list and c.req, which point into the old one.

@@ -31,8 +31,12 @@
 //
 // # Connections
 //
-// Each connection has one goroutine. The listening sockets of a service are the agent's own, or were passed to it by a
-// front end (ServeFrontEnd).
+// The listening sockets of a service are the agent's own, or were passed to it by a front end (ServeFrontEnd).
+//
+// Each connection has one goroutine, which can answer every request. On Linux, that goroutine hands the connection to a shared
+// event loop for as long as the client sends cheap lookups, because the loop wakes up at a third of the cost. The loop never waits
+// for a client or a table. It hands the connection back for a write, a passthrough request, an expensive pattern, an error, or a
+// reply that the client is slow to read.
 //
 // # Limits
 //

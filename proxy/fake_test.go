@@ -47,6 +47,9 @@ type table struct {
 	within  time.Duration     // the deadline of writes, while the table exists; 0 is a long one
 	made    chan<- struct{}   // told of each update, if not nil
 	vanish  bool              // the next update finds it dropped
+
+	onUpdate    func() // called at the start of each update, if not nil
+	onExpensive func() // called by a lookup of the key "expensive", if not nil
 }
 
 func newTables() *tables { return &tables{m: map[string]*table{}} }
@@ -84,6 +87,9 @@ func (t *table) ready() error {
 }
 
 func (t *table) Lookup(key []byte) ([]byte, bool, error) {
+	if t.onExpensive != nil && string(key) == "expensive" {
+		t.onExpensive()
+	}
 	t.set.mu.Lock()
 	defer t.set.mu.Unlock()
 	if err := t.ready(); err != nil {
@@ -127,6 +133,9 @@ func (t *table) WriteWithin() time.Duration {
 }
 
 func (t *table) Update(ctx context.Context, key, value []byte) error {
+	if t.onUpdate != nil {
+		t.onUpdate()
+	}
 	t.set.mu.Lock()
 	defer t.set.mu.Unlock()
 	if t.vanish {
@@ -205,6 +214,7 @@ func serve(t testing.TB, cfg proxy.Config, edit func(*proxy.Service)) *harness {
 	if cfg.Tables == nil {
 		cfg.Tables = set
 	}
+	cfg.NoEventLoop = noEventLoop()
 	svc := &proxy.Service{Name: "proxywrite", Write: true, SMTPUTF8: true}
 	svc.SetVersion("3.7.11")
 	svc.Approve(proxy.ApproveAllRaft())

@@ -129,6 +129,11 @@ func (r *request) parse(l *attrList, postfix311 bool) parseResult {
 	return parseOK
 }
 
+// wantsUTF8 reports whether the client leaves it to the server to check that keys and values are UTF-8.
+func (r *request) wantsUTF8() bool {
+	return r.postfix311 && r.flags&dict.UTF8Active != 0
+}
+
 // parseFlags parses attribute *at if it has this name, and increments *at.
 func parseFlags(l *attrList, at *int, name string) (dict.Flags, bool) {
 	if !l.has(*at, name) {

@@ -153,20 +153,25 @@ func (c *conn) createTable(t *table) {
 // lookupKey returns the key of the request, folded to lower case if the client asks for that. valid is false if the key
 // must be UTF-8 and is not.
 func (c *conn) lookupKey(t *table) (key []byte, valid bool) {
-	r := &c.req
-	if r.postfix311 && r.flags&dict.UTF8Active != 0 && !utf8.Valid(r.key) {
+	if c.req.wantsUTF8() && !utf8.Valid(c.req.key) {
 		c.warn("key", t.name, "ignored a key that is not UTF-8, for table %s", t.name)
 		return nil, false
 	}
-	if r.flags&dict.FoldFix != 0 && t.handle.Kind()&dict.Fixed != 0 {
-		if f, ok := t.handle.(dict.Folder); ok {
-			c.fold = f.AppendFold(c.fold[:0], r.key)
-		} else {
-			c.fold = dict.AppendFold(c.fold[:0], r.key)
-		}
-		return c.fold, true
+	return c.foldedKey(t), true
+}
+
+// foldedKey returns the key of the request, folded to lower case if the client asks for that.
+func (c *conn) foldedKey(t *table) []byte {
+	r := &c.req
+	if r.flags&dict.FoldFix == 0 || t.handle.Kind()&dict.Fixed == 0 {
+		return r.key
 	}
-	return r.key, true
+	if f, ok := t.handle.(dict.Folder); ok {
+		c.fold = f.AppendFold(c.fold[:0], r.key)
+	} else {
+		c.fold = dict.AppendFold(c.fold[:0], r.key)
+	}
+	return c.fold
 }
 
 // writeContext returns a context with the deadline for a write to the table.
@@ -185,7 +190,7 @@ func (c *conn) lookup(t *table) (value []byte, s status) {
 		return nil, c.errorStatus(t, err)
 	case !found:
 		return nil, statusNoKey
-	case c.req.postfix311 && c.req.flags&dict.UTF8Active != 0 && !utf8.Valid(value):
+	case c.req.wantsUTF8() && !utf8.Valid(value):
 		c.warn("value", t.name, "value that is not UTF-8, in table %s", t.name)
 		return nil, statusConfig
 	}
@@ -203,7 +208,7 @@ func (c *conn) find(t *table, key []byte) (value []byte, found bool, err error) 
 
 func (c *conn) update(t *table) status {
 	key, valid := c.lookupKey(t)
-	if !valid || c.req.postfix311 && c.req.flags&dict.UTF8Active != 0 && !utf8.Valid(c.req.value) {
+	if !valid || c.req.wantsUTF8() && !utf8.Valid(c.req.value) {
 		return statusOK // Postfix's own tables ignore such an update too
 	}
 	c.s.cursors.forget(c.cursorKey(t), key)

@@ -88,6 +88,9 @@ type Config struct {
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
 	MaxMemory    int           // maximum size of all large buffers for requests and replies, in bytes; default 64 MiB
+
+	// NoEventLoop serves each connection from its own goroutine, as on systems other than Linux.
+	NoEventLoop bool
 }
 
 // A Server answers proxymap requests. Its methods may be called from any goroutine.
@@ -99,6 +102,7 @@ type Server struct {
 	cursors  cursors
 	warnings *throttle.Throttle
 	counters counters
+	loop     sharedLoop
 }
 
 // New returns a Server.
@@ -124,6 +128,11 @@ const roomPause = 100 * time.Millisecond
 // Serve accepts connections on ln until ctx ends. Then it answers the requests that were already sent, closes all
 // connections and ln, and returns nil.
 func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error {
+	var loop *eventLoop
+	if !s.cfg.NoEventLoop && !svc.RetryAll {
+		loop = s.loop.acquire(s.cfg.Logger)
+		defer s.loop.release()
+	}
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	return throttle.Accept(ctx, ln, func(nc net.Conn) {
@@ -134,7 +143,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 			case <-ctx.Done():
 			}
 		}
-		serving.Go(func() { c.serve(ctx) })
+		serving.Go(func() { c.serve(ctx, loop) })
 	}, func(err error) {
 		s.clients.closeOne()
 		s.cfg.Logger.Warn("cannot accept a connection", "service", svc.Name, "err", err)

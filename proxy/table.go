@@ -22,11 +22,7 @@ type table struct {
 
 // table returns the table with this name. Its approval is checked only once, until the Approval or the aliases change.
 func (c *conn) table(name []byte) *table {
-	approved, aliases := c.svc.approved.Load(), c.s.aliases.Load()
-	if approved != c.approved || aliases != c.aliases || len(c.tables) >= maxCachedTables {
-		c.approved, c.aliases, c.tables = approved, aliases, map[string]*table{}
-	}
-	if t, ok := c.tables[string(name)]; ok {
+	if t := c.cachedTable(name); t != nil {
 		return t
 	}
 	t := &table{name: dict.TrimProxy(string(name))}
@@ -40,6 +36,18 @@ func (c *conn) table(name []byte) *table {
 		c.tables[t.name] = t
 	}
 	return t
+}
+
+// cachedTable returns an approved table that the connection has used before, or nil.
+func (c *conn) cachedTable(name []byte) *table {
+	approved := c.svc.approved.Load()
+	aliases := c.s.aliases.Load()
+	if approved != c.approved || aliases != c.aliases || len(c.tables) >= maxCachedTables {
+		c.approved = approved
+		c.aliases = aliases
+		c.tables = map[string]*table{}
+	}
+	return c.tables[string(name)]
 }
 
 // fillTable sets the fields of t that follow from its name.

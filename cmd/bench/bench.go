@@ -14,9 +14,10 @@ import (
 )
 
 type options struct {
-	rounds int
-	time   time.Duration // of each measurement of lookups or updates
-	bin    string
+	rounds   int
+	time     time.Duration // of each measurement of lookups or updates
+	messages int           // of each measurement of mail
+	bin      string
 }
 
 // A bench holds the files and processes of one scenario.
@@ -63,9 +64,14 @@ func (b *bench) row(cells ...any) {
 	fmt.Fprintln(b.out, strings.TrimRight(line, " "))
 }
 
+// commandTimeout ends a program that waits for a server which has failed.
+const commandTimeout = 10 * time.Minute
+
 // command runs a program to its end.
 func (b *bench) command(program string, args ...string) error {
-	cmd := exec.CommandContext(b.ctx, program, args...)
+	ctx, cancel := context.WithTimeout(b.ctx, commandTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.WaitDelay = time.Second // a daemon that the program leaves behind may hold its output open
 	if out, err := cmd.CombinedOutput(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%s %v: %w: %s", filepath.Base(program), args, err, out)

@@ -11,18 +11,19 @@ import (
 // TestRun_Scenarios ensures that scenarios measure something, also without a program to compare with.
 func TestRun_Scenarios(t *testing.T) {
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-trimpath", "-o", bin, "postraft/cmd/postraft")
+	build := exec.Command("go", "build", "-trimpath", "-o", bin, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that most is compiled already
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, test := range []struct{ path, only, lastRow string }{
 		{os.Getenv("PATH"), "lookups", `(?m)^  64 +[1-9]\d*/s, p99 `},
+		{os.Getenv("PATH"), "mail", `(?m)^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
 		t.Setenv("PATH", test.path)
 		var out strings.Builder
-		err := run(t.Context(), []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms"}, &out)
+		err := run(t.Context(), []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50"}, &out)
 		t.Log(out.String())
 		if err != nil {
 			t.Fatal(err)

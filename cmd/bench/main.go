@@ -23,6 +23,7 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
+	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
@@ -48,6 +49,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	only := flags.StringSlice("only", nil, "`names` of the scenarios to run (default all)")
 	flags.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured")
 	flags.DurationVar(&o.time, "time", 1500*time.Millisecond, "how long lookups and updates are counted in each round")
+	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
 	flags.Usage = func() {
 		fmt.Fprintf(out, "Usage: postraft-bench [flags]\n\nScenarios:\n")
@@ -61,8 +63,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	} else if err != nil {
 		return err
 	}
-	if o.rounds < 1 || o.time <= 0 {
-		return errors.New("--rounds and --time must be above 0")
+	if o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
+		return fmt.Errorf("--rounds, --time and --messages must be above 0, and --messages below %d", entries)
 	}
 	for _, name := range append(*only, flags.Args()...) {
 		if !slices.ContainsFunc(scenarios, func(s scenario) bool { return s.name == name }) || flags.NArg() > 0 {

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// The load of the scenario mail.
+const (
+	mailSessions  = 8
+	accessEntries = 5000
+	mailRecipient = "user@example.com" // smtp-source -N puts a number before it
+)
+
+// mailTables are the tables of a relay, by name. Each is both an lmdb database and a raft table.
+func mailTables() map[string]string {
+	var aliases, recipients, access strings.Builder
+	for i := range entries {
+		fmt.Fprintf(&aliases, "%d%s mailbox%d@example.net\n", i, mailRecipient, i)
+		fmt.Fprintf(&recipients, "mailbox%d@example.net OK\n", i)
+	}
+	for i := range accessEntries {
+		fmt.Fprintf(&access, "spammer%d.example REJECT\n", i)
+	}
+	return map[string]string{
+		"aliases":    aliases.String(),
+		"recipients": recipients.String(),
+		"transport":  "example.net discard:backend\n",
+		"access":     access.String(),
+	}
+}
+
+// A contender is a Postfix instance that reads the tables in one way, with its results.
+type contender struct {
+	name     string
+	relay    *relay
+	tableCPU func() time.Duration // of the processes that serve the tables; nil if there are none
+
+	rates []float64       // messages a second, in each round
+	cpu   []time.Duration // for each message, in each round
+}
+
+// mail sends real messages through smtpd(8) and cleanup(8). Unlike a tight loop of lookups, that includes the cost of waking the
+// table service up for each lookup.
+func mail(b *bench) error {
+	if os.Geteuid() != 0 {
+		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, postfix and postfix-lmdb")
+		return nil
+	}
+	contenders, err := b.startContenders()
+	if err != nil {
+		return err
+	}
+	for round := range b.rounds + 1 {
+		for _, c := range contenders {
+			if err := c.measure(b, round == 0); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+	}
+
+	ours := contenders[0]
+	b.row("tables", "messages", "ratio of postraft", "service's CPU a message", "ratio of postraft")
+	for _, c := range contenders {
+		cells := []any{c.name, fmt.Sprintf("%.0f/s", median(c.rates)), "", "", ""}
+		if c != ours {
+			cells[2] = ratio(ours.rates, c.rates)
+		}
+		if c.tableCPU != nil {
+			cells[3] = round3(median(c.cpu))
+		}
+		if c.tableCPU != nil && c != ours {
+			cells[4] = ratio(ours.cpu, c.cpu)
+		}
+		b.row(cells...)
+	}
+	return nil
+}
+
+// startContenders starts three instances with the same tables. The first one uses postraft.
+func (b *bench) startContenders() ([]*contender, error) {
+	agents, err := b.startAgents(1)
+	if err != nil {
+		return nil, err
+	}
+	agent := agents[0]
+	if err := os.WriteFile(b.path("main.cf"), []byte("compatibility_level = 3.6\n"), 0o644); err != nil {
+		return nil, err
+	}
+	for name, text := range mailTables() {
+		source := b.path(name)
+		if err := os.WriteFile(source, []byte(text), 0o644); err != nil {
+			return nil, err
+		}
+		if err := agent.postraft("table", "import", name, source); err != nil {
+			return nil, err
+		}
+		if err := b.command("postmap", "-c", b.dir, "lmdb:"+source); err != nil {
+			return nil, err
+		}
+	}
+
+	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.runDir
+	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // A process that exits would take its CPU time with it.
+	databases := "lmdb:" + b.dir + string(filepath.Separator)
+	ours, oursErr := b.startRelay("raft", "proxy:raft:", frontEnd)
+	proxied, proxiedErr := b.startRelay("proxy", "proxy:"+databases, stock)
+	local, localErr := b.startRelay("local", databases, stock)
+	if err := errors.Join(oursErr, proxiedErr, localErr); err != nil {
+		return nil, err
+	}
+	return []*contender{
+		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Process.Pid) }},
+		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
+		{name: "lmdb:", relay: local},
+	}, nil
+}
+
+// measure sends one round of messages. The warm-up round starts Postfix's daemons, and is not recorded.
+func (c *contender) measure(b *bench, warmUp bool) error {
+	messages := b.messages
+	if warmUp {
+		messages = 4 * mailSessions
+	}
+	var cpuBefore time.Duration
+	if c.tableCPU != nil {
+		cpuBefore = c.tableCPU()
+	}
+	began := time.Now()
+	err := b.command("smtp-source", "-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
+		"-f", "sender@example.org", "-t", mailRecipient, c.relay.address)
+	took := time.Since(began)
+	if err != nil {
+		return err
+	}
+	if err := c.relay.awaitDeliveries(b, messages); err != nil || warmUp {
+		return err
+	}
+	c.rates = append(c.rates, float64(messages)/took.Seconds())
+	if c.tableCPU != nil {
+		c.cpu = append(c.cpu, (c.tableCPU()-cpuBefore)/time.Duration(messages))
+	}
+	return nil
+}

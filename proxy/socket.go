@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"io"
+	"sync"
+	"time"
+)
+
+// When the server stops, a connection still accepts requests for stopReadTimeout, because one may have been sent already. The
+// client must read the last reply within stopWriteTimeout.
+const (
+	stopReadTimeout  = 50 * time.Millisecond
+	stopWriteTimeout = time.Second
+)
+
+// A stream is the part of net.Conn that a connection uses. An *os.File implements it too.
+type stream interface {
+	io.ReadWriteCloser
+	SetReadDeadline(time.Time) error
+	SetWriteDeadline(time.Time) error
+}
+
+// A socket is the stream of a connection, which the connection's goroutine gives up while the event loop serves it. Other
+// goroutines may call only close and drain.
+type socket struct {
+	// recall tells the connection's goroutine to take its socket back from the event loop. Its capacity is 1.
+	recall chan struct{}
+
+	mu        sync.Mutex // guards the fields below, except that the connection's goroutine reads stream without it
+	stream    stream     // nil while the event loop has the socket
+	closed    bool
+	drainedAt time.Time // when drain was called; zero before
+}
+
+func newSocket(s stream) *socket {
+	return &socket{recall: make(chan struct{}, 1), stream: s}
+}
+
+// close ends the connection.
+func (s *socket) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	s.applyLocked()
+}
+
+// drain makes the connection end once the requests that were already sent are answered.
+func (s *socket) drain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.drainedAt = time.Now()
+	s.applyLocked()
+}
+
+// isEnding reports whether close or drain was called.
+func (s *socket) isEnding() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closed || !s.drainedAt.IsZero()
+}
+
+// setStream replaces the stream. An earlier close or drain applies to the new one too.
+func (s *socket) setStream(next stream) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stream = next
+	s.applyLocked()
+}
+
+func (s *socket) applyLocked() {
+	switch {
+	case !s.closed && s.drainedAt.IsZero():
+	case s.stream == nil:
+		s.wakeOwner()
+	case s.closed:
+		s.stream.Close()
+	default:
+		s.stream.SetReadDeadline(s.drainedAt.Add(stopReadTimeout))
+		s.stream.SetWriteDeadline(s.drainedAt.Add(stopWriteTimeout))
+	}
+}
+
+// wakeOwner sends on recall without blocking.
+func (s *socket) wakeOwner() {
+	select {
+	case s.recall <- struct{}{}:
+	default:
+	}
+}
