@@ -81,7 +81,8 @@ const minLogSize = 32 << 20
 func (r *raftNode) limitLog() {
 	for usual := r.ReloadableConfig(); r.ctx.Err() == nil; sleep(r.ctx, 5*time.Second) {
 		snapshots, err := r.disk.Snapshots.List()
-		if err != nil || r.disk.Log.Size() < max(minLogSize, r.fsm.State().Size()/2) {
+		// The entries of an unfinished import do not count. Each snapshot would write all of it again, which takes quadratic time.
+		if err != nil || r.disk.Log.Size()-r.fsm.StagedSize() < max(minLogSize, r.fsm.State().Size()/2) {
 			continue
 		}
 		once := usual

@@ -2,11 +2,11 @@ package dict
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"iter"
+	"runtime"
 	"slices"
 )
 
@@ -29,7 +29,7 @@ type Source struct {
 // An entryRef points to an entry. The upper bits of at are the index of the block, and the lower blockBits bits the
 // position in it.
 type entryRef struct {
-	keyPart uint64 // see sort
+	keyPart uint64 // see sort.go
 	at      uint64
 }
 
@@ -118,38 +118,12 @@ func (s *Source) index(n int) {
 	}
 }
 
-// sort sorts refs by key, and equal keys in the order of the text. It first compares the eight bytes after the common
-// beginning of all keys, so that it rarely has to read a key.
-func (s *Source) sort() {
-	if len(s.refs) == 0 {
-		return
-	}
-	common := s.key(s.refs[0])
-	for _, r := range s.refs {
-		for !bytes.HasPrefix(s.key(r), common) {
-			common = common[:len(common)-1]
-		}
-	}
-	for i, r := range s.refs {
-		var keyPart [8]byte // a short key is filled up with zero bytes, which no key contains
-		copy(keyPart[:], s.key(r)[len(common):])
-		s.refs[i].keyPart = binary.BigEndian.Uint64(keyPart[:])
-	}
-	slices.SortFunc(s.refs, func(a, b entryRef) int {
-		if a.keyPart != b.keyPart {
-			return cmp.Compare(a.keyPart, b.keyPart)
-		}
-		return cmp.Or(bytes.Compare(s.key(a), s.key(b)), cmp.Compare(a.at, b.at))
-	})
-}
-
 // dedupe keeps the first entry of each key and reports the others. It reports an identical entry only if lenient, as
 // postmap does.
 func (s *Source) dedupe(found *Diagnostics) {
 	kept := s.refs[:0]
 	var last sourceEntry
-	for _, r := range s.refs {
-		e, _ := s.entry(r.at)
+	for r, e := range s.sorted() {
 		switch {
 		case len(kept) == 0 || !bytes.Equal(last.key, e.key):
 			kept, last = append(kept, r), e
@@ -175,10 +149,43 @@ func (s *Source) IsBlank() bool { return len(s.refs) == 0 && !s.commented }
 // All returns the entries, sorted by key. The caller must not modify them.
 func (s *Source) All() iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		for _, r := range s.refs {
-			if e, _ := s.entry(r.at); !yield(e.key, e.value) {
+		for _, e := range s.sorted() {
+			if !yield(e.key, e.value) {
 				return
 			}
 		}
 	}
+}
+
+// prefetchBatch is how many entries sorted brings into the CPU's cache at a time.
+const prefetchBatch = 64
+
+// sorted yields the refs in order, each with its entry.
+//
+// The entries of a large Source are scattered over its blocks, so each one misses the CPU's caches. Touching a batch of them first
+// lets those misses overlap. With ten million entries that is several times faster than waiting for each.
+func (s *Source) sorted() iter.Seq2[entryRef, sourceEntry] {
+	return func(yield func(entryRef, sourceEntry) bool) {
+		for batch := range slices.Chunk(s.refs, prefetchBatch) {
+			s.prefetch(batch)
+			for _, r := range batch {
+				e, _ := s.entry(r.at)
+				if !yield(r, e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// prefetch reads the first two cache lines of each entry.
+func (s *Source) prefetch(refs []entryRef) {
+	const cacheLine = 64
+	var sum byte
+	for _, r := range refs {
+		block := s.blocks[r.at>>blockBits]
+		pos := int(r.at & (1<<blockBits - 1))
+		sum += block[pos] + block[min(pos+cacheLine, len(block)-1)]
+	}
+	runtime.KeepAlive(sum) // Otherwise the compiler would remove the reads.
 }

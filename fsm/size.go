@@ -34,7 +34,7 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 	growth := int64(0)
 	switch c := body.(type) {
 	case *StageChunk: // while a table is replaced, both versions are in memory: the new one may use as much as all tables
-		return f.stagedSize()+int64(c.size()) <= max(limit, s.size)
+		return f.StagedSize()+int64(c.size()) <= max(limit, s.size)
 	case *StageCommit:
 		growth = f.commitGrowth(s, c)
 	case *Write:
@@ -49,8 +49,8 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 	return growth <= 0 || s.size+waiting+growth <= limit
 }
 
-// stagedSize estimates how many bytes of memory the stages take.
-func (f *FSM) stagedSize() (size int64) {
+// StagedSize estimates how many bytes of memory the imports take that are not committed yet.
+func (f *FSM) StagedSize() (size int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.stages {

@@ -190,10 +190,12 @@ func (t *Table) Drain() iter.Seq[[]byte] {
 
 // An Assembler makes a table from blocks, which must come in ascending order of keys.
 type Assembler struct {
-	leaves  []leaf
-	totals          // of the blocks so far
-	entries []entry // of the block that is being appended
-	encoded []byte  // buffer of update
+	shared  [][]leaf // runs of leaves that clones may hold too; they never change
+	leaves  []leaf   // those after shared
+	last    leaf     // nil if there is none
+	totals           // of the blocks so far
+	entries []entry  // of the block that is being appended
+	encoded []byte   // buffer of update
 }
 
 // Append checks a block and copies it. After an error the Assembler is unchanged.
@@ -221,29 +223,33 @@ func (a *Assembler) AppendChecked(encoded []byte, check func(key, value []byte) 
 
 // appendLeaf adds a leaf with copies of the entries.
 func (a *Assembler) appendLeaf(entries []entry) error {
-	if n := len(a.leaves); n > 0 {
-		last := a.leaves[n-1]
-		if bytes.Compare(last.appendKey(nil, last.count()-1), entries[0].key) >= 0 {
-			return errKeyOrder
-		}
+	if a.last != nil && bytes.Compare(a.last.appendKey(nil, a.last.count()-1), entries[0].key) >= 0 {
+		return errKeyOrder
 	}
-	a.leaves = append(a.leaves, makeLeaf(entries))
+	a.last = makeLeaf(entries)
+	a.leaves = append(a.leaves, a.last)
 	for _, e := range entries {
 		a.encoded = a.update(a.encoded, 1, e.key, e.value)
 	}
 	return nil
 }
 
-// Clone returns a copy. Both can append other blocks.
+// Clone returns a copy. Both can append other blocks. The copy shares the list of the leaves so far, because an import clones
+// its Assembler for each chunk, and copying that list would take quadratic time.
 func (a *Assembler) Clone() *Assembler {
-	return &Assembler{leaves: slices.Clip(a.leaves), totals: a.totals}
+	return &Assembler{shared: a.runs(), last: a.last, totals: a.totals}
+}
+
+// runs returns all leaves so far, in runs that later calls of Append do not change.
+func (a *Assembler) runs() [][]leaf {
+	return append(slices.Clip(a.shared), a.leaves)
 }
 
 // Blocks returns the blocks so far. A block is valid until the next one is yielded.
 func (a *Assembler) Blocks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var w blockWriter
-		for _, l := range a.leaves {
+		for _, l := range slices.Concat(a.runs()...) {
 			if !yield(l.encode(&w)) {
 				return
 			}
@@ -253,13 +259,14 @@ func (a *Assembler) Blocks() iter.Seq[[]byte] {
 
 // Table returns a table of all blocks so far. Its running time grows with the number of blocks, not of entries.
 func (a *Assembler) Table() *Table {
-	if len(a.leaves) == 0 {
+	leaves := slices.Concat(a.runs()...)
+	if len(leaves) == 0 {
 		return &Table{}
 	}
 	var level []*node
 	var key []byte
-	for from := 0; from < len(a.leaves); from += fanout {
-		n := &node{leaves: append([]leaf(nil), a.leaves[from:min(from+fanout, len(a.leaves))]...)}
+	for from := 0; from < len(leaves); from += fanout {
+		n := &node{leaves: append([]leaf(nil), leaves[from:min(from+fanout, len(leaves))]...)}
 		for _, l := range n.leaves {
 			key = l.appendKey(key[:0], 0)
 			n.separators.push(key)
