@@ -86,7 +86,7 @@ func (n *Node) start() (err error) {
 	}
 	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
 	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
-	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.raiseWatermark})
+	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.raiseWatermark, Logger: n.logger})
 	if err := n.disk.replay(n.fsm); err != nil {
 		return err
 	}

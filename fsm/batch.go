@@ -31,6 +31,7 @@ type batch struct {
 	time         time.Time // when the leader appended the entry, by its clock; only for the history
 	origin       Origin    // of the command being applied
 	together     uint32    // see Record.Together
+	unrecorded   bool      // the history gets no records of single entries, see changeEntries
 	removalsLeft int       // how many entries removeDue may still remove for this command
 }
 
@@ -102,21 +103,33 @@ func (b *batch) store(name string, t *Table) {
 	}
 }
 
-// replace is store for a table whose entries change as a whole. The history keeps the former version, which is nil for
-// a new table, without its compiled rules: they take many times the memory of the entries.
+// replace is store for a table whose entries change as a whole. former is nil for a new table.
 func (b *batch) replace(name string, former, t *Table) {
-	r := Record{Index: b.index, Time: b.time, Origin: b.origin, Whole: true, Dropped: t == nil, Together: b.together}
-	version := uint64(0)
-	if former != nil {
-		r.Before = newTable(former.Table, former.Type, former.Version, former.Settings)
-		version = former.Version
-	}
-	b.f.history.add(name, version, r)
+	b.recordWhole(name, former, t == nil)
 	if t != nil {
 		t.continueOrder(former)
 	}
 	b.store(name, t)
 	b.removeDue(name)
+}
+
+// recordWhole adds a change of a whole table to the history. The history keeps the previous version, which is nil for a new
+// table, without its compiled rules: they take many times the memory of the entries.
+func (b *batch) recordWhole(name string, previous *Table, dropped bool) {
+	r := Record{
+		Index:    b.index,
+		Time:     b.time,
+		Origin:   b.origin,
+		Together: b.together,
+		Whole:    true,
+		Dropped:  dropped,
+	}
+	version := uint64(0)
+	if previous != nil {
+		r.Before = newTable(previous.Table, previous.Type, previous.Version, previous.Settings)
+		version = previous.Version
+	}
+	b.f.history.add(name, version, r)
 }
 
 // An editor makes the next version of a table by changing single entries.
@@ -154,6 +167,11 @@ func (e *editor) delete(key, value []byte, source Way) {
 
 // record adds a change to the history, with copies of key and values.
 func (e *editor) record(c Change, source Way) {
+	previous := e.next.Version
+	e.next.Version = e.b.index
+	if e.b.unrecorded {
+		return
+	}
 	memory := make([]byte, 0, len(c.Key)+len(c.Old)+len(c.New))
 	for _, part := range []*[]byte{&c.Key, &c.Old, &c.New} {
 		if *part != nil {
@@ -162,7 +180,11 @@ func (e *editor) record(c Change, source Way) {
 			*part = memory[from:len(memory):len(memory)]
 		}
 	}
-	e.b.f.history.add(e.name, e.next.Version, Record{Index: e.b.index, Time: e.b.time, Together: e.b.together,
-		Origin: Origin{e.b.origin.Node, source, e.b.origin.Token}, Change: c})
-	e.next.Version = e.b.index
+	e.b.f.history.add(e.name, previous, Record{
+		Index:    e.b.index,
+		Time:     e.b.time,
+		Origin:   Origin{Node: e.b.origin.Node, Way: source, Token: e.b.origin.Token},
+		Change:   c,
+		Together: e.b.together,
+	})
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"maps"
 
 	"postraft/dict"
@@ -104,7 +105,8 @@ func (c *StageCommit) applyDifference(b *batch, staged []stagedTable) {
 	b.changeEntries(staged[0].name, added, removed, added.Len()+removed.Len() > maxDifference)
 }
 
-// changeEntries writes and deletes entries of a hash table. With whole, the history has one record for all of them.
+// changeEntries writes and deletes entries of a hash table. With whole, it replaces the table by the result. The history then
+// has one record for all changes, as it has when single records would be too large.
 func (b *batch) changeEntries(name string, added, removed *packed.Table, whole bool) {
 	if whole {
 		t := b.table(name)
@@ -115,10 +117,35 @@ func (b *batch) changeEntries(name string, added, removed *packed.Table, whole b
 		b.replace(name, t, newTable(e.Table(), t.Type, b.index, t.Settings))
 		return
 	}
+	previous := b.table(name)
+	if recordsSize(previous, added, removed) > b.f.history.maxEntryRecords() {
+		// The entries still change one by one, because their order in a cache is replicated state.
+		b.recordWhole(name, previous, false)
+		b.unrecorded = true
+		defer func() { b.unrecorded = false }()
+	}
 	for key := range removed.All() { // before the updates, which could otherwise exceed max-entries and remove other entries
 		b.applyOp(&Op{Kind: OpDelete, Way: b.origin.Way, Table: name, Key: key})
 	}
 	for key, value := range added.All() {
 		b.applyOp(&Op{Kind: OpUpdate, Way: b.origin.Way, Table: name, Key: key, Value: value})
 	}
+}
+
+// recordsSize estimates how many bytes the history needs for the single changes that added and removed make to t.
+func recordsSize(t *Table, added, removed *packed.Table) int64 {
+	size := int64(0)
+	for key := range removed.After(nil) {
+		old, found := t.Get(key)
+		if found {
+			size += int64(recordOverhead + len(key) + len(old))
+		}
+	}
+	for key, value := range added.After(nil) {
+		old, found := t.Get(key)
+		if !found || !bytes.Equal(old, value) {
+			size += int64(recordOverhead + len(key) + len(old) + len(value))
+		}
+	}
+	return size
 }

@@ -8,6 +8,9 @@
 // Applying an entry needs only the entry, not a running raft node. A restarting node uses this to replay its own log
 // before it starts raft.
 //
+// The History records recent changes, for undo, restore and watch. It follows from the log too, but no command depends on it,
+// and it is not part of a Checkpoint. So releases may differ in what they record and evict.
+//
 // # Log entries
 //
 // Each log entry holds one Command. To add a command, write a type that implements Body, in a file of its own, and add it

@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
@@ -15,9 +16,11 @@ type Options struct {
 	OnApplied func(index uint64) // the State of this index is now visible to readers
 	OnFatal   func(error)        // this node cannot apply any more entries
 
-	// MaxTableBytes limits the history: it shrinks when it and the tables together take more memory. Counted as by
-	// State.Size; 0 means no limit.
+	// MaxTableBytes limits the history: it shrinks when it and the tables together take more memory. The newest changes
+	// of the tables are not counted, and may take as much again. Counted as by State.Size; 0 means no limit.
 	MaxTableBytes int64
+
+	Logger *slog.Logger // gets a warning for each HistoryLoss; nil means no log
 }
 
 // An FSM holds the current State and applies log entries to it. Only one goroutine at a time may restore or take
@@ -47,8 +50,15 @@ var (
 func New(opts Options) *FSM {
 	f := &FSM{opts: opts, sessions: map[ID]session{}, stages: map[ID]*stage{}, changed: make(chan struct{})}
 	f.state.Store(&State{tables: map[string]*Table{}})
-	f.history.maxChanges, f.history.maxOlder, f.history.maxAll = 32<<20, 64<<20, opts.MaxTableBytes
-	f.history.tables = map[string]*tableHistory{}
+	f.history = History{
+		historyLimits: historyLimits{maxChanges: defaultMaxChanges, maxOlder: defaultMaxOlder, maxAll: opts.MaxTableBytes},
+		logger:        opts.Logger,
+		tables:        map[string]*tableHistory{},
+		protected:     map[uint64]*protectedChange{},
+	}
+	if opts.Logger == nil {
+		f.history.logger = slog.New(slog.DiscardHandler)
+	}
 	return f
 }
 
@@ -134,8 +144,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 			}
 			b.index, b.time = log.Index, log.AppendedAt
 			responses[i] = b.applyOnce(&command)
-			f.history.limitChanges(b.time) // after each entry, because batches differ between nodes
-			f.history.limitVersions(0)
+			f.history.finishEntry(b.index, b.time)
 		}
 		b.index, b.term = log.Index, log.Term
 		if b.index%checkpointEvery == 0 {
@@ -156,7 +165,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 
 // publish makes s the current State. The caller holds f.mu.
 func (f *FSM) publish(s *State) {
-	f.history.limitVersions(s.size)
+	f.history.fitBeside(s.size)
 	f.state.Store(s)
 	close(f.changed)
 	f.changed = make(chan struct{})

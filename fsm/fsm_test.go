@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +26,7 @@ type machine struct {
 	index uint64
 	term  uint64
 	seq   uint64
+	time  time.Time // of the next log entry
 	logs  []*raft.Log
 }
 
@@ -42,7 +44,7 @@ func (m *machine) do(c Command) Result {
 func (m *machine) apply(c Command) Result {
 	m.t.Helper()
 	m.index++
-	log := &raft.Log{Index: m.index, Term: m.term, Type: raft.LogCommand, Data: EncodeCommand(&c)}
+	log := &raft.Log{Index: m.index, Term: m.term, Type: raft.LogCommand, AppendedAt: m.time, Data: EncodeCommand(&c)}
 	m.logs = append(m.logs, log)
 	result, ok := m.f.Apply(log).(Result)
 	if !ok {

@@ -59,23 +59,25 @@ func TestHistory_Versions(t *testing.T) {
 		large = append(large, m.replace("large", 20))
 	}
 	m.replace("large", 1)
-	if s := m.f.history.sum; s.older > 65*size || s.older < 32*size {
-		t.Errorf("versions of %d and %d bytes", s.older, s.newest)
+	if older := m.f.history.usage[classOlderVersion]; older > 65*size || older < 32*size {
+		t.Errorf("older versions of %d bytes", older)
 	}
 	for i, version := range large {
 		if known := m.knows("large", version); known != (i >= 4) {
 			t.Errorf("version %d of the large table: %v", i, known)
 		}
 	}
+	m.put("large", "k", "v") // The last import is no longer the table's newest change, which would stay in any case.
 	m.replace("other", 60)
 	if m.knows("large", large[6]) || !m.knows("large", large[7]) {
 		t.Error("there is room for one version of the large table")
 	}
 	m.replace("other", 90)
-	if s := m.f.history.sum; m.f.State().Size()+s.changes+s.older+s.newest > 100*size {
-		t.Errorf("the tables take %d bytes and their history %+v", m.f.State().Size(), s)
-	}
 	other := m.index
+	m.put("other", "k", "v")
+	if u := m.f.history.usage; m.f.State().Size()+u.total() > 100*size {
+		t.Errorf("the tables take %d bytes and their history %+v", m.f.State().Size(), u)
+	}
 	m.replace("other", 1)
 	if !m.knows("other", other) {
 		t.Error("there is room for the version before")
@@ -110,8 +112,8 @@ func TestHistory_Changes(t *testing.T) {
 		}
 		m.do(Command{Body: &w})
 	}
-	if s := m.f.history.sum; s.changes > 1<<20 || s.changes < 1<<18 {
-		t.Errorf("changes of %d bytes", s.changes)
+	if changes := m.f.history.usage[classChange]; changes > 1<<20 || changes < 1<<18 {
+		t.Errorf("changes of %d bytes", changes)
 	}
 	for _, index := range []uint64{made, made + 1, made + 2} {
 		if !m.knows("quiet", index) {
@@ -126,7 +128,7 @@ func TestHistory_Changes(t *testing.T) {
 	if len(versions) != 1 || versions[0].Before.Version != right || from <= wrong {
 		t.Errorf("%d versions, and all from %d on", len(versions), from)
 	}
-	if !m.knows("busy", from) || m.knows("busy", from-1) || m.knows("busy", wrong) {
+	if !m.knows("busy", from) || m.knows("busy", from-1) || m.knows("busy", wrong+1) {
 		t.Errorf("the busy table is not known from %d on", from)
 	}
 	if _, from := m.f.History().Versions(m.f.State(), "quiet"); from != made {
@@ -138,6 +140,7 @@ func TestHistory_Changes(t *testing.T) {
 func TestHistory_InventedNames(t *testing.T) {
 	m := newMachine(t)
 	m.f = New(Options{MaxTableBytes: 1 << 20})
+	m.f.history.maxChanges = 1 << 20
 	for i := range 3000 {
 		name := fmt.Sprint("t", i)
 		m.create(name)

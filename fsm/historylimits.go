@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -9,101 +11,204 @@ import (
 )
 
 const (
-	recent = 30 * dict.Day // changes of this age are removed only when no older ones are left
+	defaultMaxChanges = 32 << 20
+	defaultMaxOlder   = 64 << 20
 
-	// cacheShare is the fraction of History.maxChanges that caches may take in any case, so that they can be watched.
+	// maxHistory limits the history whatever memory the node has. All of it then fits into the first frame of a snapshot, whose
+	// length has 32 bits, so no snapshot has to leave anything out.
+	maxHistory = 2 << 30
+
+	// recent is the age up to which a change outlives the older changes of its writer.
+	recent = 30 * dict.Day
+
+	// cacheShare is the fraction of maxChanges that caches may take in any case, so that they can be watched.
 	cacheShare = 8
+
+	// evictionShare is the fraction of maxChanges that an eviction of changes frees at least. An eviction reads the whole
+	// history, so it must be rare.
+	evictionShare = 8
+
+	// protectedSlack is the fraction of their limit that an eviction of protected changes may free beyond what is needed. With
+	// thousands of small tables, each log entry would otherwise cause an eviction.
+	protectedSlack = 32
 )
 
-// limitChanges removes changes of entries until they are within their limit. now is the time of the newest log entry. The result
-// depends only on the log, so it is equal on all nodes.
-func (h *History) limitChanges(now time.Time) {
+// historyLimits bound the memory of a History, in bytes. Only maxAll can differ between nodes.
+type historyLimits struct {
+	maxChanges int64 // for classChange and classCache
+	maxOlder   int64 // for classOlderVersion
+	maxAll     int64 // for classProtected, and again for the other classes together with the tables; 0 means no limit
+	keepAll    bool  // no limit applies
+}
+
+// maxEntryRecords returns how many bytes the records of one import may take in one table. A larger import is recorded as a
+// previous version of the table instead. That takes no more than the table did, and evicts no changes of entries.
+func (l historyLimits) maxEntryRecords() int64 {
+	if l.keepAll {
+		return math.MaxInt64
+	}
+	return l.maxChanges / 2
+}
+
+// maxProtected returns the limit for the newest changes of all tables. Any one import or drop fits: it is recorded either as
+// entries within maxEntryRecords, or as versions of tables that were within maxAll.
+func (l historyLimits) maxProtected() int64 {
+	if l.maxAll == 0 {
+		return maxHistory
+	}
+	return min(max(l.maxAll, l.maxEntryRecords()), maxHistory)
+}
+
+// finishEntry counts the records of a log entry and evicts what exceeds the limits. now is the time in the entry. It runs after
+// each entry, not each batch, so that the result depends only on the log and is equal on all nodes.
+func (h *History) finishEntry(index uint64, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for h.sum.changes-h.sum.cached > h.maxChanges {
-		limit := now.Add(-recent).Truncate(dict.Day) // in whole days, because each removal copies the table's records
-		name, size := h.largest(func(t *tableHistory) int64 { return t.sizeBefore(limit) })
-		if size == 0 {
-			name, size = h.largest(func(t *tableHistory) int64 { return t.changes - t.cached })
-		}
-		h.dropUpTo(name, h.tables[name].indexAfter(size/2, (*Record).byPerson), (*Record).isVersion)
+	h.countEntryLocked(index)
+	if h.keepAll {
+		return
 	}
-	for h.sum.changes > h.maxChanges && h.sum.cached > h.maxChanges/cacheShare {
-		name, size := h.largest(func(t *tableHistory) int64 { return t.cached })
-		h.dropUpTo(name, h.tables[name].indexAfter(size/2, (*Record).ByCache),
-			func(r *Record) bool { return r.isVersion() || !r.Whole && r.byPerson() })
-	}
+	h.limitProtectedLocked(index, now)
+	h.limitChangesLocked(now)
+	h.limitCachesLocked()
+	h.limitOlderVersionsLocked()
+	h.fitBesideLocked(0)
 }
 
-// sizeBefore returns how many bytes the changes take that people made before a time.
-func (t *tableHistory) sizeBefore(limit time.Time) (size int64) {
-	for i := 0; i < len(t.records) && t.records[i].Time.Before(limit); i++ {
-		if r := &t.records[i]; r.byPerson() {
-			size += r.size()
-		}
-	}
-	return size
-}
-
-// indexAfter returns the index up to which the records that count take size bytes.
-func (t *tableHistory) indexAfter(size int64, counts func(*Record) bool) (index uint64) {
-	for i := 0; size > 0; i++ {
-		if r := &t.records[i]; counts(r) {
-			index, size = r.Index, size-r.size()
-		}
-	}
-	return index
-}
-
-// limitVersions removes former versions until they are within their limits. tables is the size of the tables in bytes.
-func (h *History) limitVersions(tables int64) {
+// fitBeside evicts unprotected versions until the unprotected records fit into maxAll beside tables of this many bytes.
+func (h *History) fitBeside(tables int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for {
-		excess := h.sum.older - h.maxOlder
-		if h.maxAll > 0 {
-			excess = max(excess, tables+h.sum.changes+h.sum.older+h.sum.newest-h.maxAll)
-		}
-		size := func(t *tableHistory) int64 { return t.older }
-		switch {
-		case excess <= 0 || h.sum.older+h.sum.newest == 0:
-			return
-		case excess > h.sum.older: // to remove all of these would not be enough
-			size = func(t *tableHistory) int64 { return t.newest }
-		}
-		name, _ := h.largest(size)
-		records := h.tables[name].records
-		oldest := slices.IndexFunc(records, func(r Record) bool { return r.isVersion() })
-		h.dropUpTo(name, records[oldest].Index, func(r *Record) bool { return r.Way == WayCommand && !r.Whole })
+	if !h.keepAll {
+		h.fitBesideLocked(tables)
 	}
 }
 
-// largest returns the table with the largest size, and of several the one with the oldest change. The caller holds h.mu.
-func (h *History) largest(size func(*tableHistory) int64) (name string, most int64) {
-	for n, t := range h.tables {
-		if s := size(t); s > most ||
-			s == most && s > 0 && cmp.Or(cmp.Compare(t.records[0].Index, h.tables[name].records[0].Index), cmp.Compare(n, name)) < 0 {
-			name, most = n, s
-		}
+func (h *History) fitBesideLocked(tables int64) {
+	total := h.usage.total()
+	excess := total - maxHistory
+	if h.maxAll > 0 {
+		excess = max(excess, tables+total-h.usage[classProtected]-h.maxAll)
 	}
-	return name, most
+	if excess <= 0 || h.usage[classOlderVersion]+h.usage[classLastVersion] == 0 {
+		return
+	}
+	classes := []class{classOlderVersion}
+	if excess > h.usage[classOlderVersion] {
+		classes = append(classes, classLastVersion)
+	}
+	h.evictLocked(eviction{classes: classes, need: excess, byWriter: true})
 }
 
-// dropUpTo removes the changes of a table up to an index, except those to keep. The caller holds h.mu.
-func (h *History) dropUpTo(table string, upTo uint64, keep func(*Record) bool) {
-	t := h.tables[table]
-	// As many changes as before will probably follow, so the capacity stays the same.
-	next := &tableHistory{completeSince: max(t.completeSince, upTo), records: make([]Record, 0, len(t.records))}
+func (h *History) limitOlderVersionsLocked() {
+	excess := h.usage[classOlderVersion] - h.maxOlder
+	if excess > 0 {
+		h.evictLocked(eviction{classes: []class{classOlderVersion}, need: excess, byWriter: true})
+	}
+}
+
+func (h *History) limitChangesLocked(now time.Time) {
+	excess := h.usage[classChange] - h.maxChanges
+	if excess <= 0 {
+		return
+	}
+	h.evictLocked(eviction{
+		classes:   []class{classChange},
+		need:      excess + h.maxChanges/evictionShare,
+		byWriter:  true,
+		oldBefore: now.Add(-recent),
+		thin:      true,
+	})
+}
+
+// limitCachesLocked leaves caches what the other changes do not use, so that they never evict those.
+func (h *History) limitCachesLocked() {
+	allowed := max(h.maxChanges-h.usage[classChange], h.maxChanges/cacheShare)
+	used := h.usage[classCache]
+	if used > allowed {
+		h.evictLocked(eviction{classes: []class{classCache}, need: max(used-allowed, used/2)})
+	}
+}
+
+// A protectedSize is the size of the protected change at an index, in bytes.
+type protectedSize struct {
+	index uint64
+	size  int64
+}
+
+// limitProtectedLocked is the last resort when the newest changes of all tables together are too large. It evicts the tables
+// that were dropped long ago. If that is not enough, it evicts the largest changes and reports them as lost. The change at
+// index, which was just made, stays if it fits by itself.
+func (h *History) limitProtectedLocked(index uint64, now time.Time) {
+	limit := h.maxProtected()
+	if h.usage[classProtected] <= limit {
+		return
+	}
+	h.forgetDroppedLocked(now.Add(-recent))
+	excess := h.usage[classProtected] - limit
+	evicted := victims{}
+	for _, change := range h.protectedBySizeLocked() {
+		if excess <= 0 && change.size-excess > limit/protectedSlack {
+			break
+		}
+		if change.index == index && change.size <= limit {
+			continue
+		}
+		excess -= change.size
+		for _, t := range h.protected[change.index].tables {
+			evicted.addEntry(t, change.index)
+			if t.newestChange == change.index {
+				h.addUnprotectedVersionsLocked(evicted, t)
+				h.reportLossLocked(t.name, fmt.Sprintf("change %d can no longer be undone, because the newest changes of "+
+					"all tables need more than %d MiB; see max_table_bytes", change.index, limit>>20))
+			}
+		}
+	}
+	h.removeLocked(evicted)
+	if h.usage[classProtected] > limit { // The tables' earlier changes are their newest now.
+		h.limitProtectedLocked(index, now)
+	}
+}
+
+// addUnprotectedVersionsLocked marks the unprotected versions of a table that loses its newest change. One of them would
+// otherwise become protected, and displace the newest change of another table.
+func (h *History) addUnprotectedVersionsLocked(v victims, t *tableHistory) {
+	evicted := v.of(t)
 	for i := range t.records {
-		if r := &t.records[i]; r.Index > upTo || keep(r) {
-			next.add(*r)
+		if r := &t.records[i]; r.isVersion() && h.protected[r.Index] == nil {
+			evicted[i] = true
 		}
 	}
-	h.sum.add(t.historySize, -1)
-	h.sum.add(next.historySize, 1)
-	h.tables[table] = next
-	if len(next.records) == 0 {
-		delete(h.tables, table)
-		h.completeSince = max(h.completeSince, next.completeSince)
+}
+
+// forgetDroppedLocked evicts the history of the tables that were dropped before a time.
+func (h *History) forgetDroppedLocked(before time.Time) {
+	evicted := victims{}
+	for _, t := range h.tables {
+		last := &t.records[len(t.records)-1]
+		if last.Dropped && last.Time.Before(before) {
+			evicted.addEntry(t, last.Index)
+		}
 	}
+	h.removeLocked(evicted)
+}
+
+// protectedBySizeLocked lists the protected changes, the largest first, and the oldest of equal ones.
+func (h *History) protectedBySizeLocked() []protectedSize {
+	list := make([]protectedSize, 0, len(h.protected))
+	for index, change := range h.protected {
+		size := int64(0)
+		for _, t := range change.tables {
+			for _, r := range recordsAt(t.records, index) {
+				if !r.ByCache() {
+					size += r.size()
+				}
+			}
+		}
+		list = append(list, protectedSize{index: index, size: size})
+	}
+	slices.SortFunc(list, func(a, b protectedSize) int {
+		return cmp.Or(cmp.Compare(b.size, a.size), cmp.Compare(a.index, b.index))
+	})
+	return list
 }

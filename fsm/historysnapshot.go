@@ -1,13 +1,9 @@
 package fsm
 
 import (
-	"bytes"
 	"encoding/binary"
 	"maps"
 	"slices"
-	"time"
-
-	"postraft/fsm/packed"
 )
 
 // In raft's snapshots the history follows the JSON of the head, within the first frame. Version 1.0 reads that frame only up to
@@ -17,10 +13,13 @@ import (
 //	table:  name  completeSince  number of records  record...
 //	record: flags  index  seconds  nanoseconds  way  node  token  [key]  [old]  [new]  [tableHead in JSON  block...]
 //
-// The former version of a rename has no blocks: it shares its entries with the table.
+// The previous version of a rename has no blocks: the reader rebuilds it from the table and the later records.
+//
+// Earlier releases discard the whole history if a table has no records, or if they cannot rebuild a rename. So a writer must
+// never produce either.
 const historyMagic = "\nhistory 1\n"
 
-// The flags of a record.
+// The flags of a record. Earlier releases ignore isRebuildable and isSuperseded, and write neither.
 const (
 	hasKey = 1 << iota
 	hasOld
@@ -28,140 +27,100 @@ const (
 	hasBefore
 	isWhole
 	isDropped
+	isRebuildable
+	isSuperseded
 
 	togetherShift = 8 // the bits from here on have Record.Together
 )
 
-// maxSavedHistory limits the history in a snapshot, in bytes of memory, because a reader holds the whole frame.
-const maxSavedHistory = 192 << 20
-
-// frozen returns a copy of h for a snapshot.
-func (h *History) frozen() *History {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	c := &History{maxOlder: h.maxOlder, maxAll: maxSavedHistory, tables: map[string]*tableHistory{}, completeSince: h.completeSince,
-		sum: h.sum}
-	for name, t := range h.tables {
-		c.tables[name] = new(*t)
-	}
-	c.limitVersions(0)
-	return c
+// A savedHistory is the content of a History at one index, as a snapshot has it.
+type savedHistory struct {
+	completeSince uint64
+	tables        []tableHistory // sorted by name
 }
 
-// encode passes a frozen history to emit, in small parts that are valid during the call. A nil history has no parts.
-func (h *History) encode(emit func([]byte)) {
-	if h == nil {
+// save returns the content of h. Later log entries do not change it.
+func (h *History) save() *savedHistory {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	saved := &savedHistory{completeSince: h.completeSince}
+	for _, name := range slices.Sorted(maps.Keys(h.tables)) {
+		saved.tables = append(saved.tables, *h.tables[name])
+	}
+	return saved
+}
+
+// encode passes the history to emit, in small parts that are valid during the call. A nil history has no parts.
+func (s *savedHistory) encode(emit func([]byte)) {
+	if s == nil {
 		return
 	}
-	part := binary.AppendUvarint([]byte(historyMagic), h.completeSince)
+	emit(binary.AppendUvarint([]byte(historyMagic), s.completeSince))
+	for i := range s.tables {
+		s.tables[i].encode(emit)
+	}
+}
+
+func (t *tableHistory) encode(emit func([]byte)) {
+	part := appendBytes(nil, t.name)
+	part = binary.AppendUvarint(part, t.completeSince)
+	part = binary.AppendUvarint(part, uint64(len(t.records)))
 	emit(part)
-	for _, name := range slices.Sorted(maps.Keys(h.tables)) {
-		t := h.tables[name]
-		emit(binary.AppendUvarint(binary.AppendUvarint(appendBytes(nil, name), t.completeSince), uint64(len(t.records))))
-		for i := range t.records {
-			r := &t.records[i]
-			part = r.encode(part[:0])
+	for i := range t.records {
+		r := &t.records[i]
+		part = r.encode(part[:0])
+		emit(part)
+		if !r.isVersion() {
+			continue
+		}
+		for block := range r.Before.Blocks() {
+			part = appendBytes(part[:0], block)
 			emit(part)
-			if r.isVersion() {
-				for block := range r.Before.Blocks() {
-					part = appendBytes(part[:0], block)
-					emit(part)
-				}
-			}
 		}
 	}
 }
 
 // encode appends the record without its blocks.
 func (r *Record) encode(dst []byte) []byte {
-	flags := uint64(r.Together) << togetherShift
-	for bit, set := range []bool{r.Key != nil, r.Old != nil, r.New != nil, r.Before != nil, r.Whole, r.Dropped} {
-		if set {
-			flags |= 1 << bit
-		}
-	}
-	for _, n := range []uint64{flags, r.Index, uint64(r.Time.Unix()), uint64(r.Time.Nanosecond()), uint64(r.Way)} {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	dst = appendBytes(appendBytes(dst, r.Node), r.Token)
+	dst = binary.AppendUvarint(dst, r.flags())
+	dst = binary.AppendUvarint(dst, r.Index)
+	dst = binary.AppendUvarint(dst, uint64(r.Time.Unix()))
+	dst = binary.AppendUvarint(dst, uint64(r.Time.Nanosecond()))
+	dst = binary.AppendUvarint(dst, uint64(r.Way))
+	dst = appendBytes(dst, r.Node)
+	dst = appendBytes(dst, r.Token)
 	for _, text := range [][]byte{r.Key, r.Old, r.New} {
 		if text != nil {
 			dst = appendBytes(dst, text)
 		}
 	}
-	if t := r.Before; t != nil {
-		head := tableHead{Type: t.Type, Version: t.Version, Settings: t.Settings, Entries: blocksHead{t.Len(), t.Digest()}}
-		dst = appendBytes(dst, toJSON(head))
+	if r.Before == nil {
+		return dst
 	}
-	return dst
+	head := tableHead{
+		Type:     r.Before.Type,
+		Version:  r.Before.Version,
+		Settings: r.Before.Settings,
+		Entries:  blocksHead{Count: r.Before.Len(), Digest: r.Before.Digest()},
+	}
+	return appendBytes(dst, toJSON(head))
 }
 
-// decodeHistory returns the history in a snapshot of s. It is empty if the snapshot has none in a form that this program knows:
-// the tables are right without it, and damage is found by the checksum of the frame.
-func decodeHistory(encoded []byte, s *State) *History {
-	rest, ok := bytes.CutPrefix(encoded, []byte(historyMagic))
-	d := &decoder{rest: rest}
-	h := &History{tables: map[string]*tableHistory{}, completeSince: d.uint()}
-	for ok && len(d.rest) > 0 {
-		name, t := string(d.bytes()), &tableHistory{completeSince: d.uint()}
-		for n := d.uint(); n > 0 && d.err == nil; n-- {
-			t.add(d.record())
-		}
-		ok = len(t.records) > 0 && t.fillRenames(s.tables[name])
-		h.tables[name] = t
-		h.sum.add(t.historySize, 1)
-	}
-	if !ok || d.err != nil {
-		return &History{tables: map[string]*tableHistory{}, completeSince: s.Index}
-	}
-	return h
+func (r *Record) flags() uint64 {
+	return uint64(r.Together)<<togetherShift |
+		flagIf(r.Key != nil, hasKey) |
+		flagIf(r.Old != nil, hasOld) |
+		flagIf(r.New != nil, hasNew) |
+		flagIf(r.Before != nil, hasBefore) |
+		flagIf(r.Whole, isWhole) |
+		flagIf(r.Dropped, isDropped) |
+		flagIf(r.rebuildable, isRebuildable) |
+		flagIf(r.superseded, isSuperseded)
 }
 
-func (d *decoder) record() Record {
-	flags := d.uint()
-	r := Record{Index: d.uint(), Time: time.Unix(int64(d.uint()), int64(d.uint())), Whole: flags&isWhole != 0,
-		Dropped: flags&isDropped != 0, Origin: Origin{Way: Way(d.uint()), Node: string(d.bytes()), Token: string(d.bytes())}}
-	r.Together = uint32(flags >> togetherShift)
-	text := func(flag uint64) []byte {
-		if flags&flag == 0 {
-			return nil
-		}
-		return append([]byte{}, d.bytes()...)
+func flagIf(set bool, flag uint64) uint64 {
+	if set {
+		return flag
 	}
-	r.Change = Change{text(hasKey), text(hasOld), text(hasNew)}
-	if flags&hasBefore != 0 {
-		var head tableHead
-		var entries packed.Assembler
-		d.json(d.bytes(), &head)
-		for r.Way != WayRename && entries.Len() < head.Entries.Count && d.err == nil {
-			if err := entries.Append(d.bytes()); err != nil {
-				d.fail("%v", err)
-			}
-		}
-		r.Before = newTable(entries.Table(), head.Type, head.Version, head.Settings)
-	}
-	return r
-}
-
-// fillRenames gives the former version of each rename its entries. now is the table after all records. The result is false if the
-// records do not fit now.
-func (t *tableHistory) fillRenames(now *Table) bool {
-	for i, r := range slices.Backward(t.records) {
-		if r.Before != nil && !r.isVersion() {
-			after := Undo(t.records[i+1:], now)
-			if after == nil {
-				return false
-			}
-			t.records[i].Before = newTable(after.Table, r.Before.Type, r.Before.Version, r.Before.Settings)
-		}
-	}
-	return true
-}
-
-// restore replaces all changes by those in a snapshot of s.
-func (h *History) restore(encoded []byte, s *State) {
-	saved := decodeHistory(encoded, s)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.tables, h.sum, h.completeSince = saved.tables, saved.sum, saved.completeSince
+	return 0
 }

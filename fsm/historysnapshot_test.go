@@ -30,7 +30,7 @@ func restarted(t *testing.T, f *FSM) *FSM {
 		t.Fatal(err)
 	}
 	next := New(Options{})
-	next.history.maxChanges, next.history.maxOlder = f.history.maxChanges, f.history.maxOlder
+	next.history.historyLimits = f.history.historyLimits
 	if err := next.Restore(io.NopCloser(&file)); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestHistory_WhatGoesFirst(t *testing.T) {
 	write("old", WayCommand, 1, 20)
 	write("virtual", WayCommand, 40, 70)
 	write("verify", WayCommand, 40, 1)
-	before := m.index - 1
+	before := m.index
 	write("verify", WayProxywrite, 41, 1000)
 	want("old", 20)
 	want("virtual", 70)

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +22,7 @@ type Snapshot struct {
 	State    *State
 	sessions map[ID]session
 	stages   map[ID]*stage
-	history  []byte // see historyMagic
+	history  decodedHistory // empty unless it was asked for
 }
 
 // Restore implements raft.FSM. It replaces the whole state by the snapshot. If the snapshot is damaged, it changes
@@ -31,7 +30,7 @@ type Snapshot struct {
 // before. This happens when the node has replayed its own log before raft restores its last snapshot.
 func (f *FSM) Restore(r io.ReadCloser) error {
 	defer r.Close()
-	s, err := ReadSnapshot(r)
+	s, err := readSnapshot(r, func(index uint64) bool { return index >= f.State().Index })
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
@@ -52,6 +51,11 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 // ReadSnapshot reads a whole snapshot and verifies it. The error is that of r, or an ErrBadSnapshot that says what is
 // wrong and at which byte.
 func ReadSnapshot(r io.Reader) (*Snapshot, error) {
+	return readSnapshot(r, func(uint64) bool { return false })
+}
+
+// readSnapshot is ReadSnapshot, and also decodes the history if wantHistory returns true for the index of the snapshot.
+func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, error) {
 	in := &snapshotReader{r: bufio.NewReaderSize(r, 64<<10)}
 	magic, err := in.next(int64(len(snapshotMagic)) + 1)
 	if err != nil {
@@ -65,12 +69,17 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 	if in.nextKind() == header0 {
 		return readFormat0(in)
 	}
-	head, err := in.head()
+	head, history, err := in.head(wantHistory)
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{head.SnapshotHeader, &State{Index: head.Index, Term: head.Term, tables: map[string]*Table{}}, map[ID]session{},
-		map[ID]*stage{}, head.history}
+	s := &Snapshot{
+		SnapshotHeader: head.SnapshotHeader,
+		State:          &State{Index: head.Index, Term: head.Term, tables: map[string]*Table{}},
+		sessions:       map[ID]session{},
+		stages:         map[ID]*stage{},
+		history:        history,
+	}
 	for _, h := range head.Tables {
 		t, err := in.table(h)
 		if err != nil {
@@ -140,20 +149,6 @@ func (r *snapshotReader) frame() ([]byte, error) {
 		return nil, r.bad("wrong checksum")
 	}
 	return frame[:n], nil
-}
-
-func (r *snapshotReader) head() (head snapshotHead, err error) {
-	payload, err := r.frame()
-	if err != nil {
-		return head, err
-	}
-	in := json.NewDecoder(bytes.NewReader(payload))
-	in.DisallowUnknownFields()
-	if err := in.Decode(&head); err != nil {
-		return head, r.bad("%v: written by a newer version?", err)
-	}
-	head.history, r.buf = payload[in.InputOffset():], bytes.Buffer{}
-	return head, nil
 }
 
 // blocks reads the entries of a table.

@@ -76,7 +76,7 @@ func (f *FSM) commitGrowth(s *State, c *StageCommit) (growth int64) {
 	}
 	for i, staged := range stage.tables {
 		t, next := tables[staged.name], staged.blocks.Table()
-		if t == nil || !c.Merge && c.IfVersion == 0 {
+		if t == nil || !c.Merge && (c.IfVersion == 0 || c.Restore) {
 			growth += sizeOf(next) - t.size()
 			continue
 		}

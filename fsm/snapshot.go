@@ -50,8 +50,6 @@ type snapshotHead struct {
 	// Only in raft's own snapshots.
 	Sessions []sessionHead `json:",omitempty"`
 	Stages   []stageHead   `json:",omitempty"`
-
-	history []byte // what a reader has found behind the JSON
 }
 
 type tableHead struct {
@@ -100,7 +98,7 @@ type blocks interface {
 type snapshot struct {
 	head    snapshotHead
 	blocks  []blocks
-	history *History // only in raft's own snapshots
+	history *savedHistory // only in raft's own snapshots
 }
 
 // add adds the entries of a table.
@@ -203,7 +201,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, f.fatal
 	}
 	s := f.snapshot(f.State())
-	s.history = f.history.frozen()
+	s.history = f.history.save()
 	return s, nil
 }
 

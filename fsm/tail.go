@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"maps"
-	"math"
 
 	"github.com/hashicorp/raft"
 
@@ -56,7 +55,7 @@ func (f *FSM) clone() *FSM {
 	c := New(Options{})
 	c.state.Store(f.State())
 	c.sessions, c.stages = maps.Clone(f.sessions), maps.Clone(f.stages)
-	c.history.maxChanges, c.history.maxOlder = math.MaxInt64, math.MaxInt64
+	c.history.keepAll = true
 	return c
 }
 

@@ -46,40 +46,45 @@ func (n Node) History(table string, key []byte) (History, error) {
 	h.Events, h.Begin = n.eventsOf(s, table, key)
 	versions, from := n.FSM().History().Versions(s, table)
 	for _, r := range versions {
-		h.Versions = append(h.Versions, Version{r.Before.Version, r.Before.Len(), r.Time, r.Way.String(), r.Node, r.Token})
+		h.Versions = append(h.Versions, versionBefore(r, r.Before.Version, r.Before.Len()))
 	}
 	if len(key) == 0 {
 		imports, entries := n.FSM().History().Imports(s, table)
 		for i, r := range imports {
-			h.Versions = append(h.Versions, Version{r.Index - 1, entries[i], r.Time, r.Way.String(), r.Node, r.Token})
+			h.Versions = append(h.Versions, versionBefore(r, r.Index-1, entries[i]))
 		}
 		slices.SortFunc(h.Versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
-	h.Versions, h.From = n.ownVersions(s, table, h.Versions), from
+	h.Versions = n.ownVersions(s, table, h.Versions)
+	h.From = from
 	return h, nil
+}
+
+// versionBefore describes the version that r has replaced.
+func versionBefore(r fsm.Record, version uint64, entries int) Version {
+	return Version{
+		Version: version,
+		Entries: entries,
+		Until:   r.Time,
+		Way:     r.Way.String(),
+		Node:    r.Node,
+		Token:   r.Token,
+	}
+}
+
+// keyHistory returns the history of a key up to the State s. It has no events if the key is not the caller's.
+func (n Node) keyHistory(s *fsm.State, table string, key []byte) fsm.KeyHistory {
+	h := n.FSM().History().Key(s, table, key)
+	if !n.Owner(table)(key) {
+		return fsm.KeyHistory{Events: []Event{}, Begin: h.Begin}
+	}
+	return h
 }
 
 // eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
 func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
-	records, begin := n.FSM().History().Records(s, table)
-	if !n.Owner(table)(key) {
-		records = nil
-	}
-	now, _ := s.Table(table)
-	events, value := []Event{}, valueIn(now, key)
-	for _, r := range slices.Backward(records) {
-		if r.Whole {
-			r.Change = fsm.Change{Key: key, Old: valueIn(r.Before, key), New: value}
-			if r.Index <= begin || sameValue(r.Old, r.New) { // up to begin, value may come from a forgotten change
-				continue
-			}
-		} else if string(r.Key) != string(key) {
-			continue
-		}
-		events, value = append(events, r), r.Old
-	}
-	slices.Reverse(events)
-	return events, begin
+	h := n.keyHistory(s, table, key)
+	return h.Events, h.Begin
 }
 
 // Earliest returns the earliest version of a table that RestoreVersion can restore.

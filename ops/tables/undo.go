@@ -16,20 +16,32 @@ import (
 // ErrNoChange means that the history does not have the change that was asked for.
 var ErrNoChange = errors.New("the history has no such change of this key")
 
-// Undo puts back what the change of a key at index has replaced, and returns that change. Index 0 means the newest change. If the
-// entry is not as that change left it, the error is an ErrChanged that says who changed it since.
+// Undo puts back what the change of a key at index has replaced, and returns that change. Index 0 means the newest change; the
+// error is ErrForgotten if that may have been evicted. If the entry is not as the change left it, the error is an ErrChanged that
+// says who changed it since.
 func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) (Event, error) {
 	if err := n.Barrier(ctx); err != nil {
 		return Event{}, err
 	}
-	if t, ok := n.FSM().State().Table(table); !ok {
+	s, err := n.State()
+	if err != nil {
+		return Event{}, err
+	}
+	t, ok := s.Table(table)
+	if !ok {
 		return Event{}, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
-	} else if dict.IsPattern(t.Type) {
+	}
+	if dict.IsPattern(t.Type) {
 		return Event{}, fmt.Errorf("table %s: %w", table, dict.ErrReadOnly)
 	}
-	e, err := n.findChange(table, key, index)
+	h := n.keyHistory(s, table, key)
+	e, err := findChange(h, index)
 	if err != nil {
-		return e, err
+		return Event{}, err
+	}
+	if index == 0 && h.Superseded && CanUndo(e, valueIn(t, key)) {
+		return Event{}, fmt.Errorf("the newest change of this key may be %w, which is complete only after index %d; "+
+			"to undo the newest one that it has, add --index %d", ErrForgotten, h.Begin, e.Index)
 	}
 	err = n.Table(table, fsm.WayCommand).ChangeIf(ctx, key, e.Old, func(now []byte) bool { return CanUndo(e, now) })
 	if !errors.Is(err, ErrChanged) {
@@ -40,9 +52,10 @@ func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) 
 
 // whoChanged says who has made the last change of an entry, which has changed since index.
 func (n Node) whoChanged(table string, key []byte, index uint64) string {
-	last, unknown := n.findChange(table, key, 0)
-	if unknown != nil || last.Index == index {
-		return "the history has forgotten by whom"
+	h := n.keyHistory(n.FSM().State(), table, key)
+	last := h.Newest
+	if last == nil || last.Index == index || h.Superseded {
+		return fmt.Sprintf("the history has forgotten by whom; it is complete only after index %d", h.Begin)
 	}
 	who := cmp.Or(last.Node, "an unknown node")
 	if last.Token != "" {
@@ -58,12 +71,14 @@ func CanUndo(e Event, now []byte) bool { return sameValue(e.New, now) && !sameVa
 func sameValue(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
 // findChange returns the change of a key at index, or the newest one for index 0. A write of the same value is no change.
-func (n Node) findChange(table string, key []byte, index uint64) (Event, error) {
-	h, err := n.History(table, key)
+func findChange(h fsm.KeyHistory, index uint64) (Event, error) {
 	for _, e := range slices.Backward(h.Events) {
 		if (index == 0 || e.Index == index) && !sameValue(e.Old, e.New) {
 			return e, nil
 		}
 	}
-	return Event{}, cmp.Or(err, ErrNoChange)
+	if h.Begin > 0 && index <= h.Begin {
+		return Event{}, fmt.Errorf("%w; it is complete only after index %d", ErrNoChange, h.Begin)
+	}
+	return Event{}, ErrNoChange
 }

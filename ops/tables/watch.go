@@ -37,7 +37,9 @@ func (n Node) Watch(ctx context.Context, table string, from *uint64, yield func(
 	at := s.Index
 	if from != nil && *from < at {
 		at = *from
-		if last, ok = n.FSM().History().At(s, table, at); !ok {
+		last, ok = n.FSM().History().At(s, table, at)
+		_, begin := n.FSM().History().Records(s, table)
+		if !ok || begin > at { // A version can be known although some of the changes since are not.
 			return fmt.Errorf("changes of table %s after index %d: %w", table, at, n.forgotten(table))
 		}
 	}

@@ -240,6 +240,7 @@ func TestNode_HistoryForgets(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.Nodes[0]
 	n.Create("t")
+	n.Put("t", "k", "first") // The first change of a key stays, and with it the version before.
 	version := n.Status().AppliedIndex
 	value := make([]byte, 200<<10)
 	for i := range value {

@@ -1,0 +1,206 @@
+package fsm
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"os"
+	"strings"
+	"testing"
+)
+
+// restoreWithHistory replaces the FSM by one that has read a snapshot with the same tables and the given encoded history.
+func (m *machine) restoreWithHistory(history []byte) {
+	m.t.Helper()
+	s := m.f.snapshot(m.f.State())
+	var file bytes.Buffer
+	w := bufio.NewWriter(&file)
+	w.WriteString(snapshotMagic)
+	w.WriteByte(snapshotVersion)
+	writeFrame(w, append(toJSON(s.head), history...))
+	for _, table := range s.blocks {
+		for block := range table.Blocks() {
+			writeFrame(w, block)
+		}
+	}
+	w.Flush()
+	m.f = New(m.f.opts)
+	err := m.f.Restore(io.NopCloser(&file))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// TestRestore_EmptyList ensures that the history is read from a snapshot in which an earlier release has written a table
+// without records.
+func TestRestore_EmptyList(t *testing.T) {
+	t.Parallel()
+	file, err := os.Open("testdata/history-empty-list.snapshot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := New(Options{})
+	err = f.Restore(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []struct {
+		table, key, value string
+		index             uint64
+	}{
+		{"virtual", "boss", "ann", 7},
+		{"virtual", "boss", "wrong", 8},
+		{"other", "a", "b", 11},
+	} {
+		was, ok := f.History().At(f.State(), want.table, want.index)
+		if !ok || was == nil {
+			t.Fatalf("table %s at %d is not known", want.table, want.index)
+		}
+		if got, _ := was.Get([]byte(want.key)); string(got) != want.value {
+			t.Errorf("table %s at %d has %q, want %q", want.table, want.index, got, want.value)
+		}
+	}
+}
+
+// TestRestore_SyncWithoutDifference ensures that a sync that changes nothing, in a table without history, leaves the history
+// of the other tables readable.
+func TestRestore_SyncWithoutDifference(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.importAll(syncer, "lists", entries(1, 10, "same"))
+	m.restoreWithHistory(nil)
+	m.importDifference(syncer, "lists", entries(1, 10, "same"))
+	m.create("virtual")
+	m.put("virtual", "boss", "ann")
+	right := m.table("virtual")
+	m.put("virtual", "boss", "wrong")
+	m.f = restarted(t, m.f)
+	m.wantVersion("virtual", right.Version, right)
+}
+
+// TestRestore_BadHistory ensures that what cannot be used of a snapshot's history is reported, that no wrong version comes from
+// it, and that the history of other tables stays.
+func TestRestore_BadHistory(t *testing.T) {
+	t.Parallel()
+	encode := func(saved *savedHistory) []byte {
+		var encoded []byte
+		saved.encode(func(part []byte) { encoded = append(encoded, part...) })
+		return encoded
+	}
+	// The tables are a, bad, old and z. The records of bad are: create, put, rename, put, import.
+	for name, c := range map[string]struct {
+		spoil     func(saved *savedHistory) []byte
+		lostTable string
+		reason    string
+		kept      []string
+	}{
+		"rename that does not match": {
+			spoil: func(saved *savedHistory) []byte {
+				saved.tables[1].records[3].Old = []byte("never")
+				return encode(saved)
+			},
+			lostTable: "bad",
+			reason:    "rename",
+			kept:      []string{"a", "z"},
+		},
+		"rename without a table": {
+			spoil: func(saved *savedHistory) []byte {
+				saved.tables[1].records[4].Before = nil
+				return encode(saved)
+			},
+			lostTable: "bad",
+			reason:    "rename",
+			kept:      []string{"a", "z"},
+		},
+		"order": {
+			spoil: func(saved *savedHistory) []byte {
+				saved.tables[1].records[3].Index = 1
+				return encode(saved)
+			},
+			lostTable: "bad",
+			reason:    "out of order",
+			kept:      []string{"a", "z"},
+		},
+		"block": {
+			spoil: func(saved *savedHistory) []byte {
+				return bytes.Replace(encode(saved), []byte("\x01\x06ksecond"), []byte("\x01\x07ksecond"), 1)
+			},
+			lostTable: "bad",
+			reason:    "digest",
+			kept:      []string{"a", "z"},
+		},
+		"cut short": {
+			spoil: func(saved *savedHistory) []byte {
+				encoded := encode(saved)
+				return encoded[:bytes.Index(encoded, []byte("second"))]
+			},
+			reason: `from table "bad" on`,
+			kept:   []string{"a"},
+		},
+		"newer format": {
+			spoil: func(saved *savedHistory) []byte {
+				return bytes.Replace(encode(saved), []byte("history 1"), []byte("history 2"), 1)
+			},
+			reason: "unknown format",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t)
+			first := map[string]*Table{}
+			for _, table := range []string{"a", "old", "z"} {
+				m.create(table)
+				m.put(table, "k", "first")
+				first[table] = m.table(table)
+			}
+			m.rename("old", "bad")
+			m.put("bad", "k", "second")
+			m.importAll(syncer, "bad", entries(1, 10, "third"))
+			m.put("a", "k", "later")
+			m.put("z", "k", "later")
+
+			m.restoreWithHistory(c.spoil(m.f.history.save()))
+			losses := m.f.History().Losses()
+			if len(losses) != 1 || losses[0].Table != c.lostTable || !strings.Contains(losses[0].Reason, c.reason) {
+				t.Errorf("losses: %v", losses)
+			}
+			if m.knows("bad", first["old"].Version) {
+				t.Error("a version is rebuilt from bad records")
+			}
+			for _, table := range c.kept {
+				m.wantVersion(table, first[table].Version, first[table])
+			}
+			if losses := restarted(t, m.f).History().Losses(); len(losses) > 0 {
+				t.Errorf("losses in the next snapshot: %v", losses)
+			}
+		})
+	}
+}
+
+// FuzzRestore_History ensures that no history in a snapshot makes a node panic or refuse the tables.
+func FuzzRestore_History(f *testing.F) {
+	prepare := func(t testing.TB) *machine {
+		m := newMachine(t)
+		m.importAll(syncer, "a", entries(2, 10, "first"))
+		m.importAll(syncer, "a", entries(2, 10, "second"))
+		m.rename("a", "b")
+		m.put("b", "k", "v")
+		return m
+	}
+	var valid []byte
+	prepare(f).f.history.save().encode(func(part []byte) { valid = append(valid, part...) })
+	for length := 0; length <= len(valid); length += 7 {
+		f.Add(valid[:length])
+	}
+	f.Add(valid)
+	f.Fuzz(func(t *testing.T, history []byte) {
+		m := prepare(t)
+		m.restoreWithHistory(history)
+		m.f.history.maxChanges, m.f.history.maxOlder = 1000, 0
+		m.rename("b", "a")
+		m.put("a", "k", "w")
+		for index := range m.index {
+			m.knows("a", index)
+		}
+		m.want("a", "k", "w")
+	})
+}

@@ -1,0 +1,107 @@
+package fsm
+
+import (
+	"slices"
+	"sort"
+	"time"
+)
+
+// recordOverhead estimates the memory of a Record in bytes, besides its key, values and previous version of the table.
+const recordOverhead = 200
+
+// A Record is one change of a raft table: of one entry, or of the table as a whole. It must not be modified.
+type Record struct {
+	Index uint64    // of the log entry that made the change
+	Time  time.Time // when the leader appended the log entry, by its clock
+	Origin
+
+	Change // of one entry
+
+	// Together is how many tables the command has changed atomically, so that an undo notices when the history has lost one of
+	// them. It is 0 for separate writes, and may be 0 for one table.
+	Together uint32
+
+	Whole   bool // the table was created, dropped, imported or renamed
+	Dropped bool // with Whole: no table has the name afterwards
+
+	// rebuildable says that Undo of all later records yields the table as this record's log entry left it. That can be so
+	// even if later records were evicted, because Undo needs only the first change of each key.
+	rebuildable bool
+
+	// superseded says that a later change of the entry was evicted, so that this record may look like the entry's newest change
+	// without being it. With Whole, it says that this may be so for some entry.
+	superseded bool
+
+	Before *Table `json:"-"` // with Whole: the previous version of the table, nil if it was created
+}
+
+// ByCache reports whether Postfix changed the entry, or the entry expired.
+func (r *Record) ByCache() bool {
+	return !r.Whole && (r.Way == WayProxywrite || r.Way == WayExpiry)
+}
+
+// isVersion reports whether the record holds a previous version of the table that takes memory.
+func (r *Record) isVersion() bool { return r.Before != nil && r.Way != WayRename }
+
+// isRename reports whether the record gave a table its name. Its previous version shares the entries with the table.
+func (r *Record) isRename() bool { return r.Before != nil && r.Way == WayRename }
+
+// changesEntry reports whether the record is of one entry and has changed it.
+func (r *Record) changesEntry() bool {
+	return !r.Whole && !sameValue(r.Old, r.New)
+}
+
+// isUndoable reports whether an operator can undo the record. Undo leaves out what caches wrote, and refuses creations and
+// renames.
+func (r *Record) isUndoable() bool {
+	return r.isVersion() || r.changesEntry() && !r.ByCache()
+}
+
+// isRefresh reports whether an import has written the entry again with its value, which only delays its expiry.
+func (r *Record) isRefresh() bool {
+	return !r.Whole && !r.changesEntry() && slices.Contains(imports, r.Way)
+}
+
+// size estimates the memory of the record in bytes. A previous version of a table counts in full, though it may share
+// memory with later versions.
+func (r *Record) size() int64 {
+	size := int64(recordOverhead + len(r.Key) + len(r.Old) + len(r.New))
+	if r.isVersion() {
+		size += r.Before.size()
+	}
+	return size
+}
+
+// firstAfter returns the position of the first record after an index.
+func firstAfter(records []Record, index uint64) int {
+	return sort.Search(len(records), func(i int) bool { return records[i].Index > index })
+}
+
+// recordsAt returns the records of the log entry at index. No entry has index 0.
+func recordsAt(records []Record, index uint64) []Record {
+	if index == 0 {
+		return nil
+	}
+	return records[firstAfter(records, index-1):firstAfter(records, index)]
+}
+
+// Undo returns a table as it was before the changes in records. now is the table after them.
+func Undo(records []Record, now *Table) *Table {
+	whole := slices.IndexFunc(records, func(r Record) bool { return r.Whole })
+	if whole >= 0 {
+		now = records[whole].Before
+		records = records[:whole]
+	}
+	if len(records) == 0 || now == nil {
+		return now
+	}
+	e := now.Edit()
+	for _, r := range slices.Backward(records) {
+		if r.Old == nil {
+			e.Delete(r.Key)
+		} else {
+			e.Put(r.Key, r.Old)
+		}
+	}
+	return newTable(e.Table(), now.Type, records[0].Index-1, now.Settings)
+}
