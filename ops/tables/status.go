@@ -3,9 +3,14 @@ package tables
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"postraft/cluster"
+	"postraft/fsm"
 )
+
+// historyLossShown is how long the status warns of discarded history. Nothing that an operator does would end the warning.
+const historyLossShown = 24 * time.Hour
 
 // Status returns the status of the node, with warnings about its tables.
 func (n Node) Status() cluster.Status {
@@ -29,5 +34,19 @@ func (n Node) Status() cluster.Status {
 		warn("%s has too little memory for the tables: %v; it goes on answering and gets no vote, but may run out of memory: "+
 			"give it more, or raise that limit", m.Node, m)
 	}
+	for _, loss := range n.FSM().History().Losses() {
+		if time.Since(loss.Time) < historyLossShown {
+			warn("%s", describeLoss(loss))
+		}
+	}
 	return s
+}
+
+func describeLoss(loss fsm.HistoryLoss) string {
+	what := "history"
+	if loss.Table != "" {
+		what = "history of table " + loss.Table
+	}
+	return fmt.Sprintf("%s was discarded on this node at %s: %s; no entry of a table was lost", what,
+		loss.Time.UTC().Format(time.RFC3339), loss.Reason)
 }

@@ -54,11 +54,12 @@ func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, 
 			u.Tables, u.Entries = append(u.Tables, step.name), u.Entries+entries
 		}
 		switch {
+		case len(steps) == 1 && steps[0].isCheaperToReplace(u.Entries) && guard.Key(steps[0].name, nil) == nil:
+			u.Index, err = n.undoTables(ctx, index, steps, guard)
 		case len(steps) == 1 && steps[0].records[0].Whole:
 			u.Index, err = n.undoWhole(ctx, steps[0])
 		case u.Entries > maxEdits || slices.ContainsFunc(steps, tableStep.isIndivisible):
-			err = fmt.Errorf("%w: change %d has restored several tables; for each, run: postraft table restore NAME --at-version %d",
-				cluster.ErrRefused, index, index-1)
+			u.Index, err = n.undoTables(ctx, index, steps, guard)
 		default:
 			u.Index, err = n.undoEntries(ctx, steps)
 		}
@@ -69,12 +70,13 @@ func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, 
 }
 
 // findSteps returns what the log entry at index has done to each table.
-func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error) {
+func (n Node) findSteps(index uint64, guard Guard) ([]tableStep, error) {
 	s, history := n.FSM().State(), n.FSM().History()
-	complete := true
+	var steps []tableStep
+	var incomplete error
 	for _, name := range history.Names() {
 		step := tableStep{name: name}
-		records, _ := history.Records(s, name)
+		records, begin := history.Records(s, name)
 		for i := range records {
 			if r := &records[i]; r.Index == index && !r.ByCache() {
 				step.records = append(step.records, *r)
@@ -83,29 +85,54 @@ func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error
 		if step.records == nil {
 			continue
 		}
-		if step.now, _ = s.Table(name); step.records[0].Whole && complete {
-			step.after, complete = history.At(s, name, index)
+		step.now, _ = s.Table(name)
+		if step.records[0].Whole {
+			var known bool
+			step.after, known = history.At(s, name, index)
+			if !known {
+				incomplete = step.resultForgotten(begin)
+			}
 		}
 		if err := guard.Table(name); err != nil && !step.isEmpty() {
 			return nil, err
 		}
 		steps = append(steps, step)
 	}
-	if len(steps) == 0 {
+	since := history.CompleteSince()
+	if len(steps) == 0 && index > since {
 		return nil, fmt.Errorf("nobody made a change at index %d, or it is %w", index, ErrForgotten)
+	}
+	if len(steps) == 0 {
+		return nil, fmt.Errorf("nobody made a change at index %d, or it is %w, which is complete only after index %d",
+			index, ErrForgotten, since)
 	}
 	switch first := steps[0].records[0]; {
 	case first.Way == fsm.WayRename:
 		return nil, fmt.Errorf("%w: change %d has renamed a table; see: postraft table rename", cluster.ErrRefused, index)
-	case !complete || len(steps) < int(first.Together):
-		return nil, fmt.Errorf("a part of change %d is %w", index, ErrForgotten)
+	case len(steps) < int(first.Together):
+		return nil, fmt.Errorf("a part of change %d is %w, which is complete only after index %d", index, ErrForgotten, max(since, index))
+	case incomplete != nil:
+		return nil, incomplete
 	case first.Way == fsm.WayCommand && first.Together == 0 && (len(steps) > 1 || len(steps[0].records) > 1):
 		return nil, fmt.Errorf("%w: separate changes share index %d; name table and key", cluster.ErrRefused, index)
 	}
-	if steps = slices.DeleteFunc(steps, tableStep.isEmpty); len(steps) == 0 {
+	steps = slices.DeleteFunc(steps, tableStep.isEmpty)
+	if len(steps) == 0 {
 		return nil, fmt.Errorf("%w: change %d has left all entries alone, so there is nothing to undo", cluster.ErrRefused, index)
 	}
 	return steps, nil
+}
+
+// resultForgotten returns the error for a change of a whole table that cannot be told from later changes, because some of those
+// were evicted. begin is the index after which the table's history is complete.
+func (s tableStep) resultForgotten(begin uint64) error {
+	r := s.records[0]
+	err := fmt.Errorf("what change %d made of table %s is %w, which is complete only after index %d", r.Index, s.name, ErrForgotten, begin)
+	if r.Before == nil {
+		return err
+	}
+	return fmt.Errorf("%w; to undo it together with all later changes, run: postraft table restore %s --at-version %d",
+		err, s.name, r.Before.Version)
 }
 
 // isEmpty reports whether the step has written only what the table had already.
@@ -141,6 +168,14 @@ func (s tableStep) isIndivisible() bool {
 // isUntouched reports whether the table is as a change of the whole table has left it.
 func (s tableStep) isUntouched() bool {
 	return s.now == s.after || s.now != nil && s.after != nil && s.now.Digest() == s.after.Digest()
+}
+
+// isCheaperToReplace reports whether the step, which has changed so many entries, is best undone by putting the previous version
+// back as it is. An import would hold two more copies of most of the table in memory. A cache would lose its write order.
+func (s tableStep) isCheaperToReplace(entries int) bool {
+	r := s.records[0]
+	return r.Before != nil && entries > r.Before.Len()/2 &&
+		s.now != nil && s.now.Version == r.Index && s.now.Settings == r.Before.Settings && !s.now.Settings.IsCache()
 }
 
 // checkUndo returns how many entries the step has changed, or why it cannot be undone.
@@ -182,6 +217,29 @@ func (n Node) undoEntries(ctx context.Context, steps []tableStep) (index uint64,
 		}
 	}
 	return n.Edit(ctx, edits)
+}
+
+// undoTables undoes a change of whole tables by restoring their previous versions atomically.
+// A commit has one condition for all of its tables, so each must still have the version that the change gave it.
+func (n Node) undoTables(ctx context.Context, index uint64, steps []tableStep, guard Guard) (uint64, error) {
+	var loads []load
+	for _, s := range steps {
+		err := guard.Key(s.name, nil) // The settings are restored too.
+		if err != nil {
+			return 0, err
+		}
+		before := s.records[0].Before
+		if before == nil || s.now == nil || s.now.Version != index {
+			return 0, fmt.Errorf("%w: change %d cannot be undone atomically, because it dropped table %s or that has changed since; "+
+				"for each of its tables, run: postraft table restore NAME --at-version %d", cluster.ErrRefused, index, s.name, index-1)
+		}
+		loads = append(loads, load{name: s.name, typ: before.Type, table: before.Table, settings: before.Settings})
+	}
+	r, err := n.stage(ctx, loads, fsm.WayRestore, fsm.StageCommit{Restore: true, IfVersion: index})
+	if errors.Is(err, fsm.ErrConflict) {
+		return 0, ErrChanged
+	}
+	return r.Index, err
 }
 
 // undoWhole undoes a change of a whole table by an import, which has no limit of size. Later changes of other entries stay.
