@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"syscall"
@@ -18,8 +19,9 @@ const electionStep = 400 * time.Millisecond
 // watchLeader calls an election as soon as the leader's process has ended. Without it, the voters would wait for the
 // heartbeat timeout.
 //
-// It keeps a connection to the leader open. If the connection ends and the leader's port refuses a new one, the process has
-// ended. If the leader's host is down or cut off, no connection is refused, and the heartbeat timeout applies.
+// It keeps a connection to the leader open. The process has ended if that connection ends, the leader's port refuses a new one,
+// and the leader's own connections to this node end too. If the leader's host is down or cut off, no connection is refused, and
+// the heartbeat timeout applies.
 //
 // This is within raft's rules: any server may call an election at any time. The request that starts it is the one that raft
 // uses for a leadership transfer (raft dissertation, section 3.10).
@@ -43,10 +45,20 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 		}
 		if errors.Is(err, syscall.ECONNREFUSED) && connected == leader {
 			connected = ""
-			r.callElection(leader, term)
+			if r.hasDisconnected(port, leader) {
+				r.callElection(leader, term)
+			}
 		}
 		r.backOff(r.ctx)
 	}
+}
+
+// hasDisconnected tells a leader whose process has ended from one behind a firewall that rejects this node's connections. Such a
+// leader must not be deposed: if this node won the election, it could not send that server any entries.
+func (r *raftNode) hasDisconnected(port *peer.Port, leader string) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, electionStep)
+	defer cancel()
+	return port.AwaitDisconnect(ctx, leader)
 }
 
 // callElection starts an election when it is this voter's turn. The voters take turns in the order of their ids. It returns as

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -149,8 +150,8 @@ func describeBlockedPort(address string) string {
 
 // isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets.
 func isBlocked(err error) bool {
-	for _, blocked := range []error{context.DeadlineExceeded, syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH,
-		syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES} {
+	for _, blocked := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, syscall.EHOSTUNREACH,
+		syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES} {
 		if errors.Is(err, blocked) {
 			return true
 		}

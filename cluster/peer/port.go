@@ -13,7 +13,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -129,7 +131,7 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 		p.CountStranger(raw.RemoteAddr().String(), err)
 		return
 	}
-	c, err := p.register(proved)
+	c, err := p.register(proved, true)
 	if err != nil {
 		return
 	}
@@ -181,7 +183,7 @@ func (p *Port) dial(ctx context.Context, address, protocol string) (*conn, error
 		proved.Close()
 		return nil, fmt.Errorf("dial %s: %w: it is %s, not %s", host, ErrOtherNode, proved.ID, id)
 	}
-	return p.register(proved)
+	return p.register(proved, false)
 }
 
 // connect opens a connection to HOST:PORT and does the handshake.
@@ -235,6 +237,25 @@ func (p *Port) Hold(ctx context.Context, address string) error {
 	return nil
 }
 
+// AwaitDisconnect waits until the connections that the server with this id has opened so far have ended. It reports false if ctx
+// ends first.
+func (p *Port) AwaitDisconnect(ctx context.Context, id string) bool {
+	p.mu.Lock()
+	conns := slices.Collect(maps.Keys(p.conns))
+	p.mu.Unlock()
+	for _, c := range conns {
+		if !c.accepted || c.ID != id {
+			continue
+		}
+		select {
+		case <-c.closed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
 // Distrust closes the connections that were opened with a secret or CA that the Identity no longer accepts. It returns
 // their number.
 func (p *Port) Distrust() int {
@@ -275,15 +296,22 @@ func (p *Port) Close() {
 // A conn is a connection whose other end has proved its identity.
 type conn struct {
 	*trust.Conn
-	port *Port
+	port     *Port
+	accepted bool          // the other end has opened it
+	closed   chan struct{} // closed by closeLocked
 }
 
 // register adds a connection to conns. It closes the connection and returns an error if the port is closed, or if the
 // connection's secret or CA was removed since the handshake.
-func (p *Port) register(proved *trust.Conn) (*conn, error) {
+func (p *Port) register(proved *trust.Conn, accepted bool) (*conn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := &conn{proved, p}
+	c := &conn{
+		Conn:     proved,
+		port:     p,
+		accepted: accepted,
+		closed:   make(chan struct{}),
+	}
 	p.conns[c] = struct{}{}
 	if p.ctx.Err() != nil || !p.cfg.Identity.Trusts(proved) {
 		p.closeLocked(c)
@@ -294,7 +322,10 @@ func (p *Port) register(proved *trust.Conn) (*conn, error) {
 
 // closeLocked closes a connection without TLS's close message, which could block.
 func (p *Port) closeLocked(c *conn) {
-	delete(p.conns, c)
+	if _, open := p.conns[c]; open {
+		delete(p.conns, c)
+		close(c.closed)
+	}
 	c.NetConn().Close()
 }
 
