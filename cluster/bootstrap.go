@@ -190,7 +190,9 @@ func (b *bootstrapper) pledgeTo(ctx context.Context, coordinator string) error {
 	defer b.pledging.release()
 
 	if b.checkMayBootstrap() == nil && time.Since(b.contactedAt) > contactValidFor {
-		b.members.ContactAll(b.ctx)
+		if err := b.members.ContactAll(b.ctx); err != nil {
+			return fmt.Errorf("%w: %w", ErrRefused, err)
+		}
 		b.contactedAt = time.Now()
 	}
 	if err := b.checkMayBootstrap(); err != nil {

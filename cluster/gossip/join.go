@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -117,15 +118,33 @@ func (m *Members) Unresolved() map[string]error {
 
 // ContactAll returns when every address in Config.Join, and every known address, has answered, refused or timed out. Alive then
 // includes all members that those which answered know. ContactAll takes at most eight seconds.
-func (m *Members) ContactAll(ctx context.Context) {
+//
+// The resolver may need longer than that, as when its first name server is down. ContactAll then uses the addresses that Run has
+// found, and fails while Run still waits for its first result.
+func (m *Members) ContactAll(ctx context.Context) error {
 	resolving, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	addresses, _ := m.resolveJoin(resolving) // Unresolved reports the error.
+	addresses, err := resolveAll(resolving, m.cfg.Network, m.cfg.Join)
+	if err != nil {
+		previous, resolved := m.latestJoinAddresses()
+		if !resolved {
+			return fmt.Errorf("the join addresses are not resolved yet: %w", oneLine(err))
+		}
+		addresses = append(addresses, previous...)
+	}
 	addresses = append(addresses, m.missingAddresses()...)
 
 	contacting, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	m.contact(contacting, m.withoutHeard(addresses), 0)
+	return nil
+}
+
+// latestJoinAddresses returns the result of the latest resolveJoin. resolved is false until the first one has returned.
+func (m *Members) latestJoinAddresses() (addresses []string, resolved bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.joinAddresses, m.unresolved != nil
 }
 
 // Join contacts the gossip of all members with these names (see Resolve). One answer is enough.

@@ -107,7 +107,7 @@ type Members struct {
 	seen          map[string]Member // by id
 	known         map[string]string // gossip addresses by id; see known.go
 	joinAddresses []string          // to which Config.Join resolved last
-	unresolved    map[string]error  // see Unresolved
+	unresolved    map[string]error  // see Unresolved; nil until Config.Join has been resolved once
 	closed        bool
 }
 

@@ -1,12 +1,14 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/peer"
 )
 
 // TestBootstrap_BesideDistantCluster ensures that new nodes with the configuration of a running cluster join it, although they
@@ -41,6 +43,31 @@ func TestBootstrap_OnlyOneKnowsTheCluster(t *testing.T) {
 		})
 		informed := w.newAgent(w.newIP(1), func(cfg *cluster.Config) { cfg.BootstrapExpect = 2 })
 		w.start(coordinator, informed)
+		w.checker.awaitConvergence()
+	})
+}
+
+// slowDNS is a network whose first name server is down, so that a lookup is answered only after the resolver's timeout.
+type slowDNS struct {
+	peer.Network
+}
+
+func (n slowDNS) LookupHost(ctx context.Context, host string) ([]string, error) {
+	select {
+	case <-time.After(5 * time.Second):
+		return n.Network.LookupHost(ctx, host)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// TestBootstrap_SlowDNS ensures that a new node waits for the resolver, instead of forming a cluster beside the one that its join
+// name leads to.
+func TestBootstrap_SlowDNS(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 1, voters: 3}, func(w *world) {
+		w.found(func(cfg *cluster.Config) { cfg.Join = nil })
+		w.start(w.newAgent(w.newIP(0), func(cfg *cluster.Config) { cfg.Network = slowDNS{Network: cfg.Network} }))
 		w.checker.awaitConvergence()
 	})
 }
