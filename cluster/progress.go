@@ -55,9 +55,11 @@ func (g *lookupGuard) progress() progress {
 	return p
 }
 
-// addProgress takes the progress of another node into account, if that belongs to the same cluster.
+// addProgress takes the progress of another node into account, unless that belongs to another cluster. A node that was stopped
+// right after it joined may not know the id of its own cluster. It believes every node, because that can only defer lookups.
 func (g *lookupGuard) addProgress(p progress) {
-	if p.Cluster == "" || p.Cluster != g.raft.disk.clusterID() {
+	own := g.raft.disk.clusterID()
+	if p.Cluster == "" || own != "" && p.Cluster != own {
 		return
 	}
 	g.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
+	"postraft/cluster/store"
 	"postraft/dict"
 )
 
@@ -173,6 +175,31 @@ func TestLookups_QuorumLostDuringWrite(t *testing.T) {
 					w.t.Fatalf("%s: %s", a, status.NotReady)
 				}
 			}
+		}
+	})
+}
+
+// TestLookups_ClusterIDNotSaved ensures that a node learns that it is behind even if it was stopped in the second before it saves
+// the id of its cluster.
+func TestLookups_ClusterIDNotSaved(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 5, voters: 5}, func(w *world) {
+		w.found()
+		w.checker.awaitConvergence()
+		leader := w.leader()
+		followers := w.followers()
+		behind := followers[0]
+		w.kill(behind)
+		if err := os.Remove(store.Dir(behind.dir).Path(store.ClusterFile)); err != nil {
+			w.t.Fatal(err)
+		}
+		key := w.writeLargeValue(leader)
+		w.run(time.Second)
+		w.kill(leader, followers[2], followers[3])
+		w.start(behind)
+		w.run(10 * time.Second)
+		if answersNotFound(behind.node, key) {
+			w.t.Errorf("%s answers from outdated tables", behind)
 		}
 	})
 }
