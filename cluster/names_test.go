@@ -70,6 +70,10 @@ func TestNode_DamagedID(t *testing.T) {
 		if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), path+" is "+damage.problem) {
 			t.Fatalf("the file is %s: %v", damage.problem, err)
 		}
+		_, err = cluster.OpenRecovery(n.Config.DataDir, n.Config.Name)
+		if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), path+" is "+damage.problem) {
+			t.Errorf("recovery, the file is %s: %v", damage.problem, err)
+		}
 	}
 
 	if err := write(id + "\r\n"); err != nil {

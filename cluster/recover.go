@@ -34,14 +34,14 @@ type Recovery struct {
 // OpenRecovery opens the data directory of the stopped node with this name. The caller must call Close.
 func OpenRecovery(dir, name string) (r *Recovery, err error) {
 	r = &Recovery{dir: store.Dir(dir)}
-	r.ID, err = r.dir.Read(store.IDFile)
+	r.ID, err = r.dir.RequireID(name)
 	switch {
+	case errors.Is(err, store.ErrDamaged) && !r.dir.Has(store.IDFile) && !r.dir.Has(store.ReadyMark):
+		return nil, fmt.Errorf("%s: %w", dir, ErrNoState)
+	case r.ID != "" && nameOf(r.ID) != name:
+		return nil, fmt.Errorf("%w: %s belongs to the node %s, not to %s", ErrRefused, dir, nameOf(r.ID), name)
 	case err != nil:
 		return nil, err
-	case r.ID == "":
-		return nil, fmt.Errorf("%s: %w", dir, ErrNoState)
-	case nameOf(r.ID) != name:
-		return nil, fmt.Errorf("%w: %s belongs to the node %s, not to %s", ErrRefused, dir, nameOf(r.ID), name)
 	}
 	if r.stores, err = store.Open(dir, store.Options{}, hclog.NewNullLogger(), slog.New(slog.DiscardHandler)); err != nil {
 		return nil, err
