@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -54,7 +53,7 @@ func (n *Node) Leave(ctx context.Context) error {
 // and joins as a new member.
 //
 // LeaveUntilRestart keeps trying until ctx ends, even while the leader refuses, because the node that will take over its vote may
-// still be starting. It fails with ErrLastMember once all other members have left.
+// still be starting. It fails with ErrLastMember once all other members have left, unless a new node is about to join.
 func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 	n.survey.leaving.Store(true)
 	if err := n.removeSelfPatiently(ctx); err != nil {
@@ -71,7 +70,7 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 // removeSelfPatiently repeats the removal of this node while the leader refuses it.
 func (n *Node) removeSelfPatiently(ctx context.Context) error {
 	for {
-		if slices.Equal(n.raft.serverIDs(), []string{n.id}) {
+		if slices.Equal(n.raft.serverIDs(), []string{n.id}) && !n.hasNewcomer(ctx) {
 			return ErrLastMember
 		}
 		err := n.removeServer(ctx, n.id)
@@ -83,6 +82,16 @@ func (n *Node) removeSelfPatiently(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// hasNewcomer reports whether gossip knows a running node that belongs to no cluster yet.
+func (n *Node) hasNewcomer(ctx context.Context) bool {
+	for id, m := range n.members.Alive() {
+		if id != n.id && !m.Formed && n.peers.isAlive(ctx, id) {
+			return true
+		}
+	}
+	return false
 }
 
 func (n *Node) stopAfterLeaving() {
@@ -133,10 +142,8 @@ func (l *leader) serveRemove(ctx context.Context, id string) error {
 // prepareVoterRemoval promotes a replacement for a voter if there is one, and checks that the others are a quorum without it.
 func (l *leader) prepareVoterRemoval(ctx context.Context, departing string) error {
 	others := slices.DeleteFunc(l.peers.mayVote(), func(id string) bool { return id == departing || l.isSilent(id) })
-	// The notice has the cluster id, which a successor must know.
-	payload, _ := json.Marshal(notice{Cluster: l.raft.disk.clusterID(), Now: time.Now()}) // A notice always encodes.
 	commit := l.raft.CommitIndex()
-	answers := askAll[peerStatus](ctx, l.peers, others, askStatus, payload)
+	answers := l.examine(ctx, others)
 
 	if err := l.promoteReplacements(ctx, departing, answers, commit); err != nil {
 		return err

@@ -34,6 +34,8 @@ type notice struct {
 	Proof   proof
 
 	Progress progress `json:"progress,omitzero"` // of the leader
+
+	CheckRoom bool `json:"check_room,omitempty"` // the server is to test whether its disk is full; see leader.examine
 }
 
 // A proving is how far the leader has come with the next proof for a server.

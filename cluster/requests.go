@@ -39,8 +39,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	case askApplied:
 		return nil, n.serveApplied(ctx, from, payload)
 	case askStatus:
-		n.takeNotice(from, payload)
-		return json.Marshal(n.peerStatus(from))
+		return n.serveStatus(from, payload)
 	case askPledge:
 		return nil, n.bootstrap.pledgeTo(ctx, from)
 	case askRemove:
@@ -67,12 +66,21 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
 }
 
-// takeNotice takes the notice in a status request, if the request comes from a leader and has one.
-func (n *Node) takeNotice(from string, payload []byte) {
+// serveStatus answers askStatus. Only the request of a leader has a notice.
+func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 	var told notice
-	if err := json.Unmarshal(payload, &told); err != nil {
-		return
+	if err := json.Unmarshal(payload, &told); err == nil {
+		n.takeNotice(from, told)
 	}
+	status := n.peerStatus(from)
+	if told.CheckRoom && status.Disk == "" && n.disk.dir.IsFull() {
+		status.Disk = fmt.Sprintf("disk is full on %s: no room in %s: make room, nothing needs a restart", n.cfg.Name, n.cfg.DataDir)
+	}
+	return json.Marshal(status)
+}
+
+// takeNotice takes the notice in a leader's status request.
+func (n *Node) takeNotice(from string, told notice) {
 	n.disk.setCluster(told.Cluster)
 	n.lookups.setLeaderTime(told.Now)
 	if told.Run != 0 {

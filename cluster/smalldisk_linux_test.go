@@ -46,6 +46,33 @@ func free(t *testing.T, dir string) int {
 	return int(s.Bavail) * int(s.Bsize)
 }
 
+// TestTransfer_FullDiskUnnoticed ensures that a voter on a full disk is no successor, although a few more entries still fit into
+// the last block of its log.
+func TestTransfer_FullDiskUnnoticed(t *testing.T) {
+	t.Parallel()
+	const size = 2 << 20
+	disks := map[string]string{}
+	c := clustertest.New(t, 2, func(cfg *cluster.Config) {
+		disks[cfg.Name] = smallDisk(t, size)
+		cfg.DataDir = filepath.Join(disks[cfg.Name], cfg.Name)
+	})
+	leader := c.Leader()
+	successor := c.Followers()[0].Name()
+	mail := filepath.Join(disks[successor], "mail")
+	if err := os.WriteFile(mail, make([]byte, size), 0o600); !errors.Is(err, unix.ENOSPC) {
+		t.Fatalf("fill the disk: %v", err)
+	}
+	err := leader.TransferLeader(t.Context(), successor)
+	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no room") {
+		t.Fatalf("transfer to a full disk: %v", err)
+	}
+
+	if err := os.Remove(mail); err != nil {
+		t.Fatal(err)
+	}
+	c.Eventually("the transfer succeeds when there is room", func() error { return leader.TransferLeader(t.Context(), successor) })
+}
+
 // TestSnapshot_NoRoom ensures that a snapshot that does not fit on the disk leaves nothing behind there, that every node says so as
 // long as that lasts, and that it ends by itself when there is room. The first node makes the snapshot itself, the second one gets it
 // from the first.

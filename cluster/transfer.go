@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -78,7 +79,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("no answer in time"))
 	defer cancel()
 
-	// In an idle cluster, a node notices a full disk or a broken link only at the next entry. So a named successor has to store one.
+	// In an idle cluster, a node notices a failing disk or a broken link only at the next entry. So a named successor has to store one.
 	if target != "" {
 		if err := l.commitEmpty(ctx); err != nil {
 			return fmt.Errorf("transfer leadership: %w", err)
@@ -118,7 +119,7 @@ func (l *leader) chooseSuccessor(ctx context.Context, target string, required ui
 		return "", errors.New("no other voter answers")
 	}
 
-	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
+	answers := l.examine(ctx, candidates)
 	best := ""
 	var objections []error
 	for _, id := range candidates {
@@ -132,6 +133,17 @@ func (l *leader) chooseSuccessor(ctx context.Context, target string, required ui
 		return "", errors.Join(objections...)
 	}
 	return best, nil
+}
+
+// examine asks servers for their status before the cluster comes to depend on them. They also test their disks for room, and learn
+// the cluster id, which a successor must know.
+func (l *leader) examine(ctx context.Context, ids []string) map[string]answer[peerStatus] {
+	payload, _ := json.Marshal(notice{ // A notice always encodes.
+		Cluster:   l.raft.disk.clusterID(),
+		Now:       time.Now(),
+		CheckRoom: true,
+	})
+	return askAll[peerStatus](ctx, l.peers, ids, askStatus, payload)
 }
 
 // errUnfitToLead marks the objections to a successor that waiting a moment does not resolve.

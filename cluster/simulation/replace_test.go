@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/internal/simnet"
 )
 
 // TestLeaveOnStop_ReplaceAll ensures that all old containers can stop together as soon as the new ones are ready.
@@ -62,6 +63,24 @@ func TestLeaveOnStop_Everybody(t *testing.T) {
 		if len(errs) != 1 || !errors.Is(errs[0], cluster.ErrLastMember) || time.Since(began) > 10*time.Second {
 			w.t.Errorf("after %v: %v", time.Since(began), errs)
 		}
+	})
+}
+
+// TestLeaveOnStop_SuccessorNotAdmitted ensures that the only member hands its tables to a node that has just found it.
+func TestLeaveOnStop_SuccessorNotAdmitted(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 1, voters: 3}, func(w *world) {
+		old := w.found()[0]
+		w.awaitWrite()
+		w.drop("packets to the raft ports, which delays the admission", func(p simnet.Packet) bool { return p.To.Port() == raftPort })
+		w.start(w.newAgent(w.newIP(0)))
+		w.run(tick)
+		healed := links{}
+		time.AfterFunc(2*time.Second, func() { w.network.SetPolicy(healed.route) })
+		if err := w.leaveOnStop(old)[0]; err != nil {
+			w.t.Fatal(err)
+		}
+		w.checker.awaitConvergence()
 	})
 }
 

@@ -31,6 +31,7 @@ const (
 	LeftMark      = "left"         // the node has left its cluster or was removed: its tables are outdated and must not be used
 	DiscardMark   = "discard"      // why the data must be discarded at the next start
 	RejoinMark    = "rejoin"       // data was discarded: the node waits for its old cluster, and must not form a new one
+	probeFile     = "probe"        // exists only during IsFull
 	discardedData = "discarded"    // directory with the discarded data
 )
 
@@ -55,6 +56,21 @@ func (d Dir) Read(file string) (string, error) {
 		return "", nil
 	}
 	return strings.TrimSpace(string(b)), err
+}
+
+// probeSize is how many bytes IsFull tries to write. It exceeds the block size of common file systems.
+const probeSize = 64 << 10
+
+// IsFull reports whether the directory has no room for new data. The log notices that only when its last block is used up. IsFull
+// writes a file instead of asking for the free space, so that quotas and reserved blocks count as they do for the log.
+func (d Dir) IsFull() bool {
+	probe, err := os.OpenFile(d.Path(probeFile), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return IsFull(err)
+	}
+	defer os.Remove(probe.Name())
+	_, err = probe.Write(make([]byte, probeSize))
+	return IsFull(errors.Join(err, probe.Close()))
 }
 
 // Prepare makes the directory, and discards the data in it if Discard was called. It returns the reason for that, "" if
