@@ -85,7 +85,7 @@ func TestNode_SlowLink(t *testing.T) {
 func TestNode_HealedPartition(t *testing.T) {
 	t.Parallel()
 	var links network
-	c := clustertest.New(t, 3, links.Join)
+	c := clustertest.New(t, 3, links.JoinWithUDP)
 	c.Leader().Create("t")
 	c.Leader().Put("t", "old", "v")
 	c.Agree()

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/peer"
 )
 
 // A network carries the TCP connections between the nodes of a cluster. They can be cut and slowed down. Gossip goes on.
@@ -75,6 +76,45 @@ func (l *network) Join(cfg *cluster.Config) {
 		l.live[link] = struct{}{}
 		return link, nil
 	}
+}
+
+// JoinWithUDP is Join, except that Part also drops the UDP packets of the nodes that it cuts off. They then cannot learn from
+// gossip that they are behind.
+func (l *network) JoinWithUDP(cfg *cluster.Config) {
+	l.Join(cfg)
+	cfg.Network = udpLinks{links: l, from: cfg.Bind}
+}
+
+// udpLinks is the system's network, with UDP ports of the type udpLink.
+type udpLinks struct {
+	peer.SystemNetwork
+	links *network
+	from  string
+}
+
+func (u udpLinks) ListenPacket(address string) (net.PacketConn, error) {
+	conn, err := u.SystemNetwork.ListenPacket(address)
+	if err != nil {
+		return nil, err
+	}
+	return udpLink{PacketConn: conn, links: u.links, from: u.from}, nil
+}
+
+// A udpLink is a UDP port that sends nothing while its node is cut off.
+type udpLink struct {
+	net.PacketConn
+	links *network
+	from  string
+}
+
+func (u udpLink) WriteTo(b []byte, to net.Addr) (int, error) {
+	u.links.mu.Lock()
+	cutOff := u.links.side[u.from] != 0
+	u.links.mu.Unlock()
+	if cutOff {
+		return len(b), nil
+	}
+	return u.PacketConn.WriteTo(b, to)
 }
 
 // Delay makes all that is sent take this much longer, on connections that are opened from now on. They cannot be cut.
