@@ -8,31 +8,29 @@ import (
 	"postraft/dict"
 )
 
-// TestLoadRows ensures that the order of rows makes no difference, and that rows make the entries that Postfix would find.
+// TestLoadRows ensures that rows make the entries that Postfix would find, with the values of a key in the order of the rows.
 func TestLoadRows(t *testing.T) {
 	rows := []string{"b=2", "A=z", "a=y", "empty=", "=x", "c=", "a=y", "A=b"}
-	for range len(rows) {
-		rows = append(rows[1:], rows[0])
-		source, err := dict.LoadRows(func(add func(key, value []byte) error) error {
-			for _, row := range rows {
-				key, value, _ := strings.Cut(row, "=")
-				if err := add([]byte(key), []byte(value)); err != nil {
-					return err
-				}
+	source, err := dict.LoadRows(func(add func(key, value []byte) error) error {
+		for _, row := range rows {
+			key, value, _ := strings.Cut(row, "=")
+			if err := add([]byte(key), []byte(value)); err != nil {
+				return err
 			}
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
 		}
-		got := ""
-		for key, value := range source.All() {
-			got += string(key) + "=" + string(value) + " "
-		}
-		if got != "a=b,y,y,z b=2 " || source.Len() != 2 || source.Bytes() != 10 {
-			t.Errorf("%v: %s, %d entries, %d bytes", rows, got, source.Len(), source.Bytes())
-		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
+	got := ""
+	for key, value := range source.All() {
+		got += string(key) + "=" + string(value) + " "
+	}
+	if got != "a=z,y,y,b b=2 " || source.Len() != 2 || source.Bytes() != 10 {
+		t.Errorf("%s, %d entries, %d bytes", got, source.Len(), source.Bytes())
+	}
+
 	long := make([]byte, dict.MaxValueLen)
 	for i := range long {
 		long[i] = 'v'

@@ -119,23 +119,7 @@ func (l *domainList) askTables(ctx context.Context, find Finder, entries *dict.S
 	return nil
 }
 
-// applyDomainTables returns the entries that the tables in domain allow. It returns all entries if a table cannot be asked.
-func (f *file) applyDomainTables(ctx context.Context, find Finder, entries *dict.Source) (*dict.Source, error) {
-	if f.domains == nil || f.domains.tables == nil {
-		return entries, nil
-	}
-	if err := f.domains.askTables(ctx, find, entries); err != nil {
-		f.notice("domain has no effect: %v", err)
-		return entries, nil
-	}
-	return dict.LoadRows(func(add addFunc) error {
-		for key, value := range entries.All() {
-			if f.domains.allows(key) {
-				if err := add(key, value); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
+// hasTables reports whether the list has tables that askTables has not replaced yet.
+func (l *domainList) hasTables() bool {
+	return l != nil && l.tables != nil
 }

@@ -1,148 +1,209 @@
 package source
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"regexp"
+	"hash/maphash"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
-
-	"postraft/dict"
 )
 
-// readLDAP reads the entries that match dump_filter from the first server that accepts a connection. Each value of
-// key_attribute is a key, and each value of the result attributes a value, as in ldap_table(5).
-func readLDAP(ctx context.Context, f *file, add func(key, value []byte) error) error {
-	for _, name := range []string{"special_result_attribute", "terminal_result_attribute"} {
-		if f.settings[name] != "" {
-			return errors.New(name + " cannot be followed")
+// maxOrderQueries limits the searches with which one reading asks for the order of entries that share a key.
+const maxOrderQueries = 10_000
+
+// An ldapReader turns the entries of a directory into the answers that ldap_table(5) would give.
+type ldapReader struct {
+	conn       *ldapConn
+	keys       *ldapKeys
+	attributes resultAttributes
+	groups     *groupExpander
+	sizeLimit  *limit
+	out        *collector
+
+	seed        maphash.Seed
+	firstValues map[uint64]uint64 // the hash of the first entry's values, by the hash of the key
+	sharedKeys  map[string]bool   // keys of several entries with different values
+}
+
+// readLDAP passes the values of all keys to a collector.
+func (f *file) readLDAP(ctx context.Context, out *collector) error {
+	if strings.Contains(strings.ReplaceAll(f.settings["search_base"], "%%", ""), "%") {
+		return errors.New("search_base must not contain a part of the key")
+	}
+	sizeSetting := "size_limit"
+	if f.settings[sizeSetting] == "" {
+		sizeSetting = "expansion_limit" // It is the default of size_limit.
+	}
+
+	return f.withLDAP(ctx, func(conn *ldapConn) error {
+		keys, err := newLDAPKeys(conn)
+		if err != nil {
+			return err
+		}
+		attributes := f.resultAttributes()
+		r := &ldapReader{
+			conn:        conn,
+			keys:        keys,
+			attributes:  attributes,
+			groups:      newGroupExpander(conn, attributes),
+			sizeLimit:   f.newLimit(sizeSetting),
+			out:         out,
+			seed:        maphash.MakeSeed(),
+			firstValues: map[uint64]uint64{},
+			sharedKeys:  map[string]bool{},
+		}
+		if err := r.readEntries(ctx); err != nil {
+			return err
+		}
+		return r.orderSharedKeys()
+	})
+}
+
+// A keyedResult is the result of an entry together with the keys that find it.
+type keyedResult struct {
+	keys   []string
+	result *ldapResult
+}
+
+// readEntries adds the values of all entries. Groups are expanded after the scan, when most of their members are known.
+func (r *ldapReader) readEntries(ctx context.Context) error {
+	query := r.keys.all
+	query.attributes = append(r.attributes.all(), r.keys.attributes...)
+
+	var postponed []keyedResult
+	err := r.conn.scan(query, r.keys.attributes, func(entry *ldap.Entry) error {
+		keys, err := r.keys.keysOf(entry)
+		if err != nil {
+			return err
+		}
+		found := keyedResult{keys: keys, result: r.attributes.resultOf(entry)}
+		if len(r.attributes.special) == 0 {
+			return r.add(found)
+		}
+		r.groups.remember(found.result)
+		postponed = append(postponed, found)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.keys.checkComplete(); err != nil {
+		return err
+	}
+
+	for _, found := range postponed {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := r.add(found); err != nil {
+			return err
 		}
 	}
-	if strings.EqualFold(f.settings["bind"], "sasl") {
-		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
+	return nil
+}
+
+// add adds the values of one entry to each of its keys.
+func (r *ldapReader) add(found keyedResult) error {
+	if len(found.keys) == 0 {
+		return nil
 	}
-	if f.settings["key_attribute"] == "" || strings.Contains(strings.ReplaceAll(f.settings["search_base"], "%%", ""), "%") {
-		return errors.New("want key_attribute, and a search_base without a part of the key")
+	values, err := r.groups.values(found.result)
+	if err != nil {
+		return err
 	}
-	var failed error
-	for _, server := range f.words("server_host", "localhost") {
-		conn, err := f.dialLDAP(ctx, server)
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", server, err))
+
+	for _, text := range found.keys {
+		key := []byte(text)
+		if !r.out.domains.allows(key) {
 			continue
 		}
-		defer conn.Close()
-		defer context.AfterFunc(ctx, func() { conn.Close() })()
-		if err := f.newLDAPSearch(conn, add).readAll(); err != nil {
-			return fmt.Errorf("%s: %w", server, err)
-		}
-		return nil
-	}
-	return failed
-}
-
-// ldapResults returns the attributes that have the values. Without special_result_attribute, each entry is a leaf.
-func (f *file) ldapResults() []string {
-	results, ok := f.settings["result_attribute"]
-	if !ok {
-		results = "maildrop"
-	}
-	return dict.Words(results + " " + f.settings["leaf_result_attribute"])
-}
-
-// ldapRequest returns a search for the result attributes. Like Postfix, it uses the default for an unknown scope or dereference.
-func (f *file) ldapRequest(filter string) *ldap.SearchRequest {
-	request := &ldap.SearchRequest{BaseDN: strings.ReplaceAll(f.settings["search_base"], "%%", "%"),
-		Scope: ldap.ScopeWholeSubtree, Filter: strictFilter(filter), Attributes: f.ldapResults()}
-	switch strings.ToLower(f.settings["scope"]) {
-	case "one":
-		request.Scope = ldap.ScopeSingleLevel
-	case "base":
-		request.Scope = ldap.ScopeBaseObject
-	}
-	if n, _ := strconv.Atoi(f.settings["dereference"]); n > 0 && n <= ldap.DerefAlways {
-		request.DerefAliases = n
-	}
-	return request
-}
-
-// ldapRows returns a function that passes the keys and values of an entry to add.
-func (f *file) ldapRows(add func(key, value []byte) error) func(*ldap.Entry) error {
-	results := f.ldapResults()
-	entries := f.newLimit("size_limit")
-	if f.settings["size_limit"] == "" {
-		entries = f.newLimit("expansion_limit")
-	}
-	return func(entry *ldap.Entry) error {
-		values := attributeValues(entry, results...)
-		for _, key := range f.ldapKeys(entry) {
-			if f.domains.allows(key) {
-				entries.count(key)
-			}
-			for _, value := range values {
-				value, _, _ = bytes.Cut(value, []byte{0}) // Postfix reads a C string
-				if err := add(key, value); err != nil {
-					return err
-				}
+		r.sizeLimit.count(key)
+		r.noteSharing(text, values)
+		for _, value := range values {
+			if err := r.out.add(key, value); err != nil {
+				return err
 			}
 		}
-		return nil
+	}
+	return nil
+}
+
+// noteSharing records a key in sharedKeys if an earlier entry had other values for it.
+func (r *ldapReader) noteSharing(key string, values [][]byte) {
+	if len(values) == 0 {
+		return
+	}
+	var valuesHash maphash.Hash
+	valuesHash.SetSeed(r.seed)
+	for _, value := range values {
+		valuesHash.Write(value)
+		valuesHash.WriteByte(0)
+	}
+
+	keyHash := maphash.String(r.seed, key)
+	first, seen := r.firstValues[keyHash]
+	if !seen {
+		r.firstValues[keyHash] = valuesHash.Sum64()
+	} else if first != valuesHash.Sum64() {
+		r.sharedKeys[key] = true
 	}
 }
 
-// ldapKeys returns the folded keys of an entry, each once.
-func (f *file) ldapKeys(entry *ldap.Entry) (keys [][]byte) {
-	for _, value := range attributeValues(entry, f.settings["key_attribute"]) {
-		if key, ok := cutPrefixFold(squeezeBlanks(value), f.settings["key_prefix"]); ok {
-			keys = append(keys, dict.Fold(key))
+// orderSharedKeys repeats Postfix's own search for each key that several entries share. A server orders entries as its indexes
+// suggest, so the order in the scan may not be the one that Postfix sees.
+func (r *ldapReader) orderSharedKeys() error {
+	keys := slices.Sorted(maps.Keys(r.sharedKeys))
+	if len(keys) > maxOrderQueries {
+		r.conn.file.remark("%d keys belong to several entries; only %d of them are certain to have their values in Postfix's order",
+			len(keys), maxOrderQueries)
+		keys = keys[:maxOrderQueries]
+	}
+
+	found := make([][]*ldapResult, len(keys))
+	err := searchConcurrently(len(keys), func(i int) error {
+		var err error
+		found[i], err = r.lookUp(keys[i])
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	for i, key := range keys {
+		var all [][]byte
+		for _, result := range found[i] {
+			values, err := r.groups.values(result)
+			if err != nil {
+				return err
+			}
+			all = append(all, values...)
+		}
+		if err := r.out.replace(key, all); err != nil {
+			return err
 		}
 	}
-	slices.SortFunc(keys, bytes.Compare)
-	return slices.CompactFunc(keys, bytes.Equal)
+	return nil
 }
 
-// squeezeBlanks returns what a server compares, see RFC 4518, section 2.6.1.
-func squeezeBlanks(value []byte) []byte { return bytes.Join(bytes.Fields(value), []byte(" ")) }
-
-// attributeValues returns the values of the named attributes, also of those with options, such as cn;lang-de for cn.
-func attributeValues(entry *ldap.Entry, names ...string) (values [][]byte) {
-	for _, attribute := range entry.Attributes {
-		if slices.ContainsFunc(names, func(name string) bool {
-			options, ok := cutPrefixFold([]byte(attribute.Name), name)
-			return ok && (len(options) == 0 || options[0] == ';')
-		}) {
-			values = append(values, attribute.ByteValues...)
-		}
+// lookUp returns the results for one key, or nil if they exceed a limit of the server. It is safe for concurrent use.
+func (r *ldapReader) lookUp(key string) ([]*ldapResult, error) {
+	query := r.keys.all
+	query.filter = r.keys.filter.forKey(key)
+	query.attributes = r.attributes.all()
+	found, err := r.conn.search(query)
+	if isServerLimit(err) {
+		return nil, nil
 	}
-	return values
-}
-
-// cutPrefixFold removes a prefix in upper or lower case, such as that of SMTP:info@example.com in proxyAddresses of Active
-// Directory. ok is false if there is none.
-func cutPrefixFold(key []byte, prefix string) (rest []byte, ok bool) {
-	if len(key) < len(prefix) || !bytes.EqualFold(key[:len(prefix)], []byte(prefix)) {
-		return nil, false
+	if err != nil {
+		return nil, err
 	}
-	return key[len(prefix):], true
-}
 
-// filterSpace matches the beginning or the end of a part of a filter, with white space. A value has its parentheses escaped.
-var filterSpace = regexp.MustCompile(`(\()\s*([&|!]?)\s*|(\))\s+`)
-
-// oldEscape matches a character that is escaped as in RFC 1960.
-var oldEscape = regexp.MustCompile(`\\[()*\\]`)
-
-// strictFilter returns a filter in the form of RFC 4515. Postfix's libldap also takes white space between the parts, a single
-// condition without parentheses, and old escapes.
-func strictFilter(filter string) string {
-	if !strings.HasPrefix(filter, "(") {
-		filter = "(" + filter + ")"
+	results := make([]*ldapResult, len(found.Entries))
+	for i, entry := range found.Entries {
+		results[i] = r.attributes.resultOf(entry)
 	}
-	filter = oldEscape.ReplaceAllStringFunc(filter, func(s string) string { return ldap.EscapeFilter(s[1:]) })
-	return filterSpace.ReplaceAllString(filter, "$1$2$3")
+	return results, nil
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,7 +22,11 @@ import (
 // slapdConfig has slapd's usual limit of 500 entries, but not for the users small and paged. Only users can read sn.
 const slapdConfig = `include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/dyngroup.schema
 attributetype (1.1.1 NAME 'maildrop' SUP mail)
+attributetype (1.1.3 NAME 'mailAlias' EQUALITY caseIgnoreMatch SUBSTR caseIgnoreSubstringsMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15)
+attributetype (1.1.4 NAME 'forward' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15)
+attributetype (1.1.5 NAME 'searchOnly' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15)
 attributetype (1.1.2 NAME 'whole' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15)
 modulepath /usr/lib/ldap
 moduleload back_mdb
@@ -36,9 +39,12 @@ database mdb
 suffix o=x
 directory <dir>
 dbnosync
+index objectClass eq
+index ou,mailAlias eq
 limits dn.exact=cn=small,o=x size=300 size.prtotal=disabled
 limits dn.exact=cn=paged,o=x size=1100
 access to attrs=sn by users read
+access to attrs=searchOnly by * search
 access to * by * read
 `
 
@@ -156,7 +162,7 @@ func (c ldapCase) compare(t *testing.T, fill *strings.Replacer, keys ...string) 
 	}
 	for line := range strings.Lines(string(out)) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		want[key] = strings.Join(slices.Sorted(strings.SplitSeq(value, ",")), ",")
+		want[key] = value
 	}
 	for _, key := range keys {
 		if got[key] != want[key] {
@@ -201,8 +207,6 @@ func TestLDAP_Parameters(t *testing.T) {
 		ldapCase{settings: settings}.compare(t, fill, "a@x", "b@x", "c@x", "none@x")
 	}
 	for _, c := range []ldapCase{
-		{"special_result_attribute = member", "special_result_attribute", false},
-		{"terminal_result_attribute = sn", "terminal_result_attribute", false},
 		{"bind = SASL\n" + sasl, "bind = sasl", false},
 		{"search_base = cn=few,o=%d", "search_base", false},
 		{"bind_pw = wrong", "Invalid Credentials", true},
@@ -252,6 +256,10 @@ func TestLDAP_ServerLimit(t *testing.T) {
 		if n := (ldapCase{settings: many + "ou\nbind_dn = cn=" + user + ",o=x"}).compare(t, fill, keys...); n != 1700 {
 			t.Errorf("%s has read %d keys, want 1700", user, n)
 		}
+	}
+	both := "search_base = cn=many,o=x\ndump_filter =\nkey_attribute =\nquery_filter = (|(mailAlias=%s)(ou=%s))"
+	if n := (ldapCase{settings: both}).compare(t, fill, keys[:20]...); n != 1700 {
+		t.Errorf("a filter over two attributes has read %d keys, want 1700", n)
 	}
 	for _, attribute := range []string{"whole", "l"} { // no search for substrings; one key for all entries
 		ldapCase{settings: many + attribute, refusal: "size.prtotal=unlimited"}.compare(t, fill)

@@ -5,17 +5,43 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
 )
+
+// withLDAP calls use with a connection to the first server in server_host that accepts one.
+func (f *file) withLDAP(ctx context.Context, use func(*ldapConn) error) error {
+	if strings.EqualFold(f.settings["bind"], "sasl") {
+		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
+	}
+	var failures error
+	for _, server := range f.words("server_host", "localhost") {
+		conn, err := f.dialLDAP(ctx, server)
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", server, err))
+			continue
+		}
+		stop := context.AfterFunc(ctx, func() { conn.Close() })
+		err = use(&ldapConn{file: f, conn: conn})
+		stop()
+		conn.Close()
+		if err != nil {
+			return fmt.Errorf("%s: %w", server, err)
+		}
+		return nil
+	}
+	if failures == nil {
+		return errors.New("server_host names no server")
+	}
+	return failures
+}
 
 // dialLDAP connects to a server, which is a host or a URL, and binds.
 func (f *file) dialLDAP(ctx context.Context, server string) (conn *ldap.Conn, err error) {
@@ -72,23 +98,24 @@ func (f *file) bindLDAP(ctx context.Context, conn *ldap.Conn, config *tls.Config
 // name of a certificate that has no other names.
 func (f *file) ldapTLS(host string) (*tls.Config, error) {
 	f.noticeIgnored("the source chooses the cipher", "tls_cipher_suite")
-	config, err := f.tls("", "tls_cert", "tls_key", host, false)
-	if err != nil || !f.isYes("tls_require_cert") {
-		f.noticeIgnored("the server is only verified with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
-		return config, err
+	config := unverifiedTLS(host)
+	if err := loadClientCertificate(config, f.settings["tls_cert"], f.settings["tls_key"]); err != nil {
+		return nil, err
 	}
+	if !f.isYes("tls_require_cert") {
+		f.noticeIgnored("the server is only verified with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
+		return config, nil
+	}
+
 	roots, err := f.ldapCAs()
 	if err != nil {
 		return nil, err
 	}
-	config.VerifyConnection = func(s tls.ConnectionState) error {
-		leaf, options := s.PeerCertificates[0], x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-		for _, c := range s.PeerCertificates[1:] {
-			options.Intermediates.AddCert(c)
-		}
-		if _, err := leaf.Verify(options); err != nil {
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if err := verifyChain(state, roots); err != nil {
 			return err
 		}
+		leaf := state.PeerCertificates[0]
 		if host != "" && len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 && strings.EqualFold(leaf.Subject.CommonName, host) {
 			return nil
 		}
@@ -101,22 +128,12 @@ func (f *file) ldapTLS(host string) (*tls.Config, error) {
 func (f *file) ldapCAs() (*x509.CertPool, error) {
 	roots := x509.NewCertPool()
 	if path := f.settings["tls_ca_cert_file"]; path != "" {
-		text, err := os.ReadFile(path)
-		if err != nil {
+		if err := addCAFile(roots, path); err != nil {
 			return nil, err
-		}
-		if !roots.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s has no certificate", path)
 		}
 	} else if system, err := x509.SystemCertPool(); err == nil {
 		roots = system
 	}
-	// The directory may hold private keys too. What cannot be read is left out: the handshake fails if it was needed.
-	dir := f.settings["tls_ca_cert_dir"]
-	files, _ := os.ReadDir(dir)
-	for _, file := range files {
-		text, _ := os.ReadFile(filepath.Join(dir, file.Name()))
-		roots.AppendCertsFromPEM(text)
-	}
+	_ = addCADirectory(roots, f.settings["tls_ca_cert_dir"]) // The handshake fails if the directory was needed.
 	return roots, nil
 }

@@ -14,31 +14,29 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// readPgSQL reads the rows of dump_query. As in pgsql_table(5), the first column is the key, and each other column a value.
-func readPgSQL(ctx context.Context, f *file, add addFunc) error {
-	return f.readHosts(isSocket, add, func(host string, add addFunc) error {
-		config, err := f.pgsqlConfig(host)
-		if err != nil {
-			return err
-		}
-		f.secrets = append(f.secrets, config.Password)
-		conn, err := pgconn.ConnectConfig(ctx, &config.Config)
-		if err != nil {
-			return err // it names the host
-		}
-		defer conn.Close(ctx)
-		// Such a server converts nothing. It only checks, and one bad row would end the whole query.
-		if conn.ParameterStatus("server_encoding") == "SQL_ASCII" {
-			err = conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close()
-		}
-		if err == nil {
-			err = f.addResults(conn.Exec(ctx, f.settings["dump_query"]), add)
-		}
-		if err != nil {
+// queryPgSQL is querySQL for one PostgreSQL server.
+func (f *file) queryPgSQL(ctx context.Context, host, query string, add addFunc) error {
+	config, err := f.pgsqlConfig(host)
+	if err != nil {
+		return err
+	}
+	f.secrets = append(f.secrets, config.Password)
+	conn, err := pgconn.ConnectConfig(ctx, &config.Config)
+	if err != nil {
+		return err // It names the host.
+	}
+	defer conn.Close(ctx)
+
+	// Such a server converts nothing. It only validates, and one bad row would abort the whole query.
+	if conn.ParameterStatus("server_encoding") == "SQL_ASCII" {
+		if err := conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close(); err != nil {
 			return fmt.Errorf("%s: %w", config.Host, err)
 		}
-		return nil
-	})
+	}
+	if err := f.addResults(conn.Exec(ctx, query), add); err != nil {
+		return fmt.Errorf("%s: %w", config.Host, err)
+	}
+	return nil
 }
 
 // addResults adds the rows of a query. The query may have further statements that return no entries, such as SET.

@@ -12,8 +12,6 @@ import (
 	"postraft/dict/private"
 )
 
-const postraft = "postraft"
-
 // A Remote is the content of the file in postraft:FILE. It says how to reach a table of another cluster.
 type Remote struct {
 	URLs         []string // of the relays' APIs; at least one
@@ -23,7 +21,7 @@ type Remote struct {
 }
 
 // IsRemote reports whether the source is a table of another cluster. Read cannot read such a source.
-func (s Source) IsRemote() bool { return s.kind == postraft }
+func (s Source) IsRemote() bool { return s.kind == kindRemote }
 
 // Remote reads the file of a source that IsRemote. Its errors are an ErrConfig.
 func (s Source) Remote() (*Remote, error) {

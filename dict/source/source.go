@@ -1,79 +1,87 @@
-// Package source reads all entries of a table from where a site keeps them: an SQL or LDAP server, for which it has the file
-// of mysql_table(5), pgsql_table(5) or ldap_table(5), or a command. For a table of another cluster it only reads the settings.
+// Package source reads all entries of a table from where a site keeps them: from an SQL or LDAP server, described by a file in
+// the format of mysql_table(5), pgsql_table(5) or ldap_table(5), or from the output of a command. For a table of another
+// cluster it only parses the settings.
 //
-// The files are read again each time, so that a new password needs no restart. No error and no name holds a password.
+// The entries are the answers that Postfix would get from the server with the same file, including the order of the values.
+// Where a table cannot reproduce Postfix's behaviour, the reading has a notice or fails.
+//
+// Files are parsed again for each reading, so a new password needs no restart. Errors and names never contain a password.
 package source
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
+	"postraft/dict/private"
 )
 
-// ErrConfig says that the configuration of a source is wrong. ErrData says that its entries cannot be in a table.
 var (
+	// ErrConfig means that the configuration of a source is wrong.
 	ErrConfig = errors.New("bad configuration of a source")
-	ErrData   = errors.New("bad entries")
+
+	// ErrData means that a table cannot hold the entries of a source.
+	ErrData = errors.New("bad entries")
+)
+
+// The kinds of sources.
+const (
+	kindMySQL   = "mysql"
+	kindPgSQL   = "pgsql"
+	kindLDAP    = "ldap"
+	kindCommand = "command"
+	kindRemote  = "postraft"
 )
 
 // A Source says where to read a table: mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE, or command:PROGRAM ARGUMENT...
 type Source struct {
-	kind, what string // the parts before and after the colon
-	Text       string // text for the file, if FromQuery has made it and the file does not exist yet
+	kind string // the part before the colon
+	what string // the part after the colon
+
+	// Text is used instead of the content of FILE. FromQuery sets it for a file that does not exist yet.
+	Text string
 }
 
-// A reader reads the rows that a file describes and passes them to add.
-type reader func(ctx context.Context, f *file, add func(key, value []byte) error) error
-
-// servers has the kinds with a file. query is the setting in the file that asks for all rows.
-var servers = map[string]struct {
-	read  reader
-	query string
-}{
-	"mysql": {readMySQL, "dump_query"},
-	"pgsql": {readPgSQL, "dump_query"},
-	"ldap":  {readLDAP, "dump_filter"},
-}
-
-const command = "command"
-
-// Parse checks only the form of a source. Check does the rest.
+// Parse checks only the syntax of a source; see Check for the rest.
 func Parse(text string) (Source, error) {
 	kind, what, _ := strings.Cut(text, ":")
-	if servers[kind].read == nil && kind != command && kind != postraft || !filepath.IsAbs(what) {
+	source := Source{kind: kind, what: what}
+	isKnown := source.IsServer() || source.IsRemote() || kind == kindCommand
+	if !isKnown || !filepath.IsAbs(what) {
 		return Source{}, errors.New("want mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM, with an absolute path")
 	}
-	return Source{kind: kind, what: what}, nil
+	return source, nil
+}
+
+// IsServer reports whether the source is an SQL or LDAP server.
+func (s Source) IsServer() bool {
+	return s.kind == kindMySQL || s.kind == kindPgSQL || s.kind == kindLDAP
 }
 
 // String returns the source without the arguments of a command, which may be secret.
 func (s Source) String() string {
-	if s.kind == command {
-		return command + ":" + strings.Fields(s.what)[0]
+	if s.kind == kindCommand {
+		return kindCommand + ":" + s.program()
 	}
 	return s.kind + ":" + s.what
 }
 
-// Check returns an ErrConfig if the source cannot be read as it is configured. It asks no server.
-func (s Source) Check() (err error) {
+// Check returns an ErrConfig if the source cannot be read as it is configured. It does not contact a server.
+func (s Source) Check() error {
 	if s.IsRemote() {
-		_, err = s.Remote()
+		_, err := s.Remote()
 		return err
 	}
-	if s.kind == command {
-		_, err = exec.LookPath(strings.Fields(s.what)[0])
+
+	var err error
+	if s.kind == kindCommand {
+		_, err = exec.LookPath(s.program())
 	} else {
 		_, err = s.open()
 	}
@@ -83,50 +91,90 @@ func (s Source) Check() (err error) {
 	return nil
 }
 
-// AsksForAll reports whether the source has a file with a query for all entries.
+// AsksForAll reports whether the source's file has dump_query or dump_filter.
 func (s Source) AsksForAll() bool {
 	text, err := os.ReadFile(s.what)
 	if err != nil {
 		return false
 	}
-	f, _ := parseFile(s.what, text) // Read reports what is wrong with the file
-	return f != nil && f.settings[servers[s.kind].query] != ""
+	f, err := parseFile(s.kind, s.what, text)
+	return err == nil && f.settings[dumpSetting(s.kind)] != ""
+}
+
+// dumpSetting returns the name of the setting that selects all entries on a kind of server.
+func dumpSetting(kind string) string {
+	if kind == kindLDAP {
+		return "dump_filter"
+	}
+	return "dump_query"
+}
+
+// open parses the file of a server, and checks that it says how to read all entries.
+func (s Source) open() (*file, error) {
+	text := []byte(s.Text)
+	if s.Text == "" {
+		var err error
+		text, _, err = private.ReadFile(s.what)
+		if err != nil {
+			return nil, err
+		}
+	}
+	f, err := parseFile(s.kind, s.what, text)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.checkFormat(); err != nil {
+		return nil, err
+	}
+
+	switch {
+	case f.settings[dumpSetting(s.kind)] != "":
+		return f, nil
+	case s.kind != kindLDAP || f.settings["query_filter"] == "" || f.settings["key_attribute"] != "":
+		return nil, fmt.Errorf("%s has no %s, which selects all entries", s.what, dumpSetting(s.kind))
+	}
+	if _, err := parseQueryFilter(f.settings["query_filter"]); err != nil {
+		return nil, fmt.Errorf("%s has no dump_filter, and needs one because %w", s.what, err)
+	}
+	return f, nil
 }
 
 // A Reading is the content of a source.
 type Reading struct {
 	dict.Content
-	Notices []string // each names a setting of the file that lacks the effect which it has in Postfix; they hold no keys
+
+	// Notices describe where the table differs from what Postfix would do with the same file. They call for a correction, and
+	// contain no keys, so they can be logged.
+	Notices []string
+
+	// Remarks help a person to interpret a comparison with Postfix. They may name entries, so they must not be logged.
+	Remarks []string
 }
 
-// Read returns the content for a table of this type. It adds to rows while it reads. If anything is missing, it returns an error.
-// find asks the tables in the setting domain.
+// Read returns the content for a table of the given type. It never returns a part of the content. It counts its progress in
+// rows, and calls find to query the tables in the setting "domain".
 func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find Finder) (*Reading, error) {
 	if s.IsRemote() {
-		return nil, fmt.Errorf("%w: %s is no table of Postfix", ErrConfig, s)
+		return nil, fmt.Errorf("%w: %s is not a Postfix table", ErrConfig, s)
 	}
-	if err := s.Check(); err != nil {
-		return nil, err
+	if s.kind == kindCommand {
+		return s.runCommand(ctx, typ, rows)
 	}
-	if s.kind == command {
-		return s.run(ctx, typ, rows)
-	}
-	if dict.IsPattern(typ) {
-		return nil, fmt.Errorf("%w: a table of type %s can only follow a command", ErrConfig, typ)
-	}
+
 	f, err := s.open()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	f.domains = f.newDomainList()
-	entries, err := f.load(ctx, servers[s.kind].read, rows)
-	if isUnconvertible(err) && f.settings["encoding"] != "" { // Postfix fails only for the key of that row
+	if dict.IsPattern(typ) {
+		return nil, fmt.Errorf("%w: the source of a %s table must be a command", ErrConfig, typ)
+	}
+
+	entries, err := f.collect(ctx, rows, find)
+	if isUnconvertible(err) && f.settings["encoding"] != "" {
+		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
 		f.noticeIgnored("it lacks a character of a row, so all rows are read as UTF8", "encoding")
 		delete(f.settings, "encoding")
-		entries, err = f.load(ctx, servers[s.kind].read, rows)
-	}
-	if err == nil {
-		entries, err = f.applyDomainTables(ctx, find, entries)
+		entries, err = f.collect(ctx, rows, find)
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -134,60 +182,9 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	if err != nil {
 		return nil, f.hideSecrets(err)
 	}
-	slices.Sort(f.notices)
-	return &Reading{entries, f.notices}, nil
-}
-
-// load returns the entries of the rows that read finds.
-func (f *file) load(ctx context.Context, read reader, rows *atomic.Int64) (*dict.Source, error) {
-	f.expansion = f.newLimit("expansion_limit")
-	return dict.LoadRows(func(add addFunc) error {
-		return read(ctx, f, func(key, value []byte) error {
-			rows.Add(1)
-			value, err := f.format(key, value)
-			if err == nil {
-				err = add(key, value)
-			}
-			return err
-		})
-	})
-}
-
-// run returns the content in the output of a command.
-func (s Source) run(ctx context.Context, typ string, rows *atomic.Int64) (*Reading, error) {
-	args := strings.Fields(s.what)
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.WaitDelay = time.Second // then a process that it has left behind and that keeps its output open is an error
-	out, in := io.Pipe()
-	var stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = in, &stderr
-	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	ended := make(chan error, 1)
-	go func() {
-		ended <- cmd.Wait()
-		in.Close()
-	}()
-	content, _, bad := pattern.Load(io.TeeReader(out, (*lineCounter)(rows)), typ, dict.SourceOptions{})
-	io.Copy(io.Discard, out) // after an error, let the command write the rest, so that it ends
-	err := <-ended
-	switch {
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
-	case err != nil:
-		said := strings.TrimSpace(stderr.String())
-		return nil, fmt.Errorf("%s: %w: %s", args[0], err, said[strings.LastIndexByte(said, '\n')+1:])
-	case bad != nil:
-		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, args[0], bad)
-	}
-	return &Reading{Content: content}, nil
-}
-
-// A lineCounter is an io.Writer that counts lines.
-type lineCounter atomic.Int64
-
-func (n *lineCounter) Write(b []byte) (int, error) {
-	(*atomic.Int64)(n).Add(int64(bytes.Count(b, []byte("\n"))))
-	return len(b), nil
+	return &Reading{
+		Content: entries,
+		Notices: f.notices.sorted(),
+		Remarks: f.remarks.sorted(),
+	}, nil
 }

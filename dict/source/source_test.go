@@ -39,7 +39,9 @@ func TestFromQuery(t *testing.T) {
 			"dump_query = SELECT address, goto FROM alias WHERE active = '1'"},
 		{"mysql", "query = select distinct a.goto, 'x%%'\n" +
 			"  from alias a join d on a.d = d.id where d.on=1 and `a`.`key`=\"%s\" order by 2",
-			"dump_query = select distinct `a`.`key`, a.goto, 'x%'  from alias a join d on a.d = d.id where d.on=1 order by 2"},
+			"dump_query = select distinct `a`.`key`, a.goto, 'x%'  from alias a join d on a.d = d.id where d.on=1 order by 3"},
+		{"pgsql", "query = SELECT a, b FROM t WHERE k = '%s' ORDER BY 2 DESC, substr(a, 1, 2), c + 1, 1;",
+			"dump_query = SELECT k, a, b FROM t ORDER BY 3 DESC, substr(a, 1, 2), c + 1, 2;"},
 		{"pgsql", "query = SELECT 1 FROM domain WHERE domain='%s'", "dump_query = SELECT domain, 1 FROM domain"},
 		{"ldap", "query_filter = (&(objectClass=x)(mail=%s))", "dump_filter = (&(objectClass=x)(mail=*))\nkey_attribute = mail"},
 		{"ldap", "query_filter = (proxyAddresses=smtp:%s)",
@@ -63,8 +65,13 @@ func TestFromQuery(t *testing.T) {
 		{"ldap", "query_filter = (&\n  (cn=a b)\n  (! (o=x) )\n  ( mail=%s)\n  )",
 			"dump_filter = (&(cn=a b)(!(o=x))(mail=*))\nkey_attribute = mail"},
 		{"ldap", "query_filter = mail=%s", "dump_filter = (mail=*)\nkey_attribute = mail"},
-		{"ldap", "query_filter = (|(mail=%s)(other=%s))", "ERROR %s 2 times"},
-		{"ldap", "query_filter = (mail=*%s)", "ERROR no condition"},
+		{"ldap", "query_filter = (|(mail=%s)(other=%s))", derivedFilterComment},
+		{"ldap", "query_filter = (mail=%s@example.com)", derivedFilterComment},
+		{"ldap", "query_filter = (mail=*%s)", "ERROR not of the form (attribute=%s)"},
+		{"ldap", "query_filter = (|(mail=%s)(uid=%u))", "ERROR %u, a part of the key"},
+		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR whatever the key is"},
+		{"ldap", "query_filter = (!(mail=%s))", "ERROR whatever the key is"},
+		{"ldap", "query_filter = (&(mail=%s)", "ERROR unbalanced"},
 	} {
 		text := "# ours\n" + c.settings + "\npassword = x"
 		if err := os.WriteFile(path, []byte(text+"\n\n"), 0o644); err != nil {

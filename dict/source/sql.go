@@ -1,55 +1,68 @@
 package source
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"net"
 	"strings"
 	"time"
 )
 
-const connectTimeout = 10 * time.Second // until a server has accepted the login; then the next one is asked
+// connectTimeout is the time that a server has to accept the login. After that, the next server is tried.
+const connectTimeout = 10 * time.Second
 
 var errOneColumn = errors.New("dump_query returns one column: want the key, then the value")
 
 const severalResults = "dump_query returns several sets of rows, and only the first is read: join them with UNION ALL"
 
-// An addFunc takes one value of a key.
-type addFunc = func(key, value []byte) error
+// querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
+//
+// It tries the servers in "hosts" until one succeeds. It gives up if a server fails after its first row, because add cannot take
+// rows back.
+func (f *file) querySQL(ctx context.Context, query string, add addFunc) error {
+	queryHost := f.queryMySQL
+	if f.kind == kindPgSQL {
+		queryHost = f.queryPgSQL
+	}
 
-// readHosts calls read for one word of hosts after the other, until a call succeeds. Like Postfix, it asks local servers first.
-// It gives up if a server fails after its first row, because add cannot take rows back.
-func (f *file) readHosts(isLocal func(host string) bool, add addFunc, read func(host string, add addFunc) error) error {
+	var failures error
+	for _, host := range f.sqlHosts() {
+		hasRows := false
+		err := queryHost(ctx, host, query, func(key, value []byte) error {
+			hasRows = true
+			return add(key, value)
+		})
+		if err == nil || hasRows {
+			return err
+		}
+		failures = errors.Join(failures, err)
+	}
+	if failures == nil {
+		return errors.New("hosts names no server")
+	}
+	return failures
+}
+
+// sqlHosts returns the words of "hosts". Like Postfix, it prefers servers that are reached through a UNIX-domain socket.
+func (f *file) sqlHosts() []string {
 	var local, remote []string
 	for _, host := range f.words("hosts", "localhost") {
-		if isLocal(host) {
+		name, _ := splitHost(host)
+		if strings.HasPrefix(name, "/") || f.kind == kindMySQL && strings.EqualFold(name, "localhost") {
 			local = append(local, host)
 		} else {
 			remote = append(remote, host)
 		}
 	}
-	var failed error
-	for _, host := range append(local, remote...) {
-		begun := false
-		err := read(host, func(key, value []byte) error {
-			begun = true
-			return add(key, value)
-		})
-		if err == nil || begun {
-			return err
-		}
-		failed = errors.Join(failed, err)
-	}
-	return cmp.Or(failed, errors.New("hosts names no server"))
+	return append(local, remote...)
 }
 
-// splitHost splits a word of hosts. port may be empty.
+// splitHost splits a word of "hosts". The port may be empty.
 func splitHost(host string) (name, port string) {
 	host = strings.TrimPrefix(strings.TrimPrefix(host, "inet:"), "unix:")
-	if name, port, err := net.SplitHostPort(host); err == nil {
-		return name, port
+	name, port, err := net.SplitHostPort(host)
+	if err != nil {
+		return host, ""
 	}
-	return host, ""
+	return name, port
 }
-
-func isSocket(host string) bool { return strings.HasPrefix(strings.TrimPrefix(host, "unix:"), "/") }

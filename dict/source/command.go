@@ -1,0 +1,67 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+)
+
+// program returns the program of a command source.
+func (s Source) program() string {
+	return strings.Fields(s.what)[0]
+}
+
+// runCommand returns the content that a command prints.
+func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) (*Reading, error) {
+	output, outputWriter := io.Pipe()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, s.program(), strings.Fields(s.what)[1:]...)
+	cmd.Stdout = outputWriter
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = time.Second // A child process that keeps the output open must not block the sync.
+	if err := cmd.Start(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	exitCh := make(chan error, 1)
+	go func() {
+		exitCh <- cmd.Wait()
+		outputWriter.Close()
+	}()
+
+	content, _, parseErr := pattern.Load(io.TeeReader(output, lineCounter{rows}), typ, dict.SourceOptions{})
+	io.Copy(io.Discard, output) // After a syntax error, the command must still be able to finish.
+	exitErr := <-exitCh
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case exitErr != nil:
+		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(stderr.String()))
+	case parseErr != nil:
+		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, s.program(), parseErr)
+	}
+	return &Reading{Content: content}, nil
+}
+
+func lastLine(text string) string {
+	text = strings.TrimSpace(text)
+	return text[strings.LastIndexByte(text, '\n')+1:]
+}
+
+// A lineCounter is an io.Writer that counts the lines written to it.
+type lineCounter struct {
+	lines *atomic.Int64
+}
+
+func (c lineCounter) Write(data []byte) (int, error) {
+	c.lines.Add(int64(bytes.Count(data, []byte("\n"))))
+	return len(data), nil
+}

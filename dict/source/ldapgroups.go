@@ -1,0 +1,219 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/go-ldap/ldap/v3"
+
+	"postraft/dict"
+)
+
+const (
+	defaultRecursionLimit = 1000 // as in ldap_table(5)
+
+	// maxRepeats limits how often one expansion returns to entries that it has seen. Groups that share subgroups can otherwise
+	// take exponential time.
+	maxRepeats = 100_000
+)
+
+// Reasons why a group cannot be expanded as Postfix does it.
+var (
+	errCycle      = errors.New("groups contain each other in a cycle")
+	errRepetitive = errors.New("nested groups contain the same members too many times")
+)
+
+// A groupExpander resolves the references in special_result_attribute. It reads each DN or URL once.
+type groupExpander struct {
+	conn           *ldapConn
+	attributes     resultAttributes
+	recursionLimit int
+	resolved       map[string][]*ldapResult // by reference
+}
+
+func newGroupExpander(conn *ldapConn, attributes resultAttributes) *groupExpander {
+	limit, err := strconv.Atoi(conn.file.settings["recursion_limit"])
+	if err != nil {
+		limit = defaultRecursionLimit
+	}
+	return &groupExpander{
+		conn:           conn,
+		attributes:     attributes,
+		recursionLimit: limit,
+		resolved:       map[string][]*ldapResult{},
+	}
+}
+
+// remember saves a search for the entry of a result, in case it is the member of a group.
+func (g *groupExpander) remember(result *ldapResult) {
+	g.resolved[result.dn] = []*ldapResult{result}
+}
+
+// values returns the values of a result, with all references expanded.
+//
+// Postfix expands depth first and keeps duplicates, and so does this method. In a cycle, Postfix reaches recursion_limit and
+// defers the mail. A table cannot hold a failure, so such a group gets the values of each member once, with a notice.
+func (g *groupExpander) values(result *ldapResult) ([][]byte, error) {
+	if err := g.resolveAll(result); err != nil {
+		return nil, err
+	}
+	exact := &expansion{groups: g}
+	err := exact.visit(result)
+	if err == nil {
+		return exact.values, nil
+	}
+
+	g.conn.file.notice("%v: such a group has each member once, whereas Postfix may defer its mail; "+
+		"postraft source check names the group", err)
+	g.conn.file.remark("%v: %s", err, result.dn)
+	distinct := &expansion{groups: g, skipsRepeats: true}
+	if err := distinct.visit(result); err != nil {
+		return nil, err
+	}
+	return distinct.values, nil
+}
+
+// resolveAll reads all entries that can be reached from a result, one level of nesting at a time.
+func (g *groupExpander) resolveAll(result *ldapResult) error {
+	for level := []*ldapResult{result}; len(level) > 0; {
+		var references []string
+		var next []*ldapResult
+		for _, result := range level {
+			if result.isResolved {
+				continue
+			}
+			result.isResolved = true
+			for _, item := range result.items {
+				if !item.isReference {
+					continue
+				}
+				known, ok := g.resolved[item.text]
+				if !ok {
+					g.resolved[item.text] = nil
+					references = append(references, item.text)
+				}
+				next = append(next, known...)
+			}
+		}
+
+		found := make([][]*ldapResult, len(references))
+		err := searchConcurrently(len(references), func(i int) error {
+			var err error
+			found[i], err = g.resolve(references[i])
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for i, reference := range references {
+			g.resolved[reference] = found[i]
+			next = append(next, found[i]...)
+		}
+		level = next
+	}
+	return nil
+}
+
+// resolve returns the results of the entries to which a DN or an LDAP URL refers. It is safe for concurrent use.
+func (g *groupExpander) resolve(reference string) ([]*ldapResult, error) {
+	query := entryQuery(reference, g.attributes.all()...)
+	if isLDAPURL(reference) {
+		var err error
+		query, err = parseLDAPURL(reference, g.attributes.all())
+		if err != nil {
+			g.skip(reference, err)
+			return nil, nil
+		}
+		if len(query.attributes) == 0 {
+			return nil, nil
+		}
+	}
+
+	entries, err := g.conn.searchAll(query)
+	switch {
+	case ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject):
+		return nil, nil // Postfix skips a member that has been deleted.
+	case ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidDNSyntax, ldap.LDAPResultReferral, ldap.ErrorFilterCompile):
+		g.skip(reference, err)
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read the members of a group: %w", err)
+	}
+
+	results := make([]*ldapResult, len(entries))
+	for i, entry := range entries {
+		results[i] = g.attributes.resultOf(entry)
+	}
+	return results, nil
+}
+
+// skip reports a reference that can never be resolved. It must not keep the rest of the table from being synchronized.
+func (g *groupExpander) skip(reference string, reason error) {
+	g.conn.file.notice("a group has a member that is invalid or on another server: it is left out, whereas Postfix may defer " +
+		"the group's mail; postraft source check names the member")
+	g.conn.file.remark("the member %q is left out: %v", reference, reason)
+}
+
+// An expansion collects the values of one result, whose references must be resolved.
+type expansion struct {
+	groups       *groupExpander
+	skipsRepeats bool // visit each entry only once
+
+	values  [][]byte
+	size    int      // of the values in bytes
+	path    []string // the references that lead to the current entry
+	visited map[string]bool
+	repeats int
+}
+
+// visit adds the values of a result. It can only fail if skipsRepeats is false.
+func (e *expansion) visit(result *ldapResult) error {
+	if e.visited[result.dn] {
+		if e.skipsRepeats {
+			return nil
+		}
+		e.repeats++
+		if e.repeats > maxRepeats || e.size > dict.MaxValueLen {
+			return errRepetitive
+		}
+	}
+	// Most entries are not groups, and need no map.
+	if len(e.path) > 0 {
+		e.visited[result.dn] = true
+	}
+
+	for _, item := range result.items {
+		if !item.isReference {
+			e.values = append(e.values, []byte(item.text))
+			e.size += len(item.text) + len(",")
+			continue
+		}
+		if e.visited == nil {
+			e.visited = map[string]bool{result.dn: true}
+		}
+		if err := e.follow(item.text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *expansion) follow(reference string) error {
+	if !e.skipsRepeats && slices.Contains(e.path, reference) {
+		return errCycle
+	}
+	e.path = append(e.path, reference)
+	if len(e.path) >= e.groups.recursionLimit {
+		e.groups.conn.file.notice("recursion_limit = %d has no effect: a group that is nested deeper keeps all its members, "+
+			"where Postfix defers its mail", e.groups.recursionLimit)
+	}
+	for _, member := range e.groups.resolved[reference] {
+		if err := e.visit(member); err != nil {
+			return err
+		}
+	}
+	e.path = e.path[:len(e.path)-1]
+	return nil
+}

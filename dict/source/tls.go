@@ -1,0 +1,67 @@
+package source
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// unverifiedTLS returns a configuration that encrypts, but accepts any server. Postfix's clients do the same by default.
+func unverifiedTLS(host string) *tls.Config {
+	return &tls.Config{
+		ServerName:         host,
+		InsecureSkipVerify: true,
+		MinVersion:         tls.VersionTLS12,
+	}
+}
+
+// loadClientCertificate adds a certificate to config, unless certFile is empty. Without a keyFile, certFile also has the key.
+func loadClientCertificate(config *tls.Config, certFile, keyFile string) error {
+	if certFile == "" {
+		return nil
+	}
+	pair, err := tls.LoadX509KeyPair(certFile, cmp.Or(keyFile, certFile))
+	if err != nil {
+		return err
+	}
+	config.Certificates = []tls.Certificate{pair}
+	return nil
+}
+
+// addCAFile adds the certificates in a PEM file to a pool.
+func addCAFile(pool *x509.CertPool, path string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if !pool.AppendCertsFromPEM(text) {
+		return fmt.Errorf("%s has no certificate", path)
+	}
+	return nil
+}
+
+// addCADirectory adds the certificates in a directory to a pool. It skips files that it cannot use, because the directory may
+// also hold private keys. If such a file was needed, the handshake fails.
+func addCADirectory(pool *x509.CertPool, dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		_ = addCAFile(pool, filepath.Join(dir, entry.Name()))
+	}
+	return nil
+}
+
+// verifyChain checks that one of the roots has signed the server's certificate. It does not check the name.
+func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, certificate := range state.PeerCertificates[1:] {
+		options.Intermediates.AddCert(certificate)
+	}
+	_, err := state.PeerCertificates[0].Verify(options)
+	return err
+}
