@@ -16,4 +16,7 @@
 //	#postraft:entry "key" "value"
 //
 // Both strings are quoted as in Go. They are never folded.
+//
+// LoadSource refuses text that looks like CSV, unless it has the comment "#postraft:format text". SourceWriter adds that
+// comment where it is needed. Package csvtable reads and writes CSV.
 package dict

@@ -3,6 +3,7 @@ package dict
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -85,19 +86,18 @@ func (s *Source) key(r entryRef) []byte {
 // the lines where a key has another value than on an earlier line. The same entry on two lines is not an error. With
 // Lenient the first line of each key counts, as in postmap, and the others are warnings.
 func LoadSource(r io.Reader, opts SourceOptions) (source *Source, warnings []Problem, err error) {
-	s, n := &Source{}, 0
+	var builder SourceBuilder
 	found := &Diagnostics{Lenient: opts.Lenient}
-	s.commented, err = readSource(r, opts, found, func(e sourceEntry) {
-		s.add(e)
-		n++
+	builder.MayBeEmpty, err = readSource(r, opts, found, func(e sourceEntry) {
+		builder.Add(e.line, e.key, e.value)
 	})
 	if err != nil {
-		warnings, _ = found.Result()
+		if _, isWrongFormat := errors.AsType[*FormatError](err); !isWrongFormat {
+			warnings, _ = found.Result()
+		}
 		return nil, warnings, err
 	}
-	s.index(n)
-	s.sort()
-	s.dedupe(found)
+	s := builder.Build(found)
 	if warnings, err = found.Result(); err != nil {
 		if rules := CheckNoRules(s.All(), s.Len()); rules != nil {
 			err = fmt.Errorf("%w; %v", rules, err) // no SourceError: Lenient would not help
@@ -105,6 +105,31 @@ func LoadSource(r io.Reader, opts SourceOptions) (source *Source, warnings []Pro
 		return nil, warnings, err
 	}
 	return s, warnings, nil
+}
+
+// A SourceBuilder makes a Source from the entries of a file. Its zero value is empty.
+type SourceBuilder struct {
+	// MayBeEmpty says that the file has something besides entries, such as a comment; see Content.IsBlank.
+	MayBeEmpty bool
+
+	source Source
+	count  int
+}
+
+// Add copies an entry. The key must be folded already, and the entry must pass CheckEntry.
+func (b *SourceBuilder) Add(line int, key, value []byte) {
+	b.source.add(sourceEntry{line: line, key: key, value: value})
+	b.count++
+}
+
+// Build returns the Source with the first entry of each key, and reports the others to found. It may be called only once.
+func (b *SourceBuilder) Build(found *Diagnostics) *Source {
+	source := &b.source
+	source.commented = b.MayBeEmpty
+	source.index(b.count)
+	source.sort()
+	source.dedupe(found)
+	return source
 }
 
 // index sets refs to all n entries, in the order of the text.

@@ -47,7 +47,7 @@ func (c *cleaner) start() {
 	} else {
 		c.err = err
 	}
-	if name := wideEncoding(head); name != "" {
+	if name := WideEncoding(head); name != "" {
 		c.err = fmt.Errorf("%w: the text is %s, as PowerShell and other Windows programs write it; save it as UTF-8, or "+
 			"convert it with: iconv -f %[2]s -t UTF-8", ErrBadSource, name)
 	}
@@ -68,8 +68,8 @@ func (c *cleaner) nextLine() {
 	c.unread, c.err = line, err
 }
 
-// wideEncoding returns iconv's name for the encoding of a text in UTF-16 or UTF-32, else an empty string.
-func wideEncoding(head []byte) string {
+// WideEncoding returns iconv's name for the encoding of a text in UTF-16 or UTF-32, or else an empty string.
+func WideEncoding(head []byte) string {
 	starts := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
 	switch {
 	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):

@@ -19,6 +19,12 @@ type SourceOptions struct {
 	NoUTF8   bool // as with smtputf8_enable = no: take any bytes, and fold only A-Z
 	Aliases  bool // the text has the format of aliases(5)
 	Verbatim bool // take the text byte for byte as Postfix does, without Clean and Doubt
+	IsText   bool // the text is known to be source text, so it is not refused if it looks like CSV
+}
+
+// refusesCSV reports whether text that looks like CSV is an error.
+func (o SourceOptions) refusesCSV() bool {
+	return !o.IsText && !o.Verbatim && !o.Aliases
 }
 
 // A sourceEntry is an entry of source text. key and value are valid until the next entry is read.
@@ -36,13 +42,22 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 	if !opts.Verbatim {
 		r = Clean(r)
 	}
+	var csv csvTally
 	for line, err := range LogicalLines(r) {
 		if err != nil {
 			return commented, err
 		}
 		commented = commented || line.Comment
+		if opts.refusesCSV() {
+			csv.add(line)
+		}
 		if key, value, ok := in.entry(line); ok {
 			emit(sourceEntry{line.Line, key, value})
+		}
+	}
+	if !in.tally.isAliasFile() {
+		if err := csv.check(found); err != nil {
+			return commented, err
 		}
 	}
 	switch {
@@ -212,6 +227,7 @@ type SourceWriter struct {
 	w          io.Writer
 	buf        []byte
 	tally      aliasTally // of the plain lines
+	csv        csvTally   // likewise
 	folded     []byte
 	Directives int // number of entries written as directives, because they do not fit into the format of postmap(1)
 }
@@ -228,7 +244,9 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 	s.folded = AppendFoldAs(s.folded[:0], key, s.Options.NoUTF8)
 	tally := s.tally.with(s.Options, key, value)
 	if bytes.Equal(key, s.folded) && s.Options.plain(s.buf, key, value) && !tally.isAliasFile() {
-		s.buf, s.tally = append(s.buf, '\n'), tally
+		s.tally = tally
+		s.declareText()
+		s.buf = append(s.buf, '\n')
 	} else {
 		s.Directives++
 		s.buf = append(append(s.buf[:0], entryDirective...), ' ')
@@ -239,6 +257,18 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 	return err
 }
 
+// declareText puts a TextDirective before the line in buf if the line makes the text look like CSV.
+func (s *SourceWriter) declareText() {
+	if !s.Options.refusesCSV() || s.csv.declaredText {
+		return
+	}
+	s.csv.add(LogicalLine{Text: s.buf})
+	if s.csv.finding().text != "" {
+		s.csv.declaredText = true
+		s.buf = append([]byte(TextDirective+"\n"), s.buf...)
+	}
+}
+
 // plain reports whether LoadSource reads exactly this entry from line, which is "key TAB value". The value of an alias
 // may change in white space and quotes, which local(8) ignores.
 func (o SourceOptions) plain(line, key, value []byte) bool {
@@ -246,7 +276,7 @@ func (o SourceOptions) plain(line, key, value []byte) bool {
 		bytes.IndexByte(line, 0) >= 0 {
 		return false
 	}
-	if !o.Verbatim && (HidesLine(line) || bytes.HasPrefix(line, []byte(byteOrderMark)) || wideEncoding(line) != "") {
+	if !o.Verbatim && (HidesLine(line) || bytes.HasPrefix(line, []byte(byteOrderMark)) || WideEncoding(line) != "") {
 		return false
 	}
 	k, v, why := o.split(line)

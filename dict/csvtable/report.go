@@ -1,0 +1,91 @@
+package csvtable
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"postraft/dict"
+)
+
+// maxListedRanges limits the line numbers that a Skip lists.
+const maxListedRanges = 10
+
+// A Report says how a file was read.
+type Report struct {
+	Columns  string         // describes the columns that were used
+	Skipped  []Skip         // lines that are not entries by their nature
+	Warnings []dict.Problem // bad rows that Options.Lenient has skipped, and doubtful rows
+
+	Notes    int // the number of rows with a note
+	Expiries int // the number of rows with an expiry
+}
+
+// A Skip describes the lines that were skipped for one reason.
+type Skip struct {
+	Reason string
+	Count  int
+
+	ranges []lineRange // the first ones
+}
+
+type lineRange struct {
+	first int
+	last  int
+}
+
+// skip records a skipped line. Lines must be recorded in ascending order.
+func (r *Report) skip(line int, reason string) {
+	index := slices.IndexFunc(r.Skipped, func(s Skip) bool { return s.Reason == reason })
+	if index < 0 {
+		index = len(r.Skipped)
+		r.Skipped = append(r.Skipped, Skip{Reason: reason})
+	}
+	s := &r.Skipped[index]
+	s.Count++
+
+	last := len(s.ranges) - 1
+	if last >= 0 && s.ranges[last].last == line-1 {
+		s.ranges[last].last = line
+	} else if len(s.ranges) < maxListedRanges {
+		s.ranges = append(s.ranges, lineRange{first: line, last: line})
+	}
+}
+
+// String returns a text such as "lines 2, 5-7 (empty)".
+func (s Skip) String() string {
+	var numbers []string
+	listed := 0
+	for _, r := range s.ranges {
+		number := strconv.Itoa(r.first)
+		if r.last > r.first {
+			number += "-" + strconv.Itoa(r.last)
+		}
+		numbers = append(numbers, number)
+		listed += r.last - r.first + 1
+	}
+
+	text := "lines "
+	if s.Count == 1 {
+		text = "line "
+	}
+	text += strings.Join(numbers, ", ")
+	if s.Count > listed {
+		text += fmt.Sprintf(" and %d more", s.Count-listed)
+	}
+	return fmt.Sprintf("%s (%s)", text, s.Reason)
+}
+
+// Summary returns the sentences that describe Columns and Skipped.
+func (r Report) Summary() []string {
+	summary := []string{"read as CSV: " + r.Columns}
+	if len(r.Skipped) == 0 {
+		return summary
+	}
+	skipped := make([]string, len(r.Skipped))
+	for i, skip := range r.Skipped {
+		skipped[i] = skip.String()
+	}
+	return append(summary, "skipped "+strings.Join(skipped, ", "))
+}

@@ -1,0 +1,196 @@
+package csvtable
+
+import (
+	"bytes"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"postraft/dict/internal/colname"
+)
+
+// The layout of a file is inferred from a sample of its first rows.
+const (
+	maxSampleSize = 256 << 10
+	maxSampleRows = 200
+	maxTitleRows  = 30 // above the header
+)
+
+// A sampleRow is a row that is neither empty nor a comment.
+type sampleRow struct {
+	line  int
+	cells []string
+}
+
+// readSample returns the rows at the start of a file. It stops at an error, which the actual reading will report.
+func readSample(start []byte, separator byte) []sampleRow {
+	s := newScanner(bytes.NewReader(start), separator)
+	var rows []sampleRow
+	for len(rows) < maxSampleRows {
+		rec, err := s.next()
+		if err != nil {
+			break
+		}
+		if rec.skip != "" {
+			continue
+		}
+		row := sampleRow{line: rec.line}
+		for _, cell := range rec.cells {
+			row.cells = append(row.cells, string(cell))
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// cell returns the cell in a column, or "" if the row is shorter.
+func (r sampleRow) cell(column int) string {
+	if column >= len(r.cells) {
+		return ""
+	}
+	return r.cells[column]
+}
+
+// filled returns the cells that are not empty. There is at least one.
+func (r sampleRow) filled() []string {
+	return slices.DeleteFunc(slices.Clone(r.cells), func(cell string) bool { return cell == "" })
+}
+
+// isData reports whether a row has a cell that belongs in a table, and not in a header.
+func (r sampleRow) isData() bool {
+	return slices.ContainsFunc(r.cells, isDataCell)
+}
+
+var (
+	hostName = regexp.MustCompile(`^[.*]*[\pL\d_-]+(\.[\pL\d_-]+)+(/\d+)?$`)
+
+	// lookupResult matches the common results of access(5) and transport(5), and the local names that nearly every site has.
+	lookupResult = regexp.MustCompile(`^(OK|REJECT|DUNNO|DEFER\w*|DISCARD|HOLD|PREPEND|REDIRECT|FILTER|[45]\d\d|` +
+		`ok|reject|dunno|discard|permit\w*|[a-z0-9-]+:\S+|(smtp|lmtp|relay|local|virtual|error|discard):|` +
+		`root|postmaster|abuse|localhost|<>)$`)
+)
+
+// firstWord returns a cell up to the first white space or comma.
+func firstWord(cell string) string {
+	if end := strings.IndexAny(cell, " \t\n,"); end >= 0 {
+		return cell[:end]
+	}
+	return cell
+}
+
+// isAddressCell reports whether a cell starts with a mail address, a domain or an IP address.
+func isAddressCell(cell string) bool {
+	word := firstWord(cell)
+	_, err := netip.ParseAddr(word)
+	return err == nil || strings.Contains(word, "@") || hostName.MatchString(word)
+}
+
+func isDataCell(cell string) bool {
+	return isAddressCell(cell) || lookupResult.MatchString(firstWord(cell))
+}
+
+func hasSpace(cell string) bool {
+	return strings.ContainsFunc(cell, unicode.IsSpace)
+}
+
+func isCapitalized(cell string) bool {
+	first, _ := utf8.DecodeRuneInString(cell)
+	return unicode.IsUpper(first)
+}
+
+// mostRows reports whether more than half of the rows pass a test.
+func mostRows(rows []sampleRow, test func(sampleRow) bool) bool {
+	count := 0
+	for _, row := range rows {
+		if test(row) {
+			count++
+		}
+	}
+	return 2*count > len(rows)
+}
+
+// separators are those that the reader detects, the default first.
+const separators = ",;\t"
+
+// detectSeparator returns the separator of a file that starts with the given text.
+func detectSeparator(start []byte) (byte, error) {
+	_, firstLine, _ := splitLines(bytes.TrimPrefix(start, []byte(byteOrderMark)), true)
+	if separator, ok := declaredSeparator(firstLine); ok {
+		return separator, nil
+	}
+
+	samples := map[byte][]sampleRow{}
+	for _, separator := range []byte(separators) {
+		samples[separator] = readSample(start, separator)
+	}
+	if separator, ok := separatorOfHeader(samples); ok {
+		return separator, nil
+	}
+
+	separator := separatorAfterKeys(samples)
+	for _, row := range samples[separator] {
+		if separator == ';' && hasAddressType(row.cell(0)) && hasAddressType(row.cell(1)) {
+			return 0, formatError(row.line, "the semicolon may separate two columns, or the addresses of one mailbox",
+				remedy("separator", "comma", "if each address is a key"),
+				remedy("separator", "semicolon", "if the second address is the value"))
+		}
+	}
+	return separator, nil
+}
+
+func hasAddressType(cell string) bool {
+	_, _, ok := splitProxyAddresses([]byte(cell))
+	return ok
+}
+
+// separatorOfHeader returns the separator that yields the most known column names in one row.
+func separatorOfHeader(samples map[byte][]sampleRow) (separator byte, ok bool) {
+	mostKnown := 0
+	for _, candidate := range []byte(separators) {
+		rows := samples[candidate]
+		for i, row := range rows[:min(len(rows), maxTitleRows)] {
+			nextIsSplit := i+1 == len(rows) || len(rows[i+1].cells) > 1
+			if len(row.cells) > 1 && nextIsSplit && !row.isData() && colname.CountKnown(row.cells) > mostKnown {
+				separator = candidate
+				mostKnown = colname.CountKnown(row.cells)
+			}
+			if isAddressCell(row.cell(0)) {
+				break
+			}
+		}
+	}
+	return separator, mostKnown > 0
+}
+
+// separatorAfterKeys returns the separator that comes first in most rows. Keys contain none of them, whereas a value such as a
+// list of recipients may contain any.
+func separatorAfterKeys(samples map[byte][]sampleRow) byte {
+	type split struct {
+		separator byte
+		keyLength int
+	}
+	earliest := map[int]split{} // by line
+	for _, candidate := range []byte(separators) {
+		for _, row := range samples[candidate] {
+			known, ok := earliest[row.line]
+			if len(row.cells) > 1 && (!ok || len(row.cells[0]) < known.keyLength) {
+				earliest[row.line] = split{separator: candidate, keyLength: len(row.cells[0])}
+			}
+		}
+	}
+
+	votes := map[byte]int{}
+	for _, first := range earliest {
+		votes[first.separator]++
+	}
+	winner := separators[0]
+	for _, candidate := range []byte(separators) {
+		if votes[candidate] > votes[winner] {
+			winner = candidate
+		}
+	}
+	return winner
+}

@@ -1,0 +1,120 @@
+// Package tablefile reads the content of a table from a file in any format that an import accepts: postmap source text, an alias
+// file, the rules of a pattern table, or CSV. The command, the API and watched files all use it, so they read a file alike.
+package tablefile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/csvtable"
+	"postraft/dict/pattern"
+)
+
+// A Format is the format of a file.
+type Format string
+
+const (
+	Auto Format = ""     // CSV if the name of the file or a CSV option says so; otherwise text that does not look like CSV
+	Text Format = "text" // what Postfix reads for the type of the table
+	CSV  Format = "csv"
+)
+
+// Options select the format of a file. The zero value infers it.
+type Options struct {
+	Format Format
+	CSV    csvtable.Options // Load sets its fields Lenient, NoFold and NoUTF8
+}
+
+// OptionNames returns the names that Set accepts.
+func OptionNames() []string {
+	return append([]string{"format"}, csvtable.OptionNames()...)
+}
+
+// Set parses an option as it is written in a flag, a query parameter or postraft.cf.
+func (o *Options) Set(name, value string) error {
+	var err error
+	switch {
+	case name != "format":
+		err = o.CSV.Set(name, value)
+	case Format(value) == Text || Format(value) == CSV:
+		o.Format = Format(value)
+	default:
+		err = errors.New("want text or csv")
+	}
+	if err == nil && o.Format == Text && o.CSV.IsCustomized() {
+		return fmt.Errorf("the format text has none of the options %s", strings.Join(csvtable.OptionNames(), ", "))
+	}
+	return err
+}
+
+// IsCSV reports whether the file with the given name, which may be empty, is read as CSV.
+func (o Options) IsCSV(name string) bool {
+	if o.Format != Auto {
+		return o.Format == CSV
+	}
+	extension := strings.ToLower(filepath.Ext(name))
+	return extension == ".csv" || extension == ".tsv" || o.CSV.IsCustomized()
+}
+
+// A File is the content of a file, and what the reader has to say about it.
+type File struct {
+	dict.Content
+
+	Problems []dict.Problem // lines that were skipped or are doubtful, but do not prevent an import
+	Warnings []string       // about content that the table does not store
+	Summary  []string       // how the file was read; nothing in it calls for action
+}
+
+// Load reads a file for a table of the given type. The name only selects the format. Even after an error, the result may have
+// Problems.
+func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) (File, error) {
+	if !opts.IsCSV(name) {
+		text.IsText = text.IsText || opts.Format == Text
+		content, problems, err := pattern.Load(r, typ, text)
+		return File{Content: content, Problems: problems}, err
+	}
+	if dict.IsPattern(typ) {
+		return File{}, &dict.FormatError{
+			Cause:    fmt.Sprintf("CSV is for tables of fixed keys, not for the rules of a %s table", typ),
+			Remedies: []dict.Remedy{{Option: "format", Value: string(Text), Purpose: "if the file has rules"}},
+		}
+	}
+
+	csv := opts.CSV
+	csv.Lenient = text.Lenient
+	csv.NoFold = text.NoFold
+	csv.NoUTF8 = text.NoUTF8
+	content, report, err := csvtable.Load(r, csv)
+	if err != nil {
+		return File{Problems: report.Warnings}, err
+	}
+	return File{
+		Content:  content,
+		Problems: report.Warnings,
+		Warnings: ignoredMetadata(report),
+		Summary:  report.Summary(),
+	}, nil
+}
+
+// ignoredMetadata returns the warnings about the columns that a table cannot store.
+func ignoredMetadata(report csvtable.Report) []string {
+	var warnings []string
+	if report.Notes > 0 {
+		warnings = append(warnings, fmt.Sprintf("the note column is ignored (%s): tables do not store notes", rows(report.Notes)))
+	}
+	if report.Expiries > 0 {
+		warnings = append(warnings, fmt.Sprintf("the expires column is ignored (%s): these entries will not expire", rows(report.Expiries)))
+	}
+	return warnings
+}
+
+func rows(count int) string {
+	if count == 1 {
+		return "1 row"
+	}
+	return fmt.Sprintf("%d rows", count)
+}
