@@ -47,6 +47,22 @@ func CheckNoRules(entries iter.Seq2[[]byte, []byte], count int) error {
 	} else if networks == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %d of %d entries look like rules: add --type %s, as in watch_file = TYPE:TABLE=FILE, "+
-		"or --force if they are keys", ErrBadSource, networks+expressions, count, types)
+	return &RulesError{Rules: networks + expressions, Entries: count, Types: types}
+}
+
+// A RulesError reports that the entries for a table of fixed keys look like the rules of a pattern table. It is an ErrBadSource.
+type RulesError struct {
+	Rules   int    // entries that look like rules
+	Entries int    // all entries
+	Types   string // the table types that the rules would suit, for display
+}
+
+// Error implements error.
+func (e *RulesError) Error() string {
+	return fmt.Sprintf("%d of %d entries look like rules for a table of type %s", e.Rules, e.Entries, e.Types)
+}
+
+// Is makes the error match ErrBadSource.
+func (e *RulesError) Is(target error) bool {
+	return target == ErrBadSource
 }

@@ -29,7 +29,7 @@ func TestCheckNoRules(t *testing.T) {
 		if (err != nil) != (test.want != "") {
 			t.Errorf("%q: %v, want %q", test.text, err, test.want)
 		}
-		if err != nil && (!errors.Is(err, ErrBadSource) || !strings.Contains(err.Error(), "--type "+test.want+",")) {
+		if err != nil && (!errors.Is(err, ErrBadSource) || !strings.Contains(err.Error()+";", "of type "+test.want+";")) {
 			t.Errorf("%q: %v, want %q", test.text, err, test.want)
 		}
 	}

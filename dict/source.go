@@ -50,7 +50,7 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 	case in.tally.isAliasFile():
 		found.Warn(in.firstAlias, aliasLine)
 	default:
-		found.Note(in.firstAlias, aliasLine+" If so, use --type aliases")
+		found.Note(in.firstAlias, aliasLine+" If so, import it with the type aliases")
 	}
 	return commented, nil
 }
@@ -149,7 +149,7 @@ func (o SourceOptions) split(text []byte) (key, value []byte, why string) {
 	key = text[:end]
 	value = bytes.Trim(text[end:], Blanks)
 	if len(value) == 0 && bytes.Count(key, []byte(":")) == 1 {
-		return nil, nil, "want: key, white space, value (an alias file needs --type aliases)"
+		return nil, nil, "want: key, white space, value (an alias file must be imported with the type aliases)"
 	}
 	if len(key) == 0 || len(value) == 0 {
 		return nil, nil, "want: key, white space, value"

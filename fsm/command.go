@@ -49,7 +49,7 @@ type Body interface {
 // Nodes of an older version stop at a type or a field that they do not know. So a type that was released gets no new
 // field, unless CommandLevel returns a new level for commands that use the field.
 var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(nil), (*Set)(nil), (*Expire)(nil),
-	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil)}
+	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil)}
 
 // firstTypes is how many types of Body the first release has. Do not change it for a new type.
 const firstTypes = 9
@@ -68,7 +68,7 @@ const (
 func CommandLevel(command []byte) int {
 	number := int(command[1])
 	if number >= firstTypes {
-		return number + 1 - firstTypes + noUTF8Level
+		return max(number+1-firstTypes+noUTF8Level, nestedLevel(command))
 	}
 	if _, ok := bodies[number].(grownBody); ok {
 		if c, err := DecodeCommand(command); err == nil {
@@ -76,6 +76,19 @@ func CommandLevel(command []byte) int {
 		}
 	}
 	return 1
+}
+
+// nestedLevel returns the level of the command inside an IfUnchanged, or 0 for any other command.
+func nestedLevel(command []byte) int {
+	decoded, err := DecodeCommand(command)
+	if err != nil {
+		return 0
+	}
+	outer, ok := decoded.Body.(*IfUnchanged)
+	if !ok || outer.Then.Body == nil {
+		return 0
+	}
+	return CommandLevel(EncodeCommand(&Command{Body: outer.Then.Body}))
 }
 
 // A grownBody is a Body of the first release that has got a new field since.

@@ -58,6 +58,8 @@ func examples(t *testing.T) []example {
 		{&StageChunk{ID{6}, 1, nil}, "\x06" + id + "\x01"},
 		{&StageCommit{ID: ID{6}, MustNotExist: true}, `{"ID":[6,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"MustNotExist":true}`},
 		{&StageEdit{ID{5}}, `{"ID":[5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
+		{&IfUnchanged{map[string]uint64{"none": 0}, Nested{&Write{[]Op{{OpUpdate, WayCommand, "u", []byte("k"), []byte("long")}}}}},
+			`{"Versions":{"none":0},"Then":"AQAAAAAAAAAAAAAAAAAAAAAAAAAAAQACAXUBawRsb25n"}`},
 	}
 }
 

@@ -15,6 +15,9 @@ var (
 	// ErrConflict says that the table has changed since the sender of the command read it.
 	ErrConflict = errors.New("table has changed meanwhile")
 
+	// ErrVersionMismatch is the ErrConflict of an IfUnchanged.
+	ErrVersionMismatch = fmt.Errorf("version mismatch: %w", ErrConflict)
+
 	// ErrTooMuch says that an import would remove more entries than the table's max-removal allows.
 	ErrTooMuch = errors.New("too much would be removed")
 )
@@ -31,6 +34,9 @@ const (
 	NoStage         // the stage does not exist, or the chunk is not the next one
 	Refused         // the command is not valid; Text says why
 	TooMuch         // the import would remove more than max-removal allows
+
+	// VersionMismatch means that a table listed in an IfUnchanged has another version.
+	VersionMismatch
 )
 
 // A Result is the result of a command. It is also part of snapshots, as JSON with these field names.
@@ -65,6 +71,8 @@ func (r Result) Err() error {
 		return fmt.Errorf("%w: %s", ErrExists, r.Text)
 	case Conflict:
 		return ErrConflict
+	case VersionMismatch:
+		return fmt.Errorf("table %s: %w", r.Text, ErrVersionMismatch)
 	case NoStage:
 		return fmt.Errorf("%w: the cluster has ended the load", dict.ErrRetry)
 	case TooMuch:

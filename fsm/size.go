@@ -35,6 +35,8 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 	switch c := body.(type) {
 	case *StageChunk: // while a table is replaced, both versions are in memory: the new one may use as much as all tables
 		return f.stagedSize()+int64(c.size()) <= max(limit, s.size)
+	case *IfUnchanged:
+		return c.Then.Body == nil || f.Fits(c.Then.Body, waiting, limit)
 	case *StageCommit:
 		growth = f.commitGrowth(s, c)
 	case *Write:

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -16,81 +15,158 @@ import (
 	"postraft/fsm/packed"
 )
 
-// maxEdits limits the entries of one step, because all other writes wait while the state machine applies it.
+// maxEdits limits the entries of one atomic change, because all other writes wait while the state
+// machine applies it.
 const maxEdits = 100_000
 
-var errTooManyEdits = fmt.Errorf("%w: at most %d entries can change in one step; import the tables instead",
+var errTooManyEdits = fmt.Errorf("%w: at most %d entries can change atomically; import the tables instead",
 	dict.ErrBadSource, maxEdits)
 
 // An Edit is the change of one entry.
 type Edit struct {
 	Table string
-	Key   []byte // folded
+	Key   []byte // already folded
 	Value []byte // nil deletes the entry, if there is one
 	If    fsm.Condition
 }
 
-// Edit changes entries of hash tables in one step, and returns the index of that step. If a condition does not hold, nothing is
-// changed, and the error is an ErrChanged that names the entry.
-func (n Node) Edit(ctx context.Context, edits []Edit) (index uint64, err error) {
-	loads, err := editLoads(edits)
-	if err != nil {
-		return 0, err
+// EditEntries is the Operation that changes entries of several hash tables atomically. If the
+// condition of an edit does not hold, it fails with an ErrChanged that names the entry.
+type EditEntries struct {
+	Edits []Edit
+}
+
+// Targets implements Operation. It returns one Target for each edit, in the same order.
+func (op *EditEntries) Targets() []Target {
+	targets := make([]Target, len(op.Edits))
+	for i, edit := range op.Edits {
+		targets[i] = Target{Table: edit.Table, Key: append([]byte{}, edit.Key...)}
+	}
+	return targets
+}
+
+func (op *EditEntries) validate() error {
+	if len(op.Edits) > maxEdits {
+		return errTooManyEdits
+	}
+	for _, edit := range op.Edits {
+		err := dict.CheckTableName(edit.Table)
+		if err == nil {
+			err = dict.CheckEntry(edit.Key, edit.Value)
+		}
+		if err != nil {
+			return fmt.Errorf("table %s, key %.200q: %w", edit.Table, edit.Key, err)
+		}
+	}
+	for _, edits := range groupEdits(op.Edits) {
+		for i := 1; i < len(edits); i++ {
+			if bytes.Equal(edits[i-1].Key, edits[i].Key) {
+				return fmt.Errorf("table %s, key %q: %w: a batch can change an entry only once",
+					edits[i].Table, edits[i].Key, dict.ErrBadSource)
+			}
+		}
+	}
+	return nil
+}
+
+func (op *EditEntries) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
+	// The state machine evaluates the conditions, so the first attempt needs no barrier.
+	if attempt > 1 {
+		if err := n.Barrier(ctx); err != nil {
+			return nil, err
+		}
+	}
+	plan := newPlan(n.FSM().State())
+	plan.mayBeStale = attempt == 1
+	groups := plan.addEdits(op.Edits)
+
+	plan.commit = func(ctx context.Context) error {
+		result, err := n.commitEdits(ctx, plan, groups)
+		if result.Status == fsm.Conflict {
+			return fmt.Errorf("%s: %w", result.Text, ErrChanged)
+		}
+		return err
+	}
+	return plan, nil
+}
+
+// groupEdits returns the edits of each table, ordered by table and key.
+func groupEdits(edits []Edit) [][]Edit {
+	byTable := map[string][]Edit{}
+	for _, edit := range edits {
+		byTable[edit.Table] = append(byTable[edit.Table], edit)
+	}
+	var groups [][]Edit
+	for _, table := range slices.Sorted(maps.Keys(byTable)) {
+		group := byTable[table]
+		slices.SortFunc(group, func(a, b Edit) int { return bytes.Compare(a.Key, b.Key) })
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+// addEdits adds the tables that the edits change to the plan, and returns groupEdits(edits).
+func (p *Plan) addEdits(edits []Edit) [][]Edit {
+	groups := groupEdits(edits)
+	for _, group := range groups {
+		name := group[0].Table
+		table, _ := p.state.Table(name)
+		p.addTable(name, func(yield func(fsm.Change) bool) {
+			for _, edit := range group {
+				if !yield(fsm.Change{Key: edit.Key, Old: valueIn(table, edit.Key), New: edit.Value}) {
+					return
+				}
+			}
+		})
+	}
+	return groups
+}
+
+// commitEdits commits grouped edits as one fsm.StageEdit. The error is fsm.ErrConflict if the
+// condition of an edit does not hold or a pinned table has changed.
+func (n Node) commitEdits(ctx context.Context, plan *Plan, groups [][]Edit) (fsm.Result, error) {
+	change := stagedChange{way: fsm.WayCommand, pinned: plan.pinned}
+	for _, group := range groups {
+		change.loads = append(change.loads, editLoads(group)...)
 	}
 	var commit fsm.StageEdit
-	var r fsm.Result
 	rand.Read(commit.ID[:])
-	if err = n.sendChunks(ctx, commit.ID, loads); err == nil {
-		r, err = n.Apply(ctx, &fsm.Command{Origin: fsm.Origin{Way: fsm.WayCommand}, Body: &commit})
+
+	result, err := n.sendStage(ctx, commit.ID, change, &commit)
+	if errors.Is(err, cluster.ErrRefused) {
+		// A leader of version 1.0 only reports that it cannot decode the command.
+		return result, &Refusal{
+			Reason: ErrUpgradeNeeded,
+			Text:   fmt.Sprintf("%v; to change several entries atomically, upgrade all relays", err),
+		}
 	}
-	switch err = cmp.Or(err, r.Err()); {
-	case err == nil, errors.Is(err, dict.ErrUnknownOutcome):
-		return r.Index, err
-	case errors.Is(err, fsm.ErrConflict):
-		err = fmt.Errorf("%s: %w", r.Text, ErrChanged)
-	case errors.Is(err, cluster.ErrRefused): // a leader of version 1.0 only says that it cannot read the command
-		err = fmt.Errorf("%w; to change several entries in one step, upgrade all relays: postraft members shows their versions", err)
+	if err != nil {
+		return result, err
 	}
-	n.abort(commit.ID)
-	return 0, err
+	plan.result.Index = result.Index
+	return result, nil
 }
 
-// editLoads checks edits, and returns the stage that fsm.StageEdit wants.
-func editLoads(edits []Edit) (loads []load, err error) {
-	if len(edits) > maxEdits {
-		return nil, errTooManyEdits
-	}
-	byTable := map[string][]Edit{}
-	for _, e := range edits {
-		if err := cmp.Or(dict.CheckTableName(e.Table), dict.CheckEntry(e.Key, e.Value)); err != nil {
-			return nil, fmt.Errorf("table %s, key %.200q: %w", e.Table, e.Key, err)
+// editLoads returns the three loads that fsm.StageEdit expects for the sorted edits of one table:
+// the conditions, the keys to delete, and the entries to write.
+func editLoads(edits []Edit) []load {
+	conditions := (&packed.Table{}).Edit()
+	deletes := (&packed.Table{}).Edit()
+	updates := (&packed.Table{}).Edit()
+	for _, edit := range edits {
+		if edit.If != "" {
+			conditions.Put(edit.Key, []byte(edit.If))
 		}
-		byTable[e.Table] = append(byTable[e.Table], e)
-	}
-	for _, table := range slices.Sorted(maps.Keys(byTable)) {
-		list := byTable[table]
-		slices.SortFunc(list, func(a, b Edit) int { return bytes.Compare(a.Key, b.Key) })
-		for i, e := range list[1:] {
-			if bytes.Equal(e.Key, list[i].Key) {
-				return nil, fmt.Errorf("table %s, key %q: %w: one step can change an entry only once", table, e.Key, dict.ErrBadSource)
-			}
+		if edit.Value == nil {
+			deletes.Put(edit.Key, nil)
+		} else {
+			updates.Put(edit.Key, edit.Value)
 		}
-		loads = append(loads,
-			editLoad(list, func(e Edit) ([]byte, bool) { return []byte(e.If), e.If != "" }),
-			editLoad(list, func(e Edit) ([]byte, bool) { return nil, e.Value == nil }),
-			editLoad(list, func(e Edit) ([]byte, bool) { return e.Value, e.Value != nil }))
 	}
-	return loads, nil
-}
 
-// editLoad packs the keys that pick chooses from the sorted edits of one table.
-func editLoad(edits []Edit, pick func(Edit) (value []byte, chosen bool)) load {
-	t, _ := packed.Build(func(yield func(key, value []byte) bool) { // it cannot fail: the keys ascend
-		for _, e := range edits {
-			if value, chosen := pick(e); chosen && !yield(e.Key, value) {
-				return
-			}
-		}
-	})
-	return load{name: edits[0].Table, typ: dict.TypeHash, table: t}
+	var loads []load
+	for _, editor := range []*packed.Editor{conditions, deletes, updates} {
+		loads = append(loads, load{name: edits[0].Table, typ: dict.TypeHash, table: editor.Table()})
+	}
+	return loads
 }

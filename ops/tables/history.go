@@ -2,18 +2,12 @@ package tables
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"postraft/cluster"
 	"postraft/fsm"
 )
-
-// ErrForgotten means that the history of this node does not go back far enough.
-var ErrForgotten = errors.New("not in this node's history any more")
 
 // A History is what a node still knows about past changes of a table and of one of its keys.
 type History struct {
@@ -95,45 +89,4 @@ func (n Node) Earliest(table string) uint64 {
 func (n Node) forgotten(table string) error {
 	_, from := n.FSM().History().Versions(n.FSM().State(), table)
 	return fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from)
-}
-
-// valueIn returns the value of a key, or nil if there is no such key or no table. An empty value is not nil.
-func valueIn(t *fsm.Table, key []byte) []byte {
-	if t != nil {
-		if v, ok := t.Get(key); ok {
-			return append([]byte{}, v...)
-		}
-	}
-	return nil
-}
-
-// RestoreVersion replaces the content of a table with its content as of index. With dryRun, it only counts what would change. It
-// fails if there was no such table then.
-func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dryRun bool) (r ImportResult, err error) {
-	if err := n.Barrier(ctx); err != nil {
-		return r, fmt.Errorf("restore table %s: %w", table, err)
-	}
-	s, err := n.State()
-	if err != nil {
-		return r, err
-	}
-	was, ok := n.FSM().History().At(s, table, index)
-	switch {
-	case index > s.Index:
-		err = fmt.Errorf("%w: the newest index is %d", cluster.ErrRefused, s.Index)
-	case !ok:
-		err = n.forgotten(table)
-	case was == nil:
-		err = fmt.Errorf("%w: there was no such table", cluster.ErrRefused)
-	}
-	if err != nil {
-		return r, fmt.Errorf("restore table %s at %d: %w", table, index, err)
-	}
-	settings := was.Settings // the newest settings, not those as of index
-	if int64(was.Len()) > settings.MaxEntries {
-		settings.MaxEntries = 0 // otherwise this limit would remove restored entries again
-	}
-	opts := ImportOptions{Type: was.Type, DryRun: dryRun, Force: true, Way: fsm.WayRestore, settings: settings,
-		NoUTF8: settings.NoUTF8, UTF8: !settings.NoUTF8}
-	return n.Import(ctx, table, opts, was.All())
 }

@@ -1,8 +1,6 @@
 package tables
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,333 +13,358 @@ import (
 	"postraft/fsm/packed"
 )
 
-// maxDiffAttempts is how often an import sends only the difference. Each attempt fails if somebody else writes to the
-// table meanwhile. After that, the import sends the whole table.
+// maxDiffAttempts is how often an unconditional import tries to send only the difference. Such an
+// attempt fails if somebody else writes to the table meanwhile. After that, the import sends the
+// whole table.
 const maxDiffAttempts = 4
 
-// ErrChanged says that an entry or a table is not what the caller has seen.
-var ErrChanged = errors.New("it has changed meanwhile")
-
-// ErrNothing says that an import has no entries for a new table.
-var ErrNothing = errors.New("there is no such table yet, and the source has neither an entry nor a comment")
-
-// ImportOptions are the options of an import.
-type ImportOptions struct {
-	Type   string // of the table, if the import creates it; empty means dict.TypeHash
-	Merge  bool   // keep entries that are not in the import
-	DryRun bool   // only count what would change
-
-	// NoUTF8 gives the table the setting of that name, and UTF8 takes it away. With neither, the table stays as it is. The keys
-	// must be folded to fit. A pattern table ignores both.
-	NoUTF8, UTF8 bool
-
-	// Force allows the import to remove more entries than the settings of the table permit, to add entries that
-	// dict.CheckUseful refuses, and keys that look like rules of a pattern table. Without it, the error is fsm.ErrTooMuch or
-	// dict.ErrBadSource.
-	Force bool
-
-	// MayBeEmpty allows the import to create a table without entries, as Force does. Without it, the error is ErrNothing: what
-	// makes the entries may have failed, and "not found" would be the answer for every key.
-	MayBeEmpty bool
-
-	// Digest is the digest of the entries, as in fsm.TableInfo; empty means unknown. If the table already has it, the
-	// entries are not read.
-	Digest string
-
-	IfDigest string // the digest that the table must have now; empty means any. Otherwise the error is ErrChanged
-
-	// Accept gets the digest that the table has now, or "" if there is no table. If it returns false, the error is ErrChanged.
-	// It is ErrChanged too if somebody else creates the table meanwhile. Version 1.0 refuses such a creation.
-	Accept func(digest string) bool
-
-	// IfVersion is the version that the table must have now, 0 if it must not exist; nil means any. Otherwise the error is
-	// ErrChanged. If somebody else creates the table during the import, the import may replace it. ImportResult.Was then has its
-	// version.
-	IfVersion *uint64
-
-	// NewVersion gives the table a new version even if nothing differs, so that imports with an older IfVersion fail. It has no
-	// effect on an empty table and on a pattern table.
-	NewVersion bool
-
-	Way fsm.Way // for the history; zero means fsm.WayImport
-
-	settings dict.Settings // used if the import creates the table
-	isCopy   bool          // another cluster has accepted the entries, so they may be empty or look like rules
-}
-
-func (o ImportOptions) conditional() bool {
-	return o.IfDigest != "" || o.IfVersion != nil || o.Accept != nil
-}
-
-// accepts reports whether a table, or nil for none, meets the conditions of the import.
-func (o ImportOptions) accepts(t *fsm.Table) bool {
-	digest, version := "", uint64(0)
-	if t != nil {
-		digest, version = t.Digest().String(), t.Version
-	}
-	return (o.IfDigest == "" || o.IfDigest == digest) && (o.IfVersion == nil || *o.IfVersion == version) &&
-		(o.Accept == nil || o.Accept(digest))
-}
-
-// refolds reports whether the import changes how the keys of a table are folded.
-func (o ImportOptions) refolds(t *fsm.Table) bool {
-	return !dict.IsPattern(t.Type) && o.TakesBytes(t.Settings) != t.Settings.NoUTF8
-}
-
-// TakesBytes reports whether a table with these settings has NoUTF8 after the import.
-func (o ImportOptions) TakesBytes(now dict.Settings) bool { return o.NoUTF8 || now.NoUTF8 && !o.UTF8 }
-
-// An ImportResult counts the entries of an import.
-type ImportResult struct {
-	Table     string `json:"table"`
-	Added     int    `json:"added"`
-	Changed   int    `json:"changed"`
-	Removed   int    `json:"removed"`
-	Unchanged int    `json:"unchanged"`
-	Version   uint64 `json:"version"`         // of the table after the import
-	Was       uint64 `json:"was"`             // version before the import; 0 if there was no table
-	Index     uint64 `json:"index,omitempty"` // a node whose tables have applied it shows the import; 0 after a dry run
-	DryRun    bool   `json:"dry_run"`
-	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
-	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
-}
-
-// Import replaces the content of a table with entries, whose keys must be in strictly ascending order. With Merge, it
-// adds the entries to the table. Readers on all nodes see either the old or the new table. Import creates the table if
-// necessary, and writes nothing if nothing differs. If the table has expire-after, each of the entries counts as written now.
+// ImportTable is the Operation that replaces the content of a table, or adds to it with
+// Options.Merge. It creates the table if necessary, and writes nothing if nothing differs. If the
+// table has expire-after, every imported entry counts as written now.
 //
-// If entries end too early, ctx must end before that. Otherwise Import would take half a table for a whole one.
-//
-// Import first packs the entries. It then stages the difference to the current table, or the whole table if the
-// difference is more than half of it.
-func (n Node) Import(ctx context.Context, name string, opts ImportOptions,
-	entries iter.Seq2[[]byte, []byte]) (ImportResult, error) {
-	opts.Type, opts.Way = cmp.Or(opts.Type, dict.TypeHash), cmp.Or(opts.Way, fsm.WayImport)
-	if err := errors.Join(dict.CheckTableName(name), dict.CheckTableType(opts.Type)); err != nil {
-		return ImportResult{}, err
-	}
-	result, err := n.importEntries(ctx, name, opts, entries)
-	if err != nil {
-		return ImportResult{}, fmt.Errorf("import into table %s: %w", name, err)
-	}
-	result.Table, result.DryRun, result.NoUTF8 = name, opts.DryRun, opts.NoUTF8
-	if !opts.DryRun {
-		result.Index = n.FSM().State().Index
-	}
-	return result, nil
+// Options.DryRun is ignored; ExecuteOptions.DryRun decides.
+type ImportTable struct {
+	Table   string
+	Options ImportOptions
+
+	// Entries yields the new content in strictly ascending order of keys. It is iterated at most
+	// once. If it ends prematurely, the context must be canceled first. Otherwise a partial
+	// table would be taken for a complete one.
+	Entries iter.Seq2[[]byte, []byte]
+
+	next *packed.Table // Entries, once they have been read
 }
 
-func (n Node) importEntries(ctx context.Context, name string, opts ImportOptions,
-	entries iter.Seq2[[]byte, []byte]) (result ImportResult, err error) {
-	if opts.Merge && dict.IsPattern(opts.Type) {
-		return result, fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
-	}
-	if n.limited() && opts.Accept == nil { // an import with a condition sends only the difference, so other keys stay
-		opts.Accept = func(string) bool { return true }
-	}
-	if opts.Digest != "" && opts.Accept == nil {
-		if err := n.Barrier(ctx); err != nil {
-			return result, err
-		}
-		if t, ok := n.FSM().State().Table(name); ok && t.Type == opts.Type && !opts.refolds(t) && t.Digest().String() == opts.Digest {
-			if !opts.DryRun {
-				err = n.refresh(ctx, name, opts.Way, t.Table)
-			}
-			return ImportResult{Unchanged: t.Len(), Version: t.Version, Was: t.Version}, err
-		}
-	}
-	if opts.Way == fsm.WayRestore { // a former version has the keys of all domains
-		entries = n.own(name, entries)
-	}
-	next, err := build(ctx, entries)
-	switch {
-	case err != nil:
-	case dict.IsPattern(opts.Type):
-		err = pattern.CheckEntries(opts.Type, next.All())
-	case !opts.Force && !opts.isCopy:
-		err = dict.CheckNoRules(next.All(), next.Len())
-	}
-	if err == nil {
-		err = n.checkOwn(name, next)
-	}
-	if err != nil {
-		return result, err
-	}
-	var repeated *packed.Table // the entries, if those that the table has already must be written again
-	if t, ok := n.FSM().State().Table(name); ok && t.Settings.ExpireAfter > 0 && !opts.DryRun {
-		repeated = next
-	}
-	for attempt := 1; ; attempt++ {
-		allowDiff := attempt <= maxDiffAttempts || opts.conditional()
-		if result, err = n.importPacked(ctx, name, opts, &next, allowDiff); !errors.Is(err, fsm.ErrConflict) {
-			break
-		}
-	}
-	if err == nil && repeated != nil {
-		err = n.refresh(ctx, name, opts.Way, repeated)
-	}
-	return result, err
+// Targets implements Operation.
+func (op *ImportTable) Targets() []Target {
+	return tableTargets(op.Table)
 }
 
-// importPacked compares the table with next, and replaces it if they differ. With allowDiff, it may send only what differs.
-// In that case, the error is fsm.ErrConflict if somebody else has written to the table since the comparison, and next can be
-// used again. When it sends the whole table, it sets next to nil to free the memory.
-func (n Node) importPacked(ctx context.Context, name string, opts ImportOptions, next **packed.Table,
-	allowDiff bool) (result ImportResult, err error) {
-	if err := n.Barrier(ctx); err != nil { // the comparison must see every write that was answered while the entries were read
-		return result, err
+func (op *ImportTable) validate() error {
+	if op.Options.Type == "" {
+		op.Options.Type = dict.TypeHash
 	}
-	table, exists := n.FSM().State().Table(name)
-	if n.limited() && (!exists || dict.IsPattern(table.Type) || opts.refolds(table)) {
-		return result, n.otherDomain("it cannot create a table, or change how a table folds its keys")
+	if op.Options.Way == fsm.WayUnknown {
+		op.Options.Way = fsm.WayImport
 	}
-	if table = n.Part(name, table); !opts.accepts(table) {
-		return result, ErrChanged
+	if err := dict.CheckTableName(op.Table); err != nil {
+		return err
 	}
-	var old *packed.Table // nil means an empty table
-	if exists {
-		if table.Type != opts.Type {
-			return result, fmt.Errorf("%w: it is of type %s", fsm.ErrExists, table.Type)
-		}
-		old, result.Version, result.Was = table.Table, table.Version, table.Version
+	if err := dict.CheckTableType(op.Options.Type); err != nil {
+		return err
 	}
-	refold := exists && opts.refolds(table)
-	if refold && opts.Merge {
-		return result, fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
+	if op.Options.Merge && dict.IsPattern(op.Options.Type) {
+		return fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
 	}
-	size, useless := result.compare(old, *next, opts.Merge)
-	if err := opts.checkLimits(&result, table, *next, useless); err != nil {
-		return result, err
-	}
-	same := exists && !refold && result.Added+result.Changed+result.Removed == 0
-	if opts.DryRun || same && (!opts.NewVersion || old.Len() == 0 || dict.IsPattern(opts.Type)) {
-		return result, nil
-	}
-	var loads []load
-	var commit fsm.StageCommit
-	if exists && !refold && allowDiff && !dict.IsPattern(opts.Type) && (size <= (*next).Bytes()/2 || opts.conditional()) {
-		commit.IfVersion = table.Version
-		if same { // write the first entry again, which gives the table a new version
-			first, _, _ := old.Cursor().Next()
-			rest := old.Edit()
-			rest.Delete(first)
-			old = rest.Table()
-		}
-		loads, err = diffLoads(name, opts, old, *next)
-	} else {
-		loads = []load{{name: name, typ: opts.Type, table: *next}}
-		*next = nil
-		if !exists {
-			loads[0].settings, commit.MustNotExist = opts.settings, opts.Accept != nil
-		} else if opts.conditional() {
-			commit.IfVersion = table.Version
-		}
-		if refold { // keys and setting change in one step
-			loads[0].settings, commit.Restore = table.Settings, true
-		}
-		loads[0].settings.NoUTF8 = !dict.IsPattern(opts.Type) && opts.TakesBytes(loads[0].settings)
-		commit.Merge = opts.Merge
-		if was := result.Was; !opts.Force && !opts.Merge {
-			commit.CheckedVersion = &was
-		}
-	}
-	if err != nil {
-		return result, err
-	}
-	r, err := n.stage(ctx, loads, opts.Way, commit)
-	if *next == nil && errors.Is(err, fsm.ErrConflict) { // a whole table with a condition; it cannot be sent twice
-		err = ErrChanged
-	} else if commit.MustNotExist && errors.Is(err, cluster.ErrRefused) {
-		err = fmt.Errorf("%w; until all relays are upgraded, make the table with: postraft table import", err)
-	}
-	result.Version, result.Was = r.Index, r.PreviousVersion
-	return result, err
+	return nil
 }
 
-// compare counts what the import changes. It returns the total size of the changed keys and their new values, and how many of
-// these entries dict.CheckUseful refuses.
-func (r *ImportResult) compare(old, next *packed.Table, merge bool) (size int64, useless int) {
-	for c := range fsm.Diff(old, next) {
-		if c.New != nil && dict.CheckUseful(c.Key, c.New) != nil {
-			useless++
-		}
-		switch {
-		case c.New == nil && merge:
-			continue
-		case c.New == nil:
-			r.Removed++
-		case c.Old == nil:
-			r.Added++
-		default:
-			r.Changed++
-		}
-		size += int64(len(c.Key) + len(c.New))
+func (op *ImportTable) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
+	if n.limited() && op.Options.Accept == nil {
+		// A conditional import sends only the difference, which leaves other domains untouched.
+		op.Options.Accept = func(string) bool { return true }
 	}
-	r.Unchanged = next.Len() - r.Added - r.Changed
-	return size, useless
-}
-
-// diffLoads returns a load with the entries that the import adds or changes. If it removes entries, a second load has
-// their keys.
-func diffLoads(name string, opts ImportOptions, old, next *packed.Table) (loads []load, err error) {
-	for _, removed := range []bool{false, true} {
-		part, err := packed.Build(func(yield func(key, value []byte) bool) {
-			for c := range fsm.Diff(old, next) {
-				if (c.New == nil) == removed && !yield(c.Key, c.New) {
-					return
-				}
-			}
-		})
-		if err != nil {
+	if op.next == nil {
+		plan, err := op.planIfKnown(ctx, n)
+		if plan != nil || err != nil {
+			return plan, err
+		}
+		if err := op.readEntries(ctx, n); err != nil {
 			return nil, err
 		}
-		if !removed || part.Len() > 0 && !opts.Merge {
-			loads = append(loads, load{name: name, typ: opts.Type, table: part})
-		}
 	}
-	return loads, nil
+	// The comparison must see every write that was acknowledged while the entries were read.
+	if err := n.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	return op.planDifference(n, attempt)
 }
 
-// checkLimits returns an error if the settings of the table do not allow the import. After a dry run, it stores the error
-// in result.Refused instead. table is nil if it does not exist. next is the new content, and useless as compare returns it.
-func (o ImportOptions) checkLimits(result *ImportResult, table *fsm.Table, next *packed.Table, useless int) (err error) {
-	isNew := table == nil
-	if isNew {
-		table = &fsm.Table{Table: &packed.Table{}, Type: o.Type}
+// planIfKnown returns a plan without changes if the table already has Options.Digest. Otherwise it
+// returns nil.
+func (op *ImportTable) planIfKnown(ctx context.Context, n Node) (*Plan, error) {
+	opts := op.Options
+	if opts.Digest == "" || opts.Accept != nil {
+		return nil, nil
 	}
-	removed, entries := result.Removed, table.Len()
-	if dict.IsPattern(table.Type) {
-		removed, entries = table.CountRemoved(next)
-		useless = 0 // an entry with an empty value is an empty line
+	if err := n.Barrier(ctx); err != nil {
+		return nil, err
 	}
-	limit, after := table.Settings.MaxEntries, table.Len()+result.Added-result.Removed
-	if useless > 0 && !o.Force && !o.isCopy {
-		err = fmt.Errorf("%w: new entries with an empty key or value, for which Postfix defers mail: %d; correct them, or import "+
-			"with --force", dict.ErrBadSource, useless)
-	} else if isNew && !o.Force && !o.MayBeEmpty && isBlank(next) {
-		err = fmt.Errorf("%w; the command that wrote it may have failed; to have an empty table, run: "+
-			"postraft table create NAME --type %s", ErrNothing, o.Type)
-	} else if reason := table.Settings.TooMuchRemoved(removed, entries); reason != "" && !o.Force {
-		advice := "set how much may go: postraft table set NAME --max-removal"
-		if o.Way != fsm.WayServer { // a source would undo an import
-			advice = "import with --force if it is right, or " + advice
-		}
-		err = fmt.Errorf("%w: %s; %s", fsm.ErrTooMuch, reason, advice)
-	} else if limit > 0 && result.Added > 0 && int64(after) > limit {
-		err = fmt.Errorf("%w: it would have %d entries, and its max-entries is %d", cluster.ErrRefused, after, limit)
+	plan := newPlan(n.FSM().State())
+	table, exists := plan.state.Table(op.Table)
+	if !exists || table.Type != opts.Type || opts.changesFolding(table) || table.Digest().String() != opts.Digest {
+		return nil, nil
 	}
-	if err != nil && o.DryRun {
-		result.Refused, err = err.Error(), nil
-	}
-	return err
+
+	plan.addTable(op.Table, noChanges)
+	plan.result.Import = op.result(table, importCounts{unchanged: table.Len()})
+	plan.commit = func(ctx context.Context) error { return op.finish(ctx, n, plan, table.Table) }
+	return plan, nil
 }
 
-// isBlank reports whether a table has no entry, or only the empty lines of a pattern table.
-func isBlank(t *packed.Table) bool {
-	for _, value := range t.All() {
-		if len(bytes.Trim(value, dict.Blanks)) > 0 {
-			return false
+// readEntries packs the entries and checks that they suit the type of the table.
+func (op *ImportTable) readEntries(ctx context.Context, n Node) error {
+	opts := op.Options
+	entries := op.Entries
+	op.Entries = nil // releases the caller's copy of a large table
+	if opts.Way == fsm.WayRestore {
+		// A previous version contains the keys of all domains.
+		entries = n.own(op.Table, entries)
+	}
+	next, err := build(ctx, entries)
+	if err != nil {
+		return err
+	}
+
+	if dict.IsPattern(opts.Type) {
+		err = pattern.CheckEntries(opts.Type, next.All())
+	} else if !opts.Force && !opts.isCopy {
+		err = dict.CheckNoRules(next.All(), next.Len())
+	}
+	if err != nil {
+		return err
+	}
+	if err := n.checkOwn(op.Table, next); err != nil {
+		return err
+	}
+	op.next = next
+	return nil
+}
+
+// planDifference compares the entries with the current table.
+func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
+	opts := op.Options
+	plan := newPlan(n.FSM().State())
+	plan.Forced = opts.Force
+	current, exists := plan.state.Table(op.Table)
+	refolds := opts.changesFolding(current)
+	if n.limited() && (!exists || dict.IsPattern(current.Type) || refolds) {
+		return nil, n.otherDomain("it cannot create a table, or change how a table folds its keys")
+	}
+
+	current = n.Part(op.Table, current)
+	if !opts.accepts(current) {
+		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	}
+	if exists && current.Type != opts.Type {
+		return nil, fmt.Errorf("%w: %s is of type %s", fsm.ErrExists, op.Table, current.Type)
+	}
+	if refolds && opts.Merge {
+		return nil, fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
+	}
+
+	counts := countChanges(op.changes(current), op.next.Len())
+	table := plan.addTable(op.Table, op.changes(current))
+	table.Creates = !exists
+	table.Structural = !exists || refolds || dict.IsPattern(opts.Type)
+	table.limits = newImportLimits(opts, current, op.next, counts)
+	plan.result.Import = op.result(current, counts)
+
+	commit := &importCommit{
+		op:        op,
+		node:      n,
+		plan:      plan,
+		current:   current,
+		counts:    counts,
+		allowDiff: attempt <= maxDiffAttempts,
+	}
+	plan.commit = commit.run
+	return plan, nil
+}
+
+// changes yields what the import changes in a table. It refers to op.next only while it is
+// iterated, so that a plan does not keep a large table in memory.
+func (op *ImportTable) changes(current *fsm.Table) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for change := range fsm.Diff(entriesOf(current), op.next) {
+			if change.New == nil && op.Options.Merge {
+				continue
+			}
+			if !yield(change) {
+				return
+			}
 		}
 	}
-	return true
+}
+
+// result returns the result of the import as it is before the commit.
+func (op *ImportTable) result(current *fsm.Table, counts importCounts) ImportResult {
+	return ImportResult{
+		Table:     op.Table,
+		Added:     counts.added,
+		Changed:   counts.changed,
+		Removed:   counts.removed,
+		Unchanged: counts.unchanged,
+		Version:   versionOf(current),
+		Was:       versionOf(current),
+		NoUTF8:    op.Options.NoUTF8,
+	}
+}
+
+// finish completes an import whose entries are in the table. If imported is not nil, its entries
+// are refreshed so that they do not expire earlier than new ones.
+func (op *ImportTable) finish(ctx context.Context, n Node, plan *Plan, imported *packed.Table) error {
+	if imported != nil {
+		if err := n.refresh(ctx, op.Table, op.Options.Way, imported); err != nil {
+			return err
+		}
+	}
+	plan.result.Import.Index = n.FSM().State().Index
+	return nil
+}
+
+// importCounts summarizes the difference between a table and an import.
+type importCounts struct {
+	added     int
+	changed   int
+	removed   int
+	unchanged int
+	empty     int   // added or changed entries that dict.CheckUseful refuses
+	bytes     int64 // size of the changed keys and their new values
+}
+
+// countChanges summarizes the changes of an import that has the given number of entries.
+func countChanges(changes iter.Seq[fsm.Change], entries int) importCounts {
+	var counts importCounts
+	for change := range changes {
+		switch {
+		case change.New == nil:
+			counts.removed++
+		case change.Old == nil:
+			counts.added++
+		default:
+			counts.changed++
+		}
+		if change.New != nil && dict.CheckUseful(change.Key, change.New) != nil {
+			counts.empty++
+		}
+		counts.bytes += int64(len(change.Key) + len(change.New))
+	}
+	counts.unchanged = entries - counts.added - counts.changed
+	return counts
+}
+
+// An importCommit commits one plan of an import. It sends the difference to the current table, or
+// the whole table if the difference is more than half of it.
+type importCommit struct {
+	op        *ImportTable
+	node      Node
+	plan      *Plan
+	current   *fsm.Table // nil if the table does not exist
+	counts    importCounts
+	allowDiff bool
+}
+
+func (c *importCommit) run(ctx context.Context) error {
+	opts := c.op.Options
+	var toRefresh *packed.Table
+	if c.current != nil && c.current.Settings.ExpireAfter > 0 {
+		toRefresh = c.op.next
+	}
+	if c.isIdentical() && (!opts.NewVersion || c.current.Len() == 0 || dict.IsPattern(opts.Type)) {
+		return c.op.finish(ctx, c.node, c.plan, toRefresh)
+	}
+
+	send := c.sendWhole
+	if c.prefersDifference() {
+		send = c.sendDifference
+	}
+	result, err := send(ctx)
+	if result.Status == fsm.TooMuch {
+		return removalLimitError(c.op.Table, result.Text)
+	}
+	if err != nil {
+		return err
+	}
+	c.plan.result.Index = result.Index
+	c.plan.result.Import.Version = result.Index
+	c.plan.result.Import.Was = result.PreviousVersion
+	return c.op.finish(ctx, c.node, c.plan, toRefresh)
+}
+
+// isIdentical reports whether the import would leave an existing table as it is.
+func (c *importCommit) isIdentical() bool {
+	return c.current != nil && !c.op.Options.changesFolding(c.current) && c.plan.result.Import.Modified() == 0
+}
+
+// isPinned reports whether the check has inspected the imported table.
+func (c *importCommit) isPinned() bool {
+	_, pinned := c.plan.pinned[c.op.Table]
+	return pinned
+}
+
+func (c *importCommit) prefersDifference() bool {
+	opts := c.op.Options
+	if c.current == nil || dict.IsPattern(opts.Type) || opts.changesFolding(c.current) {
+		return false
+	}
+	if opts.isConditional() || c.isPinned() {
+		return true
+	}
+	return c.allowDiff && c.counts.bytes <= c.op.next.Bytes()/2
+}
+
+// sendDifference commits only the entries that differ, if the table is unchanged since the plan.
+func (c *importCommit) sendDifference(ctx context.Context) (fsm.Result, error) {
+	base := c.current
+	if c.isIdentical() {
+		// Writing the first entry again gives the table the new version that NewVersion asks for.
+		first, _, _ := base.Cursor().Next()
+		rest := base.Edit()
+		rest.Delete(first)
+		base = &fsm.Table{Table: rest.Table()}
+	}
+	written, removed, err := packChanges(c.op.changes(base))
+	if err != nil {
+		return fsm.Result{}, err
+	}
+
+	change := stagedChange{
+		loads:  differenceLoads(c.op.Table, c.op.Options.Type, written, removed),
+		way:    c.op.Options.Way,
+		pinned: c.plan.pinned,
+	}
+	return c.node.commitStage(ctx, change, fsm.StageCommit{IfVersion: c.current.Version})
+}
+
+// sendWhole commits all entries.
+func (c *importCommit) sendWhole(ctx context.Context) (fsm.Result, error) {
+	op := c.op
+	opts := op.Options
+	loads := []load{{name: op.Table, typ: opts.Type, table: op.next}}
+	commit := fsm.StageCommit{Merge: opts.Merge}
+	switch {
+	case c.current == nil:
+		loads[0].settings = opts.settings
+		commit.MustNotExist = opts.Accept != nil || c.isPinned()
+	case opts.isConditional() || c.isPinned():
+		commit.IfVersion = c.current.Version
+	}
+	if opts.changesFolding(c.current) {
+		// The keys and the setting must change atomically.
+		loads[0].settings = c.current.Settings
+		commit.Restore = true
+	}
+	loads[0].settings.NoUTF8 = !dict.IsPattern(opts.Type) && opts.TakesBytes(loads[0].settings)
+	if !opts.Force && !opts.Merge {
+		commit.CheckedVersion = new(versionOf(c.current))
+	}
+
+	// The entries are released while they are sent, unless a check may need them again.
+	canRetry := len(c.plan.pinned) > 0
+	if !canRetry {
+		op.next = nil
+	}
+	result, err := c.node.commitStage(ctx, stagedChange{loads: loads, way: opts.Way, pinned: c.plan.pinned}, commit)
+	if errors.Is(err, fsm.ErrConflict) && !canRetry {
+		return result, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	}
+	if errors.Is(err, cluster.ErrRefused) && commit.MustNotExist {
+		return result, &Refusal{
+			Reason: ErrUpgradeNeeded,
+			Text:   fmt.Sprintf("%v; until all relays are upgraded, a table cannot be created conditionally", err),
+			Table:  op.Table,
+		}
+	}
+	return result, err
 }

@@ -3,6 +3,7 @@ package tables
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -113,4 +114,36 @@ func (m *matcher) foldRunes(text []byte, end int) []byte {
 	}
 	m.folded = append(out, text[copied:]...)
 	return m.folded
+}
+
+// addressFilter returns a fast test that rules out most recipient lists that do not contain an address.
+func addressFilter(address string) func(list []byte) bool {
+	m := newMatcher(nil)
+	words := dict.AddressWords(address)
+	return func(list []byte) bool {
+		list = m.fold(list)
+		// A backslash can quote any character of the address.
+		if bytes.IndexByte(list, '\\') >= 0 {
+			return true
+		}
+		return !slices.ContainsFunc(words, func(word string) bool { return !hasWord(list, word) })
+	}
+}
+
+// addressRunFilter is addressFilter for packed.Table.Search. In a run of packed entries, any byte may
+// be adjacent to a word. It returns nil if no run can be ruled out.
+func addressRunFilter(address string) func(prefix, suffix, rest []byte) bool {
+	// Invalid bytes could form a character together with their neighbours.
+	if !utf8.ValidString(address) {
+		return nil
+	}
+	m := newMatcher(nil)
+	words := dict.AddressWords(address)
+	return func(_, _, rest []byte) bool {
+		rest = m.fold(rest)
+		if bytes.IndexByte(rest, '\\') >= 0 {
+			return true
+		}
+		return !slices.ContainsFunc(words, func(word string) bool { return !contains(rest, []byte(word)) })
+	}
 }

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -13,9 +12,6 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
-
-// ErrOtherDomain means that a request reaches beyond Node.Domains. Its texts name no key, because they are logged.
-var ErrOtherDomain = errors.New("the token is only for keys of")
 
 // InDomains reports whether a key is user@DOMAIN, @DOMAIN or DOMAIN for one of the domains. The domain of a key begins after
 // its last @, as for Postfix. A subdomain is another domain. Both sides are folded as the keys of a table with noUTF8 are.

@@ -11,53 +11,66 @@ import (
 	"postraft/fsm/packed"
 )
 
-// refreshStep is how many entries refresh writes in one step. The writes of Postfix wait for a step, and those of a cache have
-// little time.
-const refreshStep = 1024
+// refreshBatch is the number of entries that are rewritten in one log entry. Postfix's writes wait
+// while a batch is applied, and those to a cache have a short deadline.
+const refreshBatch = 1024
 
-// refresh ends an import: it writes those of its entries again that the table had already, so that they stay as long as new
-// ones. It changes no value, even if somebody else writes to the table meanwhile. It writes nothing if the table has no
-// expire-after. After an error, the table has the entries, and some of them are as old as before.
+// refresh rewrites the imported entries that the table already had, so that they expire as late as
+// the new ones. It never changes a value, even if somebody else writes to the table meanwhile, and
+// it does nothing unless the table has expire-after.
 func (n Node) refresh(ctx context.Context, name string, way fsm.Way, entries *packed.Table) error {
-	if t, ok := n.FSM().State().Table(name); !ok || t.Settings.ExpireAfter == 0 {
+	if n.SettingsOf(name).ExpireAfter == 0 {
 		return nil
 	}
-	rest := entries.Cursor()
-	for more := true; more; {
-		step, err := packed.Build(func(yield func(key, value []byte) bool) {
-			for i := 0; i < refreshStep && more; i++ {
-				key, value, ok := rest.Next()
-				more = ok && yield(key, value)
+	cursor := entries.Cursor()
+	for {
+		batch, err := packed.Build(func(yield func(key, value []byte) bool) {
+			for range refreshBatch {
+				key, value, ok := cursor.Next()
+				if !ok || !yield(key, value) {
+					return
+				}
 			}
 		})
-		for again := err == nil; again; again = errors.Is(err, fsm.ErrConflict) {
-			err = n.refreshOnce(ctx, name, way, step)
+		if err == nil {
+			err = n.refreshEntries(ctx, name, way, batch)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: the table has all entries now, and some may expire too early: %w", dict.ErrUnknownOutcome, err)
+			return fmt.Errorf("%w: the table has all entries, but some may expire too early: %w", dict.ErrUnknownOutcome, err)
+		}
+		if batch.Len() < refreshBatch {
+			return nil
 		}
 	}
-	return nil
 }
 
-// refreshOnce is refresh for a few entries. It returns fsm.ErrConflict if somebody else has written to the table meanwhile.
-func (n Node) refreshOnce(ctx context.Context, name string, way fsm.Way, entries *packed.Table) error {
-	table, ok := n.FSM().State().Table(name)
-	if !ok {
-		return nil
-	}
-	aged, err := packed.Build(func(yield func(key, value []byte) bool) {
-		for key, value := range entries.All() {
-			now, ok := table.Get(key)
-			if ok && bytes.Equal(now, value) && table.Aged(key) && !yield(key, value) {
-				return
-			}
+// refreshEntries rewrites those of the entries that have aged and still have the imported value.
+// It retries until no concurrent write interferes.
+func (n Node) refreshEntries(ctx context.Context, name string, way fsm.Way, entries *packed.Table) error {
+	for {
+		table, exists := n.FSM().State().Table(name)
+		if !exists {
+			return nil
 		}
-	})
-	if err != nil || aged.Len() == 0 {
-		return err
+		aged, err := packed.Build(func(yield func(key, value []byte) bool) {
+			for key, value := range entries.All() {
+				current, found := table.Get(key)
+				if !found || !bytes.Equal(current, value) || !table.Aged(key) {
+					continue
+				}
+				if !yield(key, value) {
+					return
+				}
+			}
+		})
+		if err != nil || aged.Len() == 0 {
+			return err
+		}
+
+		change := stagedChange{loads: differenceLoads(name, table.Type, aged, nil), way: way}
+		_, err = n.commitStage(ctx, change, fsm.StageCommit{IfVersion: table.Version})
+		if !errors.Is(err, fsm.ErrConflict) {
+			return err
+		}
 	}
-	loads := []load{{name: name, typ: table.Type, table: aged}}
-	_, err = n.stage(ctx, loads, way, fsm.StageCommit{IfVersion: table.Version})
-	return err
 }

@@ -2,10 +2,10 @@ package tables
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"time"
 
 	"postraft/dict"
@@ -13,70 +13,114 @@ import (
 	"postraft/fsm/packed"
 )
 
-// chunkBytes limits the size of a log entry with staged data. Only a single larger block may exceed it. A follower would
-// receive an entry of more than 256 KiB into a growing buffer, and copy it each time the buffer grows.
-const chunkBytes = 248 << 10
+const (
+	// chunkBytes limits the size of a log entry with staged data. Only a single larger block may
+	// exceed it. A follower receives an entry of more than 256 KiB into a growing buffer, and
+	// copies it each time the buffer grows.
+	chunkBytes = 248 << 10
 
-// partOverhead is the estimated size of a part without its name and blocks.
-const partOverhead = 64
+	// partOverhead is the estimated size of a part without its name and blocks.
+	partOverhead = 64
 
-// A load is the new content of one table.
+	// abortTimeout limits the attempt to discard a failed stage.
+	abortTimeout = 2 * time.Second
+)
+
+// A load is staged content for one table.
 type load struct {
-	name, typ string
-	table     *packed.Table
-	settings  dict.Settings // used if the table is new or restored
+	name     string
+	typ      string
+	table    *packed.Table
+	settings dict.Settings // used if the table is created or restored
 }
 
-// stage replaces the content of tables. It first sends the new content in chunks, which the state machine keeps aside.
-// Then one log entry puts all of them in place, as commit says. If ctx ends before that, or a step fails, the tables do
-// not change.
-//
-// stage takes ownership of loads. It frees each block once it is sent, so that a large table is not in memory twice.
-func (n Node) stage(ctx context.Context, loads []load, way fsm.Way, commit fsm.StageCommit) (r fsm.Result, err error) {
+// A stagedChange is a change that is too large for one log entry. Its loads are sent in chunks,
+// which the state machine keeps aside until a final command applies them atomically.
+type stagedChange struct {
+	// loads are consumed: each block is released once it is sent, so that a large table is not
+	// in memory twice.
+	loads  []load
+	way    fsm.Way
+	pinned map[string]uint64 // see Plan
+}
+
+// commitStage sends a staged change and ends it with commit.
+func (n Node) commitStage(ctx context.Context, change stagedChange, commit fsm.StageCommit) (fsm.Result, error) {
+	if commit.IfVersion != 0 || commit.MustNotExist {
+		// The commit has its own condition for this table, which older nodes understand too.
+		change.pinned = maps.Clone(change.pinned)
+		delete(change.pinned, change.loads[0].name)
+	}
 	rand.Read(commit.ID[:])
-	if err = n.sendChunks(ctx, commit.ID, loads); err == nil {
-		r, err = n.Apply(ctx, &fsm.Command{Origin: fsm.Origin{Way: way}, Body: &commit})
-		err = cmp.Or(err, r.Err())
+	return n.sendStage(ctx, commit.ID, change, &commit)
+}
+
+// sendStage sends the chunks of a staged change and then its final command. If any step fails,
+// the tables do not change.
+func (n Node) sendStage(ctx context.Context, id fsm.ID, change stagedChange, final fsm.Body) (fsm.Result, error) {
+	var result fsm.Result
+	err := n.sendChunks(ctx, id, change.loads)
+	if err == nil {
+		result, err = n.applyPinned(ctx, change.way, change.pinned, final)
 	}
 	if err != nil && !errors.Is(err, dict.ErrUnknownOutcome) {
-		n.abort(commit.ID)
+		n.abortStage(id)
 	}
-	return r, err
+	return result, err
 }
 
-// sendChunks sends the new content of the tables.
-func (n Node) sendChunks(ctx context.Context, id fsm.ID, loads []load) error {
-	chunk, size := &fsm.StageChunk{ID: id, Number: 1}, 0
-	send := func() error {
-		r, err := n.Apply(ctx, &fsm.Command{Body: chunk})
-		chunk, size = &fsm.StageChunk{ID: id, Number: chunk.Number + 1}, 0
-		return cmp.Or(err, r.Err())
+// applyPinned applies a command on the condition that the pinned tables are unchanged. It returns
+// an error if the command was not applied.
+func (n Node) applyPinned(ctx context.Context, way fsm.Way, pinned map[string]uint64, body fsm.Body) (fsm.Result, error) {
+	if len(pinned) > 0 {
+		body = &fsm.IfUnchanged{Versions: pinned, Then: fsm.Nested{Body: body}}
 	}
+	result, err := n.Apply(ctx, &fsm.Command{Origin: fsm.Origin{Way: way}, Body: body})
+	if err != nil {
+		return result, err
+	}
+	return result, result.Err()
+}
+
+// sendChunks sends the loads in log entries of about chunkBytes.
+func (n Node) sendChunks(ctx context.Context, id fsm.ID, loads []load) error {
+	chunk := &fsm.StageChunk{ID: id, Number: 1}
+	size := 0
+	flush := func() error {
+		_, err := n.applyPinned(ctx, fsm.WayUnknown, nil, chunk)
+		chunk = &fsm.StageChunk{ID: id, Number: chunk.Number + 1}
+		size = 0
+		return err
+	}
+
 	for i := range loads {
-		l := &loads[i]
-		chunk.Parts = append(chunk.Parts, fsm.StagePart{Table: l.name, Type: l.typ, Settings: l.settings})
-		size += len(l.name) + partOverhead
-		blocks := l.table.Drain()
-		l.table = nil
+		load := &loads[i]
+		chunk.Parts = append(chunk.Parts, fsm.StagePart{Table: load.name, Type: load.typ, Settings: load.settings})
+		size += len(load.name) + partOverhead
+		blocks := load.table.Drain()
+		load.table = nil
+
 		for block := range blocks {
 			if size+len(block) > chunkBytes && size > partOverhead {
-				if err := send(); err != nil {
+				if err := flush(); err != nil {
 					return err
 				}
-				chunk.Parts = make([]fsm.StagePart, 1) // an empty name means that the blocks continue the same table
+				// A part without a name continues the previous table.
+				chunk.Parts = make([]fsm.StagePart, 1)
 			}
 			part := &chunk.Parts[len(chunk.Parts)-1]
 			part.Blocks = append(part.Blocks, bytes.Clone(block))
 			size += len(block)
 		}
 	}
-	return send()
+	return flush()
 }
 
-// abort makes the state machine drop the chunks of a failed stage. If abort fails too, the leader does it later
-// (Leader.StageTimeout).
-func (n Node) abort(id fsm.ID) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // the context of the import may have ended
+// abortStage discards the chunks of a failed stage. If that fails too, the leader discards them
+// after Leader.StageTimeout.
+func (n Node) abortStage(id fsm.ID) {
+	// The context of the change may already have ended.
+	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
 	n.Apply(ctx, &fsm.Command{Body: &fsm.StageAbort{ID: id}})
 }

@@ -10,7 +10,14 @@ import (
 // Status returns the status of the node, with warnings about its tables.
 func (n Node) Status() cluster.Status {
 	s := n.Node.Status()
-	warn := func(format string, args ...any) { s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...)) }
+	s.Warnings = append(s.Warnings, n.TableWarnings(s)...)
+	return s
+}
+
+// TableWarnings returns the warnings about the tables of a node with the status s.
+func (n Node) TableWarnings(s cluster.Status) []string {
+	var warnings []string
+	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
 	if err := n.FSM().Err(); err != nil {
 		warn("%v", err)
 	}
@@ -29,5 +36,5 @@ func (n Node) Status() cluster.Status {
 		warn("%s has too little memory for the tables: %v; it goes on answering and gets no vote, but may run out of memory: "+
 			"give it more, or raise that limit", m.Node, m)
 	}
-	return s
+	return warnings
 }

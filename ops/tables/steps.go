@@ -3,6 +3,7 @@ package tables
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"postraft/dict"
@@ -10,21 +11,23 @@ import (
 	"postraft/fsm/packed"
 )
 
-// A Step makes the copy of a table in another cluster equal to the table as of an index.
+// A Step brings the copy of a table in another cluster up to date as of an index.
 type Step struct {
 	Index  uint64 `json:"index"`
 	Type   string `json:"type"`
 	NoUTF8 bool   `json:"no_utf8"`
-	Whole  bool   `json:"whole"` // Put has all entries
+	Whole  bool   `json:"whole"` // Put contains all entries
 
 	Put     *packed.Table `json:"-"` // new and changed entries
-	Removed *packed.Table `json:"-"` // only the keys count
+	Removed *packed.Table `json:"-"` // only the keys are used
 }
 
-// IsEmpty reports whether the step only says that the copy is still right.
-func (s Step) IsEmpty() bool { return !s.Whole && s.Put.Len()+s.Removed.Len() == 0 }
+// IsEmpty reports whether the step only confirms that the copy is still current.
+func (s Step) IsEmpty() bool {
+	return !s.Whole && s.Put.Len() == 0 && s.Removed.Len() == 0
+}
 
-// Signature returns a text that is equal for tables that give equal answers. It is empty for nil.
+// Signature returns a string that is equal for tables that give equal answers. It is empty for nil.
 func Signature(t *fsm.Table) string {
 	if t == nil {
 		return ""
@@ -32,118 +35,194 @@ func Signature(t *fsm.Table) string {
 	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, t.Digest())
 }
 
-// A Stepper makes the steps for one copy of a table. They have only the entries of Node.Domains.
+// A Stepper produces the steps for one copy of a table. They contain only keys of Node.Domains.
 type Stepper struct {
 	node  Node
 	name  string
-	last  *fsm.Table // the version that the copy has, with the entries of all domains; nil if unknown
-	index uint64     // at which the table was last
+	last  *fsm.Table // the version that the copy has, with the keys of all domains; nil if unknown
+	index uint64     // the raft index at which the table was equal to last
 }
 
-// NewStepper returns the Stepper for a copy with a Signature. from is the index of the copy's last step, or 0. If the table has
-// had this signature neither then nor now, the first step has the whole table.
+// NewStepper returns the Stepper for a copy with the given Signature. from is the index of the
+// copy's last step, or 0. If the table had this signature neither then nor now, the first step
+// contains the whole table.
 func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
-	s := n.FSM().State()
-	if 0 < from && from < s.Index {
-		if then, ok := n.FSM().History().At(s, name, from); ok && Signature(n.Part(name, then)) == signature {
-			return &Stepper{n, name, then, from}
+	state := n.FSM().State()
+	if from > 0 && from < state.Index {
+		previous, known := n.FSM().History().At(state, name, from)
+		if known && Signature(n.Part(name, previous)) == signature {
+			return &Stepper{node: n, name: name, last: previous, index: from}
 		}
 	}
-	if now, ok := s.Table(name); ok && signature != "" && Signature(n.Part(name, now)) == signature {
-		return &Stepper{n, name, now, s.Index}
+	current, exists := state.Table(name)
+	if exists && signature != "" && Signature(n.Part(name, current)) == signature {
+		return &Stepper{node: n, name: name, last: current, index: state.Index}
 	}
 	return &Stepper{node: n, name: name}
 }
 
-// Next returns the step to the table as it is now.
-func (p *Stepper) Next() (step Step, err error) {
-	s, err := p.node.State()
+// Next returns the step from the previous call to the current content of the table.
+func (s *Stepper) Next() (Step, error) {
+	state, err := s.node.State()
 	if err != nil {
-		return step, err
+		return Step{}, err
 	}
-	now, ok := s.Table(p.name)
-	if !ok {
-		return step, fmt.Errorf("table %s: %w", p.name, dict.ErrNoTable)
+	current, exists := state.Table(s.name)
+	if !exists {
+		return Step{}, noTableError(s.name)
 	}
-	step = Step{Index: s.Index, Type: now.Type, NoUTF8: now.Settings.NoUTF8, Put: &packed.Table{}, Removed: &packed.Table{}}
+
+	step := Step{
+		Index:   state.Index,
+		Type:    current.Type,
+		NoUTF8:  current.Settings.NoUTF8,
+		Put:     &packed.Table{},
+		Removed: &packed.Table{},
+	}
 	switch {
-	case Signature(p.last) == Signature(now):
-	case p.last == nil || dict.IsPattern(now.Type) || p.last.Type != now.Type || p.last.Settings.NoUTF8 != step.NoUTF8:
-		step.Whole, step.Put = true, p.node.Part(p.name, now).Table
+	case Signature(s.last) == Signature(current):
+		// Nothing has changed.
+	case s.last == nil || dict.IsPattern(current.Type) || s.last.Type != current.Type || s.last.Settings.NoUTF8 != step.NoUTF8:
+		step.Whole = true
+		step.Put = s.node.Part(s.name, current).Table
 	default:
-		changes := fsm.Diff(p.last.Table, now.Table) // reads both tables
-		if list, complete := p.recorded(s, now); complete {
-			changes = slices.Values(list)
+		step.Put, step.Removed, err = packChanges(s.ownChanges(state, current))
+		if err != nil {
+			return Step{}, err
 		}
-		owns := p.node.Owner(p.name)
-		pack := func(removed bool) *packed.Table {
-			t, _ := packed.Build(func(yield func(key, value []byte) bool) { // cannot fail, as the keys are in order
-				changes(func(c fsm.Change) bool { return (c.New == nil) != removed || !owns(c.Key) || yield(c.Key, c.New) })
-			})
-			return t
-		}
-		step.Put, step.Removed = pack(false), pack(true)
 	}
-	p.last, p.index = now, s.Index
+	s.last = current
+	s.index = state.Index
 	return step, nil
 }
 
-// recorded returns the changes since the last step that the history has one by one, ordered by key. complete is false if the
-// table has changed in other ways too.
-func (p *Stepper) recorded(s *fsm.State, now *fsm.Table) (list []fsm.Change, complete bool) {
-	records, _ := p.node.FSM().History().Since(s, p.name, p.index)
-	var keys []string
-	for _, r := range records {
-		if r.Whole {
-			return nil, false
-		}
-		keys = append(keys, string(r.Key))
+// ownChanges yields the changes of the caller's keys since the last step, ordered by key.
+func (s *Stepper) ownChanges(state *fsm.State, current *fsm.Table) iter.Seq[fsm.Change] {
+	// A diff reads both tables completely, so the history is preferred.
+	changes := fsm.Diff(s.last.Table, current.Table)
+	if recorded, complete := s.recordedChanges(state, current); complete {
+		changes = slices.Values(recorded)
 	}
-	slices.Sort(keys)
-	trial := p.last.Edit()
-	for _, key := range slices.Compact(keys) {
-		c := fsm.Change{Key: []byte(key), New: valueIn(now, []byte(key))}
-		if c.New != nil {
-			trial.Put(c.Key, c.New)
-		} else if !trial.Delete(c.Key) {
-			continue
+	owns := s.node.Owner(s.name)
+	return func(yield func(fsm.Change) bool) {
+		for change := range changes {
+			if owns(change.Key) && !yield(change) {
+				return
+			}
 		}
-		list = append(list, c)
 	}
-	return list, trial.Table().Digest() == now.Digest()
 }
 
-// TakeStep changes a table by a step, at once for all readers and within its max-removal and max-entries. Unless the step is
+// recordedChanges returns the single changes that the history has recorded since the last step,
+// ordered by key. complete is false if the table has also changed in other ways.
+func (s *Stepper) recordedChanges(state *fsm.State, current *fsm.Table) (changes []fsm.Change, complete bool) {
+	records, _ := s.node.FSM().History().Since(state, s.name, s.index)
+	var keys []string
+	for _, record := range records {
+		if record.Whole {
+			return nil, false
+		}
+		keys = append(keys, string(record.Key))
+	}
+	slices.Sort(keys)
+
+	replay := s.last.Edit()
+	for _, key := range slices.Compact(keys) {
+		change := fsm.Change{Key: []byte(key), New: valueIn(current, []byte(key))}
+		if change.New != nil {
+			replay.Put(change.Key, change.New)
+		} else if !replay.Delete(change.Key) {
+			continue
+		}
+		changes = append(changes, change)
+	}
+	return changes, replay.Table().Digest() == current.Digest()
+}
+
+// ApplyStep is the Operation that applies a Step to the local copy of a table. Unless the step is
 // Whole, its cost does not depend on the size of the table.
-func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, step Step) (r ImportResult, err error) {
-	opts.Type, opts.NoUTF8, opts.UTF8, opts.MayBeEmpty, opts.isCopy = step.Type, step.NoUTF8, !step.NoUTF8, true, true
-	if step.Whole {
-		return n.Import(ctx, name, opts, step.Put.All())
+type ApplyStep struct {
+	Table   string
+	Options ImportOptions
+	Step    Step
+
+	whole *ImportTable // imports a Whole step; nil for other steps
+}
+
+// Targets implements Operation.
+func (op *ApplyStep) Targets() []Target {
+	return tableTargets(op.Table)
+}
+
+func (op *ApplyStep) validate() error {
+	op.Options.Type = op.Step.Type
+	op.Options.NoUTF8 = op.Step.NoUTF8
+	op.Options.UTF8 = !op.Step.NoUTF8
+	op.Options.MayBeEmpty = true
+	op.Options.isCopy = true
+	if !op.Step.Whole {
+		return nil
 	}
-	table, exists := n.FSM().State().Table(name)
-	if !exists || !opts.accepts(table) || dict.IsPattern(table.Type) && !step.IsEmpty() {
-		return r, ErrChanged
+	op.whole = &ImportTable{Table: op.Table, Options: op.Options, Entries: op.Step.Put.All()}
+	return op.whole.validate()
+}
+
+func (op *ApplyStep) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
+	if op.whole != nil {
+		return op.whole.plan(ctx, n, attempt)
 	}
-	r = ImportResult{Table: name, Removed: step.Removed.Len(), Version: table.Version, Was: table.Version}
-	for key := range step.Put.After(nil) {
-		if _, had := table.Get(key); had {
-			r.Changed++
-		} else {
-			r.Added++
+	plan := newPlan(n.FSM().State())
+	plan.Forced = op.Options.Force
+	table, exists := plan.state.Table(op.Table)
+	if !exists || !op.Options.accepts(table) || (dict.IsPattern(table.Type) && !op.Step.IsEmpty()) {
+		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	}
+
+	counts := countChanges(op.changes(table), 0)
+	plan.result.Import = ImportResult{
+		Table:     op.Table,
+		Added:     counts.added,
+		Changed:   counts.changed,
+		Removed:   counts.removed,
+		Unchanged: table.Len() - counts.changed - counts.removed,
+		Version:   table.Version,
+		Was:       table.Version,
+	}
+	change := plan.addTable(op.Table, op.changes(table))
+	if op.Step.IsEmpty() {
+		return plan, nil
+	}
+	change.limits = newImportLimits(op.Options, table, nil, counts)
+
+	plan.commit = func(ctx context.Context) error {
+		staged := stagedChange{
+			loads:  differenceLoads(op.Table, table.Type, op.Step.Put, op.Step.Removed),
+			way:    op.Options.Way,
+			pinned: plan.pinned,
+		}
+		result, err := n.commitStage(ctx, staged, fsm.StageCommit{IfVersion: table.Version})
+		if err != nil {
+			return err
+		}
+		plan.result.Index = result.Index
+		plan.result.Import.Version = result.Index
+		return nil
+	}
+	return plan, nil
+}
+
+// changes yields what a step that is not Whole changes in a table.
+func (op *ApplyStep) changes(table *fsm.Table) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for key, value := range op.Step.Put.After(nil) {
+			if !yield(fsm.Change{Key: key, Old: valueIn(table, key), New: append([]byte{}, value...)}) {
+				return
+			}
+		}
+		for key := range op.Step.Removed.After(nil) {
+			if !yield(fsm.Change{Key: key, Old: valueIn(table, key)}) {
+				return
+			}
 		}
 	}
-	r.Unchanged = table.Len() - r.Changed - r.Removed
-	if step.IsEmpty() {
-		return r, nil
-	}
-	if err := opts.checkLimits(&r, table, nil, 0); err != nil || opts.DryRun {
-		return r, err
-	}
-	loads := []load{{name: name, typ: table.Type, table: step.Put}}
-	if r.Removed > 0 {
-		loads = append(loads, load{name: name, typ: table.Type, table: step.Removed})
-	}
-	done, err := n.stage(ctx, loads, opts.Way, fsm.StageCommit{IfVersion: table.Version})
-	r.Version = done.Index
-	return r, err
 }

@@ -3,16 +3,17 @@ package tables
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
-// A Table is a handle for a raft table. The table need not exist. It implements dict.Reader and dict.Writer.
+// A Table is the handle through which Postfix reads a raft table and maintains its caches. The
+// table need not exist. Table implements dict.Reader and dict.Writer.
+//
+// Writes through a Table take the short path: they do not pass through Node.Execute.
 type Table struct {
 	node Node
 	name string
@@ -21,9 +22,11 @@ type Table struct {
 
 var _ dict.FlagReader = (*Table)(nil)
 
-// Table returns the handle for the raft table with this name. It never blocks. The history says that its changes came this
-// way.
-func (n Node) Table(name string, way fsm.Way) *Table { return &Table{n, name, way} }
+// Table returns the handle for the named table. It never blocks. The history records changes made
+// through the handle with the given way.
+func (n Node) Table(name string, way fsm.Way) *Table {
+	return &Table{node: n, name: name, way: way}
+}
 
 // Lookup implements dict.Reader. It takes no lock, and allocates only if it fails.
 func (t *Table) Lookup(key []byte) (value []byte, found bool, err error) {
@@ -54,9 +57,10 @@ func (t *Table) Next(after []byte) (key, value []byte, found bool, err error) {
 	return t.node.FSM().State().Next(t.name, after)
 }
 
-// WriteWithin implements proxy.Table. The limit does not cancel the write: that depends on the ctx of Update and Delete.
+// WriteWithin implements proxy.Table. The limit does not cancel a write; the context passed to
+// Update or Delete does.
 func (t *Table) WriteWithin() time.Duration {
-	limit := dict.CacheWriteDeadline // Create sets it
+	limit := dict.CacheWriteDeadline // what Create will set
 	if table, ok := t.node.FSM().State().Table(t.name); ok {
 		limit = table.Settings.WriteWithin()
 	}
@@ -83,78 +87,49 @@ func (t *Table) Update(ctx context.Context, key, value []byte) error {
 // Delete implements dict.Writer.
 func (t *Table) Delete(ctx context.Context, key []byte) (found bool, err error) {
 	status, err := t.write(ctx, fsm.Op{Kind: fsm.OpDelete, Key: key})
-	return err == nil && status == fsm.OpDone, err
-}
-
-func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
-	if t.Kind() == dict.Pattern { // the state machine would refuse it too, at the cost of a log entry
-		return 0, fmt.Errorf("table %s: %w", t.name, dict.ErrReadOnly)
-	}
-	op.Table, op.Way = t.name, t.way
-	var r fsm.Result
-	var err error
-	if t.node.Token == "" {
-		r, err = t.node.Write(ctx, op)
-	} else { // Node.Write puts writes of several callers into one command, which can name only one token
-		r, err = t.node.Apply(ctx, &fsm.Command{Body: &fsm.Write{Ops: []fsm.Op{op}}})
-	}
 	if err != nil {
-		return 0, fmt.Errorf("write to table %s: %w", t.name, err)
+		return false, err
 	}
-	return r.OpStatus(t.name)
+	return status == fsm.OpDone, nil
 }
 
-// DeleteIf deletes the entry if it still has the value seen. If it has another value, DeleteIf keeps it. found reports whether
-// there was an entry, deleted or not.
+// DeleteIf deletes the entry if it still has the value seen, and keeps it otherwise. found reports
+// whether there was an entry, deleted or not.
 func (t *Table) DeleteIf(ctx context.Context, key, seen []byte) (found bool, err error) {
-	if v, ok, err := t.Lookup(key); err == nil && ok && !bytes.Equal(v, seen) {
+	current, found, err := t.Lookup(key)
+	if err == nil && found && !bytes.Equal(current, seen) {
 		return true, nil
 	}
 	status, err := t.write(ctx, fsm.Op{Kind: fsm.OpDeleteIf, Key: key, Value: seen})
-	return err == nil && status != fsm.OpAbsent, err
-}
-
-// ChangeIf updates an entry, or deletes it if value is nil. Before that it calls accept with the present value, or nil if there
-// is no entry. If accept returns false, ChangeIf changes nothing and returns ErrChanged.
-func (t *Table) ChangeIf(ctx context.Context, key, value []byte, accept func(now []byte) bool) error {
-	if err := dict.CheckEntry(key, value); err != nil {
-		return err
-	}
-	for {
-		if err := t.node.Barrier(ctx); err != nil {
-			return err
-		}
-		table, ok := t.node.FSM().State().Table(t.name)
-		switch {
-		case !ok:
-			return fmt.Errorf("table %s: %w", t.name, dict.ErrNoTable)
-		case dict.IsPattern(table.Type):
-			return fmt.Errorf("table %s: %w", t.name, dict.ErrReadOnly)
-		case !accept(valueIn(table, key)):
-			return fmt.Errorf("table %s: %w", t.name, ErrChanged)
-		}
-		entry, err := packed.Build(func(yield func(key, value []byte) bool) { yield(key, value) })
-		if err != nil {
-			return err
-		}
-		loads := []load{{name: t.name, typ: table.Type, table: entry}}
-		if value == nil { // the second table has the keys to remove
-			loads = []load{{name: t.name, typ: table.Type, table: &packed.Table{}}, loads[0]}
-		}
-		_, err = t.node.stage(ctx, loads, t.way, fsm.StageCommit{IfVersion: table.Version})
-		if !errors.Is(err, fsm.ErrConflict) {
-			return err
-		}
-		// The table has changed meanwhile, perhaps in another entry: try again.
-	}
-}
-
-// Create makes an empty hash table for a cache of Postfix. It does nothing if the table exists.
-func (t *Table) Create(ctx context.Context) error {
-	r, err := t.node.Apply(ctx, &fsm.Command{Origin: fsm.Origin{Way: t.way},
-		Body: &fsm.Create{Table: t.name, Type: dict.TypeHash, Settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline}}})
 	if err != nil {
+		return false, err
+	}
+	return status != fsm.OpAbsent, nil
+}
+
+func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
+	// The state machine would refuse this too, at the cost of a log entry.
+	if t.Kind() == dict.Pattern {
+		return 0, readOnlyError(t.name)
+	}
+	op.Table = t.name
+	op.Way = t.way
+	result, err := t.node.writeOne(ctx, op, nil)
+	if err != nil {
+		return 0, err
+	}
+	return result.OpStatus(t.name)
+}
+
+// Create creates an empty hash table for one of Postfix's caches, unless the table exists.
+func (t *Table) Create(ctx context.Context) error {
+	create := &fsm.Create{
+		Table:    t.name,
+		Type:     dict.TypeHash,
+		Settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline},
+	}
+	if _, err := t.node.applyPinned(ctx, t.way, nil, create); err != nil {
 		return fmt.Errorf("create table %s: %w", t.name, err)
 	}
-	return r.Err()
+	return nil
 }

@@ -1,19 +1,15 @@
 package tables
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"iter"
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
 // A Node is a cluster.Node with the operations of this package.
@@ -81,26 +77,6 @@ func (n Node) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, 
 	return list, nil
 }
 
-// WriteText writes a table as source text that imports to the same table.
-func WriteText(w io.Writer, t *fsm.Table) error {
-	if dict.IsPattern(t.Type) {
-		_, err := w.Write(pattern.Text(t.All()))
-		return err
-	}
-	out := bufio.NewWriterSize(w, 64<<10)
-	if t.Len() == 0 {
-		out.WriteString("# no entries\n") // a text without a comment creates no table, see ImportOptions.MayBeEmpty
-	}
-	source := dict.NewSourceWriter(out)
-	source.Options.NoUTF8 = t.Settings.NoUTF8
-	for key, value := range t.All() {
-		if err := source.Entry(key, value); err != nil {
-			return err
-		}
-	}
-	return out.Flush()
-}
-
 // TypeOf returns the type of a table. If the table does not exist, it returns wanted, or hash if that is empty.
 func (n Node) TypeOf(table, wanted string) string {
 	if t, ok := n.FSM().State().Table(table); ok {
@@ -134,27 +110,4 @@ func (n Node) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, 
 	}
 	t, _ := s.Table(table)
 	return fsm.Diff(entriesOf(n.Part(table, t)), next), n.checkOwn(table, next)
-}
-
-// build packs entries. It fails if ctx has ended, because then entries may be missing.
-func build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
-	t, err := packed.Build(entries)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", dict.ErrBadSource, err)
-	}
-	return t, nil
-}
-
-// ChangeTable applies a command of an operator. The error can be fsm.ErrExists, dict.ErrNoTable or dict.ErrBadSource.
-func (n Node) ChangeTable(ctx context.Context, body fsm.Body) error {
-	command := &fsm.Command{Origin: fsm.Origin{Way: fsm.WayCommand}, Body: body}
-	// Every node stops at a command that it cannot decode, such as a new table of an unknown type.
-	if err := fsm.CheckCommand(fsm.EncodeCommand(command)); err != nil {
-		return fmt.Errorf("%w: %w", dict.ErrBadSource, err)
-	}
-	r, err := n.Apply(ctx, command)
-	return cmp.Or(err, r.Err())
 }

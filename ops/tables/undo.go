@@ -1,8 +1,6 @@
 package tables
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,60 +8,105 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/fsm"
 )
 
-// ErrNoChange means that the history does not have the change that was asked for.
-var ErrNoChange = errors.New("the history has no such change of this key")
+// UndoEntry is the Operation that reverts one change of one entry. If the entry has changed again
+// since, it fails with an ErrChanged that says who changed it.
+type UndoEntry struct {
+	Table string
+	Key   []byte // already folded
+	Index uint64 // of the change; 0 means the newest change of the key
 
-// Undo puts back what the change of a key at index has replaced, and returns that change. Index 0 means the newest change. If the
-// entry is not as that change left it, the error is an ErrChanged that says who changed it since.
-func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) (Event, error) {
+	event *Event // the change to revert, once it has been found
+}
+
+// Targets implements Operation.
+func (op *UndoEntry) Targets() []Target {
+	// The empty key belongs to no domain, so the history simply has no change of it to show.
+	if len(op.Key) == 0 {
+		return tableTargets(op.Table)
+	}
+	return []Target{{Table: op.Table, Key: op.Key}}
+}
+
+func (op *UndoEntry) validate() error {
+	return nil
+}
+
+func (op *UndoEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
+	// A later attempt must not pick a newer change, which would be somebody else's.
+	if op.event == nil {
+		event, err := op.findEvent(ctx, n)
+		if err != nil {
+			return nil, err
+		}
+		op.event = &event
+	}
+
+	write := &WriteEntry{
+		Table:  op.Table,
+		Key:    op.Key,
+		Value:  op.event.Old,
+		Accept: func(current []byte) bool { return CanUndo(*op.event, current) },
+	}
+	plan, err := write.plan(ctx, n, attempt)
+	if errors.Is(err, ErrChanged) {
+		return nil, fmt.Errorf("%w: %s", err, n.whoChanged(op.Table, op.Key, op.event.Index))
+	}
+	if err != nil {
+		return nil, err
+	}
+	plan.result.Reverted = *op.event
+	return plan, nil
+}
+
+func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
 	if err := n.Barrier(ctx); err != nil {
 		return Event{}, err
 	}
-	if t, ok := n.FSM().State().Table(table); !ok {
-		return Event{}, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
-	} else if dict.IsPattern(t.Type) {
-		return Event{}, fmt.Errorf("table %s: %w", table, dict.ErrReadOnly)
+	table, exists := n.FSM().State().Table(op.Table)
+	if !exists {
+		return Event{}, noTableError(op.Table)
 	}
-	e, err := n.findChange(table, key, index)
-	if err != nil {
-		return e, err
+	if dict.IsPattern(table.Type) {
+		return Event{}, readOnlyError(op.Table)
 	}
-	err = n.Table(table, fsm.WayCommand).ChangeIf(ctx, key, e.Old, func(now []byte) bool { return CanUndo(e, now) })
-	if !errors.Is(err, ErrChanged) {
-		return e, err
-	}
-	return e, fmt.Errorf("%w: %s", err, n.whoChanged(table, key, e.Index))
+	return n.findChange(op.Table, op.Key, op.Index)
 }
 
-// whoChanged says who has made the last change of an entry, which has changed since index.
-func (n Node) whoChanged(table string, key []byte, index uint64) string {
-	last, unknown := n.findChange(table, key, 0)
-	if unknown != nil || last.Index == index {
-		return "the history has forgotten by whom"
+// CanUndo reports whether an event changed its entry, and the entry is still as the event left it.
+// now is the current value, or nil if there is no entry.
+func CanUndo(e Event, now []byte) bool {
+	return sameValue(e.New, now) && !sameValue(e.Old, now)
+}
+
+// findChange returns the change of a key at an index, or the newest one if index is 0. A write of
+// the same value does not count as a change.
+func (n Node) findChange(table string, key []byte, index uint64) (Event, error) {
+	history, err := n.History(table, key)
+	if err != nil {
+		return Event{}, err
 	}
-	who := cmp.Or(last.Node, "an unknown node")
+	for _, event := range slices.Backward(history.Events) {
+		if (index == 0 || event.Index == index) && !sameValue(event.Old, event.New) {
+			return event, nil
+		}
+	}
+	return Event{}, ErrNoChange
+}
+
+// whoChanged describes the last change of an entry that is known to have changed since index.
+func (n Node) whoChanged(table string, key []byte, index uint64) string {
+	last, err := n.findChange(table, key, 0)
+	if err != nil || last.Index == index {
+		return "the history no longer shows by whom"
+	}
+	who := last.Node
+	if who == "" {
+		who = "an unknown node"
+	}
 	if last.Token != "" {
 		who = last.Token + " on " + who
 	}
 	return fmt.Sprintf("last by %s (%s) at %s, index %d", who, last.Way, last.Time.UTC().Format(time.RFC3339), last.Index)
-}
-
-// CanUndo reports whether e has changed its entry, and the entry is still as e left it. now is nil if there is no entry.
-func CanUndo(e Event, now []byte) bool { return sameValue(e.New, now) && !sameValue(e.Old, now) }
-
-// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
-func sameValue(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
-
-// findChange returns the change of a key at index, or the newest one for index 0. A write of the same value is no change.
-func (n Node) findChange(table string, key []byte, index uint64) (Event, error) {
-	h, err := n.History(table, key)
-	for _, e := range slices.Backward(h.Events) {
-		if (index == 0 || e.Index == index) && !sameValue(e.Old, e.New) {
-			return e, nil
-		}
-	}
-	return Event{}, cmp.Or(err, ErrNoChange)
 }

@@ -13,197 +13,308 @@ import (
 	"postraft/fsm"
 )
 
-// Undone says what UndoStep has done.
+// Undone is the result of an UndoChange.
 type Undone struct {
-	Index   uint64   `json:"index"` // of the undo, which can be undone too
+	Index   uint64   `json:"index"` // of the undo, which can be undone in turn
 	Tables  []string `json:"tables"`
-	Entries int      `json:"entries"` // that were put back or deleted
+	Entries int      `json:"entries"` // that were restored or deleted
 }
 
-// A Guard returns an error for what the caller may not change.
+// A Guard returns an error for each table or key that the caller may not change.
 type Guard struct {
 	Table func(table string) error
 	Key   func(table string, key []byte) error // the key is nil for the table as a whole
 }
 
-// A tableStep is what one log entry has done to one table.
-type tableStep struct {
-	name       string
-	records    []fsm.Record // at least one
-	after, now *fsm.Table   // nil if the table does not exist; after is only set for a change of the whole table
+// UndoChange is the Operation that atomically reverts everything that one log entry has changed: a
+// batch, a replacement, an import or a single entry. Changes of caches are left out.
+//
+// If an entry has changed again since, the operation fails with an ErrChanged that says who
+// changed it. If the history lacks a part of the change, it fails with ErrForgotten.
+type UndoChange struct {
+	Index uint64
+
+	// Guard is asked before an error is built that would name a table or key. Only the history
+	// knows what the change touched, so the caller cannot check that in advance.
+	Guard Guard
 }
 
-// UndoStep puts back, in one step, all that the log entry at index has changed: a batch, a replacement, an import, or one entry.
-// It leaves out the changes of caches. If an entry is not as that step left it, nothing is changed, and the error is an
-// ErrChanged that says who changed the entry since. If the history lacks a part of the step, the error is ErrForgotten.
-func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, error) {
-	for {
-		if err := n.Barrier(ctx); err != nil {
-			return Undone{}, err
-		}
-		steps, err := n.findSteps(index, guard)
-		if err != nil {
-			return Undone{}, err
-		}
-		var u Undone
-		for _, step := range steps {
-			entries, err := n.checkUndo(step, guard)
-			if err != nil {
-				return Undone{}, err
-			}
-			u.Tables, u.Entries = append(u.Tables, step.name), u.Entries+entries
-		}
-		switch {
-		case len(steps) == 1 && steps[0].records[0].Whole:
-			u.Index, err = n.undoWhole(ctx, steps[0])
-		case u.Entries > maxEdits || slices.ContainsFunc(steps, tableStep.isIndivisible):
-			err = fmt.Errorf("%w: change %d has restored several tables; for each, run: postraft table restore NAME --at-version %d",
-				cluster.ErrRefused, index, index-1)
-		default:
-			u.Index, err = n.undoEntries(ctx, steps)
-		}
-		if !errors.Is(err, ErrChanged) { // else somebody has written since the check
-			return u, err
-		}
+// Targets implements Operation. The request names only an index.
+func (op *UndoChange) Targets() []Target {
+	return nil
+}
+
+func (op *UndoChange) validate() error {
+	return nil
+}
+
+func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
+	if err := n.Barrier(ctx); err != nil {
+		return nil, err
 	}
-}
-
-// findSteps returns what the log entry at index has done to each table.
-func (n Node) findSteps(index uint64, guard Guard) (steps []tableStep, err error) {
-	s, history := n.FSM().State(), n.FSM().History()
-	complete := true
-	for _, name := range history.Names() {
-		step := tableStep{name: name}
-		records, _ := history.Records(s, name)
-		for i := range records {
-			if r := &records[i]; r.Index == index && !r.ByCache() {
-				step.records = append(step.records, *r)
-			}
-		}
-		if step.records == nil {
-			continue
-		}
-		if step.now, _ = s.Table(name); step.records[0].Whole && complete {
-			step.after, complete = history.At(s, name, index)
-		}
-		if err := guard.Table(name); err != nil && !step.isEmpty() {
+	state := n.FSM().State()
+	parts, err := op.findParts(n, state)
+	if err != nil {
+		return nil, err
+	}
+	var undone Undone
+	for _, part := range parts {
+		entries, err := op.checkPart(n, part)
+		if err != nil {
 			return nil, err
 		}
-		steps = append(steps, step)
+		undone.Tables = append(undone.Tables, part.name)
+		undone.Entries += entries
 	}
-	if len(steps) == 0 {
-		return nil, fmt.Errorf("nobody made a change at index %d, or it is %w", index, ErrForgotten)
+
+	var plan *Plan
+	switch {
+	case len(parts) == 1 && parts[0].isWhole():
+		plan, err = planUndoByImport(ctx, n, parts[0])
+		if err != nil {
+			return nil, replanIfChanged(err)
+		}
+	case undone.Entries > maxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
+		return nil, op.refuse(ErrUndoRestore, "", "restored several tables")
+	default:
+		plan = planUndoByEdits(n, state, parts)
 	}
-	switch first := steps[0].records[0]; {
-	case first.Way == fsm.WayRename:
-		return nil, fmt.Errorf("%w: change %d has renamed a table; see: postraft table rename", cluster.ErrRefused, index)
-	case !complete || len(steps) < int(first.Together):
-		return nil, fmt.Errorf("a part of change %d is %w", index, ErrForgotten)
-	case first.Way == fsm.WayCommand && first.Together == 0 && (len(steps) > 1 || len(steps[0].records) > 1):
-		return nil, fmt.Errorf("%w: separate changes share index %d; name table and key", cluster.ErrRefused, index)
+
+	plan.result.Undone = undone
+	commit := plan.commit
+	plan.commit = func(ctx context.Context) error {
+		if err := commit(ctx); err != nil {
+			return replanIfChanged(err)
+		}
+		// An import that finds nothing to do leaves the table at its version.
+		plan.result.Undone.Index = max(plan.result.Index, plan.result.Import.Version)
+		return nil
 	}
-	if steps = slices.DeleteFunc(steps, tableStep.isEmpty); len(steps) == 0 {
-		return nil, fmt.Errorf("%w: change %d has left all entries alone, so there is nothing to undo", cluster.ErrRefused, index)
-	}
-	return steps, nil
+	return plan, nil
 }
 
-// isEmpty reports whether the step has written only what the table had already.
-func (s tableStep) isEmpty() bool {
-	if before := s.records[0].Before; s.records[0].Whole {
-		return before != nil && s.after != nil && before.Digest() == s.after.Digest() && before.Type == s.after.Type &&
-			before.Settings.NoUTF8 == s.after.Settings.NoUTF8
+// replanIfChanged asks for another attempt if somebody has written since the undo was checked. The
+// next attempt either succeeds or names the entry that is in the way.
+func replanIfChanged(err error) error {
+	if errors.Is(err, ErrChanged) {
+		return fsm.ErrConflict
 	}
-	return !slices.ContainsFunc(s.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
+	return err
 }
 
-// changes yields the changes of entries. A key is valid until the next change is yielded.
-func (s tableStep) changes() iter.Seq[fsm.Change] {
-	if s.records[0].Whole {
-		return fsm.Diff(entriesOf(s.records[0].Before), entriesOf(s.after))
+func (op *UndoChange) refuse(reason error, table, what string) error {
+	return &Refusal{
+		Reason: reason,
+		Text:   fmt.Sprintf("change %d cannot be undone, because it has %s", op.Index, what),
+		Table:  table,
+		Index:  op.Index,
 	}
-	return func(yield func(fsm.Change) bool) {
-		for _, r := range s.records {
-			if !sameValue(r.Old, r.New) && !yield(r.Change) {
-				return
+}
+
+// findParts returns what the log entry has done to each table that it has changed.
+func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
+	history := n.FSM().History()
+	var parts []tablePart
+	complete := true
+	for _, name := range history.Names() {
+		part := tablePart{name: name}
+		records, _ := history.Records(state, name)
+		for i := range records {
+			if records[i].Index == op.Index && !records[i].ByCache() {
+				part.records = append(part.records, records[i])
 			}
 		}
+		if len(part.records) == 0 {
+			continue
+		}
+		part.current, _ = state.Table(name)
+		if part.isWhole() && complete {
+			part.after, complete = history.At(state, name, op.Index)
+		}
+		if !part.isEmpty() {
+			if err := op.Guard.Table(name); err != nil {
+				return nil, err
+			}
+		}
+		parts = append(parts, part)
 	}
+	if len(parts) == 0 {
+		return nil, fmt.Errorf("nobody made a change at index %d, or it is %w", op.Index, ErrForgotten)
+	}
+
+	first := parts[0].records[0]
+	if first.Way == fsm.WayRename {
+		return nil, op.refuse(ErrUndoRename, "", "renamed a table")
+	}
+	if !complete || len(parts) < int(first.Together) {
+		return nil, fmt.Errorf("a part of change %d is %w", op.Index, ErrForgotten)
+	}
+	// Independent single writes can be replicated in the same log entry.
+	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
+	if first.Way == fsm.WayCommand && first.Together == 0 && severalRecords {
+		return nil, fmt.Errorf("%w: separate changes share index %d; name the table and key", cluster.ErrRefused, op.Index)
+	}
+	parts = slices.DeleteFunc(parts, tablePart.isEmpty)
+	if len(parts) == 0 {
+		return nil, fmt.Errorf("%w: change %d did not modify any entry, so there is nothing to undo", cluster.ErrRefused, op.Index)
+	}
+	return parts, nil
 }
 
-// isIndivisible reports whether the step cannot be undone entry by entry: it has changed rules, or what kind of table there is.
-func (s tableStep) isIndivisible() bool {
-	before := s.records[0].Before
-	return s.records[0].Whole && (before == nil || s.after == nil || dict.IsPattern(before.Type) || before.Type != s.after.Type ||
-		before.Settings.NoUTF8 != s.after.Settings.NoUTF8)
-}
-
-// isUntouched reports whether the table is as a change of the whole table has left it.
-func (s tableStep) isUntouched() bool {
-	return s.now == s.after || s.now != nil && s.after != nil && s.now.Digest() == s.after.Digest()
-}
-
-// checkUndo returns how many entries the step has changed, or why it cannot be undone.
-func (n Node) checkUndo(s tableStep, guard Guard) (entries int, err error) {
-	for c := range s.changes() {
-		if err := guard.Key(s.name, c.Key); err != nil {
+// checkPart returns the number of entries that a part has changed, or why it cannot be undone.
+func (op *UndoChange) checkPart(n Node, part tablePart) (int, error) {
+	entries := 0
+	for change := range part.changes() {
+		if err := op.Guard.Key(part.name, change.Key); err != nil {
 			return 0, err
 		}
 		entries++
 	}
-	first := s.records[0]
-	if s.isIndivisible() {
-		switch err = guard.Key(s.name, nil); {
-		case err != nil:
-		case first.Before == nil: // Postfix would defer mail without the table, and bounce it with an empty one
-			err = fmt.Errorf("%w: change %d has created table %s; if Postfix does not need it, run: postraft table drop %s",
-				cluster.ErrRefused, first.Index, s.name, s.name)
-		case !s.isUntouched():
-			err = fmt.Errorf("table %s: %w", s.name, ErrChanged)
-		}
-		return entries, err
+	if part.isStructural() {
+		return entries, op.checkStructuralPart(part)
 	}
-	if s.now == nil {
-		return 0, fmt.Errorf("table %s: %w", s.name, dict.ErrNoTable)
+
+	if part.current == nil {
+		return 0, noTableError(part.name)
 	}
-	for c := range s.changes() {
-		if now, _ := s.now.Get(c.Key); !sameValue(now, c.New) {
-			return 0, fmt.Errorf("table %s, key %q: %w: %s", s.name, c.Key, ErrChanged, n.whoChanged(s.name, c.Key, first.Index))
+	for change := range part.changes() {
+		current, _ := part.current.Get(change.Key)
+		if !sameValue(current, change.New) {
+			who := n.whoChanged(part.name, change.Key, op.Index)
+			return 0, fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
 		}
 	}
 	return entries, nil
 }
 
-func (n Node) undoEntries(ctx context.Context, steps []tableStep) (index uint64, err error) {
-	var edits []Edit
-	for _, s := range steps {
-		for c := range s.changes() {
-			edits = append(edits, Edit{s.name, bytes.Clone(c.Key), c.Old, fsm.IfValue(c.New)})
-		}
+func (op *UndoChange) checkStructuralPart(part tablePart) error {
+	if err := op.Guard.Key(part.name, nil); err != nil {
+		return err
 	}
-	return n.Edit(ctx, edits)
+	if part.before() == nil {
+		// Postfix would defer mail without the table, and bounce it with an empty one.
+		return op.refuse(ErrUndoCreate, part.name, "created table "+part.name)
+	}
+	if !part.isUntouchedSince() {
+		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
+	}
+	return nil
 }
 
-// undoWhole undoes a change of a whole table by an import, which has no limit of size. Later changes of other entries stay.
-func (n Node) undoWhole(ctx context.Context, s tableStep) (index uint64, err error) {
-	before := s.records[0].Before
-	opts := ImportOptions{Type: before.Type, Force: true, Way: fsm.WayRestore, settings: before.Settings}
-	if s.now != nil {
-		opts.IfVersion = &s.now.Version
+// planUndoByEdits reverts each entry on the condition that it still has the value it was given.
+func planUndoByEdits(n Node, state *fsm.State, parts []tablePart) *Plan {
+	var edits []Edit
+	for _, part := range parts {
+		for change := range part.changes() {
+			edits = append(edits, Edit{
+				Table: part.name,
+				Key:   bytes.Clone(change.Key),
+				Value: change.Old,
+				If:    fsm.IfValue(change.New),
+			})
+		}
+	}
+	plan := newPlan(state)
+	groups := plan.addEdits(edits)
+	plan.commit = func(ctx context.Context) error {
+		_, err := n.commitEdits(ctx, plan, groups)
+		return err
+	}
+	return plan
+}
+
+// planUndoByImport reverts the change of a whole table with an import, which has no size limit.
+// Later changes of other entries are preserved.
+func planUndoByImport(ctx context.Context, n Node, part tablePart) (*Plan, error) {
+	before := part.before()
+	opts := ImportOptions{
+		Type:     before.Type,
+		Force:    true,
+		Way:      fsm.WayRestore,
+		settings: before.Settings,
+	}
+	if part.current != nil {
+		opts.IfVersion = &part.current.Version
 	} else {
 		opts.Accept = func(digest string) bool { return digest == "" }
 	}
-	if s.isIndivisible() {
-		opts.NoUTF8, opts.UTF8 = before.Settings.NoUTF8, !before.Settings.NoUTF8
+	if part.isStructural() {
+		opts.NoUTF8 = before.Settings.NoUTF8
+		opts.UTF8 = !before.Settings.NoUTF8
 	}
+
 	next := before.Edit()
-	for later := range fsm.Diff(entriesOf(s.after), entriesOf(s.now)) {
+	for later := range fsm.Diff(entriesOf(part.after), entriesOf(part.current)) {
 		if later.New == nil {
 			next.Delete(later.Key)
 		} else {
 			next.Put(later.Key, later.New)
 		}
 	}
-	r, err := n.Import(ctx, s.name, opts, next.Table().All())
-	return r.Version, err
+	op := &ImportTable{Table: part.name, Options: opts, Entries: next.Table().All()}
+	return op.plan(ctx, n, 1)
+}
+
+// A tablePart is what one log entry has done to one table.
+type tablePart struct {
+	name    string
+	records []fsm.Record // at least one
+	after   *fsm.Table   // the table just after the log entry; only set if isWhole
+	current *fsm.Table   // nil if the table does not exist now
+}
+
+// isWhole reports whether the history has one record for the whole table instead of one per entry.
+func (p tablePart) isWhole() bool {
+	return p.records[0].Whole
+}
+
+// before returns the table before a change of the whole table, or nil if it did not exist.
+func (p tablePart) before() *fsm.Table {
+	return p.records[0].Before
+}
+
+// isEmpty reports whether the log entry only wrote what the table already had.
+func (p tablePart) isEmpty() bool {
+	if p.isWhole() {
+		return p.before() != nil && Signature(p.before()) == Signature(p.after)
+	}
+	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
+}
+
+// isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
+// existence, type or key folding of the table.
+func (p tablePart) isStructural() bool {
+	if !p.isWhole() {
+		return false
+	}
+	before := p.before()
+	if before == nil || p.after == nil || dict.IsPattern(before.Type) {
+		return true
+	}
+	return before.Type != p.after.Type || before.Settings.NoUTF8 != p.after.Settings.NoUTF8
+}
+
+// isUntouchedSince reports whether the table is still as a change of the whole table left it.
+func (p tablePart) isUntouchedSince() bool {
+	if p.current == nil || p.after == nil {
+		return p.current == p.after
+	}
+	return p.current.Digest() == p.after.Digest()
+}
+
+// changes yields the changed entries. A key is valid only until the next iteration.
+func (p tablePart) changes() iter.Seq[fsm.Change] {
+	if p.isWhole() {
+		return fsm.Diff(entriesOf(p.before()), entriesOf(p.after))
+	}
+	return func(yield func(fsm.Change) bool) {
+		for _, record := range p.records {
+			if sameValue(record.Old, record.New) {
+				continue
+			}
+			if !yield(record.Change) {
+				return
+			}
+		}
+	}
 }

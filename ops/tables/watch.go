@@ -9,7 +9,6 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
 // An Event is one change of one entry of a table. With Whole, it is part of a change of the whole table.
@@ -105,11 +104,4 @@ func yieldDiff(e Event, from, to *fsm.Table, yield func(Event) error) error {
 		}
 	}
 	return nil
-}
-
-func entriesOf(t *fsm.Table) *packed.Table {
-	if t == nil {
-		return nil
-	}
-	return t.Table
 }

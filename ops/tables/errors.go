@@ -1,0 +1,87 @@
+package tables
+
+import (
+	"errors"
+	"fmt"
+
+	"postraft/cluster"
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// Errors of reads and of conditional changes.
+var (
+	// ErrChanged means that an entry or a table is not in the state that the caller expects.
+	ErrChanged = errors.New("it has changed meanwhile")
+
+	// ErrForgotten means that the history of this node does not reach back far enough.
+	ErrForgotten = errors.New("no longer in this node's history")
+
+	// ErrNoChange means that the history does not contain the requested change of a key.
+	ErrNoChange = errors.New("the history has no such change of this key")
+
+	// ErrOtherDomain means that a request reaches beyond Node.Domains. Errors that wrap it are
+	// logged, so they never name a key.
+	ErrOtherDomain = errors.New("the token is only for keys of")
+)
+
+// Reasons for which a change is refused. They occur as Refusal.Reason.
+var (
+	// ErrNothing means that an import would create a table from an empty text.
+	ErrNothing = errors.New("the text has neither an entry nor a comment")
+
+	// ErrEmptyEntries means that an import would add entries with an empty key or value.
+	ErrEmptyEntries = fmt.Errorf("empty keys or values: %w", dict.ErrBadSource)
+
+	// ErrRemovalLimit means that an import would delete more entries than max-removal allows.
+	ErrRemovalLimit = fmt.Errorf("removal limit exceeded: %w", fsm.ErrTooMuch)
+
+	// ErrMaxEntries means that an import would grow a table beyond its max-entries.
+	ErrMaxEntries = fmt.Errorf("entry limit exceeded: %w", cluster.ErrRefused)
+
+	// ErrEmptyAlias means that a replacement would leave an alias without recipients.
+	ErrEmptyAlias = fmt.Errorf("alias without recipients: %w", fsm.ErrTooMuch)
+
+	// ErrUpgradeNeeded means that some nodes are too old to apply the change.
+	ErrUpgradeNeeded = fmt.Errorf("upgrade needed: %w", cluster.ErrRefused)
+
+	// ErrUndoCreate means that the change to undo created a table.
+	ErrUndoCreate = fmt.Errorf("cannot undo the creation of a table: %w", cluster.ErrRefused)
+
+	// ErrUndoRename means that the change to undo renamed a table.
+	ErrUndoRename = fmt.Errorf("cannot undo a rename: %w", cluster.ErrRefused)
+
+	// ErrUndoRestore means that the change to undo restored several tables at once.
+	ErrUndoRestore = fmt.Errorf("cannot undo a restore of several tables: %w", cluster.ErrRefused)
+)
+
+// A Refusal explains why a change was not made. Its text states only the facts. Front ends use
+// Reason and the other fields to tell their users what to do next.
+type Refusal struct {
+	Reason error // one of the reasons above
+	Text   string
+
+	Table string // the table concerned, if there is exactly one
+	Type  string // the type of that table; set for ErrNothing
+	Index uint64 // the change that cannot be undone; set for the ErrUndo reasons
+}
+
+// Error implements error.
+func (r *Refusal) Error() string {
+	return r.Text
+}
+
+// Unwrap returns the reason.
+func (r *Refusal) Unwrap() error {
+	return r.Reason
+}
+
+// noTableError returns dict.ErrNoTable with the name of the table.
+func noTableError(name string) error {
+	return fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
+}
+
+// readOnlyError returns the error for an attempt to change one entry of a pattern table.
+func readOnlyError(name string) error {
+	return fmt.Errorf("table %s: %w", name, dict.ErrReadOnly)
+}

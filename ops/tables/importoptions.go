@@ -1,0 +1,112 @@
+package tables
+
+import (
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// ImportOptions are the options of an import.
+type ImportOptions struct {
+	Type   string // of the table, if the import creates it; empty means dict.TypeHash
+	Merge  bool   // keep entries that are not in the import
+	DryRun bool   // only count what would change
+
+	// NoUTF8 turns the table setting of that name on, and UTF8 turns it off. With neither, the
+	// setting is kept. The keys must be folded accordingly. A pattern table ignores both.
+	NoUTF8, UTF8 bool
+
+	// Force allows the import to exceed the table's max-removal, to add entries that
+	// dict.CheckUseful refuses, and to add keys that look like the rules of a pattern table.
+	Force bool
+
+	// MayBeEmpty allows the import to create a table without entries, as Force does. That is
+	// refused by default, because the program that produced the entries may have failed, and
+	// every lookup would then answer "not found".
+	MayBeEmpty bool
+
+	// Digest is the digest of the entries, as in fsm.TableInfo, or empty if it is unknown. If the
+	// table already has this digest, the entries are not read.
+	Digest string
+
+	// IfDigest is the digest that the table must have; empty means any. Otherwise the import
+	// fails with ErrChanged.
+	IfDigest string
+
+	// Accept is called with the digest of the table, or with "" if there is no table. If it
+	// returns false, or if somebody else creates the table meanwhile, the import fails with
+	// ErrChanged. Nodes of version 1.0 refuse to create a table under this condition.
+	Accept func(digest string) bool
+
+	// IfVersion is the version that the table must have, or 0 if it must not exist; nil means
+	// any. Otherwise the import fails with ErrChanged. If somebody else creates the table during
+	// the import, the import may replace it; ImportResult.Was then reports its version.
+	IfVersion *uint64
+
+	// NewVersion gives the table a new version even if nothing differs, so that imports with an
+	// older IfVersion fail. It has no effect on an empty table or a pattern table.
+	NewVersion bool
+
+	// Way is recorded in the history. Zero means fsm.WayImport.
+	Way fsm.Way
+
+	settings dict.Settings // used if the import creates the table
+	isCopy   bool          // another cluster has accepted the entries, so their content is not checked
+}
+
+// TakesBytes reports whether a table with the given settings has NoUTF8 after the import.
+func (o ImportOptions) TakesBytes(now dict.Settings) bool {
+	return o.NoUTF8 || (now.NoUTF8 && !o.UTF8)
+}
+
+// isConditional reports whether the import depends on the current state of the table.
+func (o ImportOptions) isConditional() bool {
+	return o.IfDigest != "" || o.IfVersion != nil || o.Accept != nil
+}
+
+// accepts reports whether a table meets the conditions of the import. Nil stands for no table.
+func (o ImportOptions) accepts(table *fsm.Table) bool {
+	digest := ""
+	if table != nil {
+		digest = table.Digest().String()
+	}
+	if o.IfDigest != "" && o.IfDigest != digest {
+		return false
+	}
+	if o.IfVersion != nil && *o.IfVersion != versionOf(table) {
+		return false
+	}
+	return o.Accept == nil || o.Accept(digest)
+}
+
+// changesFolding reports whether the import changes how the keys of a table are folded.
+func (o ImportOptions) changesFolding(table *fsm.Table) bool {
+	if table == nil || dict.IsPattern(table.Type) {
+		return false
+	}
+	return o.TakesBytes(table.Settings) != table.Settings.NoUTF8
+}
+
+// An ImportResult counts the entries of an import.
+type ImportResult struct {
+	Table     string `json:"table"`
+	Added     int    `json:"added"`
+	Changed   int    `json:"changed"`
+	Removed   int    `json:"removed"`
+	Unchanged int    `json:"unchanged"`
+	Version   uint64 `json:"version"`         // of the table after the import
+	Was       uint64 `json:"was"`             // version before the import; 0 if there was no table
+	Index     uint64 `json:"index,omitempty"` // a node that has applied it shows the import; 0 after a dry run
+	DryRun    bool   `json:"dry_run"`
+	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
+	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
+}
+
+// Modified returns the number of entries that were added, changed or removed.
+func (r ImportResult) Modified() int {
+	return r.Added + r.Changed + r.Removed
+}
+
+// Imported returns the number of entries that the import contained.
+func (r ImportResult) Imported() int {
+	return r.Added + r.Changed + r.Unchanged
+}

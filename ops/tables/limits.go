@@ -1,0 +1,136 @@
+package tables
+
+import (
+	"bytes"
+	"fmt"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// This file has the safety limits that are properties of a table or of its settings. None of them
+// pins a table, because the commit of an import enforces them by other means: it is conditional on
+// the table's version, or the state machine evaluates max-removal and max-entries again.
+
+// importLimits holds the figures of an import that the limits are checked against.
+type importLimits struct {
+	typ      string
+	settings dict.Settings
+
+	entries      int  // entries before the import; rules for a pattern table
+	removed      int  // of those
+	added        int  // new keys
+	entriesAfter int  // entries after the import
+	empty        int  // added or changed entries with an empty key or value
+	blank        bool // the import creates a table from a text without content
+}
+
+// newImportLimits collects the figures of an import. current is nil if the table does not exist.
+// next is the imported content; it may be nil unless the table is new or holds patterns.
+func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table, counts importCounts) *importLimits {
+	limits := &importLimits{
+		typ:          opts.Type,
+		removed:      counts.removed,
+		added:        counts.added,
+		entriesAfter: counts.added - counts.removed,
+	}
+	// An empty value in a pattern table is an empty line, and another cluster has already
+	// accepted the entries of a copy.
+	if !dict.IsPattern(opts.Type) && !opts.isCopy {
+		limits.empty = counts.empty
+	}
+	if current == nil {
+		limits.blank = !opts.MayBeEmpty && isBlank(next)
+		return limits
+	}
+
+	limits.settings = current.Settings
+	limits.entries = current.Len()
+	limits.entriesAfter += current.Len()
+	if dict.IsPattern(current.Type) {
+		limits.removed, limits.entries = current.CountRemoved(next)
+	}
+	return limits
+}
+
+// isBlank reports whether a table has no entries, or only the empty lines of a pattern table.
+func isBlank(table *packed.Table) bool {
+	for _, value := range table.All() {
+		if len(bytes.Trim(value, dict.Blanks)) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// CheckContent refuses an import that is probably the result of a mistake: one that adds empty
+// keys or values, or creates a table from an empty text. A forced import passes.
+func (t *TableChange) CheckContent() error {
+	if t.limits == nil || t.plan.Forced {
+		return nil
+	}
+	if t.limits.empty > 0 {
+		return t.refuseImport(ErrEmptyEntries,
+			"it has new entries with an empty key or value, for which Postfix defers mail: %d", t.limits.empty)
+	}
+	if t.limits.blank {
+		return t.refuseImport(ErrNothing, "the table does not exist, and %v", ErrNothing)
+	}
+	return nil
+}
+
+// CheckRemovalLimit refuses an import that deletes more entries than the table's max-removal
+// allows. A forced import passes.
+func (t *TableChange) CheckRemovalLimit() error {
+	if t.limits == nil || t.plan.Forced {
+		return nil
+	}
+	excess := t.limits.settings.TooMuchRemoved(t.limits.removed, t.limits.entries)
+	if excess == "" {
+		return nil
+	}
+	return removalLimitError(t.Name, excess)
+}
+
+// CheckMaxEntries refuses an import that grows a table beyond its max-entries. Forcing does not
+// help, because the state machine would evict the surplus at once.
+func (t *TableChange) CheckMaxEntries() error {
+	if t.limits == nil || t.limits.added == 0 {
+		return nil
+	}
+	limit := t.limits.settings.MaxEntries
+	if limit == 0 || int64(t.limits.entriesAfter) <= limit {
+		return nil
+	}
+	return t.refuseImport(ErrMaxEntries,
+		"the table would have %d entries, and its max-entries is %d", t.limits.entriesAfter, limit)
+}
+
+// CheckEmptyAliases refuses a replacement that leaves an alias without recipients. A forced
+// replacement passes, and deletes such aliases.
+func (p *Plan) CheckEmptyAliases() error {
+	if p.result.Replaced.Refused == "" {
+		return nil
+	}
+	return &Refusal{Reason: ErrEmptyAlias, Text: p.result.Replaced.Refused}
+}
+
+func (t *TableChange) refuseImport(reason error, format string, args ...any) error {
+	return &Refusal{
+		Reason: reason,
+		Text:   fmt.Sprintf("import into %s refused: %s", t.Name, fmt.Sprintf(format, args...)),
+		Table:  t.Name,
+		Type:   t.limits.typ,
+	}
+}
+
+// removalLimitError returns the refusal for an import that deletes too much. excess is the
+// result of dict.Settings.TooMuchRemoved.
+func removalLimitError(table, excess string) error {
+	return &Refusal{
+		Reason: ErrRemovalLimit,
+		Text:   fmt.Sprintf("import into %s refused: it would delete %s", table, excess),
+		Table:  table,
+	}
+}
