@@ -1,0 +1,108 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"postraft/dict"
+)
+
+// This file has the advice for operators. The HTTP API, the postraft command and the agent's status
+// all show it.
+
+// ForOperator classifies a non-nil err and fills in Error.Next, unless it is already set.
+func ForOperator(err error) *Error {
+	classified := Classify(err)
+	if classified.Next != "" {
+		return classified
+	}
+	return classified.Advise("%s", errorAdvice(classified.Reason, classified.Subject))
+}
+
+// fixedAdvice has the advice for the reasons that do not depend on a subject.
+var fixedAdvice = map[Reason]string{
+	ReasonUnavailable:     "see: postraft status",
+	ReasonUploadTimeout:   "nothing was changed; send it again",
+	ReasonFilePermission:  "run it as the owner of the file, or as root",
+	ReasonJoinFailed:      "check the address, and that both nodes have the same secret",
+	ReasonUnknownMember:   "list the members with: postraft members",
+	ReasonUnknownTable:    "list the tables with: postraft table list",
+	ReasonOperatorOnly:    "run the command on a relay",
+	ReasonAdminOnly:       "use a token created with --admin, or run the command on a relay",
+	ReasonInvalidToken:    "create one on a relay with: postraft token create NAME",
+	ReasonUnknownToken:    "see: postraft token list",
+	ReasonTokenTable:      "see: postraft token --help",
+	ReasonModified:        "read it again",
+	ReasonConditionFailed: "nothing was changed",
+	ReasonUndoConflict:    "nothing was undone",
+	ReasonHistoryTooShort: "list the versions that can be restored with: postraft history TABLE",
+	ReasonUndoRename:      "see: postraft table rename",
+	ReasonPatternTable:    "edit the text of its rules and import that: postraft table import NAME FILE",
+	ReasonSourceOwned:     "change it there, or use --force",
+	ReasonInvalidText:     "nothing was changed; correct the text",
+	ReasonBadSnapshot:     "nothing was changed",
+	ReasonEmptyEntries:    "nothing was changed; correct them, or import with --force",
+	ReasonChangeLimit:     "nothing was changed; if the text is right, import it with --force",
+	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
+	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
+}
+
+// errorAdvice returns what an operator should do about an error, or "" if there is no advice.
+func errorAdvice(reason Reason, subject Subject) string {
+	switch reason {
+	case ReasonTokenExists:
+		return "revoke it first: postraft token revoke " + subject.Token
+	case ReasonNoSuchChange:
+		return fmt.Sprintf("see: postraft history %s KEY", subject.Table)
+	case ReasonUndoCreate:
+		return "if Postfix does not need it, run: postraft table drop " + subject.Table
+	case ReasonUndoRestore:
+		return fmt.Sprintf("for each table, run: postraft table restore NAME --at-version %d", subject.Index-1)
+	case ReasonLooksLikeRules:
+		return fmt.Sprintf("add --type %s (watch_file = TYPE:TABLE=FILE), or --force if they are keys", subject.Type)
+	case ReasonEmptyText:
+		return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
+			"postraft table create %s --type %s", subject.Table, subject.Type)
+	case ReasonRemovalLimit:
+		return "nothing was changed; import with --force if this is intended, or raise the limit: " +
+			"postraft table set " + subject.Table + " --max-removal PERCENT"
+	}
+	return fixedAdvice[reason]
+}
+
+// warningAdvice returns what an operator should do about a warning, or "" if there is no advice.
+func warningAdvice(w Warning) string {
+	switch w.Kind {
+	case WarnRejoining:
+		return "name one with: postraft join HOST"
+	case WarnNoCluster:
+		return "check that the members in join are reachable, and have a leader and the same secret"
+	case WarnNoLeader:
+		return "if quorum is lost permanently, see postraft-operations(7)"
+	case WarnQuorumAtRisk:
+		return fmt.Sprintf("start %s again, or remove each one that is permanently down: postraft remove NAME",
+			strings.Join(w.Nodes, ", "))
+	case WarnEvenVoters:
+		if w.Voters == 2 {
+			return "add a third member"
+		}
+		return fmt.Sprintf("add a member, or set --voters %d", w.Voters-1)
+	case WarnMissingTable:
+		return missingTableAdvice(w)
+	case WarnWatchedFile:
+		return "change the file too"
+	}
+	return ""
+}
+
+func missingTableAdvice(w Warning) string {
+	switch {
+	case w.RenamedTo != "":
+		return fmt.Sprintf("it was renamed: write proxy:%s:%s in main.cf, or run: postraft table rename %s %s",
+			dict.RaftType, w.RenamedTo, w.RenamedTo, w.Table)
+	case w.Version != 0:
+		return fmt.Sprintf("restore it with: postraft table restore %s --at-version %d", w.Table, w.Version)
+	default:
+		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
+	}
+}

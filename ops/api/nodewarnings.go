@@ -1,0 +1,122 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/cluster"
+	"postraft/dict"
+)
+
+// ResetMarkPrefix starts the reason that is stored in a data directory when an operator resets it.
+// Such a reset needs no warning. The value is on disk, so it must not change.
+const ResetMarkPrefix = "asked for with "
+
+// How long past events remain among the warnings.
+const (
+	discardWarningPeriod      = dict.Day
+	rejectedPeerWarningPeriod = 5 * time.Minute
+)
+
+// nodeWarnings derives the warnings about a node and its cluster from the node's status, with the
+// most urgent first.
+func nodeWarnings(status cluster.Status) []Warning {
+	warnings := slices.Concat(
+		membershipWarnings(status),
+		storageWarnings(status),
+		memberWarnings(status),
+		voterWarnings(status),
+	)
+	if time.Since(status.Strangers.Last) < rejectedPeerWarningPeriod {
+		warnings = append(warnings, newWarning(WarnRejectedPeer,
+			"a connection from %s was refused at %s: the peer does not have this cluster's secret, or its certificate is not accepted",
+			status.Strangers.From, status.Strangers.Last.Format(time.TimeOnly)))
+	}
+	for _, text := range status.Warnings {
+		warnings = append(warnings, Warning{Kind: WarnCluster, Text: text})
+	}
+	return warnings
+}
+
+// membershipWarnings reports a node that has no cluster or no leader.
+func membershipWarnings(status cluster.Status) []Warning {
+	switch {
+	case status.Rejoins:
+		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and waits for a member of its cluster to answer")}
+	case len(status.Voters) == 0:
+		return []Warning{newWarning(WarnNoCluster, "this node belongs to no cluster yet")}
+	case status.Leader == "":
+		return []Warning{newWarning(WarnNoLeader, "no leader: lookups continue, writes are deferred")}
+	}
+	return nil
+}
+
+// storageWarnings reports problems with the node's own data directory.
+func storageWarnings(status cluster.Status) []Warning {
+	var warnings []Warning
+	if status.Disk != nil {
+		warnings = append(warnings, newWarning(WarnDisk, "%v", status.Disk))
+	}
+	discardedByItself := status.Discarded != "" && !strings.HasPrefix(status.Discarded, ResetMarkPrefix)
+	if discardedByItself && time.Since(status.Started) < discardWarningPeriod {
+		warnings = append(warnings, newWarning(WarnDiscarded,
+			"at %s this node discarded its data, to get all tables from the cluster again: %s",
+			status.Started.Format(time.DateTime), status.Discarded))
+	}
+	return warnings
+}
+
+// memberWarnings reports members that are faulty or down.
+func memberWarnings(status cluster.Status) []Warning {
+	var warnings []Warning
+	for _, id := range slices.Sorted(maps.Keys(status.Faults)) {
+		if id == status.ID && status.Disk != nil {
+			continue // storageWarnings has reported it
+		}
+		warnings = append(warnings, Warning{Kind: WarnFault, Text: status.Faults[id]})
+	}
+	if len(status.Failed) > 0 {
+		warning := newWarning(WarnUnreachable, "members that do not answer: %s", strings.Join(status.Failed, ", "))
+		warning.Nodes = status.Failed
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}
+
+// voterWarnings reports the main reason why the cluster tolerates fewer failures than it could.
+func voterWarnings(status cluster.Status) []Warning {
+	var down []string
+	for _, name := range status.Voters {
+		if slices.Contains(status.Failed, name) {
+			down = append(down, name)
+		}
+	}
+	voters := len(status.Voters)
+	up := voters - len(down)
+	quorum := voters/2 + 1
+
+	var warning Warning
+	switch {
+	case len(down) > 0 && up == quorum:
+		warning = newWarning(WarnQuorumAtRisk, "one more failure stops all changes: only %d of %d voters answer", up, voters)
+		warning.Nodes = down
+	case voters < status.VotersWanted:
+		warning = newWarning(WarnFewVoters, "%d voters, %d are wanted: the cluster waits for a healthy nonvoter to promote",
+			voters, status.VotersWanted)
+	case voters == 2:
+		warning = newWarning(WarnEvenVoters, "2 voters: no change is possible while one of them is down")
+	case voters > 0 && voters%2 == 0:
+		warning = newWarning(WarnEvenVoters, "%d voters: they tolerate no more failures than %d", voters, voters-1)
+	default:
+		return nil
+	}
+	warning.Voters = voters
+	return []Warning{warning}
+}
+
+func newWarning(kind WarningKind, format string, args ...any) Warning {
+	return Warning{Kind: kind, Text: fmt.Sprintf(format, args...)}
+}

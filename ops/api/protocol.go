@@ -1,0 +1,66 @@
+package api
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strconv"
+	"time"
+
+	"postraft/fsm"
+)
+
+// Version is the version of the API. Every reply carries it in VersionHeader.
+const Version = "1"
+
+// Location of the socket on which the agent serves operators.
+const (
+	DefaultRunDir = "/run/postraft"
+	AdminSocket   = "admin.sock" // in the run directory
+)
+
+// HTTP headers of the API.
+const (
+	// VersionHeader in a reply contains Version.
+	VersionHeader = "Postraft-Api"
+
+	// IndexHeader in a reply is a raft index that covers the change made by the request.
+	IndexHeader = "Postraft-Index"
+
+	// TimeoutHeader in a request is how long the agent may work on it, as a Go duration. The time
+	// spent receiving the body does not count. Zero asks for no limit.
+	TimeoutHeader = "Postraft-Timeout"
+
+	// WarningHeader in a reply says that the data may be stale, or that the change may be
+	// overwritten by a source or a watched file.
+	WarningHeader = "Postraft-Warning"
+)
+
+// EntriesMediaType is the media type of an entry stream, as written by fsm.WriteChanges.
+const EntriesMediaType = "application/vnd.postraft.entries"
+
+// Limits that the server enforces and clients must know.
+const (
+	// MaxTimeout is the upper bound for the value of TimeoutHeader.
+	MaxTimeout = time.Hour
+
+	// MaxPageSize is the largest number of entries in one page of a listing or a search.
+	MaxPageSize = 1000
+
+	// MaxBatchSize is the largest number of changes in one batch.
+	MaxBatchSize = 10_000
+)
+
+// EntryETag returns the quoted ETag of an entry with the given value. It is empty if value is nil,
+// which stands for an entry that does not exist.
+func EntryETag(value []byte) string {
+	if value == nil {
+		return ""
+	}
+	return strconv.Quote(string(fsm.IfValue(value)))
+}
+
+// Fingerprint returns the SHA-256 fingerprint of a DER-encoded certificate, in the upper-case
+// hexadecimal form that browsers show.
+func Fingerprint(der []byte) string {
+	return fmt.Sprintf("%X", sha256.Sum256(der))
+}

@@ -1,0 +1,118 @@
+package api
+
+import (
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/tables"
+	"postraft/proxy"
+)
+
+// Status is what an agent reports about itself and its node.
+type Status struct {
+	cluster.Status
+	LastContactMS int64         `json:"last_contact_ms"` // Staleness in milliseconds
+	Aliases       []Alias       `json:"aliases"`
+	Mirrors       []MirrorState `json:"mirrors"`
+
+	// APIFingerprint is the fingerprint that remote clients can pin. APICertificate is nil unless
+	// the agent uses a self-signed certificate. Both are empty if the HTTPS listener is off.
+	APIFingerprint string            `json:"api_fingerprint,omitempty"`
+	APICertificate *CertificateState `json:"api_certificate,omitempty"`
+
+	// These two repeat Staleness and AppliedIndex under the names used before version 1.0.
+	LastContactSeconds float64 `json:"last_contact_seconds"`
+	TablesIndex        uint64  `json:"tables_index"`
+
+	// The remaining fields are available only inside the agent, for metrics and the console.
+	TypedWarnings []Warning      `json:"-"` // what Warnings was rendered from; see AddWarning
+	Proxymap      proxy.Counts   `json:"-"`
+	Missing       []string       `json:"-"` // tables that Postfix looks up but that do not exist
+	Snapshots     *SnapshotState `json:"-"` // nil if automatic snapshots are off
+	Sources       []SourceState  `json:"-"` // nil unless this node is the leader
+}
+
+// NewStatus returns the status of a node. The agent fills in the fields that describe its other
+// components.
+func NewStatus(n tables.Node) Status {
+	node := n.Node.Status()
+	status := Status{
+		Status:             node,
+		LastContactMS:      node.Staleness.Milliseconds(),
+		LastContactSeconds: node.Staleness.Seconds(),
+		TablesIndex:        node.AppliedIndex,
+		Aliases:            []Alias{},
+		Mirrors:            []MirrorState{},
+	}
+	for i := range status.Tables {
+		status.Tables[i].Earliest = n.Earliest(status.Tables[i].Name)
+	}
+
+	status.SetWarnings(nodeWarnings(node))
+	for _, text := range n.TableWarnings(node) {
+		status.AddWarning(Warning{Kind: WarnTables, Text: text})
+	}
+	return status
+}
+
+// AddWarning adds a warning to both TypedWarnings and Warnings.
+func (s *Status) AddWarning(warning Warning) {
+	s.TypedWarnings = append(s.TypedWarnings, warning)
+	s.Warnings = append(s.Warnings, warning.String())
+}
+
+// SetWarnings replaces all warnings.
+func (s *Status) SetWarnings(warnings []Warning) {
+	s.TypedWarnings = nil
+	s.Warnings = []string{} // encodes as [] instead of null
+	for _, warning := range warnings {
+		s.AddWarning(warning)
+	}
+}
+
+// An Alias makes the agent answer lookups in a conventional Postfix table from a raft table.
+type Alias struct {
+	Name  string `json:"name"`  // maptype:mapname, as in main.cf
+	Table string `json:"table"` // the raft table
+}
+
+// MirrorState describes a local file that is kept equal to a raft table.
+type MirrorState struct {
+	Table   string `json:"table"`
+	Target  string `json:"target"`          // type:path
+	Current bool   `json:"current"`         // the files had the newest version at the last check
+	Version uint64 `json:"version"`         // version of the table in the files; 0 if unknown
+	Error   string `json:"error,omitempty"` // why the last update failed
+}
+
+// SourceState describes, from the leader's point of view, a table that is synchronized from a source.
+type SourceState struct {
+	Table   string    `json:"table"`
+	Source  string    `json:"source"`
+	Every   string    `json:"every"`          // interval between syncs
+	Since   time.Time `json:"since"`          // when the node became the leader
+	Read    time.Time `json:"read,omitzero"`  // start of this leader's last successful sync
+	Entries int       `json:"entries"`        // number of entries in that sync
+	Error   string    `json:"error,omitzero"` // why later syncs have failed
+}
+
+// SnapshotState describes the automatic snapshots of a node.
+type SnapshotState struct {
+	Saved  uint64 // number of successful attempts
+	Failed uint64 // number of failed attempts
+	Every  time.Duration
+
+	// Current is the last time at which the newest snapshot was known to contain all changes:
+	// when it was saved, or when the tables were last found unchanged. It is zero if this node has
+	// not been the leader yet.
+	Current time.Time
+}
+
+// CertificateState describes the newest self-signed certificate of the HTTPS listener.
+type CertificateState struct {
+	Fingerprint string    `json:"fingerprint"`
+	Names       []string  `json:"names"` // host names and IP addresses
+	Expires     time.Time `json:"expires"`
+	Fetch       string    `json:"fetch"`           // shell command that downloads the certificate
+	Renew       string    `json:"renew,omitempty"` // shell command that replaces one made by version 1.0
+}

@@ -1,0 +1,102 @@
+package api
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/tables"
+	"postraft/proxy"
+)
+
+const (
+	// missingTableWarningPeriod is how long a missing table is reported after Postfix last used it.
+	missingTableWarningPeriod = time.Hour
+
+	// tableUsePeriod is how long a lookup counts as a use of its table.
+	tableUsePeriod = dict.Day
+)
+
+// TableUses lists the Postfix services, on all relays, that have used a table within the last day.
+// Each agent only knows about requests since it was started.
+type TableUses struct {
+	Uses   []TableUse `json:"uses"`
+	Silent []string   `json:"silent"` // members that did not answer
+}
+
+// A TableUse is the last request of one Postfix service for a table.
+type TableUse struct {
+	Node    string `json:"node"`
+	Service string `json:"service"` // as named in master.cf
+	Ago     int64  `json:"ago"`     // seconds since the request
+}
+
+// LocalTableUses returns the uses of a table that the proxymap server of a node has counted.
+func LocalTableUses(node, table string, counts proxy.Counts) []TableUse {
+	uses := []TableUse{}
+	for _, service := range counts.Services {
+		for _, counted := range service.Tables {
+			age := time.Since(counted.Asked)
+			if counted.Name != table || age >= tableUsePeriod {
+				continue
+			}
+			uses = append(uses, TableUse{
+				Node:    node,
+				Service: service.Name,
+				Ago:     int64(age.Seconds()),
+			})
+		}
+	}
+	return uses
+}
+
+// AddProxymap adds the statistics of the proxymap server to the status, and a warning for each
+// table that Postfix has recently used but that does not exist.
+func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
+	s.Proxymap = counts
+	if !s.Ready {
+		// A node that is catching up may not know about a new table yet.
+		return
+	}
+	state := n.FSM().State()
+	lastUse := lastUseByTable(counts)
+	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
+		_, exists := state.Table(name)
+		if exists || time.Since(lastUse[name]) > missingTableWarningPeriod {
+			continue
+		}
+		s.Missing = append(s.Missing, name)
+		s.AddWarning(missingTableWarning(n, name, lastUse[name]))
+	}
+}
+
+// lastUseByTable returns the time of the last request for each table, over all services.
+func lastUseByTable(counts proxy.Counts) map[string]time.Time {
+	lastUse := map[string]time.Time{}
+	for _, service := range counts.Services {
+		for _, table := range service.Tables {
+			if table.Name != "" && table.Asked.After(lastUse[table.Name]) {
+				lastUse[table.Name] = table.Asked
+			}
+		}
+	}
+	return lastUse
+}
+
+// missingTableWarning returns the warning about a missing table, with what the history knows about
+// its fate.
+func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning {
+	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, and defers mail (last at %s)",
+		name, lastUse.Format(time.TimeOnly))
+	warning.Table = name
+
+	state := n.FSM().State()
+	history := n.FSM().History()
+	warning.RenamedTo = history.RenamedTo(state, name)
+	versions, _ := history.Versions(state, name)
+	if len(versions) > 0 {
+		warning.Version = versions[len(versions)-1].Before.Version
+	}
+	return warning
+}

@@ -1,0 +1,96 @@
+package api
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"postraft/fsm"
+	"postraft/ops/tables"
+)
+
+// A Token lets a person or a script on another host use the API and the console. Tokens are stored
+// as JSON in the table dict.TokenTable, so that all nodes know them and snapshots include them.
+type Token struct {
+	Name string `json:"name"`
+
+	// Tables and Domains restrict the token to these tables, and to the keys of these domains.
+	// An empty list means no restriction.
+	Tables  []string `json:"tables"`
+	Domains []string `json:"domains,omitempty"`
+
+	// Write allows changes. Admin allows managing tokens that have no more rights than this one.
+	Write bool `json:"write"`
+	Admin bool `json:"admin,omitempty"`
+
+	Created time.Time `json:"created"`
+	By      string    `json:"by,omitempty"`     // the token that created this one; empty for an operator
+	Expires time.Time `json:"expires,omitzero"` // zero means never
+
+	// Hash verifies the secret. It is stored in the table and never sent to a client.
+	Hash []byte `json:"hash,omitempty"`
+}
+
+// A Value is the result of looking up one key.
+type Value struct {
+	Found bool   `json:"found"`
+	Value []byte `json:"value"`
+}
+
+// A BatchChange is one change of a batch. It has either a value or Delete, and at most one of the
+// three conditions.
+type BatchChange struct {
+	Table string `json:"table"`
+	fsm.Entry
+	Delete bool `json:"delete,omitempty"`
+
+	IfExists *bool   `json:"if_exists,omitempty"`
+	IfValue  *string `json:"if_value,omitempty"`
+	IfMatch  *string `json:"if_match,omitempty"` // the ETag of the entry
+}
+
+// A BatchRequest is the body of POST /v1/batch. Its changes are made atomically.
+type BatchRequest struct {
+	Changes []BatchChange `json:"changes"`
+}
+
+// A BatchReply is the reply to a BatchRequest.
+type BatchReply struct {
+	Index uint64 `json:"index"` // raft index of the change, by which it can be undone
+}
+
+// A WatchLine is one line of the reply to a watch. Exactly one field is set.
+type WatchLine struct {
+	Event *tables.Event `json:"event,omitempty"`
+	At    uint64        `json:"at,omitempty"`    // all changes up to this index have been sent
+	Error *Error        `json:"error,omitempty"` // why the watch ends
+}
+
+// A SyncLine is one line of the reply to a sync request. Progress lines have only Rows. The last
+// line has either Result or Error.
+type SyncLine struct {
+	Rows   int64                `json:"rows,omitempty"` // rows read so far
+	Result *tables.ImportResult `json:"result,omitempty"`
+	Error  *Error               `json:"error,omitempty"`
+}
+
+// An Importer imports entries into tables. Both a client and the agent's own service implement it,
+// so that a file can be watched from inside or outside the agent.
+type Importer interface {
+	// Tables describes all tables.
+	Tables(ctx context.Context) ([]fsm.TableInfo, error)
+
+	// Import replaces the content of a table. The keys must be in strictly ascending order.
+	Import(ctx context.Context, table string, opts tables.ImportOptions,
+		entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error)
+}
+
+// CheckChangeLimit implements the option max-change of the versions before 1.0. It returns an error
+// if an import changes or removes more than the given percentage of a table's entries.
+func CheckChangeLimit(percent float64, entries, changed, removed int) error {
+	if float64(changed+removed)*100 <= percent*float64(entries) {
+		return nil
+	}
+	return Errorf(BadData, "too large a change: %d of %d entries would be changed and %d removed, and max-change is %g%%",
+		changed, entries, removed, percent).Because(ReasonChangeLimit)
+}

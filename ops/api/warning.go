@@ -1,0 +1,82 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// A WarningKind identifies the condition that a Warning reports.
+type WarningKind int
+
+// The kinds of warnings. They are not sent to clients, so their values may change.
+const (
+	// WarnCluster, WarnFault and WarnFrontEnd pass on a message from a lower package. Unlike the
+	// text of other warnings, theirs may include advice for operators.
+	WarnCluster  WarningKind = iota + 1 // about certificates or a second cluster
+	WarnFault                           // the leader has found a member faulty
+	WarnFrontEnd                        // about the connection to Postfix
+
+	WarnRejoining    // the node has discarded its data and waits for its cluster
+	WarnNoCluster    // the node has not joined a cluster yet
+	WarnNoLeader     // no leader is known
+	WarnDisk         // the node cannot write to its disk
+	WarnDiscarded    // the node has recently discarded its data by itself
+	WarnUnreachable  // Nodes are down
+	WarnQuorumAtRisk // one more failure loses quorum, because Nodes are down
+	WarnFewVoters    // there are fewer Voters than configured
+	WarnEvenVoters   // the number of Voters is even
+	WarnRejectedPeer // a connection from outside the cluster was rejected
+	WarnTables       // about the memory or the freshness of the tables
+	WarnMissingTable // Postfix looks up Table, which does not exist
+	WarnTask         // a background task fails
+
+	WarnStale       // the reply may lack recent changes
+	WarnWatchedFile // a watched file will overwrite a change of Table
+	WarnSourceOwned // a source will overwrite a change of Table
+)
+
+// A Warning is a condition that somebody should know about, but that does not fail a request.
+type Warning struct {
+	Kind WarningKind
+	Text string // the facts, without advice
+
+	// The kind says which of these fields are set.
+	Nodes  []string
+	Voters int
+	Table  string
+
+	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
+	RenamedTo string
+	Version   uint64
+
+	// For WarnTask: the setting in postraft.cf that configures the task, if the task cannot run at
+	// all, and since when and why it fails. Cause may contain keys and values of any table.
+	Setting string
+	Since   time.Time
+	Cause   string
+}
+
+// String renders the warning for an operator, as one line with advice.
+func (w Warning) String() string {
+	text := w.Text
+	if w.Setting != "" {
+		text = w.Setting + ": " + text
+	}
+	if w.Cause != "" {
+		text = fmt.Sprintf("%s, since %s: %s", text, w.Since.Format(time.DateTime), w.Cause)
+	}
+	if advice := warningAdvice(w); advice != "" {
+		text += "; " + advice
+	}
+	return text
+}
+
+// JoinWarnings renders warnings for an operator as the value of WarningHeader.
+func JoinWarnings(warnings []Warning) string {
+	texts := make([]string, len(warnings))
+	for i, warning := range warnings {
+		texts[i] = warning.String()
+	}
+	return strings.Join(texts, "; ")
+}

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// Import replaces the content of a table with entries, whose keys must be in strictly ascending
+// order. If opts has a Digest, the entries are sent only if the table does not have it yet.
+func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOptions,
+	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
+	if opts.NoUTF8 && !opts.DryRun {
+		if err := c.checkNoUTF8Support(ctx, table, opts.Type); err != nil {
+			return tables.ImportResult{}, err
+		}
+	}
+
+	upload, stop := encodeEntries(entries)
+	defer stop()
+	req := request{
+		method:    http.MethodPut,
+		path:      apiPath("tables", table),
+		query:     importQuery(opts),
+		upload:    upload,
+		mediaType: api.EntriesMediaType,
+	}
+	if !opts.DryRun {
+		req.effect = changesTables
+	}
+	return call[tables.ImportResult](ctx, c, req)
+}
+
+// checkNoUTF8Support probes the agent with an empty dry run. An agent of version 1.0 ignores the
+// option NoUTF8, and would then store keys that it can never find.
+func (c *Client) checkNoUTF8Support(ctx context.Context, table, typ string) error {
+	probe := tables.ImportOptions{
+		Type:       typ,
+		NoUTF8:     true,
+		DryRun:     true,
+		MayBeEmpty: true,
+	}
+	noEntries := func(func(key, value []byte) bool) {}
+	result, err := c.Import(ctx, table, probe, noEntries)
+	if err != nil {
+		return err
+	}
+	if !result.NoUTF8 {
+		return api.Errorf(api.Config, "the agent is too old for a table without UTF-8").Advise("upgrade and restart it first")
+	}
+	return nil
+}
+
+// Diff calls emit for each change that an import of the entries would make, in key order.
+func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], emit func(fsm.Change) error) error {
+	upload, stop := encodeEntries(entries)
+	defer stop()
+	req := request{
+		method:    http.MethodPost,
+		path:      apiPath("tables", table, "diff"),
+		upload:    upload,
+		mediaType: api.EntriesMediaType,
+	}
+	return c.stream(ctx, req, func(body io.Reader) error {
+		return fsm.ReadChanges(body, emit)
+	})
+}
+
+// encodeEntries returns an entry stream that is encoded while it is read. The caller must call stop,
+// which ends the encoding goroutine and waits for it.
+func encodeEntries(entries iter.Seq2[[]byte, []byte]) (stream io.Reader, stop func()) {
+	reader, writer := io.Pipe()
+	var encoder sync.WaitGroup
+	encoder.Go(func() {
+		// Writing fails only if the request has ended, and the request reports why.
+		writer.CloseWithError(fsm.WriteChanges(writer, fsm.Additions(entries)))
+	})
+	return reader, func() {
+		reader.Close()
+		encoder.Wait()
+	}
+}
+
+// importQuery encodes the options of an import that the API supports.
+func importQuery(opts tables.ImportOptions) url.Values {
+	return url.Values{
+		"type":         {opts.Type},
+		"digest":       {opts.Digest},
+		"way":          {strconv.Itoa(int(opts.Way))},
+		"merge":        {strconv.FormatBool(opts.Merge)},
+		"dry_run":      {strconv.FormatBool(opts.DryRun)},
+		"force":        {strconv.FormatBool(opts.Force)},
+		"may_be_empty": {strconv.FormatBool(opts.MayBeEmpty)},
+		"no_utf8":      {strconv.FormatBool(opts.NoUTF8)},
+		"utf8":         {strconv.FormatBool(opts.UTF8)},
+	}
+}
+
+// SaveSnapshot writes a snapshot of all tables to w. After an error, the data is incomplete.
+func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) error {
+	return c.download(ctx, request{path: apiPath("snapshot")}, w)
+}
+
+// RestoreSnapshot restores the named tables from a snapshot, or all tables if names is empty, and
+// returns the names of the restored tables. Naming a table that is synchronized from a source
+// requires force.
+func (c *Client) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, force bool) ([]string, error) {
+	return call[[]string](ctx, c, request{
+		method: http.MethodPut,
+		path:   apiPath("snapshot"),
+		query:  url.Values{"table": names, "force": {strconv.FormatBool(force)}},
+		upload: snapshot,
+		effect: changesTables,
+	})
+}
+
+// SourceStates returns the leader's view of all tables that are synchronized from a source.
+func (c *Client) SourceStates(ctx context.Context) ([]api.SourceState, error) {
+	return call[[]api.SourceState](ctx, c, request{path: apiPath("sources")})
+}
+
+// SyncSource synchronizes a table from its source now. It periodically calls progress with the
+// number of rows read so far.
+func (c *Client) SyncSource(ctx context.Context, table string, opts tables.ImportOptions,
+	progress func(rows int64)) (tables.ImportResult, error) {
+	req := request{
+		method:    http.MethodPost,
+		path:      apiPath("sources", table),
+		query:     importQuery(opts),
+		noTimeout: true,
+	}
+	var result tables.ImportResult
+	err := c.stream(ctx, req, func(body io.Reader) error {
+		var err error
+		result, err = readSyncLines(body, progress)
+		return err
+	})
+	return result, err
+}
+
+// readSyncLines reads the reply to a sync request up to its last line.
+func readSyncLines(body io.Reader, progress func(rows int64)) (tables.ImportResult, error) {
+	decoder := json.NewDecoder(body)
+	for {
+		var line api.SyncLine
+		if err := decoder.Decode(&line); err != nil {
+			return tables.ImportResult{}, api.Errorf(api.UnknownOutcome, "the agent closed the connection")
+		}
+		if line.Error != nil {
+			return tables.ImportResult{}, line.Error
+		}
+		if line.Result != nil {
+			return *line.Result, nil
+		}
+		progress(line.Rows)
+	}
+}

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"postraft/ops/api"
+)
+
+const (
+	// replyMargin is how much longer than the agent the client waits, so that it receives the
+	// agent's own, more specific timeout error.
+	replyMargin = 2 * time.Second
+
+	// maxErrorReply limits the size of an error reply, in bytes.
+	maxErrorReply = 1 << 20
+)
+
+// An effect says what a request does. It decides whether the request may be repeated, and what is
+// known about its outcome after an error.
+type effect int
+
+const (
+	readsOnly      effect = iota
+	changesCluster        // membership, leadership or secrets
+	changesTables         // in addition, an error of the kind Retry guarantees that nothing changed
+)
+
+// A request describes one call of the API.
+type request struct {
+	method string // empty means GET
+	path   string // built by apiPath
+	query  url.Values
+	effect effect
+
+	// At most one of these is set. A body can be sent again, an upload cannot once it is read.
+	body   []byte
+	upload io.Reader
+
+	// mediaType is the type of both the upload and the reply, if that is not JSON.
+	mediaType string
+
+	noTimeout bool // the agent may take as long as it needs
+	noRetry   bool // fail at once if the agent is unreachable, because the caller has others to try
+}
+
+// apiPath joins path segments, which may contain any bytes, to a path of the API.
+func apiPath(segments ...string) string {
+	path := "/v1"
+	for _, segment := range segments {
+		// Dots are escaped as well, because a segment could be "..".
+		path += "/" + strings.ReplaceAll(url.PathEscape(segment), ".", "%2E")
+	}
+	return path
+}
+
+// setJSON makes the JSON encoding of value the body of the request.
+func (r *request) setJSON(value any) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return api.Errorf(api.Usage, "encode request: %v", err)
+	}
+	r.body = body
+	return nil
+}
+
+// call sends a request and decodes its JSON reply as a T.
+func call[T any](ctx context.Context, c *Client, req request) (T, error) {
+	var reply T
+	err := c.stream(ctx, req, func(body io.Reader) error {
+		return json.NewDecoder(body).Decode(&reply)
+	})
+	return reply, err
+}
+
+// exec sends a request whose reply carries no information.
+func (c *Client) exec(ctx context.Context, req request) error {
+	_, err := call[json.RawMessage](ctx, c, req)
+	return err
+}
+
+// download sends a request and copies the reply to w.
+func (c *Client) download(ctx context.Context, req request, w io.Writer) error {
+	return c.stream(ctx, req, func(body io.Reader) error {
+		_, err := io.Copy(w, body)
+		return err
+	})
+}
+
+// stream sends a request and, if it succeeds, passes the body of the reply to read.
+func (c *Client) stream(ctx context.Context, req request, read func(body io.Reader) error) error {
+	if strings.Contains(req.path+"/", "/tables//") {
+		return api.Errorf(api.Usage, "the name of the table is empty")
+	}
+	ctx, watchdog := startWatchdog(ctx, c.timeout+replyMargin)
+	defer watchdog.close()
+	if req.upload != nil {
+		req.upload = &uploadReader{source: req.upload, watchdog: watchdog}
+	}
+
+	resp, err := c.sendWithRetry(ctx, req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if err := c.checkReply(req, resp); err != nil {
+		return err
+	}
+	c.recordHeaders(req, resp.Header)
+
+	return read(&replyReader{
+		source:   resp.Body,
+		watchdog: watchdog,
+		onBroken: func() error { return c.brokenConnectionError(ctx, req.effect, true) },
+	})
+}
+
+// checkReply returns the error that a reply reports, or nil if it reports success.
+func (c *Client) checkReply(req request, resp *http.Response) error {
+	if version := resp.Header.Get(api.VersionHeader); version != api.Version {
+		return api.Errorf(api.NoAgent, "%s speaks version %q of the API, this program version %s", c.address, version, api.Version).
+			Advise("use the postraft command that belongs to the running agent")
+	}
+	if resp.StatusCode == http.StatusOK {
+		return nil
+	}
+
+	var problem api.Error
+	err := json.NewDecoder(io.LimitReader(resp.Body, maxErrorReply)).Decode(&problem)
+	if err != nil || problem.Kind == "" {
+		return api.Errorf(api.Internal, "the agent answered %s", resp.Status)
+	}
+	if problem.Kind == api.Retry && req.effect == changesTables {
+		problem.Text += "; nothing was changed"
+	}
+	return &problem
+}
+
+// recordHeaders reports the warning of a successful reply and remembers its index.
+func (c *Client) recordHeaders(req request, header http.Header) {
+	warning := header.Get(api.WarningHeader)
+	if warning != "" && c.Warn != nil {
+		c.Warn(warning)
+	}
+	if req.effect != changesTables {
+		return
+	}
+	index, err := strconv.ParseUint(header.Get(api.IndexHeader), 10, 64)
+	if err == nil {
+		c.lastIndex.Store(index)
+	}
+}
+
+// formatUint formats a number for a query.
+func formatUint(n uint64) string {
+	return strconv.FormatUint(n, 10)
+}

@@ -1,0 +1,187 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"postraft/ops/api"
+)
+
+const (
+	// restartWait is how long a request waits for an agent that is being restarted.
+	restartWait = 5 * time.Second
+
+	// retryInterval is the pause between two attempts to reach the agent.
+	retryInterval = 50 * time.Millisecond
+
+	// recentShutdown is how long after removing its socket an agent is expected to return.
+	recentShutdown = time.Minute
+)
+
+// sendWithRetry sends a request and returns the reply, whatever its status. It repeats the request
+// after connection errors for as long as that is safe and the agent may be restarting.
+func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response, error) {
+	start := time.Now()
+	giveUpAt := start.Add(min(c.timeout, restartWait))
+	for {
+		elapsed := time.Since(start).Truncate(time.Millisecond)
+		resp, retryable, err := c.sendOnce(ctx, req, c.timeout-elapsed)
+		if err == nil {
+			return resp, nil
+		}
+		outOfTime := ctx.Err() != nil || time.Until(giveUpAt) <= retryInterval
+		if !retryable || req.noRetry || outOfTime {
+			return nil, err
+		}
+		pause(ctx, retryInterval)
+	}
+}
+
+// sendOnce makes one attempt, for which the agent gets the given timeout. After an error, retryable
+// reports whether another attempt is both safe and promising.
+func (c *Client) sendOnce(ctx context.Context, req request, timeout time.Duration) (resp *http.Response, retryable bool, err error) {
+	body := &trackedBody{source: req.upload}
+	if req.upload == nil {
+		body.source = bytes.NewReader(req.body)
+	}
+	httpReq, err := c.newHTTPRequest(ctx, req, body, timeout)
+	if err != nil {
+		return nil, false, api.Errorf(api.Usage, "%v", err)
+	}
+	resp, err = c.http.Do(httpReq)
+	if err == nil {
+		return resp, false, nil
+	}
+
+	if certErr, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return nil, false, c.certificateError(certErr)
+	}
+	accepted := body.seal()
+	if opErr, ok := errors.AsType[*net.OpError](err); ok && opErr.Op == "dial" {
+		return nil, c.mayBeRestarting(opErr), c.dialError(opErr)
+	}
+	repeatableRead := req.effect == readsOnly && req.upload == nil
+	unacceptedWrite := req.method != "" && !accepted
+	return nil, repeatableRead || unacceptedWrite, c.brokenConnectionError(ctx, req.effect, accepted)
+}
+
+func (c *Client) newHTTPRequest(ctx context.Context, req request, body io.ReadCloser, timeout time.Duration) (*http.Request, error) {
+	query := url.Values{}
+	maps.Copy(query, req.query)
+	if c.Local {
+		query.Set("local", "")
+	}
+	// The "?" is sent even with an empty query. That is how the agent tells this client from the
+	// command of the versions before 1.0.
+	httpReq, err := http.NewRequestWithContext(ctx, req.method, c.baseURL+req.path+"?"+query.Encode(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if req.method != "" {
+		// The agent asks for the body at the moment it accepts the request.
+		httpReq.Body = body
+		httpReq.TransferEncoding = []string{"chunked"}
+		httpReq.Header.Set("Expect", "100-continue")
+	}
+	timeout = max(timeout, time.Millisecond)
+	if req.noTimeout {
+		timeout = 0
+	}
+	httpReq.Header.Set(api.TimeoutHeader, timeout.String())
+	if req.mediaType != "" {
+		httpReq.Header.Set("Accept", req.mediaType)
+		httpReq.Header.Set("Content-Type", req.mediaType)
+	}
+	if c.token != "" {
+		httpReq.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	return httpReq, nil
+}
+
+// mayBeRestarting reports whether an unreachable agent will probably be back soon. An agent that was
+// killed leaves its socket behind. One that stops cleanly removes it, which updates the modification
+// time of the directory.
+func (c *Client) mayBeRestarting(dialErr error) bool {
+	if errors.Is(dialErr, syscall.ECONNREFUSED) {
+		return true
+	}
+	if !errors.Is(dialErr, fs.ErrNotExist) {
+		return false
+	}
+	dir, err := os.Stat(filepath.Dir(c.address))
+	return err == nil && time.Since(dir.ModTime()) < recentShutdown
+}
+
+func (c *Client) certificateError(err *tls.CertificateVerificationError) error {
+	fingerprint := api.Fingerprint(err.UnverifiedCertificates[0].Raw)
+	return api.Errorf(api.Config, "the certificate of %s is not accepted: %v", c.address, err.Err).
+		Advise("if postraft status on that host shows it, add: --api-fingerprint %s", fingerprint)
+}
+
+// dialError explains why no connection could be opened.
+func (c *Client) dialError(err *net.OpError) error {
+	switch {
+	case c.token != "":
+		return api.Errorf(api.NoAgent, "no agent answers at %s: %v", c.address, err.Err).
+			Advise("it needs the setting api in its postraft.cf")
+	case errors.Is(err, fs.ErrPermission):
+		return api.Errorf(api.Denied, "%s: permission denied", c.address).
+			Advise("run it as root or as the user of the agent")
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
+		return api.Errorf(api.NoAgent, "no agent at %s", c.address).
+			Advise("start it with: %s, or choose another with --run-dir", startCommand())
+	default:
+		return api.Errorf(api.NoAgent, "no agent at %s: %v", c.address, err.Err).
+			Advise("choose another with --run-dir")
+	}
+}
+
+// brokenConnectionError explains a connection that ended before the reply was complete. accepted
+// says whether the agent may have carried out the request.
+func (c *Client) brokenConnectionError(ctx context.Context, effect effect, accepted bool) error {
+	text := "the agent closed the connection"
+	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+		text = fmt.Sprintf("no answer from the agent within %v", c.timeout)
+	} else if ctx.Err() != nil {
+		text = "interrupted"
+	}
+
+	if effect != readsOnly {
+		if accepted {
+			return api.Errorf(api.UnknownOutcome, "%s", text)
+		}
+		text += "; nothing was changed"
+	}
+	return api.Errorf(api.Retry, "%s", text).Advise("see: postraft status")
+}
+
+// startCommand returns the shell command that starts the agent on this host.
+func startCommand() string {
+	// This is the test that sd_booted(3) makes.
+	if _, err := os.Stat("/run/systemd/system"); err == nil {
+		return "systemctl start postraft"
+	}
+	return "postraft agent"
+}
+
+// pause waits for the given duration, or until ctx ends.
+func pause(ctx context.Context, duration time.Duration) {
+	select {
+	case <-time.After(duration):
+	case <-ctx.Done():
+	}
+}

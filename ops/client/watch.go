@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/url"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// Watch calls emit for each change of a table after the raft index from, or after the current index
+// if from is nil. When the connection is lost, it calls onLost, reconnects, and resumes without
+// missing or repeating a change.
+//
+// Once the watch has started, it returns nil when ctx ends, and the error of emit if that fails. If
+// the agent does not return within the client's timeout, the error says where to resume.
+func (c *Client) Watch(ctx context.Context, table string, from *uint64, emit func(tables.Event) error, onLost func(error)) error {
+	w := &watcher{client: c, table: table, emit: emit}
+	if from != nil {
+		w.position = watchPosition{known: true, index: *from}
+	}
+
+	var lostAt time.Time // zero until a connection has been lost
+	for {
+		connected, err := w.watchOnce(ctx)
+		if !connected && lostAt.IsZero() {
+			return err
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		failure, ok := errors.AsType[*api.Error](err)
+		if !ok || (failure.Kind != api.Retry && failure.Kind != api.NoAgent) {
+			return err
+		}
+
+		if connected {
+			lostAt = time.Now()
+			onLost(err)
+		} else if time.Since(lostAt) >= c.timeout {
+			return api.Errorf(api.Retry, "%s", failure.Text).
+				Advise("resume with: postraft watch %s --from %d", table, w.position.index)
+		}
+		pause(ctx, retryInterval)
+	}
+}
+
+// A watchPosition records how far a watch has come. Many changes can share one raft index, so a
+// connection can end in the middle of an index.
+type watchPosition struct {
+	known bool   // false until the agent has reported where a watch without a start index begins
+	index uint64 // all changes up to this index have been emitted
+	extra int    // so many changes of the following index have been emitted too
+}
+
+// advanceTo records that all changes up to index have been emitted.
+func (p *watchPosition) advanceTo(index uint64) {
+	if !p.known || index > p.index {
+		*p = watchPosition{known: true, index: index}
+	}
+}
+
+// A watcher holds the state of a watch across connections.
+type watcher struct {
+	client   *Client
+	table    string
+	emit     func(tables.Event) error
+	position watchPosition
+}
+
+// watchOnce follows the table over one connection until that ends, so err is never nil. connected
+// reports whether the agent had started the watch.
+func (w *watcher) watchOnce(ctx context.Context) (connected bool, err error) {
+	req := request{path: apiPath("tables", w.table, "watch"), noTimeout: true}
+	if w.position.known {
+		req.query = url.Values{"from": {formatUint(w.position.index)}}
+	}
+	// The agent sends the interrupted index again from its beginning.
+	repeatedIndex := w.position.index + 1
+	repeated := w.position.extra
+
+	err = w.client.stream(ctx, req, func(body io.Reader) error {
+		decoder := json.NewDecoder(body)
+		for {
+			var line api.WatchLine
+			if err := decoder.Decode(&line); err != nil {
+				return api.Errorf(api.Retry, "the agent closed the connection")
+			}
+			switch {
+			case line.Error != nil:
+				return line.Error
+			case line.Event == nil:
+				w.position.advanceTo(line.At)
+			case repeated > 0 && line.Event.Index == repeatedIndex:
+				repeated--
+			default:
+				if err := w.emit(*line.Event); err != nil {
+					return err
+				}
+				w.position.advanceTo(line.Event.Index - 1)
+				w.position.extra++
+			}
+			connected = true
+		}
+	})
+	return connected, err
+}
+
+// Steps calls apply with each step that keeps a copy of a table up to date, until apply returns
+// false or the connection ends. See tables.Node.NewStepper for signature and from. The first step
+// includes every change that any node had applied before the call.
+func (c *Client) Steps(ctx context.Context, table, signature string, from uint64, apply func(tables.Step) bool) error {
+	req := request{
+		path: apiPath("tables", table, "steps"),
+		query: url.Values{
+			"consistent": {""},
+			"have":       {signature},
+			"from":       {formatUint(from)},
+		},
+		noTimeout: true,
+		noRetry:   true,
+	}
+	return c.stream(ctx, req, func(body io.Reader) error {
+		steps := api.NewStepReader(body)
+		for {
+			step, err := steps.Next()
+			if err != nil {
+				return err
+			}
+			if !apply(step) {
+				return nil
+			}
+		}
+	})
+}

@@ -1,0 +1,136 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"unicode/utf8"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// The methods in this file do not fold keys. Where they take force, it allows a change to a table
+// that is synchronized from a source, although the next sync will overwrite it.
+
+// Put writes one entry.
+func (c *Client) Put(ctx context.Context, table string, key, value []byte, force bool) error {
+	req := entryRequest(http.MethodPut, table, key, force)
+	if err := req.setJSON(fsm.NewEntry(key, value)); err != nil {
+		return err
+	}
+	return c.exec(ctx, req)
+}
+
+// Delete deletes one entry, and reports whether it existed.
+func (c *Client) Delete(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
+	err = c.exec(ctx, entryRequest(http.MethodDelete, table, key, force))
+	if api.HasKind(err, api.NotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, nil
+}
+
+func entryRequest(method, table string, key []byte, force bool) request {
+	return request{
+		method: method,
+		path:   apiPath("tables", table, "entries", string(key)),
+		query:  url.Values{"exact": {""}, "force": {strconv.FormatBool(force)}},
+		effect: changesTables,
+	}
+}
+
+// Batch makes several changes atomically, and returns the raft index of the batch. Unlike the other
+// methods, it lets the agent fold the keys.
+func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index uint64, err error) {
+	req := request{
+		method: http.MethodPost,
+		path:   apiPath("batch"),
+		effect: changesTables,
+	}
+	if err := req.setJSON(api.BatchRequest{Changes: changes}); err != nil {
+		return 0, err
+	}
+	reply, err := call[api.BatchReply](ctx, c, req)
+	if err != nil {
+		return 0, err
+	}
+	return reply.Index, nil
+}
+
+// Replace atomically replaces or removes a recipient in the values of hash tables.
+func (c *Client) Replace(ctx context.Context, replacement tables.Replacement) (tables.Replaced, error) {
+	// JSON would silently turn invalid bytes into replacement characters.
+	if !utf8.ValidString(replacement.Old) || !utf8.ValidString(replacement.New) {
+		return tables.Replaced{}, api.Errorf(api.BadData, "an address is not valid UTF-8")
+	}
+	req := request{method: http.MethodPost, path: apiPath("replace")}
+	if !replacement.DryRun {
+		req.effect = changesTables
+	}
+	if err := req.setJSON(replacement); err != nil {
+		return tables.Replaced{}, err
+	}
+	return call[tables.Replaced](ctx, c, req)
+}
+
+// Undo reverts the change of one entry at a raft index, or its newest change if index is 0. It
+// returns the reverted change, and fails with the kind api.Changed if the entry was modified since.
+func (c *Client) Undo(ctx context.Context, table string, key []byte, index uint64, force bool) (tables.Event, error) {
+	return call[tables.Event](ctx, c, request{
+		method: http.MethodPost,
+		path:   apiPath("tables", table, "undo"),
+		query: url.Values{
+			"key":   {string(key)},
+			"exact": {""},
+			"index": {formatUint(index)},
+			"force": {strconv.FormatBool(force)},
+		},
+		effect: changesTables,
+	})
+}
+
+// UndoStep atomically reverts everything that was changed at a raft index. It fails with the kind
+// api.Changed if any of the entries was modified since.
+func (c *Client) UndoStep(ctx context.Context, index uint64, force bool) (tables.Undone, error) {
+	return call[tables.Undone](ctx, c, request{
+		method: http.MethodPost,
+		path:   apiPath("undo"),
+		query: url.Values{
+			"index": {formatUint(index)},
+			"force": {strconv.FormatBool(force)},
+		},
+		effect: changesTables,
+	})
+}
+
+// RestoreVersion replaces the content of a table with its content as of a raft index. With dryRun,
+// it only counts what would change.
+func (c *Client) RestoreVersion(ctx context.Context, table string, index uint64, dryRun, force bool) (tables.ImportResult, error) {
+	return call[tables.ImportResult](ctx, c, request{
+		method: http.MethodPost,
+		path:   apiPath("tables", table, "restore"),
+		query: url.Values{
+			"index":   {formatUint(index)},
+			"dry_run": {strconv.FormatBool(dryRun)},
+			"force":   {strconv.FormatBool(force)},
+		},
+		effect: changesTables,
+	})
+}
+
+// ChangeTable creates, configures, renames or drops a table. The command is an *fsm.Create,
+// *fsm.Set, *fsm.Rename or *fsm.Drop.
+func (c *Client) ChangeTable(ctx context.Context, command fsm.Body) error {
+	return c.exec(ctx, request{
+		method: http.MethodPost,
+		path:   apiPath("commands"),
+		body:   fsm.EncodeCommand(&fsm.Command{Body: command}),
+		effect: changesTables,
+	})
+}

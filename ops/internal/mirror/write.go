@@ -1,0 +1,222 @@
+package mirror
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/internal/fsutil"
+	"postraft/proxy"
+)
+
+const (
+	// writeTimeout limits one update of the files.
+	writeTimeout = 10 * time.Minute
+
+	// defaultMode is the mode of files that did not exist before.
+	defaultMode fs.FileMode = 0o644
+)
+
+// A snapshot records what a successful write has produced, so that a later change of either the
+// table or the files can be detected.
+type snapshot struct {
+	digest string                 // of the raft table
+	files  map[string]fs.FileInfo // by the suffix that follows the path of the text file
+}
+
+// isCurrent reports whether the table and the files at path are unchanged since the snapshot.
+func (s *snapshot) isCurrent(path string, table fsm.TableInfo) bool {
+	if table.Digest != s.digest {
+		return false
+	}
+	for suffix, written := range s.files {
+		current, err := os.Stat(path + suffix)
+		if err != nil || !fsutil.Unchanged(written, current) {
+			return false
+		}
+	}
+	return true
+}
+
+// write replaces the text file and the database with the current content of the table.
+func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	path := m.Target.Map
+	if err := fsutil.CheckWritable(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
+	// Postfix 3.11 can redirect hash and btree to another database type.
+	databaseType, err := proxy.Commands(m.ConfigDir).DatabaseType(ctx, m.Target)
+	if err != nil {
+		return nil, fmt.Errorf("ask Postfix for the type of the database: %w", err)
+	}
+	if err := CheckTarget(dict.Name{Type: databaseType, Map: path}); err != nil {
+		return nil, err
+	}
+
+	tempDir, err := makeTempDir(path)
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(tempDir)
+	tempPath := filepath.Join(tempDir, filepath.Base(path))
+
+	suffixes, err := m.build(ctx, table, dict.Name{Type: databaseType, Map: tempPath})
+	if err != nil {
+		return nil, err
+	}
+	files, err := install(tempPath, path, suffixes)
+	if err != nil {
+		return nil, err
+	}
+	m.Logger.Info("mirror written", "table", m.Table, "target", m.Target.String(), "entries", table.Entries, "version", table.Version)
+	if err := fsutil.Sync(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
+	return &snapshot{digest: table.Digest, files: files}, nil
+}
+
+// makeTempDir creates an empty directory next to path. Its name is fixed, so that one left by an
+// interrupted run is cleaned up.
+func makeTempDir(path string) (string, error) {
+	dir := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".postraft")
+	if err := os.RemoveAll(dir); err != nil {
+		return "", err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return "", err
+	}
+	return dir, nil
+}
+
+// build creates the files of the mirror at a temporary target. It returns their suffixes in the
+// order in which they must be installed.
+func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name) (suffixes []string, err error) {
+	format := dict.SourceOptions{
+		Verbatim: true,
+		NoUTF8:   table.Settings.NoUTF8,
+		Aliases:  m.writesAliases(),
+	}
+	entries, err := m.writeText(ctx, temp.Map, dict.IsPattern(table.Type), format)
+	if err != nil {
+		return nil, fmt.Errorf("write the text: %w", err)
+	}
+	databaseSuffix := dict.DatabaseSuffix(temp.Type)
+	if databaseSuffix == "" {
+		return []string{""}, nil
+	}
+	if err := m.buildDatabase(ctx, temp, entries, format); err != nil {
+		return nil, err
+	}
+	// Postfix warns about a database that is older than its text file, so the database goes first.
+	return []string{databaseSuffix, ""}, nil
+}
+
+// install moves the files with the given suffixes from tempPath to path, with the owner and mode of
+// the files that they replace. It returns their state from before the move, so that even an
+// immediate modification by somebody else is detected.
+func install(tempPath, path string, suffixes []string) (map[string]fs.FileInfo, error) {
+	mode, uid, gid := currentPermissions(path, path+suffixes[0])
+	files := map[string]fs.FileInfo{}
+	for _, suffix := range suffixes {
+		file := tempPath + suffix
+		os.Chown(file, uid, gid) // best effort: only root may change the owner
+		if err := os.Chmod(file, mode); err != nil {
+			return nil, err
+		}
+		if err := fsutil.Sync(file); err != nil {
+			return nil, err
+		}
+		info, err := os.Stat(file)
+		if err != nil {
+			return nil, err
+		}
+		files[suffix] = info
+	}
+
+	for _, suffix := range suffixes {
+		if err := os.Rename(tempPath+suffix, path+suffix); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// currentPermissions returns the mode and owner of the first of the paths that exists. If none does,
+// it returns defaultMode and -1, for which os.Chown changes nothing.
+func currentPermissions(paths ...string) (mode fs.FileMode, uid, gid int) {
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil {
+			continue
+		}
+		stat := info.Sys().(*syscall.Stat_t)
+		return info.Mode().Perm(), int(stat.Uid), int(stat.Gid)
+	}
+	return defaultMode, -1, -1
+}
+
+// writesAliases reports whether the text must be in the format of aliases(5). If an existing alias
+// file were replaced by postmap text, the next newaliases(1) would lose all entries.
+func (m *Mirror) writesAliases() bool {
+	if m.Aliases {
+		return true
+	}
+	if dict.DatabaseSuffix(m.Target.Type) == "" {
+		return false
+	}
+	// Without O_NONBLOCK, opening a FIFO would block.
+	file, err := os.OpenFile(m.Target.Map, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return dict.IsAliasText(file)
+}
+
+// writeText writes the table as source text, or as the lines of a pattern table. It returns the
+// number of entries that Postfix will read from the text.
+func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool, format dict.SourceOptions) (int, error) {
+	file, err := os.Create(path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	out := bufio.NewWriterSize(file, 64<<10)
+	source := dict.NewSourceWriter(out)
+	source.Options = format
+
+	entries := 0
+	err = m.Node.Entries(ctx, m.Table, nil, func(key, value []byte) error {
+		if format.Aliases && dict.IsAliasMarker(key) {
+			return nil // postalias adds its own markers
+		}
+		entries++
+		if isPattern {
+			_, err := fmt.Fprintf(out, "%s\n", value)
+			return err
+		}
+		return source.Entry(key, value)
+	})
+	if err != nil {
+		return 0, err
+	}
+	if err := out.Flush(); err != nil {
+		return 0, err
+	}
+
+	// Entries that postmap's syntax cannot express were written as comments.
+	if source.Directives > 0 {
+		m.Logger.Warn("mirror omits entries that postmap(1) cannot read",
+			"table", m.Table, "target", m.Target.String(), "entries", source.Directives)
+	}
+	return entries - source.Directives, nil
+}

@@ -1,0 +1,169 @@
+package monitor
+
+import (
+	"time"
+
+	"postraft/ops/api"
+	"postraft/proxy"
+)
+
+// This file declares each metric of the agent once. Their names and labels are a public interface, and
+// postraft-metrics(7) must list them all.
+
+// taskSettings are the settings for which tasks_failing is reported, even when it is zero.
+var taskSettings = []string{
+	"advertise", "api", "data_dir", "mirror", "proxymap_socket", "proxywrite_socket",
+	"snapshot_dir", "source", "syslog", "tls_cert", "watch_file",
+}
+
+// writeRaftMetrics reports the node's view of the cluster.
+func writeRaftMetrics(w metricWriter, status api.Status) {
+	for _, state := range []string{"leader", "follower", "candidate"} {
+		w.flag("raft_state", "1 for the state of this node: leader, follower or candidate.",
+			status.State == state, label{"state", state})
+	}
+	w.gauge("raft_term", "Raft term, which increases with each election.", float64(status.Term))
+	w.flag("raft_leader_known", "1 if this node knows a leader.", status.Leader != "")
+	w.gauge("raft_commit_index", "Newest entry that this node knows to be committed.", float64(status.CommitIndex))
+	w.gauge("raft_last_log_index", "Newest entry in the log of this node.", float64(status.LastLogIndex))
+	w.gauge("raft_voters", "Number of voters in the cluster.", float64(len(status.Voters)))
+	w.gauge("raft_voters_wanted", "Number of voters that the cluster aims for, at most the members that may vote.",
+		float64(status.VotersWanted))
+
+	const membersHelp = "Members of the cluster by state: alive or failed."
+	w.gauge("members", membersHelp, float64(len(status.Alive)), label{"state", "alive"})
+	w.gauge("members", membersHelp, float64(len(status.Failed)), label{"state", "failed"})
+	w.gauge("gossip_health_score", "Health score of this node's gossip: 0 is healthy.", float64(status.GossipHealth))
+
+	// Every node knows the faults, but only the leader reports them, so that they raise one alert.
+	alarms := 0
+	if status.State == "leader" {
+		alarms = len(status.Faults)
+	}
+	w.gauge("alarms", "Members with a fault, on the leader; 0 on other nodes.", float64(alarms))
+}
+
+// writeNodeMetrics reports the health of the node itself.
+func writeNodeMetrics(w metricWriter, status api.Status) {
+	w.flag("ready", "1 if lookups are answered, 0 if they get RETRY.", status.Ready)
+	w.gauge("staleness_seconds", "Time since the last contact with a leader, or since the start if there was none; 0 on the leader.",
+		status.Staleness.Seconds())
+	w.gauge("warnings", "Number of warnings that postraft status shows.", float64(len(status.Warnings)))
+	w.gauge("tables_index", "Newest entry that this node has applied to its tables.", float64(status.AppliedIndex))
+	w.gauge("behind_entries", "Committed entries that this node has not applied yet.", float64(status.Behind))
+	for event, count := range status.Events {
+		w.counter("events_total", "Notable events on this node, by kind.", count, label{"event", event})
+	}
+
+	w.flag("disk_failing", "1 while this node cannot write to its data directory.", status.Disk != nil)
+	w.gauge("disk_write_seconds", "Age of the oldest write in progress.", status.DiskBusy.Seconds())
+	w.gauge("disk_slowest_write_seconds", "Duration of the slowest write in the last ten seconds.", status.DiskSlowest.Seconds())
+	if !status.Certificate.IsZero() {
+		w.gauge("certificate_expiry_timestamp_seconds",
+			"When this node's certificate, or one in its chain, expires. Only with tls_cert.",
+			float64(status.Certificate.Unix()))
+	}
+}
+
+// writeTaskMetrics reports on the agent's background tasks.
+func writeTaskMetrics(w metricWriter, status api.Status) {
+	failing := map[string]int{}
+	for _, warning := range status.TypedWarnings {
+		failing[warning.Setting]++
+	}
+	for _, setting := range taskSettings {
+		w.gauge("tasks_failing", "Background tasks that are failing, by the setting that configures them.",
+			float64(failing[setting]), label{"setting", setting})
+	}
+
+	for _, source := range status.Sources {
+		lastSync := source.Read
+		if lastSync.IsZero() {
+			lastSync = source.Since
+		}
+		w.gauge("source_age_seconds",
+			"Time since a table was last synchronized from its source, or since this node became the leader. Only on the leader.",
+			time.Since(lastSync).Seconds(), label{"table", source.Table})
+	}
+	if status.Snapshots != nil {
+		writeSnapshotMetrics(w, *status.Snapshots)
+	}
+}
+
+func writeSnapshotMetrics(w metricWriter, snapshots api.SnapshotState) {
+	const totalHelp = "Automatic snapshots by result: saved or failed. Only with snapshot_dir."
+	w.counter("snapshots_total", totalHelp, snapshots.Saved, label{"result", "saved"})
+	w.counter("snapshots_total", totalHelp, snapshots.Failed, label{"result", "failed"})
+	w.gauge("snapshot_interval_seconds", "Interval between automatic snapshots. Only with snapshot_dir.", snapshots.Every.Seconds())
+	if !snapshots.Current.IsZero() {
+		w.gauge("snapshot_current_timestamp_seconds",
+			"When this node, as the leader, last knew its newest automatic snapshot to contain all changes. Only with snapshot_dir.",
+			float64(snapshots.Current.Unix()))
+	}
+}
+
+// writeTableMetrics reports the size of each table and of all together.
+func writeTableMetrics(w metricWriter, status api.Status) {
+	w.gauge("tables_memory_bytes", "Estimated memory used by all tables.", float64(status.TableMemory.Taken))
+	w.gauge("max_table_bytes", "Memory limit for all tables: the smallest limit of all voters.", float64(status.TableMemory.Limit))
+	for _, name := range status.Missing {
+		w.gauge("table_missing", "1 for a missing table that Postfix has looked up within the last hour.", 1, label{"table", name})
+	}
+
+	for _, table := range status.Tables {
+		tableLabel := label{"table", table.Name}
+		w.gauge("table_entries", "Number of entries in a table.", float64(table.Entries), tableLabel)
+		w.gauge("table_bytes", "Total size of the keys and values of a table.", float64(table.Bytes), tableLabel)
+		w.gauge("table_version", "Raft index of the last change of a table.", float64(table.Version), tableLabel)
+		if !table.Settings.IsCache() {
+			continue
+		}
+		w.counter("table_expired_entries_total", "Entries that have expired. Only for tables with max-entries or expire-after.",
+			table.Expired, tableLabel)
+		w.counter("table_evicted_entries_total", "Entries that were evicted. Only for tables with max-entries or expire-after.",
+			table.Evicted, tableLabel)
+	}
+}
+
+// writeProxymapMetrics reports the requests of Postfix.
+func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
+	w.histogram("lookup_duration_seconds", "Time from the arrival of a lookup to its reply.", counts.Lookup)
+	w.histogram("write_duration_seconds", "Time from the arrival of an update or delete to its reply.", counts.Write)
+
+	for _, service := range counts.Services {
+		serviceLabel := label{"service", service.Name}
+		w.gauge("proxymap_connections", "Open connections from Postfix processes.", float64(service.Open), serviceLabel)
+		w.counter("proxymap_connections_total", "Connections from Postfix processes.", service.Connections, serviceLabel)
+		w.counter("proxymap_malformed_requests_total", "Requests that could not be parsed.", service.Malformed, serviceLabel)
+
+		const passedHelp = "Requests for other than raft tables that were passed to the stock proxymap, by result: answered or failed."
+		w.counter("proxymap_local_requests_total", passedHelp, service.Passed, serviceLabel, label{"result", "answered"})
+		w.counter("proxymap_local_requests_total", passedHelp, service.NotPassed, serviceLabel, label{"result", "failed"})
+
+		for _, table := range service.Tables {
+			writeRequestMetrics(w, serviceLabel, table)
+		}
+	}
+}
+
+// writeRequestMetrics reports the requests of one service for one table.
+func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCounts) {
+	tableLabel := label{"table", table.Name}
+
+	// okName and noKeyName are the label values for the statuses OK and NOKEY. An empty one omits the sample.
+	writeResults := func(name, help string, results proxy.Results, okName, noKeyName string) {
+		w.counter(name, help, results.OK, serviceLabel, tableLabel, label{"result", okName})
+		if noKeyName != "" {
+			w.counter(name, help, results.NoKey, serviceLabel, tableLabel, label{"result", noKeyName})
+		}
+		w.counter(name, help, results.Retry, serviceLabel, tableLabel, label{"result", "retry"})
+		w.counter(name, help, results.Config, serviceLabel, tableLabel, label{"result", "config"})
+	}
+	writeResults("lookups_total", "Lookups in raft tables, by result: hit, miss, retry, config.", table.Lookups, "hit", "miss")
+	writeResults("updates_total", "Updates of raft tables, by result: ok, retry, config.", table.Updates, "ok", "")
+	writeResults("deletes_total", "Deletes in raft tables, by result: ok, miss, retry, config.", table.Deletes, "ok", "miss")
+	writeResults("sequences_total", "Steps through raft tables, by result: ok, end, retry, config.", table.Sequences, "ok", "end")
+
+	w.counter("denials_total", "Requests denied because the table is not approved for the service, or the service is read-only.",
+		table.Denied, serviceLabel, tableLabel)
+}

@@ -1,0 +1,110 @@
+package role
+
+import (
+	"net/mail"
+	"regexp"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+)
+
+var (
+	// domainName requires a dot, and a letter at the start of the last label. That excludes other
+	// kinds of keys, such as "root" or "192.0.2".
+	domainName = regexp.MustCompile(`^([\pL\pM\pN_-]+\.)+\pL[\pL\pM\pN-]*$`)
+
+	// localDestination matches what aliases(5) allows besides addresses: a local name, a command,
+	// a file or an :include: list.
+	localDestination = regexp.MustCompile(`^\\?[\pL\pN_.+-]+$|^"?([|/]|:include:)`)
+
+	// simpleAction matches the actions of access(5) whose argument needs no further check.
+	simpleAction = regexp.MustCompile(`(?i)^(` +
+		`(ok|dunno|reject|defer|defer_if_reject|defer_if_permit|discard|hold|info|warn)(\s|$)` + // with optional text
+		`|[45]\d\d\s+\S` + // an SMTP reply
+		`|prepend\s+[!-9;-~]+:` + // a header
+		`|(permit|(permit|reject|defer|check|warn_if)_\w+)([\s,]|$)` + // a restriction
+		`)`)
+
+	// transportResult matches "transport:nexthop" as described in transport(5).
+	transportResult = regexp.MustCompile(`^(` +
+		`(error|retry|discard):.*` + // with any text
+		`|([A-Za-z][\w-]*)?:(unix:\S+|((inet:)?(\[[\w.:-]+\]|[\pL\pN_.@-]+)(:\w+)?([\s,]+|$))*)` + // a socket or hosts
+		`)$`)
+
+	// listItem matches the text between two commas or line breaks. Commas inside quotes and
+	// comments do not separate.
+	listItem = regexp.MustCompile(`("(\\.|[^"\\\n])*"|\([^)\n]*\)|\\.|[^,\n])+`)
+)
+
+// IsDomain reports whether text is a fully qualified domain name.
+func IsDomain(text string) bool {
+	return domainName.MatchString(text)
+}
+
+// IsAddress reports whether text is one mail address. It also accepts "@domain", which stands for the
+// same user in that domain.
+func IsAddress(text string) bool {
+	if strings.HasPrefix(text, "@") {
+		text = "user" + text
+	}
+	parsed, err := mail.ParseAddress(text)
+	if err != nil {
+		return false
+	}
+	domain := parsed.Address[strings.LastIndexByte(parsed.Address, '@')+1:]
+	isAddressLiteral := strings.HasPrefix(domain, "[")
+	return IsDomain(domain) || domain == "localhost" || isAddressLiteral
+}
+
+// IsLocalRecipient reports whether text is one valid destination in aliases(5).
+func IsLocalRecipient(text string) bool {
+	return localDestination.MatchString(text) || IsAddress(text)
+}
+
+// IsAction reports whether value is an action of access(5), or the name of one of the given
+// restriction classes. It rejects a bare number, which Postfix takes for OK; that is rarely intended.
+func IsAction(value string, restrictionClasses []string) bool {
+	if simpleAction.MatchString(value) {
+		return true
+	}
+	keyword, argument := dict.NextWord(value)
+	if slices.Contains(restrictionClasses, keyword) {
+		return true
+	}
+	argument = strings.TrimSpace(argument)
+	switch strings.ToUpper(keyword) {
+	case "REDIRECT", "BCC":
+		return IsAddress(argument)
+	case "FILTER":
+		return IsTransport(argument)
+	default:
+		return false
+	}
+}
+
+// IsTransport reports whether value is a valid result in a transport(5) table.
+func IsTransport(value string) bool {
+	return transportResult.MatchString(value)
+}
+
+// SplitRecipients splits a list of recipients. Joined with commas, the parts mean the same to Postfix
+// as the original list.
+func SplitRecipients(list string) []string {
+	// White space and semicolons separate recipients only in a list of plain addresses.
+	words := strings.FieldsFunc(list, func(r rune) bool {
+		return strings.ContainsRune(",; \t\r\n", r)
+	})
+	if !strings.ContainsAny(list, `"(<|:\`) && strings.Count(list, "@") == len(words) {
+		return words
+	}
+
+	var recipients []string
+	for _, item := range listItem.FindAllString(list, -1) {
+		item = strings.TrimSpace(item)
+		if item != "" {
+			recipients = append(recipients, item)
+		}
+	}
+	return recipients
+}

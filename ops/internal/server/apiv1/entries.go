@@ -1,0 +1,147 @@
+package apiv1
+
+import (
+	"net/http"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// listEntries sends one page of a table as JSON, or all entries as a stream if the client accepts that.
+func listEntries(r *gate.Request) error {
+	prefix := []byte(r.Query("prefix"))
+	if r.Header.Get("Accept") == api.EntriesMediaType {
+		entries, err := r.Session.Entries(r.Table, prefix)
+		if err != nil {
+			return err
+		}
+		fsm.WriteChanges(r.Writer, fsm.Additions(entries))
+		return nil
+	}
+
+	limit, err := pageSize(r)
+	if err != nil {
+		return err
+	}
+	page, err := r.Session.Page(r.Table, prefix, []byte(r.Query("after")), limit)
+	if err != nil {
+		return err
+	}
+	writeJSON(r, page)
+	return nil
+}
+
+// lookUpKeys returns the values for the base64-encoded keys in the body.
+func lookUpKeys(r *gate.Request) ([]api.Value, error) {
+	keys, err := gate.DecodeJSON[[][]byte](r)
+	if err != nil {
+		return nil, err
+	}
+	return r.Session.Lookup(r.Context(), r.Table, keys)
+}
+
+// getEntry looks up one key. A missing key is an error, unless the query asks to explain the lookup.
+func getEntry(r *gate.Request) (tables.Explanation, error) {
+	lookup, err := r.Session.Get(r.Table, r.Key, r.Flag("exact"))
+	if err != nil {
+		return tables.Explanation{}, err
+	}
+	if !lookup.Found && !r.Flag("explain") {
+		if err := checkKeyLength(r.Key); err != nil {
+			return tables.Explanation{}, err
+		}
+		return tables.Explanation{}, entryNotFound(r)
+	}
+	r.Writer.Header().Set("ETag", api.EntryETag([]byte(lookup.Value)))
+	return lookup, nil
+}
+
+// putBody is the body of putEntry. It accepts the key fields too, so that an entry can be sent back as it was
+// received, but the key in the path counts.
+type putBody struct {
+	fsm.Entry
+
+	// Value shadows Entry.Value, to tell a missing value from an empty one.
+	Value *string `json:"value"`
+}
+
+// value returns the bytes to store. ok is false if the body has no value.
+func (b putBody) value() (value []byte, ok bool) {
+	if b.Value != nil {
+		return fsm.ToBytes(*b.Value, b.ValueBase64), true
+	}
+	value = fsm.ToBytes("", b.ValueBase64)
+	return value, len(value) > 0
+}
+
+// putEntry writes one entry.
+func putEntry(r *gate.Request) error {
+	body, err := gate.DecodeJSON[putBody](r)
+	if err != nil {
+		return err
+	}
+	value, ok := body.value()
+	if !ok {
+		return api.Errorf(api.Usage, `want {"value": "..."}, or valid base64 in value_base64`)
+	}
+	if _, err := writeEntry(r, value); err != nil {
+		return err
+	}
+	r.Writer.Header().Set("ETag", api.EntryETag(value))
+	return nil
+}
+
+// deleteEntry deletes one entry. A missing entry is an error, unless a precondition has allowed for that.
+func deleteEntry(r *gate.Request) error {
+	result, err := writeEntry(r, nil)
+	if err != nil {
+		return err
+	}
+	if _, isConditional := preconditionOf(r); !result.Found && !isConditional {
+		return entryNotFound(r)
+	}
+	return nil
+}
+
+// writeEntry submits the change of the request's entry, subject to its If-Match and If-None-Match headers. A nil
+// value deletes the entry.
+func writeEntry(r *gate.Request, value []byte) (service.Result, error) {
+	request := service.EntryRequest{
+		Table:          r.Table,
+		Key:            r.FoldedKey(),
+		Value:          value,
+		OverrideSource: r.Flag("force"),
+	}
+	if err := checkKeyLength(request.Key); err != nil {
+		return service.Result{}, err
+	}
+	if condition, ok := preconditionOf(r); ok {
+		request.Accept = func(current []byte) bool {
+			return condition.holdsFor(api.EntryETag(current))
+		}
+	}
+
+	result, err := r.Session.WriteEntry(r.Context(), request)
+	if err != nil {
+		return service.Result{}, err
+	}
+	r.SetWarnings(result.Warnings)
+	return result, nil
+}
+
+// checkKeyLength rejects a key that is too long with the status 400. The usual 422 is about the body, and the key
+// is in the path.
+func checkKeyLength(key []byte) error {
+	if len(key) <= dict.MaxKeyLen {
+		return nil
+	}
+	return gate.WithStatus(dict.CheckEntry(key, nil), http.StatusBadRequest)
+}
+
+func entryNotFound(r *gate.Request) error {
+	return api.Errorf(api.NotFound, "table %s has no entry for %q", r.Table, r.Key)
+}

@@ -1,0 +1,119 @@
+package apiv1
+
+import (
+	"encoding/json"
+	"io"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// getHistory returns the previous versions of a table, and the changes of the key in the query.
+func getHistory(r *gate.Request) (tables.History, error) {
+	return r.Session.History(r.Table, r.FoldedKey())
+}
+
+// listChanges sends the changes that match the filter in the query as a JSON array, newest first.
+func listChanges(r *gate.Request) error {
+	filter, err := parseFilter(r)
+	if err != nil {
+		return err
+	}
+	changes, err := r.Session.Changes(filter)
+	if err != nil {
+		return err
+	}
+
+	// There can be many changes, so the array is encoded one element at a time.
+	r.Writer.Header().Set("Content-Type", "application/json")
+	encoder := json.NewEncoder(r.Writer)
+	io.WriteString(r.Writer, "[")
+	for i, change := range changes {
+		if i > 0 {
+			io.WriteString(r.Writer, ",")
+		}
+		if err := encoder.Encode(change); err != nil {
+			return nil // the client has disconnected
+		}
+	}
+	io.WriteString(r.Writer, "]\n")
+	return nil
+}
+
+// parseFilter returns the filter that the query describes.
+func parseFilter(r *gate.Request) (tables.Filter, error) {
+	// This endpoint has the table in the query. FoldedKey and the request log need to know it.
+	r.Table = r.Query("table")
+	if r.Table == "" && r.Key != nil {
+		return tables.Filter{}, api.Errorf(api.Usage, "key: needs the parameter table")
+	}
+	limit, err := optionalNumber(r, "limit")
+	if err != nil {
+		return tables.Filter{}, err
+	}
+
+	filter := tables.Filter{
+		Table:    r.Table,
+		Key:      r.FoldedKey(),
+		By:       r.Query("by"),
+		NoCaches: r.Flag("no_caches"),
+		Limit:    uint(limit),
+	}
+	if since := r.Query("since"); since != "" {
+		filter.Since, err = dict.ParseDuration(since)
+		if err != nil {
+			return tables.Filter{}, api.Errorf(api.Usage, "since: %v", err)
+		}
+	}
+	return filter, nil
+}
+
+// undoEntry reverts one change of the key in the query, and returns that change.
+func undoEntry(r *gate.Request) (tables.Event, error) {
+	if r.Key == nil {
+		return tables.Event{}, api.Errorf(api.Usage, "the parameter key is missing")
+	}
+	index, err := optionalNumber(r, "index")
+	if err != nil {
+		return tables.Event{}, err
+	}
+	if err := rejectDryRun(r); err != nil {
+		return tables.Event{}, err
+	}
+
+	result, err := r.Session.UndoEntry(r.Context(), service.UndoEntryRequest{
+		Table:          r.Table,
+		Key:            r.FoldedKey(),
+		Index:          index,
+		OverrideSource: r.Flag("force"),
+	})
+	if err != nil {
+		return tables.Event{}, err
+	}
+	r.SetWarnings(result.Warnings)
+	return result.Reverted, nil
+}
+
+// undoChange reverts everything that was changed at one raft index.
+func undoChange(r *gate.Request) (tables.Undone, error) {
+	index, err := requiredNumber(r, "index")
+	if err != nil {
+		return tables.Undone{}, err
+	}
+	if err := rejectDryRun(r); err != nil {
+		return tables.Undone{}, err
+	}
+
+	result, err := r.Session.Undo(r.Context(), service.UndoRequest{
+		Index:          index,
+		OverrideSource: r.Flag("force"),
+	})
+	if err != nil {
+		return tables.Undone{}, err
+	}
+	r.SetWarnings(result.Warnings)
+	return result.Undone, nil
+}

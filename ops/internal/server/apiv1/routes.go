@@ -1,0 +1,147 @@
+// Package apiv1 serves version 1 of the HTTP API, below /v1/. It translates requests to calls of package
+// service, and results and errors to JSON. It makes no decisions about rights or tables itself.
+//
+// The endpoints that a token can use are described in openapi.json. See package api for the protocol.
+package apiv1
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+)
+
+// An endpoint consists of what the gate must do for a request, and the handler that then serves it.
+type endpoint struct {
+	policy gate.Policy
+	handle handler
+}
+
+// endpoints returns all endpoints, by their patterns for http.ServeMux.
+func endpoints() map[string]endpoint {
+	var (
+		anyToken       = gate.Policy{Needs: service.Authenticated}
+		anyTokenFresh  = gate.Policy{Needs: service.Authenticated, Fresh: true}
+		searchKeys     = gate.Policy{Needs: service.Authenticated, Fresh: true, AboutKeys: true}
+		replaceKeys    = gate.Policy{Needs: service.Authenticated, AboutKeys: true}
+		reader         = gate.Policy{Needs: service.ReadTable, Fresh: true}
+		readerOfKeys   = gate.Policy{Needs: service.ReadTable, Fresh: true, AboutKeys: true}
+		readerUpload   = gate.Policy{Needs: service.ReadTable, Fresh: true, Stream: true}
+		writer         = gate.Policy{Needs: service.WriteTable}
+		writerUpload   = gate.Policy{Needs: service.WriteTable, Stream: true}
+		admin          = gate.Policy{Needs: service.ManageTokens}
+		adminFresh     = gate.Policy{Needs: service.ManageTokens, Fresh: true}
+		operator       = gate.Policy{Needs: service.OperatorOnly}
+		operatorFresh  = gate.Policy{Needs: service.OperatorOnly, Fresh: true}
+		operatorUpload = gate.Policy{Needs: service.OperatorOnly, Stream: true}
+	)
+	return map[string]endpoint{
+		"GET /v1/openapi.json": {anyToken, withResult(getOpenAPI)},
+		"GET /v1/status":       {anyToken, withResult(getStatus)},
+		"GET /v1/members":      {anyToken, withResult(listMembers)},
+
+		"GET /v1/tables":                  {anyTokenFresh, withResult(listTables)},
+		"GET /v1/tables/{table}":          {reader, getTable},
+		"PUT /v1/tables/{table}":          {writerUpload, withResult(importTable)},
+		"POST /v1/tables/{table}/diff":    {readerUpload, diffTable},
+		"POST /v1/tables/{table}/restore": {writer, withResult(restoreTable)},
+		"GET /v1/tables/{table}/watch":    {reader, watchTable},
+		"GET /v1/tables/{table}/steps":    {reader, streamSteps},
+
+		"GET /v1/tables/{table}/entries":             {reader, listEntries},
+		"POST /v1/tables/{table}/entries":            {readerOfKeys, withResult(lookUpKeys)},
+		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
+		"PUT /v1/tables/{table}/entries/{key...}":    {writer, withoutResult(putEntry)},
+		"DELETE /v1/tables/{table}/entries/{key...}": {writer, withoutResult(deleteEntry)},
+
+		"GET /v1/history":                {anyTokenFresh, listChanges},
+		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},
+		"POST /v1/tables/{table}/undo":   {writer, withResult(undoEntry)},
+		"POST /v1/undo":                  {anyToken, withResult(undoChange)},
+
+		"GET /v1/route":    {anyTokenFresh, withResult(traceRoute)},
+		"GET /v1/find":     {searchKeys, withResult(findEntries)},
+		"POST /v1/replace": {replaceKeys, withResult(replaceRecipient)},
+		"POST /v1/batch":   {anyToken, withResult(applyBatch)},
+
+		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
+		"POST /v1/tokens":          {admin, withResult(createToken)},
+		"DELETE /v1/tokens/{name}": {admin, withoutResult(revokeToken)},
+
+		"GET /v1/tables/{table}/uses": {operator, withResult(getTableUses)},
+		"POST /v1/commands":           {operator, withoutResult(alterTable)},
+		"POST /v1/join":               {operator, withoutResult(joinCluster)},
+		"POST /v1/leave":              {operator, withoutResult(leaveCluster)},
+		"DELETE /v1/members/{name}":   {operator, withoutResult(removeMember)},
+		"POST /v1/leader":             {operator, withoutResult(transferLeader)},
+		"POST /v1/keyring":            {operator, withResult(operateKeyring)},
+		"GET /v1/sources":             {operator, withResult(listSources)},
+		"POST /v1/sources/{table}":    {operatorFresh, syncSource},
+		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
+		"PUT /v1/snapshot":            {operatorUpload, withResult(restoreSnapshot)},
+	}
+}
+
+// Patterns returns the sorted patterns of all endpoints, so that tests can check that they cover each one.
+func Patterns() []string {
+	return slices.Sorted(maps.Keys(endpoints()))
+}
+
+// NewHandler returns the handler for all paths below /v1/.
+func NewHandler(g *gate.Gate) http.Handler {
+	mux := http.NewServeMux()
+	for pattern, e := range endpoints() {
+		mux.Handle(pattern, serveEndpoint(g, e))
+	}
+
+	// ServeMux would answer unknown paths and methods itself, but without authentication or a problem document.
+	rejected := gate.Policy{Needs: service.Authenticated, Stream: true}
+	mux.Handle("/v1/", serveEndpoint(g, endpoint{policy: rejected, handle: rejectPath}))
+	for path, methods := range methodsByPath() {
+		mux.Handle(path, serveEndpoint(g, endpoint{policy: rejected, handle: rejectMethod(methods)}))
+	}
+	return mux
+}
+
+// serveEndpoint returns the HTTP handler that passes requests through the gate to an endpoint's handler.
+func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
+		w.Header().Set(api.VersionHeader, api.Version)
+		r := g.NewRequest(w, httpReq)
+		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
+		if err != nil {
+			writeProblem(r, err)
+		}
+	})
+}
+
+// methodsByPath returns the methods that each path supports.
+func methodsByPath() map[string][]string {
+	methods := map[string][]string{}
+	for _, pattern := range Patterns() {
+		method, path, _ := strings.Cut(pattern, " ")
+		methods[path] = append(methods[path], method)
+		if method == http.MethodGet {
+			methods[path] = append(methods[path], http.MethodHead)
+		}
+	}
+	return methods
+}
+
+func rejectPath(r *gate.Request) error {
+	return api.Errorf(api.Usage, "%s %s is not part of version %s of the API", r.Method, r.URL.Path, api.Version)
+}
+
+// rejectMethod returns the handler for the unsupported methods of a path.
+func rejectMethod(supported []string) handler {
+	allow := strings.Join(slices.Sorted(slices.Values(supported)), ", ")
+	return func(r *gate.Request) error {
+		r.Writer.Header().Set("Allow", allow)
+		err := api.Errorf(api.Usage, "%s takes %s, and not %s", r.URL.Path, allow, r.Method)
+		return gate.WithStatus(err, http.StatusMethodNotAllowed)
+	}
+}

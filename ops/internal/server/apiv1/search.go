@@ -1,0 +1,52 @@
+package apiv1
+
+import (
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+	"postraft/ops/route"
+	"postraft/ops/tables"
+)
+
+// findEntries returns one page of the entries whose key or value contains a text.
+func findEntries(r *gate.Request) (tables.Found, error) {
+	limit, err := pageSize(r)
+	if err != nil {
+		return tables.Found{}, err
+	}
+	return r.Session.Find(r.Context(), tables.Search{
+		Scope: tables.Scope{Tables: r.URL.Query()["table"]},
+		Text:  r.Query("text"),
+		After: r.Query("after"),
+		Limit: limit,
+	})
+}
+
+// replaceRecipient replaces or removes a recipient in all aliases that the caller may change.
+func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
+	replacement, err := gate.DecodeJSON[tables.Replacement](r)
+	if err != nil {
+		return tables.Replaced{}, err
+	}
+
+	// Other endpoints take these options in the query. Ignoring them there would make a change that the caller
+	// did not want.
+	replacement.DryRun = replacement.DryRun || r.Flag("dry_run")
+	replacement.Force = replacement.Force || r.Flag("force")
+	replacement.Tables = append(replacement.Tables, r.URL.Query()["table"]...)
+
+	result, err := r.Session.Replace(r.Context(), service.ReplaceRequest{Replacement: replacement})
+	if err != nil {
+		return tables.Replaced{}, err
+	}
+	r.SetWarnings(result.Warnings)
+	return result.Replaced, nil
+}
+
+// traceRoute reports what this relay's Postfix would do with a message.
+func traceRoute(r *gate.Request) (route.Result, error) {
+	return r.Session.Route(r.Context(), route.Mail{
+		To:     r.Query("address"),
+		From:   r.Query("from"),
+		Client: r.Query("client"),
+	})
+}

@@ -1,0 +1,155 @@
+package apiv1
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+	"postraft/ops/tables"
+)
+
+// The endpoints in this file keep their reply open. The status is sent with the first line, so a later error
+// is reported inside the stream, or by ending it.
+
+const (
+	// keepaliveInterval is the longest silence in a stream of steps.
+	keepaliveInterval = time.Second
+
+	// syncProgressInterval is the time between two progress reports of a sync.
+	syncProgressInterval = 200 * time.Millisecond
+)
+
+// watchTable streams the changes of a table as lines of JSON.
+func watchTable(r *gate.Request) error {
+	ctx, release := r.StreamContext()
+	defer release()
+
+	started := false
+	send := func(line api.WatchLine) error {
+		started = true
+		return writeLine(r, line)
+	}
+	request := service.WatchRequest{
+		Table:      r.Table,
+		OnEvent:    func(event tables.Event) error { return send(api.WatchLine{Event: &event}) },
+		OnProgress: func(index uint64) error { return send(api.WatchLine{At: index}) },
+	}
+	if from, err := strconv.ParseUint(r.Query("from"), 10, 64); err == nil {
+		request.From = &from
+	}
+
+	err := r.Session.Watch(ctx, request)
+	if !started {
+		return err
+	}
+	send(api.WatchLine{Error: api.ForOperator(err)})
+	return nil
+}
+
+// streamSteps streams the steps with which another cluster copies a table; see api.WriteStep. The stream ends
+// without an explanation when this node is stale or the token is no longer valid. The client learns the reason
+// from its next request.
+func streamSteps(r *gate.Request) error {
+	// "from" only saves work, so an invalid value is as good as none.
+	from, _ := strconv.ParseUint(r.Query("from"), 10, 64)
+	feed, err := r.Session.OpenFeed(r.Table, r.Query("have"), from)
+	if err != nil {
+		return err
+	}
+	ctx, release := r.StreamContext()
+	defer release()
+	r.Writer.Header().Set("Content-Type", "application/octet-stream")
+
+	var lastSent time.Time
+	for {
+		step, err := nextStep(r, feed)
+		if err != nil {
+			return nil
+		}
+		// An empty step confirms that the copy is still current.
+		if !step.IsEmpty() || time.Since(lastSent) >= keepaliveInterval {
+			if err := writeStep(r, step); err != nil {
+				return nil
+			}
+			lastSent = time.Now()
+		}
+		task.Sleep(ctx, api.StepInterval)
+		if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+// A stepSource produces steps, possibly slowly.
+type stepSource interface {
+	Next() (tables.Step, error)
+}
+
+// nextStep returns the next step, and sends keepalives while it is being computed. On a busy host, comparing
+// or filtering a large table can take longer than the client waits.
+func nextStep(r *gate.Request, source stepSource) (tables.Step, error) {
+	return runWithTicks(source.Next, keepaliveInterval, func() {
+		io.WriteString(r.Writer, "\n")
+		r.Flush()
+	})
+}
+
+func writeStep(r *gate.Request, step tables.Step) error {
+	if err := api.WriteStep(r.Writer, step); err != nil {
+		return err
+	}
+	return r.Flush()
+}
+
+// syncSource synchronizes a table from its source, and streams the progress as lines of JSON.
+func syncSource(r *gate.Request) error {
+	ctx, release := r.StreamContext()
+	defer release()
+	opts := importOptions(r)
+
+	var rows atomic.Int64
+	sync := func() (service.Result, error) {
+		return r.Session.SyncSource(ctx, r.Table, opts, &rows)
+	}
+	result, err := runWithTicks(sync, syncProgressInterval, func() {
+		writeLine(r, api.SyncLine{Rows: rows.Load()})
+	})
+	if err != nil {
+		writeLine(r, api.SyncLine{Error: api.ForOperator(err)})
+		return nil
+	}
+	writeLine(r, api.SyncLine{Result: new(result.ImportReport())})
+	return nil
+}
+
+// writeLine sends one line of JSON at once.
+func writeLine[T api.WatchLine | api.SyncLine](r *gate.Request, line T) error {
+	if err := json.NewEncoder(r.Writer).Encode(line); err != nil {
+		return err
+	}
+	return r.Flush()
+}
+
+// runWithTicks calls work and returns its result. While work runs, another goroutine calls tick once per
+// interval. That goroutine has finished when runWithTicks returns.
+func runWithTicks[T any](work func() (T, error), interval time.Duration, tick func()) (T, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	doneCh := make(chan struct{})
+	go func() {
+		defer close(doneCh)
+		task.Sleep(ctx, interval)
+		task.Every(ctx, interval, tick)
+	}()
+
+	result, err := work()
+	cancel()
+	<-doneCh
+	return result, err
+}

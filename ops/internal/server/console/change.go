@@ -1,0 +1,180 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"postraft/fsm"
+	"postraft/ops/internal/service"
+)
+
+// tableVerbs describes the operations on a whole table, by fsm.TableRecord.Op.
+var tableVerbs = map[string]string{
+	"create":  "created",
+	"replace": "changed",
+	"drop":    "deleted",
+	"rename":  "renamed",
+}
+
+// waySuffixes completes the description of a change that was not simply made by hand.
+var waySuffixes = map[fsm.Way]string{
+	fsm.WayImport:     " by an import",
+	fsm.WayRestore:    " from an earlier version",
+	fsm.WayWatchFile:  " from its file",
+	fsm.WayServer:     " from its source",
+	fsm.WayProxywrite: " for Postfix",
+	fsm.WayExpiry:     " because of its age",
+}
+
+// A changeView describes what somebody has changed in one atomic step, as far as the caller may see it.
+type changeView struct {
+	*fsm.Record // the first record, for the time, the author and the index
+
+	What       string // such as "changed 3 entries of virtual"
+	Difference difference
+	Undo       string // target of the Undo button; empty if there is no button
+	Overtaken  bool   // one of the entries has been changed again since
+}
+
+// newChangeView describes the records of one change, and lists up to maxRows of its entries.
+func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeView {
+	first := records[0]
+	view := &changeView{Record: first.Record}
+	var tables []string
+	for _, record := range slices.Backward(records) {
+		if !slices.Contains(tables, record.Table) {
+			tables = append(tables, record.Table)
+		}
+		view.addRecord(r, record, maxRows)
+	}
+	view.What = describeChange(records) + " " + strings.Join(tables, ", ") + waySuffixes[first.Way]
+
+	mayWriteAll := !slices.ContainsFunc(tables, func(table string) bool {
+		return r.Session.CheckWritable(table) != nil
+	})
+	if mayWriteAll && !view.Overtaken {
+		view.Undo = undoTarget(records)
+	}
+	return view
+}
+
+// addRecord adds the entry of a record to the view.
+func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) {
+	if record.Old == nil && record.New == nil {
+		return // the record is about the table, not about an entry
+	}
+	v.Difference.add(r, record.Table, record.Change, maxRows)
+
+	// Only the first entries of a large change are compared. The undo itself checks them all.
+	if !v.Overtaken && v.Difference.More < previewSize {
+		v.Overtaken = !bytes.Equal(record.New, r.Session.CurrentValue(record.Table, record.Key))
+	}
+}
+
+// describeChange returns the start of a sentence about a change. The names of its tables complete it.
+func describeChange(records []fsm.TableRecord) string {
+	first := records[0]
+	switch {
+	case isAboutTable(first):
+		return tableVerbs[first.Op] + " the table"
+	case len(records) > 1:
+		return "changed " + formatNumber(len(records)) + " entries of"
+	case first.Old == nil:
+		return "added an entry to"
+	case first.New == nil:
+		return "deleted an entry of"
+	case bytes.Equal(first.Old, first.New):
+		return "saved an unchanged entry of"
+	default:
+		return "changed an entry of"
+	}
+}
+
+// undoTarget returns the path that undoes a change, or "" if the change cannot be undone.
+func undoTarget(records []fsm.TableRecord) string {
+	first := records[0]
+	if isAboutTable(first) && (first.Before == nil || first.Way == fsm.WayRename) {
+		return ""
+	}
+	if isAboutTable(first) || len(records) > 1 {
+		return fmt.Sprintf("/undo?index=%d", first.Index)
+	}
+	if first.Old != nil && first.New != nil && bytes.Equal(first.Old, first.New) {
+		return ""
+	}
+	return fmt.Sprintf("/tables/%s/undo?exact&key=%s&index=%d", first.Table, url.QueryEscape(string(first.Key)), first.Index)
+}
+
+// isAboutTable reports whether a record describes a table as a whole. In the history of one key, such a record is
+// narrowed down to that key.
+func isAboutTable(record fsm.TableRecord) bool {
+	return record.Whole && record.Key == nil
+}
+
+// changePage shows one change with more of its entries than a list has room for.
+type changePage struct {
+	*changeView
+}
+
+func (changePage) template() string { return "change" }
+func (changePage) title() string    { return "One change" }
+
+// showChange shows the change at the raft index in the query.
+func showChange(r *request) (response, error) {
+	records, err := r.Session.RecordsAt(r.number("index"))
+	if err != nil {
+		return response{}, err
+	}
+	view := newChangeView(r, records, previewSize)
+	for _, record := range records {
+		if record.Whole {
+			view.addWholeTable(r, record)
+		}
+	}
+	slices.SortStableFunc(view.Difference.Rows, func(a, b differenceRow) int {
+		return cmp.Compare(a.Key, b.Key)
+	})
+	return show(changePage{changeView: view}), nil
+}
+
+// addWholeTable adds the entries that the change of a whole table has affected. There may be millions, so the surplus
+// is not even counted.
+func (v *changeView) addWholeTable(r *request, record fsm.TableRecord) {
+	for change := range r.Session.ExpandRecord(record) {
+		if len(v.Difference.Rows) == previewSize {
+			v.Difference.Cut = true
+			return
+		}
+		v.Difference.add(r, record.Table, change, previewSize)
+	}
+}
+
+// justCompletedChange returns the caller's own change at the raft index in the parameter "done", or nil. The
+// confirmation is built from the history, so a crafted link cannot make one up.
+func justCompletedChange(r *request) *changeView {
+	index := r.number("done")
+	if index == 0 {
+		return nil
+	}
+	records, err := r.Session.RecordsAt(index)
+	if err != nil || records[0].Token != r.token().Name {
+		return nil
+	}
+	return newChangeView(r, records, 0)
+}
+
+// undoChange reverts the whole change at the raft index in the query.
+func undoChange(r *request) (response, error) {
+	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.Undo(ctx, service.UndoRequest{Index: r.number("index")})
+	})
+	if err != nil {
+		return response{}, err
+	}
+	return redirectTo(fmt.Sprintf("/changes?undone&done=%d", result.Undone.Index)), nil
+}

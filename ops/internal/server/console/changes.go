@@ -1,0 +1,179 @@
+package console
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"postraft/fsm"
+	"postraft/ops/tables"
+)
+
+const (
+	// changesPerPage is the number of changes in a list. Changes that share a raft index stay on one page.
+	changesPerPage = 25
+
+	// rowsPerChange is the number of entries that a list shows of each change.
+	rowsPerChange = 3
+)
+
+// A changeList is one page of changes, newest first.
+type changeList struct {
+	Steps []*changeView
+	Older string // link to the next page; empty if there is none
+}
+
+// newChangeList returns the page of the records that starts before the raft index in the parameter "before".
+func newChangeList(r *request, records []fsm.TableRecord) changeList {
+	before := r.number("before")
+	var list changeList
+	for change := range groupByChange(records) {
+		index := change[0].Index
+		if before != 0 && index >= before {
+			continue
+		}
+		if len(list.Steps) >= changesPerPage && list.Steps[len(list.Steps)-1].Index != index {
+			list.Older = r.linkWith("before", strconv.FormatUint(index+1, 10))
+			break
+		}
+		list.Steps = append(list.Steps, newChangeView(r, change, rowsPerChange))
+	}
+	return list
+}
+
+// groupByChange splits records that are ordered by raft index into the groups that form one change each.
+func groupByChange(records []fsm.TableRecord) iter.Seq[[]fsm.TableRecord] {
+	return func(yield func([]fsm.TableRecord) bool) {
+		rest := records
+		for len(rest) > 0 {
+			size := 1
+			if !isSingleWrite(rest[0]) {
+				for size < len(rest) && rest[size].Index == rest[0].Index {
+					size++
+				}
+			}
+			if !yield(rest[:size]) {
+				return
+			}
+			rest = rest[size:]
+		}
+	}
+}
+
+// isSingleWrite reports whether a record is a change of its own. Independent writes can share a raft index, because
+// they are replicated in batches.
+func isSingleWrite(record fsm.TableRecord) bool {
+	return record.ByCache() || (record.Way == fsm.WayCommand && record.Together == 0)
+}
+
+// changesPage lists the changes of all tables, with a filter.
+type changesPage struct {
+	changeList
+
+	// These are the options of the filter.
+	People []string
+	Tables []string
+	Weeks  []time.Time // the Mondays of the weeks that have changes, newest first
+}
+
+func (changesPage) template() string { return "changes" }
+func (changesPage) title() string    { return "Changes" }
+
+// showChanges lists the changes that match the parameters "by", "week" and "table".
+func showChanges(r *request) (response, error) {
+	records, err := r.Session.Changes(tables.Filter{NoCaches: true})
+	if err != nil {
+		return response{}, err
+	}
+	author := r.field("by")
+	table := r.field("table")
+	page := changesPage{
+		People: filterOptions(records, author, authorOf),
+		Tables: filterOptions(records, table, func(record fsm.TableRecord) string { return record.Table }),
+		Weeks:  weeksOf(records),
+	}
+
+	if author != "" {
+		records = slices.DeleteFunc(records, func(record fsm.TableRecord) bool { return authorOf(record) != author })
+	}
+	if from, until, ok := parseWeek(r.field("week")); ok {
+		records = slices.DeleteFunc(records, func(record fsm.TableRecord) bool {
+			return record.Time.Before(from) || !record.Time.Before(until)
+		})
+	}
+	if table != "" {
+		records = changesTouching(records, table)
+	}
+	page.changeList = newChangeList(r, records)
+	return show(page), nil
+}
+
+// authorOf returns the token that has made a change, or else the relay on which it was made.
+func authorOf(record fsm.TableRecord) string {
+	return cmp.Or(record.Token, record.Node)
+}
+
+// filterOptions returns the sorted, distinct values of a property of the records. The selected value is included even
+// if no record has it.
+func filterOptions(records []fsm.TableRecord, selected string, property func(fsm.TableRecord) string) []string {
+	options := map[string]bool{selected: true}
+	for _, record := range records {
+		options[property(record)] = true
+	}
+	delete(options, "")
+	return slices.Sorted(maps.Keys(options))
+}
+
+// weeksOf returns the start of each week in which one of the records was made. The records are ordered newest first.
+func weeksOf(records []fsm.TableRecord) []time.Time {
+	var weeks []time.Time
+	for _, record := range records {
+		if record.Time.IsZero() {
+			continue
+		}
+		if len(weeks) == 0 || record.Time.Before(weeks[len(weeks)-1]) {
+			weeks = append(weeks, startOfWeek(record.Time))
+		}
+	}
+	return weeks
+}
+
+// startOfWeek returns the preceding Monday at midnight, in the relay's time zone.
+func startOfWeek(t time.Time) time.Time {
+	t = t.Local()
+	daysSinceMonday := (int(t.Weekday()) + 6) % 7
+	return time.Date(t.Year(), t.Month(), t.Day()-daysSinceMonday, 0, 0, 0, 0, time.Local)
+}
+
+// parseWeek returns the period that the parameter "week" selects: the seven days from a date, or "last" for the past
+// seven days. ok is false if it selects none.
+func parseWeek(week string) (from, until time.Time, ok bool) {
+	if week == "last" {
+		// The period is left open, because the leader's clock may be ahead of this relay's.
+		now := time.Now()
+		return now.AddDate(0, 0, -7), now.AddDate(1, 0, 0), true
+	}
+	from, err := time.ParseInLocation(time.DateOnly, week, time.Local)
+	if err != nil {
+		return time.Time{}, time.Time{}, false
+	}
+	return from, from.AddDate(0, 0, 7), true
+}
+
+// changesTouching keeps the records of the changes that affect a table. A change of several tables stays complete,
+// because its Undo button reverts all of them.
+func changesTouching(records []fsm.TableRecord, table string) []fsm.TableRecord {
+	touches := map[uint64]bool{} // by raft index
+	for _, record := range records {
+		if record.Table == table {
+			touches[record.Index] = true
+		}
+	}
+	return slices.DeleteFunc(records, func(record fsm.TableRecord) bool {
+		isPartOfSameChange := record.Together > 0 && touches[record.Index]
+		return record.Table != table && !isPartOfSameChange
+	})
+}

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+	"postraft/ops/route"
+	"postraft/ops/tables"
+)
+
+// entryRouteTimeout limits the trace on the page of an entry. One of Postfix's other tables may hang.
+const entryRouteTimeout = 5 * time.Second
+
+// entryPage shows one entry with its form, its history, and the fate of mail for its key.
+type entryPage struct {
+	entryForm
+	changeList
+
+	Entry  tables.Explanation
+	Binary bool          // a browser would alter the value, so it cannot be edited
+	Route  *route.Result // nil if the key is not an address or the trace has failed
+}
+
+func (entryPage) template() string { return "entry" }
+
+func (p entryPage) title() string {
+	return cmp.Or(p.Entry.Asked, "The empty key")
+}
+
+// showEntry shows the entry for the key in the query.
+func showEntry(r *request) (response, error) {
+	// A table can contain keys that are not folded. A link to such an entry must not lead to another one.
+	lookup, err := r.Session.Get(r.Table, r.Key, true)
+	if err == nil && !lookup.Found {
+		lookup, err = r.Session.Get(r.Table, r.Key, false)
+	}
+	if err != nil {
+		return response{}, err
+	}
+	history, err := r.Session.Changes(tables.Filter{Table: r.Table, Key: []byte(lookup.Asked)})
+	if err != nil {
+		return response{}, err
+	}
+
+	page := entryPage{
+		entryForm:  entryForm{tableContext: newTableContext(r), Key: lookup.Asked},
+		changeList: newChangeList(r, history),
+		Entry:      lookup,
+		Binary:     !utf8.ValidString(lookup.Value) || strings.ContainsAny(lookup.Value, "\r\n"),
+	}
+	if lookup.Found {
+		page.Text = page.formatValue(lookup.Value)
+		page.Seen = api.EntryETag([]byte(lookup.Value))
+	}
+	hasLocalPart := strings.Index(lookup.Asked, "@") > 0
+	if hasLocalPart && !page.Purpose.Blocks {
+		page.Route = tryRoute(r, lookup.Asked)
+	}
+	return show(page), nil
+}
+
+// tryRoute traces a message to an address. It returns nil on failure, because the page is useful without the trace.
+func tryRoute(r *request, address string) *route.Result {
+	ctx, cancel := context.WithTimeout(r.Context(), entryRouteTimeout)
+	defer cancel()
+	result, err := r.Session.Route(ctx, route.Mail{To: address})
+	if err != nil {
+		return nil
+	}
+	return &result
+}
+
+// undoEntry reverts the change of one entry that the query identifies.
+func undoEntry(r *request) (response, error) {
+	if r.Key == nil || (r.field("index") != "" && r.number("index") == 0) {
+		return response{}, api.Errorf(api.Usage, "the link does not name a key and a change")
+	}
+	key := r.FoldedKey()
+	_, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.UndoEntry(ctx, service.UndoEntryRequest{
+			Table: r.Table,
+			Key:   key,
+			Index: r.number("index"),
+		})
+	})
+	if err != nil {
+		return response{}, err
+	}
+	return redirectTo(savedEntryPath(r, key) + "&undone"), nil
+}
+
+// savedEntryPath returns the path of an entry's page, with the confirmation of its last change.
+func savedEntryPath(r *request, key []byte) string {
+	lastChange := r.Session.LastChange(r.Table, key)
+	return fmt.Sprintf("/tables/%s/entry?key=%s&done=%d", r.Table, url.QueryEscape(string(key)), lastChange.Index)
+}

@@ -1,0 +1,135 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+)
+
+const (
+	// sessionLifetime is how long a browser keeps the session cookie.
+	sessionLifetime = 12 * time.Hour
+
+	// maxLoginFormBytes limits the plain login form.
+	maxLoginFormBytes = 4096
+
+	// smallFormBytes is the size up to which forms of anonymous clients are read concurrently.
+	smallFormBytes = 64 << 10
+)
+
+// localPath matches the destinations to which a login may redirect. Nothing that a browser would take for another
+// host matches.
+var localPath = regexp.MustCompile(`^(/|(/[\w.-]+)+)(\?.*)?$`)
+
+// loginPage asks for a token.
+type loginPage struct {
+	// Fields are those of a form that was sent after its session had ended. They are sent again with the token.
+	Fields url.Values
+}
+
+func (loginPage) template() string { return "login" }
+
+func (p loginPage) title() string {
+	if p.Fields != nil {
+		return "Log in to continue"
+	}
+	return "Log in"
+}
+
+// showLogin shows the login form.
+func (c *console) showLogin(w http.ResponseWriter, httpReq *http.Request) {
+	c.render(c.newRequest(w, httpReq), loginPage{}, nil)
+}
+
+// logIn starts a session, and redirects to the page that was originally requested.
+func (c *console) logIn(w http.ResponseWriter, httpReq *http.Request) {
+	r := c.newRequest(w, httpReq)
+	r.Body = http.MaxBytesReader(w, r.Body, maxLoginFormBytes)
+	if err := c.startSession(r, r.FormValue("token")); err != nil {
+		c.render(r, loginPage{}, err)
+		return
+	}
+
+	next := r.Query("next")
+	if !localPath.MatchString(next) {
+		next = "/"
+	}
+	c.respond(r, redirectTo(next), nil)
+}
+
+// logOut deletes the session cookie.
+func logOut(w http.ResponseWriter, r *http.Request) {
+	setSessionCookie(w, "", -time.Second)
+	http.Redirect(w, r, "/login", http.StatusSeeOther)
+}
+
+// startSession verifies a token. If it is valid, it becomes the credential of this request and of the browser's
+// later ones.
+func (c *console) startSession(r *request, secret string) error {
+	secret = strings.TrimSpace(secret)
+	if _, err := c.gate.VerifyToken(secret); err != nil {
+		c.logger.Warn("login refused", "from", r.RemoteAddr)
+		return err
+	}
+	r.Secret = secret
+	setSessionCookie(r.Writer, secret, sessionLifetime)
+	return nil
+}
+
+// setSessionCookie sets the session cookie. A negative lifetime deletes it.
+func setSessionCookie(w http.ResponseWriter, secret string, lifetime time.Duration) {
+	http.SetCookie(w, &http.Cookie{
+		Name:     gate.SessionCookie,
+		Value:    secret,
+		Path:     "/",
+		MaxAge:   int(lifetime.Seconds()),
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
+}
+
+// rescueForm answers a form that the gate has refused, without losing what was typed. The reply carries all fields,
+// so the agent stores nothing for anonymous clients.
+//
+// If the session has ended, the reply is a login form with those fields. When that comes back with a valid token, the
+// original form is processed.
+func (c *console) rescueForm(r *request, route protectedRoute, refusal error) {
+	isAnonymous := r.Session.Caller().IsAnonymous()
+	if isAnonymous && (r.ContentLength < 0 || r.ContentLength > smallFormBytes) {
+		c.largeFormCh <- struct{}{}
+		defer func() { <-c.largeFormCh }()
+	}
+	if err := r.parseForm(); err != nil {
+		c.render(r, errorPage{}, refusal)
+		return
+	}
+
+	var resp response
+	err := refusal
+	secret := r.PostForm.Get("token")
+	if isAnonymous && secret != "" {
+		resp, err = c.logInAndRetry(r, route, secret)
+	} else if api.HasKind(refusal, api.NoToken) {
+		err = api.Errorf(api.NoToken, "your session has ended, and nothing was saved yet")
+	}
+
+	if api.HasKind(err, api.NoToken) {
+		c.renderResubmission(r, err, func(fields url.Values) page { return loginPage{Fields: fields} })
+		return
+	}
+	c.respond(r, resp, err)
+}
+
+// logInAndRetry starts a session with the token from a rescued form, and then processes that form.
+func (c *console) logInAndRetry(r *request, route protectedRoute, secret string) (response, error) {
+	if err := c.startSession(r, secret); err != nil {
+		return response{}, err
+	}
+	return c.runHandler(r, route)
+}

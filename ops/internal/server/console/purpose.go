@@ -1,0 +1,177 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/fsm"
+	"postraft/ops/internal/role"
+	"postraft/ops/internal/service"
+)
+
+// A purpose has the words with which pages describe a table of a certain role.
+type purpose struct {
+	Name string // of the table
+	Noun string // for one entry
+
+	// Key and Value label the fields of the entry form, and Hint explains the value.
+	Key   string
+	Value string
+	Hint  string
+
+	List   bool // the value is a list of recipients, edited one per line
+	Blocks bool // the table can block a sender
+}
+
+const actionHint = "Such as OK, REJECT with a text for the sender, DEFER, HOLD, DISCARD or DUNNO."
+
+var purposes = map[role.Role]purpose{
+	role.Other: {Name: "Keys and values", Noun: "entry", Key: "Key", Value: "Value"},
+	role.Rules: {Name: "Rules, tried in order", Noun: "rule"},
+	role.Aliases: {
+		Name: "Aliases and forwarding", Noun: "alias", List: true,
+		Key: "Address", Value: "Recipients", Hint: "One address on each line.",
+	},
+	role.LocalAliases: {
+		Name: "Local aliases", Noun: "local alias", List: true,
+		Key: "Name", Value: "Recipients", Hint: "One address or local name on each line.",
+	},
+	role.SenderAccess: {
+		Name: "Blocked and allowed senders", Noun: "entry", Blocks: true,
+		Key: "Sender", Value: "Action", Hint: actionHint,
+	},
+	role.Access: {
+		Name: "Access list", Noun: "entry",
+		Key: "Address, domain or host", Value: "Action", Hint: actionHint,
+	},
+	role.Transport: {
+		Name: "Where mail is sent", Noun: "entry",
+		Key: "Domain or address", Value: "Transport", Hint: "Such as smtp:[mail.example.com]:25.",
+	},
+	role.Rewriting: {
+		Name: "Rewritten or copied addresses", Noun: "entry",
+		Key: "Address", Value: "Other address", Hint: "One address.",
+	},
+	role.Recipients: {
+		Name: "Known recipients", Noun: "entry",
+		Key: "Address", Value: "Value", Hint: "Any word, such as OK.",
+	},
+}
+
+// tableContext is what every page about one table needs to know.
+type tableContext struct {
+	Purpose  purpose
+	Rules    bool     // it is a pattern table
+	CanWrite bool     // the page may offer changes
+	Notes    []string // say what would overwrite a change
+
+	role  role.Role
+	roles *service.Roles
+}
+
+func newTableContext(r *request) tableContext {
+	roles := r.Session.Roles(r.Context())
+	tableRole := roles.Of(r.Table)
+	table := tableContext{
+		Purpose:  purposes[tableRole],
+		Rules:    tableRole == role.Rules,
+		CanWrite: r.Session.CheckWritable(r.Table) == nil,
+		role:     tableRole,
+		roles:    roles,
+	}
+	if r.token().Write {
+		table.Notes = explainWarnings(r.Session.OverwriteWarnings(r.Table))
+	}
+	return table
+}
+
+// formatValue returns a value as the entry form shows it.
+func (t tableContext) formatValue(value string) string {
+	if t.Purpose.List {
+		return strings.Join(role.SplitRecipients(value), "\n")
+	}
+	return value
+}
+
+// parseValue is the inverse of formatValue.
+func (t tableContext) parseValue(text string) string {
+	if t.Purpose.List {
+		return strings.Join(role.SplitRecipients(text), ", ")
+	}
+	return strings.TrimSpace(text)
+}
+
+// checkPlausible returns a formError if a new or changed entry does not seem to suit the table's role. The person can
+// override that. What the entry already contained is not checked again.
+func (t tableContext) checkPlausible(change fsm.Change) error {
+	key := string(change.Key)
+	if change.Old == nil && !t.isPlausibleKey(key) {
+		return quotedFormError(key, "does not look like an address or name that Postfix would look up.")
+	}
+	// In a virtual alias table, a bare domain only declares that domain, and its value is ignored.
+	if t.role == role.Aliases && role.IsDomain(key) {
+		return nil
+	}
+
+	newParts := t.splitValue(string(change.New))
+	oldParts := t.splitValue(string(change.Old))
+	slices.Sort(oldParts)
+	for _, part := range newParts {
+		if _, existed := slices.BinarySearch(oldParts, part); existed {
+			continue
+		}
+		if complaint := t.complaintAbout(part); complaint != "" {
+			return quotedFormError(part, complaint)
+		}
+	}
+	return nil
+}
+
+func (t tableContext) isPlausibleKey(key string) bool {
+	if strings.ContainsAny(key, " \t") && !strings.Contains(key, `"`) {
+		return false
+	}
+	return t.role != role.Aliases || role.IsDomain(key) || role.IsAddress(key)
+}
+
+// splitValue returns the parts of a value that are checked separately.
+func (t tableContext) splitValue(value string) []string {
+	if t.Purpose.List {
+		return role.SplitRecipients(value)
+	}
+	return []string{value}
+}
+
+const notAnAddress = "is not a mail address. Write it as name@example.com."
+
+// complaintAbout returns what is wrong with one part of a value, as the end of a sentence, or "" if nothing is.
+func (t tableContext) complaintAbout(part string) string {
+	switch t.role {
+	case role.Aliases, role.Rewriting:
+		if !role.IsAddress(part) {
+			return notAnAddress
+		}
+	case role.LocalAliases:
+		if !role.IsLocalRecipient(part) {
+			return notAnAddress
+		}
+	case role.SenderAccess, role.Access:
+		if strings.Trim(part, "0123456789") == "" {
+			return "lets the mail in, as any number alone does. To refuse mail, write a text after the number."
+		}
+		if !role.IsAction(part, t.roles.RestrictionClasses) {
+			return "is not an action that Postfix knows. Write OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address."
+		}
+	case role.Transport:
+		if !role.IsTransport(part) {
+			return "is not a transport. Write its name, a colon and the next host, as in smtp:[mail.example.com]:25."
+		}
+	}
+	return ""
+}
+
+// quotedFormError returns a formError that starts with a shortened quotation of the input.
+func quotedFormError(input, complaint string) error {
+	return formError(fmt.Sprintf("“%.100s” %s", input, complaint))
+}

@@ -1,0 +1,45 @@
+package console
+
+import (
+	"postraft/cluster"
+)
+
+// relaysPage shows the health of the cluster.
+type relaysPage struct {
+	Members   []cluster.Member
+	Answering int      // number of members that are alive
+	HasLeader bool     // changes can be saved
+	Warnings  []string // for the person to pass on to an operator
+}
+
+func (relaysPage) template() string { return "relays" }
+func (relaysPage) title() string    { return "Relays" }
+
+// AllWell reports whether nothing needs attention.
+func (p relaysPage) AllWell() bool {
+	return len(p.Warnings) == 0 && p.Answering == len(p.Members)
+}
+
+// showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
+func showRelays(r *request) (response, error) {
+	health, err := r.Session.Health()
+	if err != nil {
+		return response{}, err
+	}
+	members, err := r.Session.Members(r.Context())
+	if err != nil {
+		return response{}, err
+	}
+
+	page := relaysPage{
+		Members:   members,
+		HasLeader: health.Leader != "",
+		Warnings:  explainWarnings(health.TypedWarnings),
+	}
+	for _, member := range members {
+		if member.Alive == cluster.Alive {
+			page.Answering++
+		}
+	}
+	return show(page), nil
+}

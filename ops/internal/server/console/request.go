@@ -1,0 +1,130 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+)
+
+// maxFormBytes limits a form, including an uploaded file.
+const maxFormBytes = 16 << 20
+
+// A request is a request for a page.
+type request struct {
+	*gate.Request
+}
+
+func (c *console) newRequest(w http.ResponseWriter, r *http.Request) *request {
+	return &request{Request: c.gate.NewRequest(w, r)}
+}
+
+func (r *request) isPost() bool {
+	return r.Method == http.MethodPost
+}
+
+// token returns the caller's token. Before the login, it is the zero Token, which has no rights.
+func (r *request) token() api.Token {
+	token, _ := r.Session.Caller().Token()
+	return token
+}
+
+// parseForm fills Form and PostForm, unless that has already happened. The content of an uploaded file becomes part
+// of the field "text".
+func (r *request) parseForm() error {
+	if r.Form != nil {
+		return nil
+	}
+	r.Body = http.MaxBytesReader(r.Writer, r.Body, maxFormBytes)
+
+	// ParseMultipartForm alone would hide the errors of a URL-encoded form, such as one that is too large.
+	err := r.ParseForm()
+	if err == nil {
+		err = r.ParseMultipartForm(maxFormBytes)
+	}
+	if err != nil && !errors.Is(err, http.ErrNotMultipart) {
+		return api.Errorf(api.Usage, "the form cannot be read: %v; a form takes at most %d MB", err, maxFormBytes>>20)
+	}
+	return r.mergeUploadedFile()
+}
+
+// mergeUploadedFile appends the content of an uploaded file to the field "text". If the form has the field "either",
+// the console itself has filled in that text, and the file replaces it.
+func (r *request) mergeUploadedFile() error {
+	file, _, err := r.FormFile("file")
+	if err != nil {
+		return nil // no file was chosen
+	}
+	defer file.Close()
+	content, err := io.ReadAll(file)
+	if err != nil {
+		return err
+	}
+
+	text := string(content)
+	typed := r.PostForm.Get("text")
+	if typed != "" && !r.PostForm.Has("either") {
+		text = typed + "\n" + text
+	}
+	r.PostForm.Set("text", text)
+	r.Form.Set("text", text)
+	return nil
+}
+
+// field returns a form field or query parameter without surrounding white space.
+func (r *request) field(name string) string {
+	return strings.TrimSpace(r.Form.Get(name))
+}
+
+// checked reports whether a checkbox was ticked.
+func (r *request) checked(name string) bool {
+	return r.field(name) != ""
+}
+
+// number returns a field as a number, or 0 if it is missing or invalid.
+func (r *request) number(name string) uint64 {
+	number, err := strconv.ParseUint(r.field(name), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return number
+}
+
+// linkWith returns a link to the current page with another value for one query parameter.
+func (r *request) linkWith(name, value string) string {
+	query := r.URL.Query()
+	query.Del("done") // the confirmation of a change is shown only once
+	query.Set(name, value)
+	return "?" + query.Encode()
+}
+
+// withQuorum runs a change, and gives up quickly if the cluster has no quorum.
+func (r *request) withQuorum(change func(ctx context.Context) (service.Result, error)) (service.Result, error) {
+	var result service.Result
+	err := r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {
+		var err error
+		result, err = change(ctx)
+		return err
+	})
+	return result, err
+}
+
+// isValidUTF8 reports whether fields can be embedded in a page. A browser would send any other bytes back as U+FFFD.
+func isValidUTF8(fields url.Values) bool {
+	for _, values := range fields {
+		for _, value := range values {
+			if !utf8.ValidString(value) {
+				return false
+			}
+		}
+	}
+	return true
+}

@@ -1,0 +1,127 @@
+package console
+
+import (
+	"bytes"
+	"net/http"
+	"net/url"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+)
+
+// A page is the data for one template.
+type page interface {
+	// template returns the name of the template, without ".html".
+	template() string
+
+	// title returns the heading of the page.
+	title() string
+}
+
+// A response is what a handler wants to send: a page or a redirect. The zero value means that the handler has
+// written the reply itself, or has only an error to report.
+type response struct {
+	page     page
+	location string
+}
+
+func show(p page) response {
+	return response{page: p}
+}
+
+func redirectTo(location string) response {
+	return response{location: location}
+}
+
+// errorPage reports an error that belongs to no particular page.
+type errorPage struct {
+	Fields url.Values // of the failed form, which the page offers to send again; nil if there are none
+}
+
+func (errorPage) template() string { return "error" }
+func (errorPage) title() string    { return "That did not work" }
+
+// A view is the root object of every template.
+type view struct {
+	Page  string // name of the template
+	Title string
+	Data  page
+
+	Node  string     // name of this relay
+	URL   string     // of the request
+	Form  url.Values // the query and the submitted fields
+	Table string     // that the page is about; may be empty
+	Token *api.Token // nil before the login
+
+	Problem string      // the error to show at the top; may be empty
+	Stale   bool        // this relay may lack recent changes
+	Done    *changeView // the change that the caller has just made; may be nil
+}
+
+// respond sends the outcome of a handler.
+func (c *console) respond(r *request, resp response, err error) {
+	switch {
+	case resp.page != nil:
+		c.render(r, resp.page, err)
+	case err != nil:
+		c.renderResubmission(r, err, func(fields url.Values) page { return errorPage{Fields: fields} })
+	case resp.location != "":
+		http.Redirect(r.Writer, r.Request.Request, resp.location, http.StatusSeeOther)
+	}
+}
+
+// renderResubmission renders a page that carries the fields of a failed form, so that it can be sent again.
+func (c *console) renderResubmission(r *request, err error, newPage func(fields url.Values) page) {
+	fields := r.PostForm
+	fields.Del("token") // a page must never contain a secret that was typed into the login form
+	if !isValidUTF8(fields) {
+		c.render(r, errorPage{}, errNotUTF8)
+		return
+	}
+	c.render(r, newPage(fields), err)
+}
+
+// render sends a page. If err is not nil, it is shown at the top and determines the status.
+func (c *console) render(r *request, p page, err error) {
+	v := c.newView(r, p)
+	status := http.StatusOK
+	if err != nil {
+		v.Problem = explainError(err, r.isPost())
+		status = gate.StatusOf(err)
+	} else if v.Token != nil {
+		v.Done = justCompletedChange(r)
+	}
+	if status == http.StatusUnauthorized {
+		// That status would oblige the reply to offer HTTP authentication.
+		status = http.StatusForbidden
+	}
+
+	// The page is buffered so that a failing template does not produce half a page.
+	var body bytes.Buffer
+	if err := c.templates.ExecuteTemplate(&body, p.template()+".html", v); err != nil {
+		c.logger.Error("cannot render a page of the console", "page", p.template(), "err", err)
+		http.Error(r.Writer, "the page cannot be rendered; the agent's log says why", http.StatusInternalServerError)
+		return
+	}
+	r.Writer.Header().Set("Content-Type", "text/html; charset=utf-8")
+	r.Writer.WriteHeader(status)
+	body.WriteTo(r.Writer) // fails only if the client has disconnected
+}
+
+func (c *console) newView(r *request, p page) view {
+	v := view{
+		Page:  p.template(),
+		Title: p.title(),
+		Data:  p,
+		Node:  c.nodeName(),
+		URL:   r.URL.RequestURI(),
+		Form:  r.Form,
+	}
+	// Before the login, a page says nothing about tables or the cluster.
+	if token, ok := r.Session.Caller().Token(); ok {
+		v.Token = &token
+		v.Table = r.Table
+		_, v.Stale = r.Session.Staleness()
+	}
+	return v
+}

@@ -1,0 +1,165 @@
+// Package console serves the web console, in which the holders of tokens look up and change entries.
+//
+// The console is for people without a shell on the relays, so its messages never mention commands or flags. It
+// consists of plain HTML forms and works without JavaScript. Like the API, it calls package service for
+// everything and makes no decisions about rights.
+//
+// Each page has a template in the directory assets, and a file here with its data type and handlers. A form that
+// fails is shown again with what was typed, so that nobody loses their input.
+package console
+
+import (
+	"embed"
+	"html/template"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+)
+
+//go:embed assets
+var assets embed.FS
+
+const (
+	// pageSize is the number of entries in a list.
+	pageSize = 50
+
+	// previewSize is the number of changed entries that a preview shows.
+	previewSize = 200
+)
+
+// A handler serves one page. It may return a page together with an error, which is then shown at the top of that
+// page. An error without a page gets a generic error page.
+type handler func(r *request) (response, error)
+
+// A protectedRoute is a page that needs a login and the given right.
+type protectedRoute struct {
+	needs  service.Right
+	handle handler
+}
+
+// protectedRoutes returns the pages that need a login, by their patterns for http.ServeMux.
+func protectedRoutes() map[string]protectedRoute {
+	return map[string]protectedRoute{
+		"GET /{$}":      {service.Authenticated, showStart},
+		"GET /search":   {service.Authenticated, showSearch},
+		"GET /replace":  {service.Authenticated, replaceRecipient},
+		"POST /replace": {service.Authenticated, replaceRecipient},
+		"GET /changes":  {service.Authenticated, showChanges},
+		"GET /change":   {service.Authenticated, showChange},
+		"POST /undo":    {service.Authenticated, undoChange},
+		"GET /relays":   {service.Authenticated, showRelays},
+		"GET /tables":   {service.Authenticated, showTables},
+
+		"GET /tables/{table}":          {service.ReadTable, showTable},
+		"GET /tables/{table}/download": {service.ReadTable, downloadTable},
+		"GET /tables/{table}/entry":    {service.ReadTable, showEntry},
+
+		"GET /tables/{table}/new":     {service.WriteTable, showNewEntry},
+		"POST /tables/{table}/entry":  {service.WriteTable, saveEntry},
+		"POST /tables/{table}/undo":   {service.WriteTable, undoEntry},
+		"GET /tables/{table}/block":   {service.WriteTable, showBlockForm},
+		"POST /tables/{table}/block":  {service.WriteTable, blockSender},
+		"GET /tables/{table}/import":  {service.WriteTable, showImportForm},
+		"POST /tables/{table}/import": {service.WriteTable, importText},
+
+		"GET /people":         {service.ManageTokens, showPeople},
+		"POST /people":        {service.ManageTokens, createToken},
+		"GET /people/revoke":  {service.ManageTokens, confirmRevocation},
+		"POST /people/revoke": {service.ManageTokens, revokeToken},
+	}
+}
+
+// A console holds what all requests share.
+type console struct {
+	gate      *gate.Gate
+	nodeName  func() string
+	logger    *slog.Logger
+	templates *template.Template
+
+	// largeFormCh is a semaphore. It admits one large form of an anonymous client into memory at a time.
+	largeFormCh chan struct{}
+}
+
+// routes returns the handlers for all paths of the console.
+func (c *console) routes() map[string]http.HandlerFunc {
+	routes := map[string]http.HandlerFunc{
+		"GET /login":     c.showLogin,
+		"POST /login":    c.logIn,
+		"POST /logout":   logOut,
+		"GET /style.css": serveStylesheet,
+	}
+	for pattern, route := range protectedRoutes() {
+		routes[pattern] = func(w http.ResponseWriter, r *http.Request) {
+			c.serveProtected(c.newRequest(w, r), route)
+		}
+	}
+	return routes
+}
+
+// Patterns returns the sorted patterns of all paths, so that tests can check that they cover each one.
+func Patterns() []string {
+	var c console
+	return slices.Sorted(maps.Keys(c.routes()))
+}
+
+// NewHandler returns the handler for the console. nodeName supplies the name of this relay for the footer.
+func NewHandler(g *gate.Gate, nodeName func() string, logger *slog.Logger) http.Handler {
+	c := &console{
+		gate:        g,
+		nodeName:    nodeName,
+		logger:      logger,
+		templates:   template.Must(template.New("").Funcs(templateFuncs()).ParseFS(assets, "assets/*.html")),
+		largeFormCh: make(chan struct{}, 1),
+	}
+	mux := http.NewServeMux()
+	for pattern, handler := range c.routes() {
+		mux.Handle(pattern, handler)
+	}
+	return mux
+}
+
+// serveProtected serves a page that needs a login.
+func (c *console) serveProtected(r *request, route protectedRoute) {
+	resp, err := c.runHandler(r, route)
+	switch {
+	case r.isPost() && r.Form == nil:
+		// The gate has refused the request before its form was read.
+		c.rescueForm(r, route, err)
+	case api.HasKind(err, api.NoToken):
+		next := url.Values{"next": {r.URL.RequestURI()}}
+		c.respond(r, redirectTo("/login?"+next.Encode()), nil)
+	default:
+		c.respond(r, resp, err)
+	}
+}
+
+// runHandler passes a request through the gate to the handler of its route.
+func (c *console) runHandler(r *request, route protectedRoute) (response, error) {
+	// A form gets current tables from its own barrier; see request.withQuorum.
+	policy := gate.Policy{
+		Needs:  route.needs,
+		Stream: r.isPost(),
+		Fresh:  !r.isPost(),
+	}
+	var resp response
+	err := c.gate.Serve(r.Request, policy, func() error {
+		if err := r.parseForm(); err != nil {
+			return err
+		}
+		var err error
+		resp, err = route.handle(r)
+		return err
+	})
+	return resp, err
+}
+
+func serveStylesheet(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "max-age=300")
+	http.ServeFileFS(w, r, assets, "assets/style.css")
+}

@@ -1,0 +1,170 @@
+// Package gate does what every HTTP request needs before a front end handles it: it authenticates the
+// caller, applies the limits on size and time, waits for current tables, and logs the outcome.
+//
+// The gate rejects a caller without the right that an endpoint names before any body is read. That is an
+// early exit only. Package service checks every operation again.
+package gate
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"os"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+)
+
+// wrongTokenDelay slows down the guessing of tokens.
+const wrongTokenDelay = time.Second
+
+// Config is the configuration of a Gate. All fields are required.
+type Config struct {
+	Service *service.Service
+	Logger  *slog.Logger
+
+	// These limits apply only to remote requests.
+	MaxUpload int64         // size of the body, in bytes
+	Silence   time.Duration // time without any progress of the transfer
+}
+
+// A Gate admits HTTP requests. It is safe for concurrent use.
+type Gate struct {
+	config Config
+
+	// streams is canceled by StopStreams.
+	streams     context.Context
+	stopStreams context.CancelFunc
+}
+
+// New returns a Gate.
+func New(config Config) *Gate {
+	g := &Gate{config: config}
+	g.streams, g.stopStreams = context.WithCancel(context.Background())
+	return g
+}
+
+// StopStreams cancels the contexts of Request.StreamContext, so that a shutdown need not wait for
+// requests that would never end by themselves.
+func (g *Gate) StopStreams() {
+	g.stopStreams()
+}
+
+// A Policy says what the gate must do for the requests of one endpoint.
+type Policy struct {
+	// Needs is the right that the caller must have, for the request's table if it is about one.
+	Needs service.Right
+
+	// Fresh makes the gate wait until the tables include every acknowledged write. The query parameters
+	// "local" and "consistent" modify that.
+	Fresh bool
+
+	// Stream leaves the body for the handler to read. Otherwise it is read into Request.Payload.
+	Stream bool
+
+	// AboutKeys says that the endpoint deals with keys even if the request has no Key. For such requests
+	// a missing table is api.NoTable, to tell it from a missing key. For all others it is api.NotFound.
+	AboutKeys bool
+}
+
+type localUserKey struct{}
+
+// WithLocalUser marks the requests of a connection as coming from a user of this host. All other requests
+// need a token.
+func WithLocalUser(ctx context.Context, uid int) context.Context {
+	return context.WithValue(ctx, localUserKey{}, uid)
+}
+
+// Serve admits a request, calls handle, and logs the outcome. If it returns an error, the front end must
+// send that as the reply.
+func (g *Gate) Serve(r *Request, policy Policy, handle func() error) error {
+	err := g.admitAndHandle(r, policy, handle)
+	if err != nil && r.transfer != nil && r.transfer.stalled {
+		// Whatever the handler made of the truncated body, this is the real cause.
+		err = errUploadTimeout
+	}
+	if api.HasKind(err, api.NoTable) && r.Key == nil && !policy.AboutKeys {
+		notFound := *api.Classify(err)
+		notFound.Kind = api.NotFound
+		err = &notFound
+	}
+	g.log(r, policy, err)
+	return err
+}
+
+func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) error {
+	if err := g.authenticate(r); err != nil {
+		return err
+	}
+	if err := authorize(r, policy); err != nil {
+		return err
+	}
+
+	stop := r.startTimeout()
+	defer stop()
+	// Reading the body also tells a client that waits for "100 Continue" that the request is accepted.
+	if !policy.Stream {
+		if err := r.readPayload(); err != nil {
+			return err
+		}
+	}
+	if policy.Fresh {
+		warnings, err := r.Session.AwaitCurrent(r.Context(), r.freshness())
+		if err != nil {
+			return err
+		}
+		r.SetWarnings(warnings)
+	}
+	return handle()
+}
+
+// authenticate sets the session of a request. For a remote caller, it also replaces the tight limits for
+// anonymous connections by those for a known token.
+func (g *Gate) authenticate(r *Request) error {
+	if uid, isLocal := r.localUser(); isLocal {
+		if uid != 0 && uid != os.Geteuid() {
+			return api.Errorf(api.Denied, "user %d may not operate this agent", uid).Advise("run it as root or as the user of the agent")
+		}
+		r.Session = g.config.Service.Session(service.Operator())
+		return nil
+	}
+
+	caller, err := g.VerifyToken(r.Secret)
+	if err != nil {
+		return err
+	}
+	r.Session = g.config.Service.Session(caller)
+	r.Writer.Header().Del("Connection")
+	r.transfer = newTransfer(r.Writer, r.Body, g.config.Silence)
+	r.Body = http.MaxBytesReader(r.Writer, r.transfer, g.config.MaxUpload)
+	r.Writer = r.transfer
+	return nil
+}
+
+// VerifyToken returns the holder of a token. It takes a second to reject a wrong one.
+func (g *Gate) VerifyToken(secret string) (service.Caller, error) {
+	caller, err := g.config.Service.Authenticate(secret)
+	if errors.Is(err, service.ErrWrongToken) {
+		time.Sleep(wrongTokenDelay)
+	}
+	return caller, err
+}
+
+// authorize checks the endpoint's right, and the table and key that the request names.
+func authorize(r *Request, policy Policy) error {
+	if r.Table != "" {
+		if err := dict.CheckTableName(r.Table); err != nil {
+			return err
+		}
+	}
+	if err := r.Session.Require(policy.Needs, r.Table); err != nil {
+		return err
+	}
+	if r.Table != "" && len(r.Key) > 0 {
+		return r.Session.RequireKey(r.Table, r.Key)
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package gate
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+)
+
+// SessionCookie holds the token of a person who has logged in to the console. Its prefix makes browsers
+// send it only to this host, and only over HTTPS.
+const SessionCookie = "__Host-postraft"
+
+// defaultTimeout applies to a request without a valid api.TimeoutHeader.
+const defaultTimeout = time.Minute
+
+// A Request is an HTTP request on its way through the gate to a handler.
+type Request struct {
+	*http.Request
+
+	// Writer receives the reply. Serve may wrap it, so handlers must not keep the original.
+	Writer http.ResponseWriter
+
+	// NewRequest takes these from the request. A front end whose protocol differs can overwrite them
+	// before it calls Serve.
+	Secret  string        // of the caller's token; empty if there is none
+	Table   string        // empty if the request is not about one table
+	Key     []byte        // not folded; nil if the request is not about one key
+	Timeout time.Duration // see api.TimeoutHeader
+
+	// Serve sets these. Until then, the session is anonymous.
+	Session *service.Session
+	Payload []byte // the body, unless the policy has Stream
+
+	gate      *Gate
+	transfer  *transfer  // nil unless a token has been verified
+	timeLimit *timeLimit // nil unless the request has a timeout
+}
+
+// NewRequest prepares a request for Serve. The route may have the wildcards {table} and {key...}, and the
+// key may also be in the query.
+func (g *Gate) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
+	req := &Request{
+		Request: r,
+		Writer:  w,
+		Secret:  secretOf(r),
+		Table:   r.PathValue("table"),
+		Timeout: defaultTimeout,
+		Session: g.config.Service.Session(service.Caller{}),
+		gate:    g,
+	}
+	if strings.Contains(r.Pattern, "{key...}") || r.URL.Query().Has("key") {
+		req.Key = []byte(r.PathValue("key") + req.Query("key"))
+	}
+	if timeout, err := time.ParseDuration(r.Header.Get(api.TimeoutHeader)); err == nil {
+		req.Timeout = timeout
+	}
+	return req
+}
+
+// secretOf returns the token from the Authorization header, or else from the console's cookie.
+func secretOf(r *http.Request) string {
+	scheme, credentials, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(credentials)
+	}
+	cookie, err := r.Cookie(SessionCookie)
+	if err != nil {
+		return ""
+	}
+	return cookie.Value
+}
+
+// localUser returns the user id of a client on the admin socket. ok is false for a remote client.
+func (r *Request) localUser() (uid int, ok bool) {
+	uid, ok = r.Context().Value(localUserKey{}).(int)
+	return uid, ok
+}
+
+// Query returns the first value of a query parameter, or "".
+func (r *Request) Query(name string) string {
+	return r.URL.Query().Get(name)
+}
+
+// Flag reports whether a boolean query parameter is set. It counts as set if it is present with any value
+// that does not mean false, including none.
+func (r *Request) Flag(name string) bool {
+	if !r.URL.Query().Has(name) {
+		return false
+	}
+	value, err := strconv.ParseBool(r.Query(name))
+	return value || err != nil
+}
+
+// FoldedKey returns Key as the table stores it. The query parameter "exact" turns the folding off.
+func (r *Request) FoldedKey() []byte {
+	if r.Key == nil || r.Flag("exact") {
+		return r.Key
+	}
+	return r.Session.FoldKey(r.Table, r.Key)
+}
+
+// freshness returns what the query parameters "local" and "consistent" ask for.
+func (r *Request) freshness() service.Freshness {
+	switch {
+	case r.Flag("local"):
+		return service.AcceptLocal
+	case r.Flag("consistent"):
+		return service.RequireCurrent
+	default:
+		return service.PreferCurrent
+	}
+}
+
+// SetWarnings puts warnings into the header of the reply. It has no effect once the reply has started.
+func (r *Request) SetWarnings(warnings []api.Warning) {
+	if len(warnings) > 0 {
+		r.Writer.Header().Set(api.WarningHeader, api.JoinWarnings(warnings))
+	}
+}
+
+// TextMediaType returns the Content-Type for the source text of a table.
+func TextMediaType(table fsm.TableInfo) string {
+	if table.Settings.NoUTF8 {
+		return "text/plain"
+	}
+	return "text/plain; charset=utf-8"
+}
+
+// Flush sends the buffered part of a streamed reply.
+func (r *Request) Flush() error {
+	return http.NewResponseController(r.Writer).Flush()
+}
+
+// StreamContext returns the context for a long-running reply. It also ends when the server shuts down. The
+// caller must call release when it is done.
+func (r *Request) StreamContext() (ctx context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(r.Context())
+	unregister := context.AfterFunc(r.gate.streams, func() {
+		cancel(api.Errorf(api.Retry, "the agent is stopping"))
+	})
+	return ctx, func() {
+		unregister()
+		cancel(nil)
+	}
+}

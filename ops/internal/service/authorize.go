@@ -1,0 +1,123 @@
+package service
+
+import (
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// A change is authorized twice. admit checks what the request names, before an upload is read or an
+// error can reveal anything about other entries. authorizePlan checks everything that the change
+// actually writes, which for an undo or an import is only known later.
+
+// admit returns an error if a change can be rejected from its request alone.
+func (s *Session) admit(change Change) error {
+	if err := s.authorizeOperation(change); err != nil {
+		return err
+	}
+	targets := change.Op.Targets()
+	admitted := map[string]bool{}
+	for i, target := range targets {
+		if !admitted[target.Table] {
+			if err := s.admitTable(change, target.Table); err != nil {
+				return err
+			}
+			admitted[target.Table] = true
+		}
+		if target.Key == nil || s.canSeeKey(target.Table, target.Key) {
+			continue
+		}
+		if _, isBatch := change.Op.(*tables.EditEntries); isBatch {
+			return denied("the token %s is not for the key of changes[%d]", s.caller.token.Name, i)
+		}
+		return s.otherDomainError()
+	}
+	return nil
+}
+
+// admitTable returns an error if a change may not touch a table at all.
+func (s *Session) admitTable(change Change, table string) error {
+	if err := s.authorizeTable(change, table); err != nil {
+		return err
+	}
+	if change.OverrideSource {
+		return nil
+	}
+	return s.service.checkNotSourceOwned(table)
+}
+
+// authorizeOperation returns an error unless the caller may perform this kind of change.
+func (s *Session) authorizeOperation(change Change) error {
+	switch change.Op.(type) {
+	case *tables.AlterTable, *tables.LoadSnapshot, *tables.ApplyStep:
+		return s.Require(OperatorOnly, "")
+	}
+	if isSearchPreview(change) {
+		return s.Require(Authenticated, "")
+	}
+	return s.requireWriter()
+}
+
+// authorizeTable returns an error unless the caller may make a change to a table.
+func (s *Session) authorizeTable(change Change, table string) error {
+	switch change.Op.(type) {
+	case *tables.EditEntries, *tables.UndoChange:
+		// An operator can repair a single token, but these would affect tokens in passing.
+		if table == dict.TokenTable {
+			return denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
+		}
+	}
+	if isSearchPreview(change) {
+		return s.Require(ReadTable, table)
+	}
+	return s.Require(WriteTable, table)
+}
+
+// isSearchPreview reports whether a change is the dry run of a replacement. That reveals no more than
+// a search, so it only needs the right to read.
+func isSearchPreview(change Change) bool {
+	_, isReplacement := change.Op.(*tables.ReplaceRecipient)
+	return isReplacement && change.DryRun
+}
+
+// authorizePlan returns an error unless the caller may write every table and key of a plan.
+func (s *Session) authorizePlan(change Change, plan *tables.Plan) error {
+	for _, table := range plan.Tables {
+		if err := s.authorizeTable(change, table.Name); err != nil {
+			return err
+		}
+		if !s.caller.hasDomains() {
+			continue
+		}
+		if table.Structural {
+			return s.otherDomainError()
+		}
+		owns := s.node.Owner(table.Name)
+		for key := range table.Writes() {
+			if !owns(key) {
+				return s.otherDomainError()
+			}
+		}
+	}
+	return nil
+}
+
+// undoGuard returns the checks that an undo must pass before it may explain why it is not possible.
+// Its errors do not name the table, which the caller may not even know about.
+func (s *Session) undoGuard(change Change, index uint64) tables.Guard {
+	foreign := denied("change %d has entries that the token %s is not for", index, s.caller.token.Name)
+	return tables.Guard{
+		Table: func(table string) error {
+			if !s.canSeeTable(table) {
+				return foreign
+			}
+			return s.admitTable(change, table)
+		},
+		Key: func(table string, key []byte) error {
+			if !s.canSeeKey(table, key) {
+				return foreign
+			}
+			return nil
+		},
+	}
+}

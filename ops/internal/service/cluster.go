@@ -1,0 +1,131 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/keyring"
+)
+
+// Status returns the status of the agent, without what the caller may not know.
+func (s *Session) Status() (api.Status, error) {
+	status, err := s.statusWithAllTables()
+	if err != nil {
+		return api.Status{}, err
+	}
+	status.Tables = s.visibleTables(status.Tables)
+	return status, nil
+}
+
+// Health is Status without the list of tables, which is expensive to compute for a caller with domains.
+func (s *Session) Health() (api.Status, error) {
+	status, err := s.statusWithAllTables()
+	if err != nil {
+		return api.Status{}, err
+	}
+	status.Tables = nil
+	return status, nil
+}
+
+// statusWithAllTables returns the status for the caller, except that Tables still lists all tables.
+func (s *Session) statusWithAllTables() (api.Status, error) {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return api.Status{}, err
+	}
+	status := s.service.status()
+	if !s.caller.isRestricted() {
+		return status, nil
+	}
+
+	// Aliases, mirrors and the causes of failed tasks can reveal other tables and their entries.
+	status.Aliases = []api.Alias{}
+	status.Mirrors = []api.MirrorState{}
+	var redacted []api.Warning
+	for _, warning := range status.TypedWarnings {
+		warning.Cause = ""
+		redacted = append(redacted, warning)
+	}
+	status.SetWarnings(redacted)
+	return status, nil
+}
+
+// Members lists the members of the cluster.
+func (s *Session) Members(ctx context.Context) ([]cluster.Member, error) {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return nil, err
+	}
+	return s.node.Members(ctx)
+}
+
+// Join makes this node join the cluster whose members have the given gossip addresses.
+func (s *Session) Join(ctx context.Context, addresses []string) error {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return err
+	}
+	err := s.node.Join(ctx, addresses)
+	if err == nil || errors.Is(err, cluster.ErrRefused) {
+		return err
+	}
+	return api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
+}
+
+// Leave permanently removes this node from its cluster.
+func (s *Session) Leave(ctx context.Context) error {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return err
+	}
+	return s.node.Leave(ctx)
+}
+
+// RemoveMember removes a member that is permanently down.
+func (s *Session) RemoveMember(ctx context.Context, name string) error {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return err
+	}
+	return s.node.Remove(ctx, name)
+}
+
+// TransferLeader transfers the leadership to the named voter, or to any other voter if name is empty.
+func (s *Session) TransferLeader(ctx context.Context, name string) error {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return err
+	}
+	return s.node.TransferLeader(ctx, name)
+}
+
+// Keyring makes every member perform an action on its cluster secrets; see keyring.Order. Secrets are
+// identified by their fingerprints and are never transmitted.
+func (s *Session) Keyring(ctx context.Context, action, fingerprint string) ([]keyring.Member, error) {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return nil, err
+	}
+	return keyring.Order(ctx, s.node.Node, action, fingerprint), nil
+}
+
+// TableUses asks all servers which of their Postfix services have recently used a table.
+func (s *Session) TableUses(ctx context.Context, table string) (api.TableUses, error) {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return api.TableUses{}, err
+	}
+	// Empty slices encode as [] instead of null.
+	all := api.TableUses{Uses: []api.TableUse{}, Silent: []string{}}
+	for _, reply := range s.node.AskMembers(ctx, cluster.TopicUses, []byte(table)) {
+		if !reply.Server {
+			continue
+		}
+		if reply.Err != nil {
+			all.Silent = append(all.Silent, reply.Name)
+			continue
+		}
+		var uses []api.TableUse
+		if err := json.Unmarshal(reply.Answer, &uses); err != nil {
+			return api.TableUses{}, fmt.Errorf("decode the uses of table %s on %s: %w", table, reply.Name, err)
+		}
+		all.Uses = append(all.Uses, uses...)
+	}
+	return all, nil
+}

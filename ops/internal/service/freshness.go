@@ -1,0 +1,148 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/task"
+)
+
+const (
+	// electionGrace is how long a node may be without a leader before it counts as stale. An
+	// ordinary election is over by then.
+	electionGrace = 3 * time.Second
+
+	// firstBarrierTimeout limits the first attempt to reach the leader. It doubles with each attempt.
+	firstBarrierTimeout = time.Second
+
+	// quorumTimeout is how long WithQuorum waits for a first sign of a quorum, and
+	// quorumPollInterval how often it then checks that the quorum still exists.
+	quorumTimeout      = 5 * time.Second
+	quorumPollInterval = 200 * time.Millisecond
+)
+
+// Freshness says how current the tables must be for a read.
+type Freshness int
+
+// The levels of freshness.
+const (
+	// PreferCurrent waits for every acknowledged write. Without a leader, it accepts the local
+	// tables with a warning.
+	PreferCurrent Freshness = iota
+
+	// RequireCurrent is like PreferCurrent, but fails without a leader.
+	RequireCurrent
+
+	// AcceptLocal accepts the local tables at once.
+	AcceptLocal
+)
+
+// AwaitCurrent waits until this node's tables are as fresh as requested. It returns a warning if they
+// may be stale.
+func (s *Session) AwaitCurrent(ctx context.Context, freshness Freshness) ([]api.Warning, error) {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return nil, err
+	}
+	var warnings []api.Warning
+	if freshness != AcceptLocal {
+		var err error
+		warnings, err = s.catchUp(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(warnings) > 0 && freshness == RequireCurrent {
+		return nil, api.Errorf(api.Retry, "%s", warnings[0].Text).Because(api.ReasonUnavailable)
+	}
+	if err := s.node.WaitReady(ctx); err != nil {
+		return nil, err
+	}
+	return warnings, nil
+}
+
+// catchUp waits until this node has applied every acknowledged write. If it turns out that there is no
+// leader to ask, it returns a warning instead.
+func (s *Session) catchUp(ctx context.Context) ([]api.Warning, error) {
+	for timeout := firstBarrierTimeout; ; timeout *= 2 {
+		if warning, stale := s.Staleness(); stale {
+			return []api.Warning{warning}, nil
+		}
+		err := s.barrierWithin(ctx, timeout)
+		if err == nil {
+			return nil, nil
+		}
+		if ctx.Err() != nil || !errors.Is(err, cluster.ErrNoLeader) {
+			return nil, err
+		}
+	}
+}
+
+// Barrier waits until this node has applied every write that was acknowledged before the call. Unlike
+// AwaitCurrent, it keeps waiting for a leader until ctx ends.
+func (s *Session) Barrier(ctx context.Context) error {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return err
+	}
+	return s.node.Barrier(ctx)
+}
+
+func (s *Session) barrierWithin(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return s.Barrier(ctx)
+}
+
+// Staleness reports whether this node may lack recent changes and cannot find out, and if so, why.
+func (s *Session) Staleness() (warning api.Warning, stale bool) {
+	status := s.node.Node.Status()
+	var cause string
+	switch {
+	case status.Disk != nil:
+		cause = status.Disk.Error()
+	case status.Leader != "" || status.Staleness < electionGrace:
+		return api.Warning{}, false
+	case status.Staleness >= time.Since(s.service.started):
+		cause = "it has had no leader since it was started"
+	default:
+		cause = fmt.Sprintf("it has had no leader for %v", status.Staleness.Round(100*time.Millisecond))
+	}
+	return api.Warning{
+		Kind: api.WarnStale,
+		Text: fmt.Sprintf("%s shows its own tables, and newer changes may be missing: %s", status.Name, cause),
+	}, true
+}
+
+// WithQuorum runs work that needs a quorum, for a person who should not have to wait for a missing one.
+// The work may take long, but its context is canceled as soon as this node is stale.
+//
+// The work starts only after a successful barrier. Its outcome can therefore be unknown only if the quorum
+// is lost while it runs.
+func (s *Session) WithQuorum(ctx context.Context, work func(ctx context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var monitor sync.WaitGroup
+	defer monitor.Wait()
+	defer cancel()
+	monitor.Go(func() {
+		task.Every(ctx, quorumPollInterval, func() {
+			if _, stale := s.Staleness(); stale {
+				cancel()
+			}
+		})
+	})
+
+	if err := s.barrierWithin(ctx, quorumTimeout); err != nil {
+		return err
+	}
+	return work(ctx)
+}
+
+// AppliedIndex returns the raft index up to which this node's tables are current. It covers every change
+// that a session of this node has completed.
+func (s *Session) AppliedIndex() uint64 {
+	return s.node.FSM().State().Index
+}

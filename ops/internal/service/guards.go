@@ -1,0 +1,152 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// A guard is a rule that every authorized change must pass, whoever submits it and in whatever way.
+// It refuses the change by returning an error. In a dry run, that error becomes Result.Refusal.
+//
+// A guard runs again whenever a concurrent write invalidates the plan, so it must have no side effects.
+// It must read tables only through the plan, which makes the commit conditional on what it has read.
+type guard func(r *review) error
+
+// A review is what a guard decides on.
+type review struct {
+	session *Session
+	change  Change
+	plan    *tables.Plan
+}
+
+// standardGuards returns the guards in the order in which they run.
+func standardGuards() []guard {
+	return []guard{
+		guardSourceOwnership,
+		guardChangeLimit,
+		guardContent,
+		guardRemovalLimit,
+		guardMaxEntries,
+		guardEmptyAliases,
+	}
+}
+
+// eachTable calls check for each table of the plan, and returns the first error.
+func (r *review) eachTable(check func(table *tables.TableChange) error) error {
+	for _, table := range r.plan.Tables {
+		if err := check(table); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// guardSourceOwnership refuses to change a table that the next sync from its source would overwrite.
+func guardSourceOwnership(r *review) error {
+	if r.change.OverrideSource {
+		return nil
+	}
+	return r.eachTable(func(table *tables.TableChange) error {
+		return r.session.service.checkNotSourceOwned(table.Name)
+	})
+}
+
+// guardChangeLimit enforces Change.MaxChangePercent.
+func guardChangeLimit(r *review) error {
+	if r.change.MaxChangePercent == 0 {
+		return nil
+	}
+	return r.eachTable(func(table *tables.TableChange) error {
+		if table.Creates {
+			return nil
+		}
+		effect := table.Inspect()
+		return api.CheckChangeLimit(r.change.MaxChangePercent, effect.EntriesBefore(), effect.Changed, effect.Removed)
+	})
+}
+
+// guardContent refuses an import that adds empty entries, or creates a table from an empty text.
+func guardContent(r *review) error {
+	return r.eachTable((*tables.TableChange).CheckContent)
+}
+
+// guardRemovalLimit refuses an import that deletes more than the table's max-removal allows.
+func guardRemovalLimit(r *review) error {
+	return r.eachTable((*tables.TableChange).CheckRemovalLimit)
+}
+
+// guardMaxEntries refuses an import that would exceed the table's max-entries.
+func guardMaxEntries(r *review) error {
+	return r.eachTable((*tables.TableChange).CheckMaxEntries)
+}
+
+// guardEmptyAliases refuses a replacement that would leave an alias without recipients.
+func guardEmptyAliases(r *review) error {
+	return r.plan.CheckEmptyAliases()
+}
+
+// checkNotSourceOwned returns an error if a table is synchronized from a source.
+func (s *Service) checkNotSourceOwned(table string) error {
+	warning, owned := s.sourceWarning(table)
+	if !owned {
+		return nil
+	}
+	return api.Errorf(api.Refused, "%s", warning.Text).Because(api.ReasonSourceOwned).About(api.Subject{Table: table})
+}
+
+// sourceWarning returns the warning for a change of a table that is synchronized from a source. ok is
+// false if the table has no source.
+func (s *Service) sourceWarning(table string) (warning api.Warning, ok bool) {
+	source, ok := s.sources.SourceOf(table)
+	if !ok {
+		return api.Warning{}, false
+	}
+	return api.Warning{
+		Kind:  api.WarnSourceOwned,
+		Table: table,
+		Text:  fmt.Sprintf("table %s is synchronized from %s, which would undo the change within %s", table, source.Source, source.Every),
+	}, true
+}
+
+// watchedFileWarning returns the warning for a change of a table that some node imports from a watched
+// file. ok is false if no node does.
+func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool) {
+	var files []string
+	for _, file := range s.node.WatchedFiles() {
+		if file.Table == table {
+			files = append(files, file.Node+":"+file.Path)
+		}
+	}
+	if len(files) == 0 {
+		return api.Warning{}, false
+	}
+	return api.Warning{
+		Kind:  api.WarnWatchedFile,
+		Table: table,
+		Text:  fmt.Sprintf("table %s is imported from the file %s, whose next change undoes this one", table, strings.Join(files, " and ")),
+	}, true
+}
+
+// CheckWritable returns an error unless the caller could change entries of a table without overriding
+// its source. Front ends use it to decide whether to offer a change.
+func (s *Session) CheckWritable(table string) error {
+	return s.admitTable(Change{Op: &tables.EditEntries{}}, table)
+}
+
+// OverwriteWarnings returns the watched files and the source that would overwrite a change of a table.
+func (s *Session) OverwriteWarnings(table string) []api.Warning {
+	if !s.canSeeTable(table) {
+		return nil
+	}
+	var warnings []api.Warning
+	if warning, ok := s.service.watchedFileWarning(table); ok {
+		warnings = append(warnings, warning)
+	}
+	if warning, ok := s.service.sourceWarning(table); ok {
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}

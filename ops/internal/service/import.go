@@ -1,0 +1,154 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"iter"
+	"sync/atomic"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// The methods in this file change whole tables. Each builds a Change and submits it. Imports report
+// their counts in Result.Import.
+
+// An ImportRequest asks to replace the content of a table, or to merge entries into it.
+type ImportRequest struct {
+	Table   string
+	Options tables.ImportOptions
+
+	// These are passed on to the Change.
+	OverrideSource   bool
+	MaxChangePercent float64
+}
+
+// change returns the Change that imports the given entries.
+func (req ImportRequest) change(entries iter.Seq2[[]byte, []byte]) Change {
+	return Change{
+		Op:               &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries},
+		DryRun:           req.Options.DryRun,
+		OverrideSource:   req.OverrideSource,
+		MaxChangePercent: req.MaxChangePercent,
+	}
+}
+
+// ImportEntries imports entries, and logs the outcome. See tables.ImportTable for the requirements on
+// the entries.
+func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries iter.Seq2[[]byte, []byte]) (Result, error) {
+	change := req.change(entries)
+	// A change that is not even admitted is the caller's mistake, not worth a warning in the log.
+	if err := s.admit(change); err != nil {
+		return Result{}, err
+	}
+	result, err := s.Submit(ctx, change)
+	s.logImport(req, result.Import, err)
+	return result, err
+}
+
+// A Text is parsed source text for a table.
+type Text struct {
+	Content  dict.Content
+	Type     string         // the table type that it was parsed for
+	Problems []dict.Problem // that do not prevent an import
+}
+
+// ParseText reads the source text for an import. It is parsed for the type and the key folding that the
+// table has, or that the request would give a new table.
+func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
+	// The text may be large, so a hopeless request is rejected before it is read.
+	if err := s.admit(req.change(nil)); err != nil {
+		return Text{}, err
+	}
+	// The table may just have been created on another node.
+	if err := s.node.Barrier(ctx); err != nil {
+		return Text{}, err
+	}
+
+	format := dict.SourceOptions{NoUTF8: req.Options.TakesBytes(s.node.SettingsOf(req.Table))}
+	requestedType, format := format.ForType(req.Options.Type)
+	typ := s.node.TypeOf(req.Table, requestedType)
+	content, problems, err := pattern.Load(r, typ, format)
+	if err != nil {
+		return Text{}, api.InvalidText(err)
+	}
+	return Text{Content: content, Type: typ, Problems: problems}, nil
+}
+
+// ImportText imports a text that ParseText has returned.
+func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) (Result, error) {
+	req.Options.Type = text.Type
+	req.Options.MayBeEmpty = !text.Content.IsBlank()
+	return s.ImportEntries(ctx, req, text.Content.All())
+}
+
+// Import implements api.Importer for watched files, which log their own outcome.
+func (s *Session) Import(ctx context.Context, table string, opts tables.ImportOptions,
+	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
+	result, err := s.Submit(ctx, ImportRequest{Table: table, Options: opts}.change(entries))
+	if err != nil {
+		return tables.ImportResult{}, err
+	}
+	return result.ImportReport(), nil
+}
+
+// ImportReport returns the result of an import with the refusal of a dry run rendered for an operator.
+func (r Result) ImportReport() tables.ImportResult {
+	report := r.Import
+	if r.Refusal != nil {
+		report.Refused = api.ForOperator(r.Refusal).Error()
+	}
+	return report
+}
+
+// ApplyStep applies a step from another cluster to the local copy of its table.
+func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.Step) (Result, error) {
+	result, err := s.Submit(ctx, Change{
+		Op:             &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step},
+		DryRun:         req.Options.DryRun,
+		OverrideSource: req.OverrideSource,
+	})
+	// Other steps arrive several times per second.
+	if err == nil && step.Whole {
+		s.logImport(req, result.Import, nil)
+	}
+	return result, err
+}
+
+// logImport logs an import that has changed its table or has been refused.
+func (s *Session) logImport(req ImportRequest, result tables.ImportResult, err error) {
+	way := cmp.Or(req.Options.Way, fsm.WayImport)
+	logger := s.service.logger.With("table", req.Table, "way", way.String())
+	switch {
+	case req.Options.DryRun:
+		// A preview changes nothing, and its caller sees any refusal at once.
+	case api.HasKind(err, api.BadData), api.HasKind(err, api.Refused):
+		logger.Warn("import refused", "err", err)
+	case err == nil && result.Modified() > 0:
+		logger.Info("table imported",
+			"added", result.Added, "changed", result.Changed, "removed", result.Removed, "entries", result.Imported())
+	}
+}
+
+// SyncSource synchronizes a table from its source now. It adds the number of rows read to rows as it
+// goes, so that another goroutine can report the progress.
+func (s *Session) SyncSource(ctx context.Context, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error) {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return Result{}, err
+	}
+	// A new version keeps older syncs, which may still be running on other nodes, from undoing this one.
+	opts.NewVersion = true
+	return s.service.sources.Sync(ctx, s.service, table, opts, rows)
+}
+
+// SourceStates returns the leader's view of all sources.
+func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return nil, err
+	}
+	return s.service.sources.LeaderStates(ctx, s.node.Node)
+}

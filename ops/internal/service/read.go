@@ -1,0 +1,198 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"iter"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// The methods in this file read the local replica; see AwaitCurrent. A caller with domains sees each
+// table as if it contained only the keys of those domains.
+
+// Tables describes the tables that the caller may read.
+func (s *Session) Tables(ctx context.Context) ([]fsm.TableInfo, error) {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return nil, err
+	}
+	all, err := s.node.Tables(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.visibleTables(all), nil
+}
+
+// visibleTables filters descriptions of tables, and reduces their figures to the caller's entries.
+func (s *Session) visibleTables(all []fsm.TableInfo) []fsm.TableInfo {
+	state := s.node.FSM().State()
+	visible := []fsm.TableInfo{}
+	for _, info := range all {
+		if s.canSeeTable(info.Name) {
+			visible = append(visible, s.node.PartInfo(state, info))
+		}
+	}
+	return visible
+}
+
+// TableNames returns the sorted names of the tables that the caller may read. Unlike Tables, it is
+// cheap for a caller with domains, and also works while the node is catching up.
+func (s *Session) TableNames() []string {
+	var names []string
+	for _, info := range s.node.FSM().State().Tables() {
+		if s.canSeeTable(info.Name) {
+			names = append(names, info.Name)
+		}
+	}
+	return names
+}
+
+// HoldsRules reports whether a table is a pattern table that the caller may read.
+func (s *Session) HoldsRules(table string) bool {
+	return s.canSeeTable(table) && dict.IsPattern(s.node.TypeOf(table, ""))
+}
+
+// FoldKey folds a key as Postfix does before it looks the key up in a table.
+func (s *Session) FoldKey(table string, key []byte) []byte {
+	return s.node.Fold(table, key)
+}
+
+// A TableView is an immutable version of a table, as far as the caller may see it.
+type TableView struct {
+	Info fsm.TableInfo
+
+	session *Session
+	table   *fsm.Table
+}
+
+// Entries yields the entries of the table in key order.
+func (v TableView) Entries() iter.Seq2[[]byte, []byte] {
+	return v.session.node.Part(v.Info.Name, v.table).All()
+}
+
+// WriteText writes the table as source text that imports to the same table.
+func (v TableView) WriteText(w io.Writer) error {
+	return tables.WriteText(w, v.session.node.Part(v.Info.Name, v.table))
+}
+
+// Table returns the current version of a table. If it does not exist, the error has the kind
+// api.NotFound.
+func (s *Session) Table(name string) (TableView, error) {
+	if err := s.Require(ReadTable, name); err != nil {
+		return TableView{}, err
+	}
+	state, err := s.node.State()
+	if err != nil {
+		return TableView{}, err
+	}
+	for _, info := range state.Tables() {
+		if info.Name == name {
+			table, _ := state.Table(name)
+			return TableView{Info: s.node.PartInfo(state, info), session: s, table: table}, nil
+		}
+	}
+	return TableView{}, tableNotFound(name)
+}
+
+// DigestAt returns the digest that a table had at a raft index. ok is false if the caller may not read
+// the table, or if that version is unknown.
+func (s *Session) DigestAt(table string, index uint64) (digest string, ok bool) {
+	if !s.canSeeTable(table) {
+		return "", false
+	}
+	version, _ := s.node.FSM().History().At(s.node.FSM().State(), table, index)
+	if version == nil {
+		return "", false
+	}
+	return s.node.Part(table, version).Digest().String(), true
+}
+
+// Get looks up a key and explains the result. Unless exact is set, the key is folded first.
+func (s *Session) Get(table string, key []byte, exact bool) (tables.Explanation, error) {
+	if err := s.RequireKey(table, key); err != nil {
+		return tables.Explanation{}, err
+	}
+	return s.node.Explain(table, key, exact)
+}
+
+// CurrentValue returns the value of a key, even while the node is catching up. It returns nil if there
+// is no such entry, or if the caller may not read it.
+func (s *Session) CurrentValue(table string, key []byte) []byte {
+	current, exists := s.node.FSM().State().Table(table)
+	if !exists || !s.canSeeKey(table, key) {
+		return nil
+	}
+	value, found := current.Get(key)
+	if !found {
+		return nil
+	}
+	return append([]byte{}, value...)
+}
+
+// Lookup returns the values of many keys, in the order of the keys. It does not fold them.
+func (s *Session) Lookup(ctx context.Context, table string, keys [][]byte) ([]api.Value, error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	handle := s.node.Table(table, fsm.WayUnknown)
+	values := make([]api.Value, len(keys))
+	for i, key := range keys {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if err := s.RequireKey(table, key); err != nil {
+			return nil, err
+		}
+		value, found, err := handle.Lookup(key)
+		if err != nil {
+			return nil, fmt.Errorf("table %s: %w", table, err)
+		}
+		values[i] = api.Value{Found: found, Value: value}
+	}
+	return values, nil
+}
+
+// Entries returns all entries whose keys start with prefix, in key order.
+func (s *Session) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte], error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	return s.node.Entries(table, prefix)
+}
+
+// Page returns up to limit entries whose keys start with prefix and are greater than after.
+func (s *Session) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	return s.node.Page(table, prefix, after, limit)
+}
+
+// Find returns one page of the entries that contain a text. The search's Sees function is replaced by
+// the caller's rights.
+func (s *Session) Find(ctx context.Context, search tables.Search) (tables.Found, error) {
+	if search.Text == "" {
+		return tables.Found{}, api.Errorf(api.Usage, "the text to find is empty")
+	}
+	if err := s.requireReadable(search.Tables...); err != nil {
+		return tables.Found{}, err
+	}
+	search.Sees = s.canSeeKey
+	return s.node.Find(ctx, search)
+}
+
+// Diff returns what an import of the entries would change. A missing table counts as empty.
+func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	return s.node.Diff(ctx, table, entries)
+}
+
+func tableNotFound(name string) error {
+	return api.Errorf(api.NotFound, "there is no table %s", name).Because(api.ReasonUnknownTable)
+}

@@ -1,0 +1,105 @@
+package service
+
+import (
+	"context"
+
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// A WatchRequest asks to follow the changes of a table.
+type WatchRequest struct {
+	Table string
+
+	// From is the raft index after which the watch starts. Nil means the current index.
+	From *uint64
+
+	// OnEvent is called for each change.
+	OnEvent func(event tables.Event) error
+
+	// OnProgress is called at the start and then about once per second. All changes up to index
+	// have then been passed to OnEvent.
+	OnProgress func(index uint64) error
+}
+
+// Watch follows the changes of a table. It runs until ctx ends, a callback fails, or the caller's token
+// becomes invalid, and always returns an error that says which.
+func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
+	if err := s.Require(ReadTable, req.Table); err != nil {
+		return err
+	}
+	onEvent := func(event tables.Event) error {
+		if err := s.reauthenticate(); err != nil {
+			return err
+		}
+		return req.OnEvent(event)
+	}
+	onProgress := func(index uint64) error {
+		if err := s.reauthenticate(); err != nil {
+			return err
+		}
+		return req.OnProgress(index)
+	}
+	return s.node.Watch(ctx, req.Table, req.From, onEvent, onProgress)
+}
+
+// A Feed produces the steps with which another cluster keeps its copy of a table current. It is not
+// safe for concurrent use.
+type Feed struct {
+	session   *Session
+	table     string
+	signature string
+	from      uint64
+	stepper   *tables.Stepper // created by the first call of Next, because that can be slow
+}
+
+// OpenFeed returns the feed for a copy of a table. See tables.Node.NewStepper for signature and from.
+func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	if _, exists := s.node.FSM().State().Table(table); !exists {
+		return nil, tableNotFound(table)
+	}
+	feed := &Feed{
+		session:   s,
+		table:     table,
+		signature: signature,
+		from:      from,
+	}
+	if err := feed.check(); err != nil {
+		return nil, err
+	}
+	return feed, nil
+}
+
+// Next returns the step from the previous call to the current content of the table. It can take seconds
+// for a large table. It fails once this node may be stale or the caller has lost the right to read.
+func (f *Feed) Next() (tables.Step, error) {
+	if f.stepper == nil {
+		f.stepper = f.session.node.NewStepper(f.table, f.signature, f.from)
+	}
+	step, err := f.stepper.Next()
+	if err != nil {
+		return tables.Step{}, err
+	}
+	// The check comes last, so that the step has nothing that was written after a revocation.
+	if err := f.check(); err != nil {
+		return tables.Step{}, err
+	}
+	return step, nil
+}
+
+// check returns an error unless this node is current and the caller may still read the table.
+func (f *Feed) check() error {
+	if warning, stale := f.session.Staleness(); stale {
+		return api.Errorf(api.Retry, "%s", warning.Text)
+	}
+	if err := f.session.reauthenticate(); err != nil {
+		return err
+	}
+	if err := f.session.Require(ReadTable, f.table); err != nil {
+		return err
+	}
+	return f.session.node.CheckServing(f.table)
+}

@@ -1,0 +1,127 @@
+// Package task supports the agent's background tasks: it runs them periodically, and turns their
+// failures into warnings for the agent's status.
+package task
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"postraft/ops/api"
+)
+
+// Every calls fn at once, and then once per interval until ctx ends. Calls never overlap.
+func Every(ctx context.Context, interval time.Duration, fn func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		fn()
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Sleep waits for the given duration, or until ctx ends.
+func Sleep(ctx context.Context, duration time.Duration) {
+	select {
+	case <-time.After(duration):
+	case <-ctx.Done():
+	}
+}
+
+// A Failure identifies one way in which a task can fail. It is the key of a warning.
+type Failure struct {
+	// Setting is the setting in postraft.cf whose task cannot do its job. The metrics count
+	// failures by it. It is empty for a problem that does not stop the task.
+	Setting string
+
+	// Effect describes the consequence, such as "no snapshots are saved in /var/backups". It is
+	// shown to every token, so it must not contain keys or values.
+	Effect string
+}
+
+// Warnings holds the current failures of background tasks. It is safe for concurrent use.
+type Warnings struct {
+	Logger *slog.Logger
+
+	mu     sync.Mutex    // guards active
+	active []api.Warning // oldest first
+}
+
+// Report records the outcome of a task's latest attempt. A non-nil err adds or updates the warning
+// for the failure, and is logged unless it repeats the previous error. A nil err clears the warning.
+func (w *Warnings) Report(failure Failure, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	matches := func(warning api.Warning) bool {
+		return warning.Setting == failure.Setting && warning.Text == failure.Effect
+	}
+	if err == nil {
+		w.active = slices.DeleteFunc(w.active, matches)
+		return
+	}
+
+	index := slices.IndexFunc(w.active, matches)
+	if index < 0 {
+		index = len(w.active)
+		w.active = append(w.active, api.Warning{
+			Kind:    api.WarnTask,
+			Setting: failure.Setting,
+			Text:    failure.Effect,
+			Since:   time.Now(),
+		})
+	}
+	cause := strings.ReplaceAll(Describe(err), "\n", "; ")
+	if w.active[index].Cause == cause {
+		return
+	}
+	w.active[index].Cause = cause
+
+	// A transient error needs nobody's attention.
+	level := slog.LevelWarn
+	if api.HasKind(err, api.Retry) {
+		level = slog.LevelInfo
+	}
+	name := api.Warning{Setting: failure.Setting, Text: failure.Effect}.String()
+	w.Logger.Log(context.Background(), level, "background task failed", "task", name, "err", cause)
+}
+
+// Describe returns the text of a task's error, followed by advice for the operator if there is any.
+func Describe(err error) string {
+	if api.Classify(err).Next != "" {
+		return err.Error() // it already includes its advice
+	}
+	advice := api.ForOperator(err).Next
+	if advice == "" {
+		return err.Error()
+	}
+	return err.Error() + "; " + advice
+}
+
+// List returns the current warnings, oldest first.
+func (w *Warnings) List() []api.Warning {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.active)
+}
+
+// Texts returns the current warnings as lines for an operator, oldest first.
+func (w *Warnings) Texts() []string {
+	var texts []string
+	for _, warning := range w.List() {
+		texts = append(texts, warning.String())
+	}
+	return texts
+}
+
+// Set is Report for a failure that belongs to no setting.
+//
+// Deprecated: Use Report.
+func (w *Warnings) Set(failure string, err error) {
+	w.Report(Failure{Effect: failure}, err)
+}

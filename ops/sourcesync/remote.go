@@ -1,0 +1,208 @@
+package sourcesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict/source"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+	"postraft/ops/tables"
+)
+
+// Pauses between two connections to another cluster.
+const (
+	minReconnectPause       = 50 * time.Millisecond
+	maxPauseAfterRetry      = time.Second      // the error is transient
+	maxPauseAfterOtherError = 15 * time.Second // somebody must fix the error
+)
+
+// maxBacklog is how far the copier may fall behind the stream before it reconnects. A new connection
+// delivers all pending changes as a single step.
+const maxBacklog = 3 * api.StepInterval
+
+// A remoteCopier keeps a table equal to a table of another cluster. It is not safe for concurrent use.
+//
+// The copy never goes back in time, even if another node has synchronized it in between: the first step
+// of a connection is at least as new as anything read before, and a step is applied only if nobody else
+// has written to the table since the previous one.
+type remoteCopier struct {
+	syncer  *Syncer
+	service *service.Service
+	table   Table
+
+	nextRelay int    // counts failed relays; selects the one to try first
+	lastURL   string // of the relay that has sent the last step
+	lastIndex uint64 // in the other cluster, of the last step that was applied
+}
+
+// A stepHandler is called after each applied step, with the time it took to apply. It returns whether the
+// connection should continue.
+type stepHandler func(result service.Result, took time.Duration) bool
+
+// A syncReporter receives the outcome of a sync that began at start.
+type syncReporter func(start time.Time, result tables.ImportResult, err error)
+
+// run follows the other cluster until ctx ends. It reports each step, and each failure that no other relay
+// has made up for.
+func (c *remoteCopier) run(ctx context.Context, report syncReporter) {
+	pause := minReconnectPause
+	for ctx.Err() == nil {
+		start := time.Now()
+		err := c.connect(ctx, tables.ImportOptions{}, c.newFollowHandler(report))
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil || errors.Is(err, tables.ErrChanged):
+			pause = minReconnectPause
+		case api.HasKind(err, api.Retry):
+			pause = min(2*pause, maxPauseAfterRetry)
+			report(start, tables.ImportResult{}, err)
+		default:
+			pause = min(2*pause, maxPauseAfterOtherError, c.table.Every)
+			report(start, tables.ImportResult{}, err)
+		}
+		task.Sleep(ctx, pause)
+	}
+}
+
+// newFollowHandler returns the stepHandler for one connection of run.
+func (c *remoteCopier) newFollowHandler(report syncReporter) stepHandler {
+	connectedAt := time.Now()
+	isFirstStep := true
+	var backlog time.Duration
+	return func(result service.Result, took time.Duration) bool {
+		report(time.Now(), result.Import, nil)
+
+		// The first step may be a whole table, so its duration says nothing about keeping up.
+		if !isFirstStep {
+			backlog = max(0, backlog+took-api.StepInterval)
+		}
+		isFirstStep = false
+		if backlog > maxBacklog {
+			return false
+		}
+
+		// Entries that expire are only refreshed by the whole table, which a new connection sends.
+		expires := c.service.Node().SettingsOf(c.table.Table).ExpireAfter > 0
+		return !expires || time.Since(connectedAt) < c.table.Every
+	}
+}
+
+// copyOnce brings the table up to date with a single step.
+func (c *remoteCopier) copyOnce(ctx context.Context, opts tables.ImportOptions) (service.Result, error) {
+	var first service.Result
+	err := c.connect(ctx, opts, func(result service.Result, _ time.Duration) bool {
+		first = result
+		return false
+	})
+	return first, err
+}
+
+// connect applies the steps of the first relay that sends any, until handle returns false or the connection
+// ends. The error is tables.ErrChanged if somebody else has changed the table meanwhile.
+func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, handle stepHandler) error {
+	remote, err := runAbandonable(ctx, &c.syncer.reads, c.table.Table, c.table.Source.Remote)
+	if err != nil {
+		return ClassifyError(err)
+	}
+	state, err := c.service.Node().State()
+	if err != nil {
+		return err
+	}
+	stream := &stepStream{copier: c, remote: remote, opts: opts, handle: handle}
+	if local, exists := state.Table(c.table.Table); exists {
+		stream.version = local.Version
+		// Without a signature, the relay sends the whole table, which counts as written again.
+		if !opts.NewVersion && local.Settings.ExpireAfter == 0 {
+			stream.signature = tables.Signature(local)
+		}
+	}
+
+	kind := api.Retry
+	var failures []string
+	for range remote.URLs {
+		url := remote.URLs[c.nextRelay%len(remote.URLs)]
+		connErr := stream.readFrom(ctx, url)
+		if connErr != nil {
+			c.nextRelay++
+		}
+		if stream.received {
+			return stream.applyErr
+		}
+		failure := explainRemoteError(connErr)
+		failures = append(failures, url+": "+failure.Error())
+		if failure.Kind != api.Retry {
+			kind = failure.Kind
+		}
+	}
+	// The order is fixed so that the warning does not change with every attempt.
+	slices.Sort(failures)
+	return api.Errorf(kind, "%s", strings.Join(failures, "; "))
+}
+
+// A stepStream applies the steps of one connection.
+type stepStream struct {
+	copier    *remoteCopier
+	remote    *source.Remote
+	opts      tables.ImportOptions
+	handle    stepHandler
+	signature string // of the local table at the start
+
+	version  uint64 // that the local table must have for the next step
+	received bool   // at least one step has arrived
+	applyErr error  // why the last step could not be applied
+}
+
+// readFrom applies the steps from one relay. It returns only errors of the connection.
+func (s *stepStream) readFrom(ctx context.Context, url string) error {
+	remoteTable := cmp.Or(s.remote.Table, s.copier.table.Table)
+	return newRemoteClient(s.remote, url).Steps(ctx, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
+		s.received = true
+		s.copier.logNewRelay(url)
+		start := time.Now()
+		result, err := s.apply(ctx, step)
+		if err != nil {
+			s.applyErr = err
+			return false
+		}
+		return s.handle(result, time.Since(start))
+	})
+}
+
+// apply submits one step to the write path.
+func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Result, error) {
+	copier := s.copier
+	ctx, cancel := context.WithTimeout(ctx, copier.table.syncTimeout())
+	defer cancel()
+
+	expected := s.version
+	request := service.ImportRequest{Table: copier.table.Table, Options: s.opts, OverrideSource: true}
+	request.Options.Way = fsm.WayServer
+	request.Options.IfVersion = &expected
+	result, err := copier.service.Session(service.Job()).ApplyStep(ctx, request, step)
+	if err == nil {
+		s.version = result.Import.Version
+		copier.lastIndex = step.Index
+		// In a stream of single changes, removing one entry from a small table is no loss.
+		if result.Import.Removed > 1 && !s.opts.DryRun && !s.opts.Force {
+			copier.syncer.losses.record(result.Import)
+		}
+	}
+	return result, explainImportError(copier.table.Table, expected, result.Import, err)
+}
+
+// logNewRelay logs the relay that has sent a step, unless it also sent the previous one.
+func (c *remoteCopier) logNewRelay(url string) {
+	if url == c.lastURL {
+		return
+	}
+	c.lastURL = url
+	c.syncer.config.Logger.Info("source connected", "table", c.table.Table, "url", url)
+}
