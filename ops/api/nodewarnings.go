@@ -49,7 +49,7 @@ func membershipWarnings(status cluster.Status) []Warning {
 	case len(status.Voters) == 0:
 		return []Warning{newWarning(WarnNoCluster, "this node belongs to no cluster yet")}
 	case status.Leader == "":
-		return []Warning{newWarning(WarnNoLeader, "no leader: lookups continue, writes are deferred")}
+		return []Warning{newWarning(WarnNoLeader, "no leader: writes are deferred")}
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func explainWarning(warning api.Warning) string {
 	case api.WarnFrontEnd:
 		return "The configuration of Postfix on this relay needs an update."
 	case api.WarnNoLeader:
-		return "The relays have no majority. Mail is still delivered, but no change can be saved."
+		return "The relays have no majority, so no change can be saved."
 	case api.WarnUnreachable:
 		return "Relays that do not answer: " + strings.Join(warning.Nodes, ", ") + "."
 	case api.WarnQuorumAtRisk:
