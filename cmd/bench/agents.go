@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"postraft/ops/client"
 	"postraft/cluster/trust"
-	"postraft/ops"
 )
 
 // An agent is a node of a cluster.
@@ -20,7 +20,7 @@ type agent struct {
 	name   string
 	runDir string
 	args   []string
-	api    *ops.Client
+	api    *client.Client
 }
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
@@ -46,7 +46,7 @@ func (b *bench) launchAgents(count int) ([]*agent, error) {
 	for i := range agents {
 		name := fmt.Sprintf("n%d", i+1)
 		a := &agent{bench: b, name: name, runDir: b.path(name)}
-		a.api = ops.NewClient(a.socket("admin.sock"), 2*time.Second)
+		a.api = client.New(a.socket("admin.sock"), 2*time.Second)
 		a.args = []string{"agent", "--config", os.DevNull, "--name", name, "--data-dir", b.path(name + "-data"), "--run-dir", a.runDir,
 			"--bind", ports[i], "--gossip", ports[count+i], "--join", strings.Join(ports[count:count+expect], ","),
 			"--bootstrap-expect", fmt.Sprint(expect), "--secret-file", b.path("secret"), "--http", "",

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 const memberTimeout = 40 * time.Second // for a command of an operator, such as remove
@@ -57,8 +57,8 @@ func memberFaults() []fault {
 				n.mu.Unlock()
 				err := until(ctx, memberTimeout, func() error {
 					err := n.admin(adminTimeout).Leave(ctx)
-					var e *ops.Error
-					if errors.As(err, &e) && (e.Kind == ops.NoAgent || e.Kind == ops.UnknownOutcome) {
+					var e *api.Error
+					if errors.As(err, &e) && (e.Kind == api.NoAgent || e.Kind == api.UnknownOutcome) {
 						return nil // the agent may end before it can answer
 					}
 					return err

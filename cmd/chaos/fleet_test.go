@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
-	"postraft/ops"
 )
 
 // A fleet is many hosts on one network. Unlike a site, it has plain disks and clocks, and its agents come and go. They find each
@@ -83,13 +83,13 @@ func (f *fleet) add(flags ...string) *node {
 }
 
 // await waits until one node after the other has a leader, answers lookups, and passes the checks.
-func (f *fleet) await(what string, nodes []*node, checks ...func(ops.Status) bool) {
+func (f *fleet) await(what string, nodes []*node, checks ...func(api.Status) bool) {
 	f.t.Helper()
 	for _, n := range nodes {
 		admin := n.admin(5 * time.Second)
 		testkit.Eventually(f.t, what, func() error {
 			s, err := admin.Status(f.t.Context())
-			fails := func(check func(ops.Status) bool) bool { return !check(s) }
+			fails := func(check func(api.Status) bool) bool { return !check(s) }
 			if err == nil && (!s.Ready || s.Leader == "" || slices.ContainsFunc(checks, fails)) {
 				err = fmt.Errorf("%s: leader %q, voters %v, %q %s", n.name, s.Leader, s.Voters, s.Warnings, s.NotReady)
 			}
@@ -99,6 +99,6 @@ func (f *fleet) await(what string, nodes []*node, checks ...func(ops.Status) boo
 }
 
 // whole returns a check that the cluster has so many members, that all are alive, and that five vote.
-func whole(members int) func(ops.Status) bool {
-	return func(s ops.Status) bool { return len(s.Alive) == members && len(s.Failed) == 0 && len(s.Voters) == 5 }
+func whole(members int) func(api.Status) bool {
+	return func(s api.Status) bool { return len(s.Alive) == members && len(s.Failed) == 0 && len(s.Voters) == 5 }
 }

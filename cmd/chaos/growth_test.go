@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -36,7 +36,7 @@ func grow(b *testing.B, relays int) {
 		f.must(host.do(exec.Command("ip", "link", "set", "tun0", "mtu", "9000").Run))
 	}
 	var nodes []*node
-	status := func() ops.Status {
+	status := func() api.Status {
 		s, err := nodes[relays-1].admin(time.Minute).Status(ctx)
 		f.must(err)
 		return s
@@ -59,7 +59,7 @@ func grow(b *testing.B, relays int) {
 	step("the next 40 s", func() { time.Sleep(40 * time.Second) })
 	step(idleStep, func() { time.Sleep(10 * time.Second) })
 	admin := nodes[4].admin(time.Minute)
-	applied := func(s ops.Status) bool { return s.AppliedIndex >= admin.Index() }
+	applied := func(s api.Status) bool { return s.AppliedIndex >= admin.Index() }
 	step("import of 100,000 lines", func() {
 		_, err := admin.Import(ctx, "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
 			for i := 0; i < 100_000 && yield(fmt.Appendf(nil, "user%06d@example.com", i), fmt.Appendf(nil, "box%d@example.org", i)); i++ {

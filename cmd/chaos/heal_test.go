@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 // How long the cluster may take to heal.
@@ -146,7 +146,7 @@ func (l *load) serves(ctx context.Context) error {
 
 // equal returns an error if the nodes do not have equal tables.
 func (l *load) equal(ctx context.Context) error {
-	var first ops.Status
+	var first api.Status
 	for i, n := range l.s.nodes {
 		st, err := n.status(ctx)
 		if err != nil {

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // How long the answer to a request may take (I7).
@@ -33,7 +34,7 @@ type session struct {
 	n           *node
 	worker      string
 	read, write *client
-	api         *ops.Client
+	api         *client.Client
 }
 
 func (s *site) session(n *node, worker string) *session {
@@ -140,11 +141,11 @@ func (c *session) remove(table, key string) (out outcome) {
 
 // outcomeOfAPI returns the outcome of a write through the operator's API.
 func outcomeOfAPI(err error) outcome {
-	var e *ops.Error
+	var e *api.Error
 	switch {
 	case err == nil:
 		return done
-	case errors.As(err, &e) && (e.Kind == ops.Retry || e.Kind == ops.NoAgent || e.Kind == ops.Refused):
+	case errors.As(err, &e) && (e.Kind == api.Retry || e.Kind == api.NoAgent || e.Kind == api.Refused):
 		return notDone
 	}
 	return maybeDone

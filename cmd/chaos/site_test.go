@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 const nodeCount = 5
@@ -270,9 +270,9 @@ func (s *site) leader(ctx context.Context) *node {
 	return best
 }
 
-func (n *node) status(ctx context.Context) (ops.Status, error) {
+func (n *node) status(ctx context.Context) (api.Status, error) {
 	if n.hadOutage(time.Now(), time.Now()) {
-		return ops.Status{}, fmt.Errorf("%s is away", n.name)
+		return api.Status{}, fmt.Errorf("%s is away", n.name)
 	}
 	return n.admin(time.Second).Status(ctx)
 }

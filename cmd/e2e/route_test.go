@@ -18,8 +18,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/dict/testkit"
-	"postraft/ops"
 	"postraft/ops/route"
 )
 
@@ -80,7 +81,7 @@ func (p *postfix) startAgain() {
 // compare sends n mails and asks the agent about each. It counts in seen what the mails have met.
 func (s *randomSite) compare(n int, seen map[string]int) {
 	t, queued := s.p.t, map[string]route.Result{}
-	client := ops.NewClient(filepath.Join(s.n.runDir(), ops.AdminSocket), time.Minute)
+	client := client.New(filepath.Join(s.n.runDir(), api.AdminSocket), time.Minute)
 	for range n {
 		m := s.mail()
 		reply, id := s.p.submit(m)

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/adopt"
 	"postraft/ops/agent"
 	"postraft/proxy"
@@ -30,7 +31,7 @@ type adoption struct {
 
 	postfix     proxy.Postfix
 	plan        *adopt.Plan
-	status      *ops.Status // nil if the agent was not reached
+	status      *api.Status // nil if the agent was not reached
 	agentErr    error       // why status is nil
 	imported    bool        // the tables were imported and verified
 	steps       *adopt.Steps
@@ -105,10 +106,10 @@ func (d *adoption) prepare() (err error) {
 	switch d.lines {
 	case "", "change", "back":
 	default:
-		return ops.Errorf(ops.Usage, "--lines %s: want change or back", d.lines)
+		return api.Errorf(api.Usage, "--lines %s: want change or back", d.lines)
 	}
 	if d.leave && d.lines == "back" {
-		return ops.Errorf(ops.Usage, "--lines back does not go with --leave").
+		return api.Errorf(api.Usage, "--lines back does not go with --leave").
 			Advise("to return to the raft tables, run: postraft adopt")
 	}
 	if d.configDir != "" {
@@ -116,7 +117,7 @@ func (d *adoption) prepare() (err error) {
 			return err
 		}
 		if _, err := os.Stat(filepath.Join(d.configDir, "main.cf")); err != nil {
-			return ops.Errorf(ops.Usage, "--config-dir: %v", err)
+			return api.Errorf(api.Usage, "--config-dir: %v", err)
 		}
 	}
 	if d.opts.Names, err = tableNames(d.names); err != nil {
@@ -124,7 +125,7 @@ func (d *adoption) prepare() (err error) {
 	}
 	d.postfix = proxy.Commands(d.configDir)
 	d.stepsConfig = adopt.StepsConfig{ConfigDir: d.configDir, Approved: d.approved}
-	if d.runDir != ops.DefaultRunDir {
+	if d.runDir != api.DefaultRunDir {
 		if d.stepsConfig.RunDir, err = filepath.Abs(d.runDir); err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func tableNames(words []string) (map[string]string, error) {
 	for _, w := range words {
 		alias, err := agent.ParseAlias(w)
 		if err != nil {
-			return nil, ops.Errorf(ops.Usage, "--name %s: %v", w, err)
+			return nil, api.Errorf(api.Usage, "--name %s: %v", w, err)
 		}
 		names[alias.Name] = alias.Table
 	}
@@ -149,7 +150,7 @@ func tableNames(words []string) (map[string]string, error) {
 func (d *adoption) approved(ctx context.Context, overrides []string) (read, write func(string) bool, err error) {
 	instance, err := proxy.AskPostfix(ctx, proxy.PostfixCommand("postconf"), d.configDir, overrides)
 	if err != nil {
-		return nil, nil, ops.Errorf(ops.Config, "%v", err)
+		return nil, nil, api.Errorf(api.Config, "%v", err)
 	}
 	return proxy.ParseApproval(instance.ReadMaps).Allows, proxy.ParseApproval(instance.WriteMaps).Allows, nil
 }
@@ -159,9 +160,9 @@ func (d *adoption) readSettings(ctx context.Context) (*adopt.Settings, error) {
 	settings, err := adopt.Read(ctx, d.postfix)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, ops.Errorf(ops.Config, "%v", err).Advise("it needs Postfix on this host")
+		return nil, api.Errorf(api.Config, "%v", err).Advise("it needs Postfix on this host")
 	case err != nil:
-		return nil, ops.Errorf(ops.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
+		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 	}
 	return settings, nil
 }
@@ -214,9 +215,9 @@ func (d *adoption) run(ctx context.Context) error {
 }
 
 // verifyPlan compares the answers of the tables of the plan, once they have their entries.
-func (d *adoption) verifyPlan(ctx context.Context, client *ops.Client) error {
+func (d *adoption) verifyPlan(ctx context.Context, client *client.Client) error {
 	if err := d.plan.Verify(ctx, d.postfix, client); err != nil {
-		return ops.Errorf(ops.Classify(err).Kind, "the tables are there, and could not be verified: %v", err).
+		return api.Errorf(api.Classify(err).Kind, "the tables are there, and could not be verified: %v", err).
 			Advise("Postfix goes on as before; try again")
 	}
 	return nil
@@ -246,7 +247,7 @@ func (d *adoption) compareTables(ctx context.Context) error {
 		if err := d.plan.CheckConflicts(); err != nil {
 			return err
 		}
-		return ops.Errorf(ops.BadData, "the raft table %s does not hold what it should",
+		return api.Errorf(api.BadData, "the raft table %s does not hold what it should",
 			different).Advise("import the tables first, with --yes")
 	}
 	d.agentErr = err
@@ -271,7 +272,7 @@ func (d *adoption) verifyPairs(ctx context.Context, args []string) error {
 		return err
 	}
 	if err := adopt.VerifyPairs(ctx, d.postfix, pairs, settings.UTF8()); err != nil {
-		return ops.Errorf(ops.Retry, "%v", err).Advise("Postfix's log and postraft status may say more")
+		return api.Errorf(api.Retry, "%v", err).Advise("Postfix's log and postraft status may say more")
 	}
 	equal := true
 	for _, p := range pairs {
@@ -295,10 +296,10 @@ func (d *adoption) checkAlias(ctx context.Context, pair *adopt.Pair) error {
 		return nil
 	}
 	status, err := d.client().Status(ctx)
-	if err != nil || slices.ContainsFunc(status.Aliases, func(a ops.Alias) bool { return a.Name == pair.Old }) {
+	if err != nil || slices.ContainsFunc(status.Aliases, func(a api.Alias) bool { return a.Name == pair.Old }) {
 		return err
 	}
-	return ops.Errorf(ops.Config, "the agent has no alias for %s", pair.Old).
+	return api.Errorf(api.Config, "the agent has no alias for %s", pair.Old).
 		Advise("put it into postraft.cf, and send SIGHUP to the agent")
 }
 
@@ -306,7 +307,7 @@ func (d *adoption) checkAlias(ctx context.Context, pair *adopt.Pair) error {
 func (d *adoption) print() error {
 	switch {
 	case d.lines == "back" && len(d.steps.Back) == 0:
-		return ops.Errorf(ops.NotFound, "there is nothing to change, and so no way back").
+		return api.Errorf(api.NotFound, "there is nothing to change, and so no way back").
 			Advise("to leave postraft, run: postraft adopt --leave")
 	case d.lines == "back":
 		return d.printLines(d.steps.Back)

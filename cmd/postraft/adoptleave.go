@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/adopt"
 )
 
@@ -43,7 +43,7 @@ func (d *adoption) runLeave(ctx context.Context) error {
 	}
 	for _, t := range d.plan.Tables {
 		if d.lines == "change" && !t.Cache && (t.State != adopt.Equal || !t.Check.Equal()) {
-			return ops.Errorf(ops.BadData, "%s does not answer as the raft table %s does", t.Name, t.Raft).
+			return api.Errorf(api.BadData, "%s does not answer as the raft table %s does", t.Name, t.Raft).
 				Advise("write its files first: postraft adopt --leave --yes")
 		}
 	}
@@ -53,7 +53,7 @@ func (d *adoption) runLeave(ctx context.Context) error {
 		return err
 	}
 	if len(d.plan.Verified()) < len(d.plan.Tables) {
-		return ops.Errorf(ops.NotFound, "there are answers that differ").Advise("look at them before you change main.cf")
+		return api.Errorf(api.NotFound, "there are answers that differ").Advise("look at them before you change main.cf")
 	}
 	return nil
 }

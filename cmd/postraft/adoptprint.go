@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/adopt"
 )
 
@@ -33,7 +33,7 @@ func (d *adoption) report() adoptReport {
 	if d.status != nil {
 		r.Agent = d.status.Name
 	} else {
-		r.NoAgent = ops.Classify(d.agentErr).Text
+		r.NoAgent = api.Classify(d.agentErr).Text
 	}
 	return r
 }
@@ -65,7 +65,7 @@ func (d *adoption) printPlan() error {
 	if d.status != nil {
 		agent = fmt.Sprintf("agent %s with %d raft tables", d.status.Name, len(d.status.Tables))
 	} else {
-		agent = "the raft tables were not looked at: " + ops.Classify(d.agentErr).Text
+		agent = "the raft tables were not looked at: " + api.Classify(d.agentErr).Text
 	}
 	fmt.Fprintf(d.out, "Postfix %s, configuration in %s; %s\n\n", settings.Value("mail_version"),
 		settings.Value("config_directory"), agent)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/agent"
 )
 
@@ -64,7 +64,7 @@ func (a *app) printReport(r *agent.Report) error {
 		fmt.Fprintf(a.out, "error: %s\n", err)
 	}
 	if len(texts) > 0 {
-		return ops.Errorf(ops.Config, "errors in the configuration: %d: %s", len(texts), strings.Join(texts, "; "))
+		return api.Errorf(api.Config, "errors in the configuration: %d: %s", len(texts), strings.Join(texts, "; "))
 	}
 	return a.say("the configuration can be used by user %s", r.User)
 }

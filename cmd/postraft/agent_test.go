@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
-	"postraft/ops"
 	"postraft/ops/agent"
 )
 
@@ -109,7 +109,7 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 			t.Errorf("the log does not say %q", want)
 		}
 	}
-	for _, path := range []string{read, rw, filepath.Join(n.runDir, ops.AdminSocket), filepath.Join(n.runDir, "handoff.sock")} {
+	for _, path := range []string{read, rw, filepath.Join(n.runDir, api.AdminSocket), filepath.Join(n.runDir, "handoff.sock")} {
 		if _, err := os.Lstat(path); err == nil {
 			t.Errorf("%s is still there after the end", path)
 		}

@@ -16,9 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/ops"
 	"postraft/ops/adopt"
 	"postraft/ops/agent"
 	"postraft/ops/tables"
@@ -54,7 +55,7 @@ of the command they are gone.`,
 		Args: argCount(0, 0),
 		RunE: action(func(ctx context.Context, _ []string) error {
 			if nodes < 1 || nodes > 9 {
-				return ops.Errorf(ops.Usage, "--nodes %d: want 1 to 9", nodes)
+				return api.Errorf(api.Usage, "--nodes %d: want 1 to 9", nodes)
 			}
 			d := &dev{app: a, dir: dir, basePort: basePort}
 			defer d.cleanUp()
@@ -83,7 +84,7 @@ type dev struct {
 
 // prepare creates the directories and the secret, and chooses the ports.
 func (d *dev) prepare(nodes int) error {
-	configErr := func(err error) error { return ops.Errorf(ops.Config, "%v", err) }
+	configErr := func(err error) error { return api.Errorf(api.Config, "%v", err) }
 	var err error
 	if d.dir == "" {
 		d.temporary = true
@@ -95,7 +96,7 @@ func (d *dev) prepare(nodes int) error {
 		return configErr(err)
 	}
 	if err := agent.CheckSocketDir(filepath.Join(d.dir, "n1", "run")); err != nil {
-		return ops.Errorf(ops.Usage, "--dir %s: %v", d.dir, err)
+		return api.Errorf(api.Usage, "--dir %s: %v", d.dir, err)
 	}
 	if err := os.MkdirAll(d.dir, 0o755); err != nil {
 		return configErr(err)
@@ -135,20 +136,20 @@ func (d *dev) choosePorts(nodes int) (int, error) {
 	}
 	if base != 0 {
 		if base < 1 || base+portsPerNode*nodes > 1<<16 {
-			return 0, ops.Errorf(ops.Usage, "--base-port %d: want room for %d ports below 65536", base, portsPerNode*nodes)
+			return 0, api.Errorf(api.Usage, "--base-port %d: want room for %d ports below 65536", base, portsPerNode*nodes)
 		}
 		if err := portsFree(base, portsPerNode*nodes); err != nil {
-			return 0, ops.Errorf(ops.Config, "%v", err).Advise("choose other ports with --base-port")
+			return 0, api.Errorf(api.Config, "%v", err).Advise("choose other ports with --base-port")
 		}
 	} else {
 		for base = devBasePort; portsFree(base, portsPerNode*nodes) != nil; base += 30 {
 			if base > 30000 {
-				return 0, ops.Errorf(ops.Config, "no free ports from %d on", devBasePort).Advise("choose some with --base-port")
+				return 0, api.Errorf(api.Config, "no free ports from %d on", devBasePort).Advise("choose some with --base-port")
 			}
 		}
 	}
 	if err := os.WriteFile(file, []byte(strconv.Itoa(base)+"\n"), 0o644); err != nil {
-		return 0, ops.Errorf(ops.Config, "%v", err)
+		return 0, api.Errorf(api.Config, "%v", err)
 	}
 	return base, nil
 }
@@ -159,7 +160,7 @@ func (d *dev) run(ctx context.Context) error {
 	began := time.Now()
 	for _, n := range d.nodes {
 		if err := n.start(); err != nil {
-			return ops.Errorf(ops.Config, "start node %s: %v", n.name, err)
+			return api.Errorf(api.Config, "start node %s: %v", n.name, err)
 		}
 	}
 	ready, cancel := context.WithTimeout(ctx, devTimeout)
@@ -184,7 +185,7 @@ func (d *dev) run(ctx context.Context) error {
 
 // waitReady waits until a node answers lookups and knows a leader. It fails when any node ends.
 func (d *dev) waitReady(ctx context.Context, n *devNode) error {
-	client := ops.NewClient(filepath.Join(n.runDir, ops.AdminSocket), time.Second)
+	client := client.New(filepath.Join(n.runDir, api.AdminSocket), time.Second)
 	last := "no answer yet"
 	for {
 		s, err := client.Status(ctx)
@@ -198,9 +199,9 @@ func (d *dev) waitReady(ctx context.Context, n *devNode) error {
 		}
 		select {
 		case gone := <-d.ended:
-			return ops.Errorf(ops.Config, "node %s has ended: %s", gone.name, gone.lastLine()).Advise("its log: %s", gone.logFile)
+			return api.Errorf(api.Config, "node %s has ended: %s", gone.name, gone.lastLine()).Advise("its log: %s", gone.logFile)
 		case <-ctx.Done():
-			return ops.Errorf(ops.Retry, "node %s is not ready after %v: %s", n.name, devTimeout, last).Advise("its log: %s", n.logFile)
+			return api.Errorf(api.Retry, "node %s is not ready after %v: %s", n.name, devTimeout, last).Advise("its log: %s", n.logFile)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
@@ -208,9 +209,9 @@ func (d *dev) waitReady(ctx context.Context, n *devNode) error {
 
 // createSampleTable imports the sample table unless it exists from an earlier run.
 func (d *dev) createSampleTable(ctx context.Context) error {
-	client := ops.NewClient(filepath.Join(d.nodes[0].runDir, ops.AdminSocket), devTimeout)
-	var e *ops.Error
-	if _, err := client.Table(ctx, devTable); err == nil || !errors.As(err, &e) || e.Kind != ops.NotFound {
+	client := client.New(filepath.Join(d.nodes[0].runDir, api.AdminSocket), devTimeout)
+	var e *api.Error
+	if _, err := client.Table(ctx, devTable); err == nil || !errors.As(err, &e) || e.Kind != api.NotFound {
 		return err
 	}
 	source, _, err := dict.LoadSource(strings.NewReader(devSource), dict.SourceOptions{})
@@ -256,7 +257,7 @@ func (d *dev) watch(ctx context.Context) error {
 			alive--
 			fmt.Fprintf(d.app.out, "%s has ended (%s). Start it again with:\n  %s\n", n.name, n.exitState(), n.commandLine())
 			if alive == 0 {
-				return ops.Errorf(ops.NoAgent, "all nodes have ended").Advise("their logs: %s", filepath.Join(d.dir, "n*", "agent.log"))
+				return api.Errorf(api.NoAgent, "all nodes have ended").Advise("their logs: %s", filepath.Join(d.dir, "n*", "agent.log"))
 			}
 		}
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops"
 	"postraft/ops/tables"
 )
 
@@ -106,7 +106,7 @@ func (a *app) deleteCmd() *cobra.Command {
 			c := a.client()
 			found, err := c.Delete(ctx, args[0], key, force)
 			if err == nil && !found {
-				err = ops.Errorf(ops.NotFound, "there is no key %q", args[1])
+				err = api.Errorf(api.NotFound, "there is no key %q", args[1])
 			}
 			if err != nil {
 				return err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 // Exit codes. Those from 64 on are from sysexits.h.
@@ -55,33 +55,33 @@ func describe(cmd *cobra.Command, err error) (line string, code int) {
 	if errors.Is(err, errQuietLater) {
 		return "", exitTempFail
 	}
-	e := *ops.Classify(f.err)
+	e := *api.Classify(f.err)
 	switch e.Kind {
-	case ops.UnknownOutcome:
+	case api.UnknownOutcome:
 		e.Text += "; the change may or may not have happened"
 		e.Next = cmp.Or(e.Next, "look before you repeat it")
-	case ops.Internal:
+	case api.Internal:
 		e.Next = cmp.Or(e.Next, "this is a bug; the agent's log may say more")
 	}
 	return oneLine("postraft: %s: %v", f.what, &e), exitCode(e.Kind)
 }
 
-func exitCode(kind ops.Kind) int {
+func exitCode(kind api.Kind) int {
 	switch kind {
-	case ops.NotFound, ops.Changed:
+	case api.NotFound, api.Changed:
 		return exitNotFound
-	case ops.Usage, ops.Refused:
+	case api.Usage, api.Refused:
 		return exitUsage
 	// Not exitNotFound: a script must not take a missing table for a missing key.
-	case ops.BadData, ops.Exists, ops.NoTable:
+	case api.BadData, api.Exists, api.NoTable:
 		return exitData
-	case ops.NoAgent:
+	case api.NoAgent:
 		return exitNoAgent
-	case ops.Retry, ops.Full, ops.UnknownOutcome:
+	case api.Retry, api.Full, api.UnknownOutcome:
 		return exitTempFail
-	case ops.Denied, ops.NoToken:
+	case api.Denied, api.NoToken:
 		return exitNoPerm
-	case ops.Config:
+	case api.Config:
 		return exitConfig
 	default:
 		return exitSoftware

@@ -7,8 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/client"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/task"
 	"postraft/dict"
-	"postraft/ops"
 )
 
 // watchTimeout limits one import of a watched file.
@@ -17,7 +19,7 @@ const watchTimeout = 10 * time.Minute
 func (a *app) watchFileCmd() *cobra.Command {
 	var opts dict.SourceOptions
 	var typ string
-	var to ops.ChangeLimit
+	var to client.ChangeLimit
 	cmd := &cobra.Command{
 		Use:   "watch-file NAME FILE",
 		Short: "Import a file, and again whenever it changes, until it is ended",
@@ -37,8 +39,8 @@ supervisor of its own; the agent does the same for good with a line "watch_file 
 			}
 			log := slog.New(slog.NewTextHandler(a.err, nil))
 			to.Importer = a.client().WithTimeout(watchTimeout)
-			w := &ops.FileWatch{Table: args[0], Path: args[1], Options: opts, Type: typ, To: to,
-				Logger: log, Warnings: &ops.Warnings{Logger: log}, Poll: a.watchPoll}
+			w := &filewatch.Watcher{Table: args[0], Path: args[1], Options: opts, Type: typ, To: to,
+				Logger: log, Warnings: &task.Warnings{Logger: log}, Poll: a.watchPoll}
 			w.Run(ctx)
 			return nil
 		}),

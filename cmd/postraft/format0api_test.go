@@ -17,8 +17,8 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/ops/api"
 	"postraft/dict/testkit"
-	"postraft/ops"
 	"postraft/ops/keyring"
 )
 
@@ -32,7 +32,7 @@ func (n *node) askFormer(method, path, body, timeout string) *http.Response {
 	}
 	req.Header.Set("Postraft-Timeout", timeout)
 	socket := http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", filepath.Join(n.runDir, ops.AdminSocket))
+		return net.Dial("unix", filepath.Join(n.runDir, api.AdminSocket))
 	}}
 	resp, err := socket.RoundTrip(req)
 	if err != nil {

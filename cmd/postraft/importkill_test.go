@@ -14,10 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
 	"postraft/fsm/packed"
-	"postraft/ops"
 )
 
 // A relay is an agent of a cluster in a process that is killed and started again.
@@ -35,8 +36,8 @@ func (r *relay) start() {
 
 func (r *relay) kill() { r.end(syscall.SIGKILL) }
 
-func (r *relay) admin() *ops.Client {
-	return ops.NewClient(filepath.Join(r.runDir, ops.AdminSocket), 2*time.Second)
+func (r *relay) admin() *client.Client {
+	return client.New(filepath.Join(r.runDir, api.AdminSocket), 2*time.Second)
 }
 
 // startRelays starts agents that form a cluster, and waits until all are ready.
@@ -130,14 +131,14 @@ type sight struct {
 func (s *sight) look(ctx context.Context) error {
 	c := s.r.admin()
 	info, err := c.Table(ctx, "t")
-	var e *ops.Error
+	var e *api.Error
 	switch {
 	case err == nil && info.Digest == s.new:
 		s.seen = true
 	case err == nil && info.Digest == s.old && !s.seen:
 	case err == nil:
 		return fmt.Errorf("%s shows digest %s, after the new one: %v; old %s, new %s", s.r.name, info.Digest, s.seen, s.old, s.new)
-	case errors.As(err, &e) && e.Kind == ops.NotFound:
+	case errors.As(err, &e) && e.Kind == api.NotFound:
 		return fmt.Errorf("%s has no table", s.r.name)
 	}
 	v, err := c.Get(ctx, "t", s.key, true, false)

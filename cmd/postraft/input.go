@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/ops"
 )
 
 // withFile calls f with the content of a file, or with standard input for "-". size is -1 if it is not known.
@@ -27,7 +27,7 @@ func (a *app) withFile(name string, f func(in io.Reader, size int64) error) erro
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 		size = info.Size()
 	} else if err == nil && info.IsDir() {
-		return ops.Errorf(ops.BadData, "%s is a directory", name)
+		return api.Errorf(api.BadData, "%s is a directory", name)
 	}
 	return f(file, size)
 }
@@ -63,7 +63,7 @@ func (a *app) reportProblems(file string, warnings []dict.Problem, err error) er
 	if err == nil {
 		return nil
 	}
-	e := ops.Errorf(ops.BadData, "%s: %v", inputName(file), err)
+	e := api.Errorf(api.BadData, "%s: %v", inputName(file), err)
 	var badLines *dict.SourceError
 	switch {
 	case !errors.As(err, &badLines):

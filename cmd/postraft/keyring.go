@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/keyring"
 )
 
@@ -38,7 +38,7 @@ exit 1 while the members do not agree.`,
 				}
 				members, err := c.Keyring(ctx, keyring.List, "")
 				if err == nil {
-					err = ops.CheckKeyring(self.ID, members, do, key, force)
+					err = keyring.Check(self.ID, members, do, key, force)
 				}
 				if err != nil {
 					return err
@@ -76,7 +76,7 @@ func (a *app) printKeyring(members []keyring.Member, do string) error {
 		if m.Silent != "" || m.Refused != "" {
 			failed = append(failed, m.Name)
 		}
-		state, note := ops.CompareSecretFile(m)
+		state, note := keyring.CompareFile(m)
 		rows = append(rows, []any{m.Name, m.Uses, strings.Join(m.Accepts, " "), state})
 		for _, note := range []string{m.Silent, m.Refused, m.Warning, note} {
 			if note != "" {
@@ -104,7 +104,7 @@ func (a *app) printKeyring(members []keyring.Member, do string) error {
 	}
 	switch {
 	case failed != nil:
-		return ops.Errorf(ops.Retry, "not done or not known on %s",
+		return api.Errorf(api.Retry, "not done or not known on %s",
 			strings.Join(failed, ", ")).Advise("mend that and repeat the command")
 	case differences != "" && do != keyring.List:
 		return errQuiet

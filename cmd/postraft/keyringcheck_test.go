@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops"
 	"postraft/ops/keyring"
 )
 
@@ -43,11 +42,11 @@ func TestKeyring_Objections(t *testing.T) {
 			"used again, as the first in the secret file, by n2", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := ops.CheckKeyring("n1", c.members, c.do, c.key, false)
+			err := keyring.Check("n1", c.members, c.do, c.key, false)
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
-			if err := ops.CheckKeyring("n1", c.members, c.do, c.key, true); (err != nil) != c.always {
+			if err := keyring.Check("n1", c.members, c.do, c.key, true); (err != nil) != c.always {
 				t.Errorf("with force: %v", err)
 			}
 		})

@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/cluster"
 	"postraft/cluster/trust"
-	"postraft/ops"
 )
 
 func (a *app) membersCmd() *cobra.Command {
@@ -69,12 +70,12 @@ given) and waits until it is ready. One member that answers is enough.`,
 			if err := c.Join(ctx, args); err != nil {
 				return err
 			}
-			s, err := a.waitStatus(ctx, c, func(s ops.Status) bool { return s.Ready && s.Leader != "" })
+			s, err := a.waitStatus(ctx, c, func(s api.Status) bool { return s.Ready && s.Leader != "" })
 			if err != nil {
 				return err
 			}
 			if !s.Ready || s.Leader == "" {
-				return ops.Errorf(ops.Retry, "the node has joined but is not ready yet: %s", s.NotReady).
+				return api.Errorf(api.Retry, "the node has joined but is not ready yet: %s", s.NotReady).
 					Advise("it goes on by itself; see: postraft status")
 			}
 			return a.answer(s, "%s belongs to the cluster of %s, led by %s", s.Name, strings.Join(s.Voters, ", "), s.Leader)
@@ -84,7 +85,7 @@ given) and waits until it is ready. One member that answers is enough.`,
 
 // waitStatus asks for the status until wanted returns true. After --timeout it returns the last status, without an
 // error.
-func (a *app) waitStatus(ctx context.Context, c *ops.Client, wanted func(ops.Status) bool) (ops.Status, error) {
+func (a *app) waitStatus(ctx context.Context, c *client.Client, wanted func(api.Status) bool) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	for {
@@ -153,7 +154,7 @@ func (a *app) transferCmd() *cobra.Command {
 			if err := c.TransferLeader(ctx, name); err != nil {
 				return err
 			}
-			done := func(s ops.Status) bool {
+			done := func(s api.Status) bool {
 				if name != "" {
 					return s.Leader == trust.NameOf(name)
 				}
@@ -165,7 +166,7 @@ func (a *app) transferCmd() *cobra.Command {
 				return err
 			}
 			if !done(s) {
-				return ops.Errorf(ops.Retry, "the transfer of leadership is not complete; the leader is %q",
+				return api.Errorf(api.Retry, "the transfer of leadership is not complete; the leader is %q",
 					s.Leader).Advise("see: postraft status")
 			}
 			return a.answer(map[string]string{"leader": s.Leader}, "%s leads", s.Leader)

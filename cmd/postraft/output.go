@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode"
 
+	"postraft/ops/client"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 func printJSON(w io.Writer, v any) error {
@@ -24,7 +24,7 @@ func printJSON(w io.Writer, v any) error {
 
 // printIndex prints the log index of a change in JSON. A script can wait with it until other nodes have applied the
 // change.
-func (a *app) printIndex(c *ops.Client) error {
+func (a *app) printIndex(c *client.Client) error {
 	if !a.json {
 		return nil
 	}

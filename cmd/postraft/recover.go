@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops"
 	"postraft/ops/agent"
 )
 
@@ -52,13 +52,13 @@ data directory and --join: its old one belongs to the cluster that was. Root act
 			r, err := cluster.OpenRecovery(dir, name)
 			switch {
 			case errors.Is(err, cluster.ErrNoState):
-				return ops.Errorf(ops.BadData, "%v", err).Advise("choose another with --data-dir")
+				return api.Errorf(api.BadData, "%v", err).Advise("choose another with --data-dir")
 			case errors.Is(err, cluster.ErrRefused):
-				return ops.Errorf(ops.Refused, "%v", err)
+				return api.Errorf(api.Refused, "%v", err)
 			case errors.Is(err, fs.ErrPermission):
-				return ops.Errorf(ops.Denied, "%v", err).Advise("all in %s must belong to one user; run it as that user, or as root", dir)
+				return api.Errorf(api.Denied, "%v", err).Advise("all in %s must belong to one user; run it as that user, or as root", dir)
 			case err != nil:
-				return ops.Errorf(ops.BadData, "%v", err).Advise("is the agent stopped?")
+				return api.Errorf(api.BadData, "%v", err).Advise("is the agent stopped?")
 			}
 			defer func() { err = errors.Join(err, r.Close()) }()
 			info := recoverInfo{Name: name, ID: r.ID, Servers: r.Servers, Last: r.Last, Applied: r.Applied, Snapshot: r.SnapshotLast}
@@ -68,11 +68,11 @@ data directory and --join: its old one belongs to the cluster that was. Root act
 			}
 			const question = "Make it a cluster of its own? The other nodes must not come back with their data. Type yes: "
 			if !yes && (a.json || !a.confirm(question)) {
-				return ops.Errorf(ops.Refused, "not confirmed; nothing was changed").Advise("take --yes to go on without a question")
+				return api.Errorf(api.Refused, "not confirmed; nothing was changed").Advise("take --yes to go on without a question")
 			}
 			tables, err := r.Run()
 			if err != nil {
-				return ops.Errorf(ops.BadData, "%v", err)
+				return api.Errorf(api.BadData, "%v", err)
 			}
 			if info.Recovered, info.Tables = true, tables; a.json {
 				return printJSON(a.out, info)

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/internal/server"
 )
 
 // TestRemote_Token ensures that a token is never sent in clear, and that one that is refused is no bug.
@@ -24,7 +25,7 @@ func TestRemote_Token(t *testing.T) {
 	}
 	cli{t, t.TempDir()}.fails(exitUsage, []string{"want https://HOST:PORT"},
 		"get", "t", "k", "--api", server.URL, "--token-file", file)
-	if _, code := describe(nil, &commandError{"get", ops.Errorf(ops.NoToken, "revoked")}); code != exitNoPerm {
+	if _, code := describe(nil, &commandError{"get", api.Errorf(api.NoToken, "revoked")}); code != exitNoPerm {
 		t.Errorf("a token that is refused: exit code %d", code)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -37,7 +37,7 @@ func (a *app) replaceCmd() *cobra.Command {
 			case r.Refused != "":
 				return ops.NobodyLeft(r)
 			case len(r.Changes) == 0:
-				return ops.Errorf(ops.NotFound, "there is no entry to change").Advise("look for the address with: postraft find")
+				return api.Errorf(api.NotFound, "there is no entry to change").Advise("look for the address with: postraft find")
 			case r.DryRun:
 				return a.say("%s would change", countEntries(len(r.Changes)))
 			}

@@ -11,8 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/dict/private"
-	"postraft/ops"
 )
 
 const defaultTimeout = 10 * time.Second
@@ -51,7 +52,7 @@ Exit codes: 0 done; 1 not found, or differences found; 64 usage; 65 bad input da
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.runDir, "run-dir", cmp.Or(a.env("POSTRAFT_RUN_DIR"), ops.DefaultRunDir),
+	flags.StringVar(&a.runDir, "run-dir", cmp.Or(a.env("POSTRAFT_RUN_DIR"), api.DefaultRunDir),
 		"`directory` of the agent's admin.sock")
 	flags.StringVar(&a.api, "api", a.env("POSTRAFT_API_URL"), // POSTRAFT_API is a setting of the agent
 		"`URL` of an agent on another host, such as https://mx1.example.com:7953")
@@ -129,10 +130,10 @@ func (a *app) env(name string) string {
 	return ""
 }
 
-func (a *app) client() *ops.Client {
-	c := ops.NewClient(filepath.Join(a.runDir, ops.AdminSocket), a.timeout)
+func (a *app) client() *client.Client {
+	c := client.New(filepath.Join(a.runDir, api.AdminSocket), a.timeout)
 	if a.api != "" {
-		c = ops.NewRemoteClient(a.api, a.token, a.fingerprint, a.timeout)
+		c = client.NewRemote(a.api, a.token, a.fingerprint, a.timeout)
 	}
 	c.Local = a.local
 	c.Warn = func(text string) { // a command may send several requests
@@ -149,7 +150,7 @@ func (a *app) withLocal(cmd *cobra.Command) *cobra.Command {
 
 // bulkClient returns a client for a request with size bytes. Unless --timeout was given, it waits one second longer for
 // each MiB.
-func (a *app) bulkClient(size int64) *ops.Client { return a.client().WithTimeout(a.bulkTimeout(size)) }
+func (a *app) bulkClient(size int64) *client.Client { return a.client().WithTimeout(a.bulkTimeout(size)) }
 
 func (a *app) bulkTimeout(size int64) time.Duration {
 	if a.timeoutSet {

@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/dict/private"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 func (a *app) snapshotCmd() *cobra.Command {
@@ -41,7 +42,7 @@ type snapshotInfo struct {
 func readSnapshot(name string, r io.Reader) (snapshotInfo, error) {
 	s, err := fsm.ReadSnapshot(r)
 	if err != nil {
-		return snapshotInfo{}, ops.Errorf(ops.BadData, "%s: %v", name, err)
+		return snapshotInfo{}, api.Errorf(api.BadData, "%s: %v", name, err)
 	}
 	return snapshotInfo{name, s.Index, s.Term, s.Created, s.Node, s.Program, s.State.Tables()}, nil
 }
@@ -130,7 +131,7 @@ With --table, a table that follows a source needs --force, as the next reading o
 				return err
 			}
 			var restored []string
-			var client *ops.Client
+			var client *client.Client
 			err = a.withFile(args[0], func(in io.Reader, size int64) (err error) {
 				bar := a.progress("sending", size, true)
 				client = a.bulkClient(max(size, 0))

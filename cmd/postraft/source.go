@@ -9,8 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/sourcesync"
 	"postraft/dict/source"
-	"postraft/ops"
 	"postraft/ops/adopt"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -134,9 +135,9 @@ With postraft:FILE it reads the table from each relay of the other cluster, and 
 func (a *app) checkRemote(ctx context.Context, args []string) error {
 	from, err := source.Parse(args[0])
 	if err != nil || len(args) > 1 {
-		return ops.Errorf(ops.Usage, "want postraft:FILE with an absolute path, and no KEY")
+		return api.Errorf(api.Usage, "want postraft:FILE with an absolute path, and no KEY")
 	}
-	list, err := ops.CheckRemote(ctx, from)
+	list, err := sourcesync.CheckRemote(ctx, from)
 	if err != nil {
 		return err
 	}

@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"postraft/ops/sourcesync"
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/dict/testkit"
-	"postraft/ops"
 	"postraft/proxy"
 )
 
@@ -77,7 +77,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		if err != nil || strings.Contains(text, "dump_query") {
 			s, _ = source.Parse(f.kind + ":" + f.write("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
 		}
-		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), ops.PostmapFinder(proxy.Commands(f.site)))
+		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(proxy.Commands(f.site)))
 		if c.refused != "" {
 			if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), f.dir, ""), c.refused) {
 				t.Errorf("%q: error %v, want %s", c.lines, err, c.refused)

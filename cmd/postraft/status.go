@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/cluster"
-	"postraft/ops"
 )
 
 func (a *app) statusCmd() *cobra.Command {
@@ -58,7 +58,7 @@ delete, table and snapshot commands print with --json. --all alone shows how far
 func (a *app) checkReady(ctx context.Context) error {
 	s, err := a.client().Status(ctx)
 	if err == nil && !s.Ready {
-		err = ops.Errorf(ops.Retry, "this node does not answer lookups").Advise("see why: postraft status")
+		err = api.Errorf(api.Retry, "this node does not answer lookups").Advise("see why: postraft status")
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func (a *app) status(ctx context.Context) error {
 	return a.printStatus(s)
 }
 
-func (a *app) printStatus(s ops.Status) error {
+func (a *app) printStatus(s api.Status) error {
 	for _, w := range s.Warnings {
 		fmt.Fprintf(a.out, "WARNING: %s\n", w)
 	}
@@ -161,7 +161,7 @@ func (a *app) printStatus(s ops.Status) error {
 	return columns(a.out, rows)
 }
 
-func (a *app) printMirrors(mirrors []ops.MirrorState) error {
+func (a *app) printMirrors(mirrors []api.MirrorState) error {
 	if len(mirrors) == 0 {
 		return nil
 	}

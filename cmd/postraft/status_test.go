@@ -8,17 +8,17 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/ops/api"
 	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 // TestStatus_ForAPerson ensures that warnings come first, and that what is not there is not printed.
 func TestStatus_ForAPerson(t *testing.T) {
 	var out output
 	a := &app{out: &out}
-	s := ops.Status{LastContactMS: 35, Status: cluster.Status{
+	s := api.Status{LastContactMS: 35, Status: cluster.Status{
 		Name: "n2", ID: "n2/1", Version: "1.2", State: "follower", Role: "voter", Leader: "n1", Term: 3, CommitIndex: 12,
 		LastLogIndex: 13, AppliedIndex: 10, Behind: 2,
 		Ready: true, Voters: []string{"n1", "n2"}, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 func (a *app) tableCmd() *cobra.Command {
@@ -185,8 +185,8 @@ Lookups under the old name get RETRY from then on, so that mail is deferred: cha
 // existingTable returns the description of a table, or that of an empty hash table if the table does not exist.
 func (a *app) existingTable(ctx context.Context, name string) (fsm.TableInfo, error) {
 	t, err := a.client().Table(ctx, name)
-	var e *ops.Error
-	if errors.As(err, &e) && (e.Kind == ops.NotFound || e.Kind == ops.NoTable) {
+	var e *api.Error
+	if errors.As(err, &e) && (e.Kind == api.NotFound || e.Kind == api.NoTable) {
 		return fsm.TableInfo{Name: name, Type: dict.TypeHash}, nil
 	}
 	return t, err

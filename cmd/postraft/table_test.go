@@ -15,8 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/dict/testkit"
-	"postraft/ops"
 )
 
 // fields sorts the names in a JSON object.
@@ -408,7 +409,7 @@ func TestTable_CutImport(t *testing.T) {
 	n := startAgent(t)
 	n.runIn("a 1\nb 2\n", "table", "import", "t", "-")
 	for _, merge := range []string{"false", "true"} {
-		conn, err := net.Dial("unix", filepath.Join(n.runDir, ops.AdminSocket))
+		conn, err := net.Dial("unix", filepath.Join(n.runDir, api.AdminSocket))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -441,7 +442,7 @@ func TestTable_DropAndBack(t *testing.T) {
 	defer cancel()
 	for i := range 24 {
 		writing.Go(func() {
-			c := ops.NewClient(filepath.Join(relays[1+i%2].runDir, ops.AdminSocket), time.Minute)
+			c := client.New(filepath.Join(relays[1+i%2].runDir, api.AdminSocket), time.Minute)
 			for ctx.Err() == nil {
 				if err := c.Put(t.Context(), "busy", []byte{byte('a' + i)}, []byte("v"), false); err != nil {
 					t.Error(err)

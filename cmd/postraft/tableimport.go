@@ -9,10 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops"
 	"postraft/ops/tables"
 )
 
@@ -95,7 +96,7 @@ one or the new one, and a second import finishes it.`,
 // maxChangeFlag adds the hidden flag --max-change of the versions before 1.0.
 func maxChangeFlag(cmd *cobra.Command, percent *float64) {
 	cmd.Flags().Func("max-change", "", func(text string) (err error) {
-		*percent, err = ops.ParsePercent(text)
+		*percent, err = client.ParsePercent(text)
 		return err
 	})
 	cmd.Flags().MarkHidden("max-change")
@@ -106,19 +107,19 @@ func maxChangeFlag(cmd *cobra.Command, percent *float64) {
 func (a *app) importSource(ctx context.Context, name string, source dict.Content,
 	opts tables.ImportOptions, maxChange float64) (tables.ImportResult, error) {
 	client, end := a.client(), time.Now().Add(a.bulkTimeout(source.Bytes()))
-	var firstErr *ops.Error // of the first attempt that may be repeated
+	var firstErr *api.Error // of the first attempt that may be repeated
 	for {
 		bar := a.progress("sending", int64(source.Len()), false)
-		to := ops.ChangeLimit{Importer: client.WithTimeout(max(time.Until(end), time.Second)), Percent: maxChange}
+		to := client.ChangeLimit{Importer: client.WithTimeout(max(time.Until(end), time.Second)), Percent: maxChange}
 		result, err := to.Import(ctx, name, opts, withProgress(source.All(), bar))
 		bar.done()
-		var e *ops.Error
+		var e *api.Error
 		switch {
 		case err == nil || ctx.Err() != nil || !errors.As(err, &e):
 			return result, err
-		case e.Kind == ops.UnknownOutcome && firstErr == nil:
+		case e.Kind == api.UnknownOutcome && firstErr == nil:
 			firstErr = e.Advise("import it again: a second time finishes it, or finds that nothing is left to do")
-		case e.Kind != ops.UnknownOutcome && e.Kind != ops.Retry && (e.Kind != ops.NoAgent || firstErr == nil):
+		case e.Kind != api.UnknownOutcome && e.Kind != api.Retry && (e.Kind != api.NoAgent || firstErr == nil):
 			return result, err
 		case firstErr == nil:
 			firstErr = e

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"postraft/ops/api"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops"
 )
 
 // settingFlags adds the flags for the settings of a table to f. change gets the values that are given.
@@ -72,7 +72,7 @@ count as written at that time. "postraft table info" shows what is set.`,
 		ValidArgsFunction: a.completeTable,
 		RunE: action(func(ctx context.Context, args []string) error {
 			if change == (dict.SettingsChange{}) {
-				return ops.Errorf(ops.Usage, "nothing to set").Advise("see: postraft table set --help")
+				return api.Errorf(api.Usage, "nothing to set").Advise("see: postraft table set --help")
 			}
 			c := a.client()
 			if err := c.ChangeTable(ctx, &fsm.Set{Table: args[0], Change: change}); err != nil {

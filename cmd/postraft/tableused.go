@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // usedHelp is the part of the help that is about confirmUnused.
@@ -15,9 +16,9 @@ it asks before it goes on. An agent knows of such requests since its start.`
 
 // confirmUnused says who has asked for a table within the last day, before the table goes. A person at a terminal has to confirm
 // it, unless yes is set; a script is only warned.
-func (a *app) confirmUnused(ctx context.Context, c *ops.Client, table string, yes bool) error {
+func (a *app) confirmUnused(ctx context.Context, c *client.Client, table string, yes bool) error {
 	used, err := c.TableUses(ctx, table)
-	if err != nil && ops.Classify(err).Kind != ops.Usage { // an older agent does not know the request
+	if err != nil && api.Classify(err).Kind != api.Usage { // an older agent does not know the request
 		return err
 	}
 	var relays, warnings []string
@@ -40,7 +41,7 @@ func (a *app) confirmUnused(ctx context.Context, c *ops.Client, table string, ye
 		fmt.Fprintln(a.err, oneLine("postraft: warning: %s", text))
 		return nil
 	case !a.confirm(text + ". Go on? Type yes: "):
-		return ops.Errorf(ops.Refused, "not confirmed; nothing was changed").Advise("take --yes to go on without a question")
+		return api.Errorf(api.Refused, "not confirmed; nothing was changed").Advise("take --yes to go on without a question")
 	}
 	return nil
 }

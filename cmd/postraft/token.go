@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/dict"
-	"postraft/ops"
 )
 
 func (a *app) tokenCmd() *cobra.Command {
@@ -27,7 +27,7 @@ Every relay accepts it at once. The setting "api" in postraft.cf opens the port.
 }
 
 func (a *app) tokenCreateCmd() *cobra.Command {
-	var t ops.Token
+	var t api.Token
 	var lifetime string
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -40,7 +40,7 @@ func (a *app) tokenCreateCmd() *cobra.Command {
 			if lifetime != "" {
 				valid, err := dict.ParseDuration(lifetime)
 				if err != nil || valid == 0 {
-					return ops.Errorf(ops.Usage, "--expires %s: want a time such as 90d or 12h", lifetime)
+					return api.Errorf(api.Usage, "--expires %s: want a time such as 90d or 12h", lifetime)
 				}
 				t.Expires = time.Now().Add(valid).UTC().Truncate(time.Second)
 			}

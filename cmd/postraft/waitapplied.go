@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/cluster"
-	"postraft/ops"
 )
 
 // A memberProgress says whether a member has applied the entry at an index.
@@ -32,7 +32,7 @@ func (a *app) waitApplied(ctx context.Context, index uint64, all bool) (list []m
 		if all {
 			members, err = c.Members(ctx)
 		} else {
-			var s ops.Status
+			var s api.Status
 			s, err = c.Status(ctx)
 			members = []cluster.Member{{Name: s.Name, Alive: cluster.Alive, AppliedIndex: s.AppliedIndex}}
 		}
@@ -103,7 +103,7 @@ func (a *app) waitAllIfAsked(ctx context.Context, index uint64) error {
 	list, err := a.waitApplied(ctx, index, true)
 	late := lagError(list, index, a.timeout)
 	if err != nil {
-		late = ops.Errorf(ops.Retry, "the members cannot be asked: %s", ops.Classify(err).Text)
+		late = api.Errorf(api.Retry, "the members cannot be asked: %s", api.Classify(err).Text)
 	}
 	if late == nil {
 		return nil
@@ -128,7 +128,7 @@ func progressText(r memberProgress, index uint64) string {
 
 // lagError returns an error with the names of the members that are alive and have not applied the entry at index. It
 // returns nil if there are none.
-func lagError(list []memberProgress, index uint64, after time.Duration) *ops.Error {
+func lagError(list []memberProgress, index uint64, after time.Duration) *api.Error {
 	var late []string
 	alive := 0
 	for _, r := range list {
@@ -143,7 +143,7 @@ func lagError(list []memberProgress, index uint64, after time.Duration) *ops.Err
 	if len(late) == 0 {
 		return nil
 	}
-	return ops.Errorf(ops.Retry, "index %d is not shown after %v by %d of %d members: %s", index, after, len(late), alive,
+	return api.Errorf(api.Retry, "index %d is not shown after %v by %d of %d members: %s", index, after, len(late), alive,
 		strings.Join(late, ", ")).
 		Advise("wait longer with --timeout, or see: postraft status --all")
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -39,7 +39,7 @@ continues where it was. If the agent is not back after --timeout, the watch ends
 				_, err := fmt.Fprintf(a.out, "%d\tput\t%s\t%s\n", e.Index, field(e.Key), lastField(e.New))
 				return err
 			}, func(err error) {
-				fmt.Fprintln(a.err, oneLine("postraft: watch %s: %v; it goes on when the agent is back", args[0], ops.Classify(err).Text))
+				fmt.Fprintln(a.err, oneLine("postraft: watch %s: %v; it goes on when the agent is back", args[0], api.Classify(err).Text))
 			})
 		}),
 	}

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/ops"
+	"postraft/ops/client"
 	"postraft/proxy"
 )
 
@@ -91,8 +91,8 @@ lines:
 
 // lookupRaft looks up keys in a raft table as Postfix does. It folds the keys, unless it is a pattern table. With utf8Only,
 // keys that are not valid UTF-8 are not found, because Postfix does not look them up.
-func lookupRaft(ctx context.Context, client *ops.Client, table string, keys []string, utf8Only bool) ([]Answer, error) {
-	info, err := client.Table(ctx, table)
+func lookupRaft(ctx context.Context, agent *client.Client, table string, keys []string, utf8Only bool) ([]Answer, error) {
+	info, err := agent.Table(ctx, table)
 	if err != nil {
 		return nil, fmt.Errorf("ask the raft table %s: %w", table, err)
 	}
@@ -103,7 +103,7 @@ func lookupRaft(ctx context.Context, client *ops.Client, table string, keys []st
 			folded[i] = dict.AppendFoldAs(nil, folded[i], info.Settings.NoUTF8)
 		}
 	}
-	values, err := client.Lookup(ctx, table, folded)
+	values, err := agent.Lookup(ctx, table, folded)
 	if err != nil {
 		return nil, fmt.Errorf("ask the raft table %s: %w", table, err)
 	}

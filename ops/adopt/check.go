@@ -6,7 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 
@@ -27,20 +28,20 @@ func CheckSource(ctx context.Context, postfix proxy.Postfix, table string, moreK
 	kind, path, _ := strings.Cut(table, ":")
 	from, err := source.Parse(table)
 	if err != nil || kind == "command" {
-		return nil, ops.Errorf(ops.Usage, "%q: want mysql:FILE, pgsql:FILE or ldap:FILE, with an absolute path", table)
+		return nil, api.Errorf(api.Usage, "%q: want mysql:FILE, pgsql:FILE or ldap:FILE, with an absolute path", table)
 	}
 	settings, err := Read(ctx, postfix)
 	if err != nil {
-		return nil, ops.Errorf(ops.Config, "%v", err).Advise("the check needs Postfix on this host; see --config-dir")
+		return nil, api.Errorf(api.Config, "%v", err).Advise("the check needs Postfix on this host; see --config-dir")
 	}
 	if !from.AsksForAll() {
 		if from, err = copyOf(dict.Name{Type: kind, Map: path}); err != nil {
-			return nil, ops.Errorf(ops.Config, "%v", err)
+			return nil, api.Errorf(api.Config, "%v", err)
 		}
 	}
 	s, err := readServer(ctx, postfix, from)
 	if err != nil {
-		return nil, ops.SourceError(err)
+		return nil, sourcesync.ClassifyError(err)
 	}
 	s.textKeys, s.skipKeys = moreKeys, (s.Entries-1)/sampleKeys
 	result := &SourceCheck{Source: table, Entries: s.Entries, Notices: append([]string{}, s.notices...)}
@@ -51,10 +52,10 @@ func CheckSource(ctx context.Context, postfix proxy.Postfix, table string, moreK
 		func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, table, keys) },
 		func(keys []string) ([]Answer, error) { return s.lookup(keys, settings.UTF8()) })
 	if err != nil && s.note != "" { // postmap gives up at a key that exceeds a limit
-		return nil, ops.Errorf(ops.Config, "%v; in the source, %s", err, s.note)
+		return nil, api.Errorf(api.Config, "%v; in the source, %s", err, s.note)
 	}
 	if err != nil {
-		return nil, ops.Errorf(ops.Config, "%v", err).
+		return nil, api.Errorf(api.Config, "%v", err).
 			Advise("Postfix needs its driver for %s, and the query for one key in the file", kind)
 	}
 	return result, nil

@@ -9,7 +9,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/tables"
 )
 
@@ -30,15 +31,15 @@ func (p *Plan) isUnsettled(t *Table) bool {
 }
 
 // Compare sets the State of each shared table, and the Conflict of those that differ.
-func (p *Plan) Compare(ctx context.Context, client *ops.Client) error {
-	if err := p.setStates(ctx, client); err != nil {
+func (p *Plan) Compare(ctx context.Context, agent *client.Client) error {
+	if err := p.setStates(ctx, agent); err != nil {
 		return err
 	}
 	for _, t := range p.Shared() {
 		if t.State != Differs {
 			continue
 		}
-		c, err := findConflict(ctx, client, t)
+		c, err := findConflict(ctx, agent, t)
 		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.Raft, err)
 		}
@@ -50,9 +51,9 @@ func (p *Plan) Compare(ctx context.Context, client *ops.Client) error {
 	return nil
 }
 
-func findConflict(ctx context.Context, client *ops.Client, t *Table) (*Conflict, error) {
+func findConflict(ctx context.Context, agent *client.Client, t *Table) (*Conflict, error) {
 	c := &Conflict{}
-	err := client.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
+	err := agent.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
 		if c.Entries++; c.Entries <= maxDifferences {
 			c.Differences = append(c.Differences,
 				Difference{string(d.Key), Answer{d.New != nil, string(d.New)}, Answer{d.Old != nil, string(d.Old)}})
@@ -63,7 +64,7 @@ func findConflict(ctx context.Context, client *ops.Client, t *Table) (*Conflict,
 		return nil, err
 	}
 	for _, d := range c.Differences {
-		history, err := client.History(ctx, t.Raft, []byte(d.Key))
+		history, err := agent.History(ctx, t.Raft, []byte(d.Key))
 		if err != nil {
 			return nil, err
 		}
@@ -114,10 +115,10 @@ func (p *Plan) CheckConflicts() error {
 	for _, t := range p.Shared() {
 		switch {
 		case t.State == OtherType:
-			return ops.Errorf(ops.Exists, "%s: the raft table %s is there, of another type", t.Name, t.Raft).
+			return api.Errorf(api.Exists, "%s: the raft table %s is there, of another type", t.Name, t.Raft).
 				Advise("nothing was changed; give it another name with --name %s=NAME", t.Name)
 		case p.isUnsettled(t):
-			return ops.Errorf(ops.Exists, "%s: the raft table %s has other entries: an import would add %d, change %d, remove %d: %s",
+			return api.Errorf(api.Exists, "%s: the raft table %s has other entries: an import would add %d, change %d, remove %d: %s",
 				t.Name, t.Raft, t.Counts.Added, t.Counts.Changed, t.Counts.Removed, strings.Join(t.describeDifferences(3), "; ")).
 				Advise("nothing was changed: %s", p.ConflictAdvice(t))
 		}

@@ -12,7 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops"
+	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 
@@ -47,7 +47,7 @@ func copyOf(name dict.Name) (source.Source, error) {
 func readServer(ctx context.Context, postfix proxy.Postfix, from source.Source) (*Source, error) {
 	_, file, _ := strings.Cut(from.String(), ":")
 	s := &Source{Kind: SourceServer, File: file, Type: dict.TypeHash, copy: from.Text}
-	content, err := from.Read(ctx, s.Type, new(atomic.Int64), ops.PostmapFinder(postfix))
+	content, err := from.Read(ctx, s.Type, new(atomic.Int64), sourcesync.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}

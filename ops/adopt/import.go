@@ -8,7 +8,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
@@ -54,7 +55,7 @@ func (p *Plan) TotalBytes() (bytes int64) {
 
 // ExcludeAliased excludes tables for which the agent already answers from a raft table, because of an alias in
 // postraft.cf.
-func (p *Plan) ExcludeAliased(aliases []ops.Alias) {
+func (p *Plan) ExcludeAliased(aliases []api.Alias) {
 	for _, a := range aliases {
 		t := p.byName[a.Name]
 		if t == nil || t.Raft == "" {
@@ -67,8 +68,8 @@ func (p *Plan) ExcludeAliased(aliases []ops.Alias) {
 }
 
 // setStates sets the State of each shared table.
-func (p *Plan) setStates(ctx context.Context, client *ops.Client) error {
-	list, err := client.Tables(ctx)
+func (p *Plan) setStates(ctx context.Context, agent *client.Client) error {
+	list, err := agent.Tables(ctx)
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (p *Plan) setStates(ctx context.Context, client *ops.Client) error {
 			continue
 		}
 		opts := tables.ImportOptions{Type: typ, DryRun: true, Force: true}
-		if t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all); err != nil {
+		if t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all); err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.Raft, err)
 		}
 		t.State = Equal
@@ -110,7 +111,7 @@ func (p *Plan) setStates(ctx context.Context, client *ops.Client) error {
 const cacheLife = 92 * dict.Day
 
 // Import creates the raft tables. Call Compare first. Import changes nothing if CheckConflicts fails.
-func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
+func (p *Plan) Import(ctx context.Context, agent *client.Client) error {
 	if err := p.CheckConflicts(); err != nil {
 		return err
 	}
@@ -120,13 +121,13 @@ func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
 		case t.IsKept():
 			continue
 		case t.Cache && t.State == Absent:
-			err = client.ChangeTable(ctx, &fsm.Create{Table: t.Raft, Type: dict.TypeHash, MustNotExist: true,
+			err = agent.ChangeTable(ctx, &fsm.Create{Table: t.Raft, Type: dict.TypeHash, MustNotExist: true,
 				Settings: dict.Settings{ExpireAfter: cacheLife}})
 		case !t.Cache:
-			err = p.importEntries(ctx, client, t)
+			err = p.importEntries(ctx, agent, t)
 		}
 		if err != nil {
-			e := *ops.Classify(err)
+			e := *api.ForOperator(err)
 			e.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.Raft, e.Text)
 			return &e
 		}
@@ -137,22 +138,22 @@ func (p *Plan) Import(ctx context.Context, client *ops.Client) error {
 
 // importEntries fills the raft table of t. An agent or a node of version 1.0 refuses the setting NoUTF8. Then a table that does
 // not need the setting goes without.
-func (p *Plan) importEntries(ctx context.Context, client *ops.Client, t *Table) (err error) {
+func (p *Plan) importEntries(ctx context.Context, agent *client.Client, t *Table) (err error) {
 	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
 	if t.State == Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
 		opts.UTF8, opts.NoUTF8 = !t.Source.noUTF8, t.Source.noUTF8
 	}
-	t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
+	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
 	if err == nil || !opts.NoUTF8 {
 		return err
 	}
-	if kind := ops.Classify(err).Kind; kind != ops.Refused && kind != ops.Config || t.Source.needsNoUTF8() {
+	if kind := api.Classify(err).Kind; kind != api.Refused && kind != api.Config || t.Source.needsNoUTF8() {
 		return err
 	}
 	opts.NoUTF8 = false
 	t.Notes = append(t.Notes, "the raft table takes only UTF-8, as a node runs version 1.0; "+
 		"after the upgrade, postraft table import --no-utf8 changes that")
-	t.Counts, err = client.Import(ctx, t.Raft, opts, t.Source.all)
+	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
 	return err
 }
 

@@ -15,8 +15,10 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/maincf"
-	"postraft/ops"
-	"postraft/ops/tables"
+	"postraft/ops/client"
+	"postraft/ops/internal/server"
+	opsservice "postraft/ops/internal/service"
+	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 
@@ -79,21 +81,23 @@ func approveAll(context.Context, []string) (read, write func(string) bool, err e
 }
 
 // newClient starts a node, and returns a client of its API.
-func newClient(t *testing.T) *ops.Client {
+func newClient(t *testing.T) *client.Client {
 	t.Helper()
 	return clientOf(t, clustertest.New(t, 1).Nodes[0].Node)
 }
 
 // clientOf serves the API of a node, and returns a client.
-func clientOf(t *testing.T, n *cluster.Node) *ops.Client {
+func clientOf(t *testing.T, n *cluster.Node) *client.Client {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	path, node := filepath.Join(dir, "s"), tables.Node{Node: n}
-	s, err := ops.Listen(ops.ServerConfig{Path: path, Node: node, Logger: slog.New(slog.DiscardHandler)})
+	path := filepath.Join(dir, "s")
+	logger := slog.New(slog.DiscardHandler)
+	svc := opsservice.New(opsservice.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{}), Logger: logger})
+	s, err := server.Listen(server.Config{SocketPath: path, Service: svc, Logger: logger})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +107,7 @@ func clientOf(t *testing.T, n *cluster.Node) *ops.Client {
 		s.Shutdown(context.Background())
 		serving.Wait()
 	})
-	return ops.NewClient(path, 10*time.Second)
+	return client.New(path, 10*time.Second)
 }
 
 // A genuine is the Postfix of the system, with a main.cf of its own.

@@ -16,7 +16,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/fsm"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/mirror"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -47,7 +49,7 @@ func (s *Settings) formerTables() (map[string]string, error) {
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft
 // is the raft table that Postfix uses now, by its name or by an alias of the agent. With names, the operator chooses former
 // tables, as in Options.Names.
-func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan, error) {
+func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan, error) {
 	former, err := s.formerTables()
 	if err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 			case isRaft:
 				old := cmp.Or(chosen[raft], former[place.String()+" "+raft], former[raft])
 				if old == "" {
-					return nil, ops.Errorf(ops.Config, "%s has proxy:%s, and %s does not say what was there before", place, text,
+					return nil, api.Errorf(api.Config, "%s has proxy:%s, and %s does not say what was there before", place, text,
 						s.adoptedFile()).
 						Advise("say which table shall get its entries, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
 				}
@@ -90,7 +92,7 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 	for _, place := range s.places {
 		for text := range maincf.Names(place.expanded) {
 			if strings.HasPrefix(text, dict.RaftType+":") && !analyzed[text] {
-				return nil, ops.Errorf(ops.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
+				return nil, api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
 					Advise("write the name of the table without the expression")
 			}
 		}
@@ -102,7 +104,7 @@ func NewLeave(s *Settings, names map[string]string, aliases []ops.Alias) (*Plan,
 func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) error {
 	for _, param := range maincf.References(old) {
 		if _, unused := p.Settings.unused[param]; !unused && p.Settings.params[param] == nil {
-			return ops.Errorf(ops.Config, "%s: the former table of %s%s is %s, and main.cf has no %s",
+			return api.Errorf(api.Config, "%s: the former table of %s%s is %s, and main.cf has no %s",
 				place, raftPrefix, raft, old, param).
 				Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raft)
 		}
@@ -111,23 +113,23 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 	text = dict.TrimProxy(text)
 	name, err := dict.ParseName(text)
 	if err != nil {
-		return ops.Errorf(ops.Config, "%s: the former table of %s%s: %v", place, raftPrefix, raft, err)
+		return api.Errorf(api.Config, "%s: the former table of %s%s: %v", place, raftPrefix, raft, err)
 	}
 	p.addUse(text, place, nil, m)
 	t := p.byName[text]
 	if t.Raft != "" && t.Raft != raft {
-		return ops.Errorf(ops.Usage, "the raft tables %s and %s would both go to %s", t.Raft, raft, text).
+		return api.Errorf(api.Usage, "the raft tables %s and %s would both go to %s", t.Raft, raft, text).
 			Advise("choose another table for one of them with --name")
 	}
 	t.Raft = raft
 	if t.Cache = p.policy(place.Param).cache || canFollow(name); t.Cache {
 		return nil
 	}
-	return ops.CheckMirror(name)
+	return mirror.CheckTarget(name)
 }
 
 // CompareFiles compares the former tables, as they are now, with the raft tables.
-func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, client *ops.Client) error {
+func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
 	for _, t := range p.Tables {
 		if t.Cache {
 			continue
@@ -142,19 +144,19 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, client *
 			t.Source = source // without a text file that agrees with the database, Export writes both
 		}
 	}
-	if err := p.setStates(ctx, client); err != nil {
+	if err := p.setStates(ctx, agent); err != nil {
 		return err
 	}
 	for _, t := range p.Tables {
 		if !t.Cache && (t.State == Absent || t.State == OtherType) {
-			return ops.Errorf(ops.BadData, "the raft table %s cannot become %s: it is %s", t.Raft, t.Name,
+			return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is %s", t.Raft, t.Name,
 				map[State]string{Absent: "not there", OtherType: "of another type"}[t.State])
 		}
 	}
 	for _, t := range p.Tables {
 		if t.State == Differs && t.Source != nil && t.Source.Aliases {
 			t.State = Equal
-			if err := client.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
+			if err := agent.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
 				if !isStoredAs(string(d.Old), string(d.New)) {
 					t.State = Differs
 				}
@@ -165,7 +167,7 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, client *
 		}
 		if !t.Cache && t.State == Differs && p.Settings.isAliasFile(t.Name) {
 			p.spareAliasFile(t)
-			return p.CompareFiles(ctx, postfix, client)
+			return p.CompareFiles(ctx, postfix, agent)
 		}
 	}
 	return nil
@@ -191,7 +193,7 @@ func (p *Plan) spareAliasFile(t *Table) {
 
 // Export writes the entries of the raft tables to the files of the former tables. It keeps the old files under other names.
 // Postfix does not use the former tables yet, so an Export that fails can be repeated.
-func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, client *ops.Client, configDir string) error {
+func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
 	for _, t := range p.Tables {
 		if t.Cache || t.State == Equal {
 			continue
@@ -199,32 +201,32 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, client *ops.Cl
 		if err := t.keepFiles(ctx, postfix); err != nil {
 			return err
 		}
-		m := ops.Mirror{Table: t.Raft, Target: t.Name, Node: client, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
+		m := mirror.Mirror{Table: t.Raft, Target: t.Name, Node: agent, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
 			Aliases: t.aliases}
 		if err := m.Write(ctx); err != nil {
 			return fmt.Errorf("write %s: %w", t.Name, err)
 		}
 	}
-	if err := p.CompareFiles(ctx, postfix, client); err != nil {
+	if err := p.CompareFiles(ctx, postfix, agent); err != nil {
 		return err
 	}
 	for _, t := range p.Tables {
 		if !t.Cache && t.State != Equal {
-			return p.exportError(ctx, postfix, client, t)
+			return p.exportError(ctx, postfix, agent, t)
 		}
 	}
 	return nil
 }
 
 // exportError returns the error for a table that was written and still differs. It names the entries.
-func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, client *ops.Client, t *Table) (err error) {
+func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, agent *client.Client, t *Table) (err error) {
 	if t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8()); err != nil {
-		return ops.Errorf(ops.Retry, "%s was written, and cannot be read: %v", t.Name, err)
+		return api.Errorf(api.Retry, "%s was written, and cannot be read: %v", t.Name, err)
 	}
-	if t.Conflict, err = findConflict(ctx, client, t); err != nil {
+	if t.Conflict, err = findConflict(ctx, agent, t); err != nil {
 		return err
 	}
-	return ops.Errorf(ops.Retry, "%s was written, and does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
+	return api.Errorf(api.Retry, "%s was written, and does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
 		strings.Join(t.describeDifferences(3), "; ")).
 		Advise("try again if the raft table has changed meanwhile; else the file cannot hold these entries so: change them")
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 // adoptedSite makes settings whose postraft.adopted has these lines.
@@ -46,7 +46,7 @@ relocated_maps proxy:mysql:/m=m
 		{"proxywrite/unix", strings.Fields("proxywrite unix - - n - 1 /usr/lib/postraft-proxymap")},
 		{"proxymap-local/unix", strings.Fields("proxymap-local unix - - y - 7 proxymap -v -n proxymap")},
 	}
-	p, err := NewLeave(s, nil, []ops.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}})
+	p, err := NewLeave(s, nil, []api.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,14 +13,14 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/proxy"
 )
 
 // Leftovers returns notes about the files that Postfix needs after the way back and that still depend on postraft. The notes
 // are no Steps, because a running agent would write its mirrors again.
-func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConfig, mirrors []ops.MirrorState) (notes []string) {
-	agent := ownerOf(filepath.Join(cmp.Or(c.RunDir, ops.DefaultRunDir), "admin.sock"))
+func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
+	agent := ownerOf(filepath.Join(cmp.Or(c.RunDir, api.DefaultRunDir), "admin.sock"))
 	var owned []string
 	for _, table := range p.remainingTables(mirrors) {
 		typ, _ := postfix.DatabaseType(ctx, table) // after an error, the note has the usual file
@@ -50,7 +50,7 @@ func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConf
 }
 
 // remainingTables returns the tables in files that this host has after the way back, without the caches that Postfix owns.
-func (p *Plan) remainingTables(mirrors []ops.MirrorState) (tables []dict.Name) {
+func (p *Plan) remainingTables(mirrors []api.MirrorState) (tables []dict.Name) {
 	names := map[string]bool{}
 	for _, place := range p.Settings.places {
 		maps.Copy(names, maincf.Names(place.expanded))

@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -242,17 +242,17 @@ func (p *Plan) nameRaftTables() error {
 		}
 		t.Raft = cmp.Or(p.Options.Names[t.Name.String()], raft[t.Name])
 		if err := dict.CheckTableName(t.Raft); err != nil {
-			return ops.Errorf(ops.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
+			return api.Errorf(api.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
 		}
 		if other := taken[t.Raft]; other != nil {
-			return ops.Errorf(ops.Usage, "%s and %s would both become %s", other.Name, t.Name,
+			return api.Errorf(api.Usage, "%s and %s would both become %s", other.Name, t.Name,
 				t.Raft).Advise("give one of them another name with --name")
 		}
 		taken[t.Raft] = t
 	}
 	for table := range p.Options.Names {
 		if t := p.byName[table]; t == nil || t.Raft == "" {
-			return ops.Errorf(ops.Usage, "--name %s: no table that can be shared is called so", table)
+			return api.Errorf(api.Usage, "--name %s: no table that can be shared is called so", table)
 		}
 	}
 	return nil
@@ -273,7 +273,7 @@ func (p *Plan) applyOnly(referrers map[string][]*Place) error {
 					func(place *Place) bool { return word == place.String() || word == place.Param })
 			})
 			if byName && t.StaysBecause != "" {
-				return ops.Errorf(ops.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
+				return api.Errorf(api.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
 			}
 			if byName || byPlace {
 				found[word], chosen = true, true
@@ -286,7 +286,7 @@ func (p *Plan) applyOnly(referrers map[string][]*Place) error {
 	}
 	for _, word := range p.Options.Only {
 		if !found[word] {
-			return ops.Errorf(ops.Usage, "--only %s: no parameter that holds a table, and no table, is called so", word)
+			return api.Errorf(api.Usage, "--only %s: no parameter that holds a table, and no table, is called so", word)
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 // TestPlan_Outcomes ensures that each table is judged by its type and by the parameters that come to it.
@@ -178,7 +178,7 @@ postconf -e 'virtual_alias_maps = proxy:hash:/v proxy:raft:w'`},
 			t.Errorf("%s\nwant\n%s", test.got, test.want)
 		}
 	}
-	p.ExcludeAliased([]ops.Alias{{Name: "hash:/v", Table: "there"}, {Name: "hash:/none", Table: "x"}})
+	p.ExcludeAliased([]api.Alias{{Name: "hash:/v", Table: "there"}, {Name: "hash:/none", Table: "x"}})
 	if v := p.byName["hash:/v"]; v.Raft != "" || !strings.Contains(v.StaysBecause, "raft table there already") {
 		t.Errorf("%+v", v)
 	}

@@ -116,7 +116,7 @@ func TestPlan_WholeWay(t *testing.T) {
 	secret := g.write("secret", "h u:p\n")
 	g.postmap("postmap", "hash:"+secret)
 	os.Chmod(secret, 0o600)
-	client := newClient(t)
+	agent := newClient(t)
 	fresh := func(o Options) *Plan {
 		t.Helper()
 		s, err := Read(t.Context(), g.postfix)
@@ -128,7 +128,7 @@ func TestPlan_WholeWay(t *testing.T) {
 			err = p.Load(t.Context(), g.postfix)
 		}
 		if err == nil {
-			err = p.Compare(t.Context(), client)
+			err = p.Compare(t.Context(), agent)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -140,10 +140,10 @@ func TestPlan_WholeWay(t *testing.T) {
 		t.Errorf("%d tables are shared", got)
 	}
 	for i := range 2 { // a second time changes nothing
-		if err := p.Import(t.Context(), client); err != nil {
+		if err := p.Import(t.Context(), agent); err != nil {
 			t.Fatal(err)
 		}
-		if err := p.Verify(t.Context(), g.postfix, client); err != nil {
+		if err := p.Verify(t.Context(), g.postfix, agent); err != nil {
 			t.Fatal(err)
 		}
 		for _, table := range p.Verified() {
@@ -169,16 +169,16 @@ func TestPlan_WholeWay(t *testing.T) {
 	}
 	rules := func(name, typ, text string) {
 		t.Helper()
-		_, err := client.Import(t.Context(), name, tables.ImportOptions{Type: typ, Force: true}, pattern.Entries([]byte(text)))
+		_, err := agent.Import(t.Context(), name, tables.ImportOptions{Type: typ, Force: true}, pattern.Entries([]byte(text)))
 		change(err)
 	}
-	_, err := client.Delete(t.Context(), "virtual", []byte("strasse"), false)
+	_, err := agent.Delete(t.Context(), "virtual", []byte("strasse"), false)
 	change(err)
-	change(client.Put(t.Context(), "virtual", []byte("info@example.com"), []byte("other"), false))
-	change(client.Put(t.Context(), "virtual", []byte("x0\"a b\"@x"), []byte("one too many"), false))
+	change(agent.Put(t.Context(), "virtual", []byte("info@example.com"), []byte("other"), false))
+	change(agent.Put(t.Context(), "virtual", []byte("x0\"a b\"@x"), []byte("one too many"), false))
 	rules("nets", dict.TypeCIDR, "if !10.1.0.0/16\n10.0.0.0/9 OK\nendif\n2001:db8::/32 six\n")
 	rules("headers", dict.TypePCRE, "/^Subject: .*(lottery|prize)s?\\b/ HOLD other\n/^X-(?!ok)\\w+:/ WARN\n")
-	if err := p.Verify(t.Context(), g.postfix, client); err != nil {
+	if err := p.Verify(t.Context(), g.postfix, agent); err != nil {
 		t.Fatal(err)
 	}
 	found := map[string]int{}
@@ -199,27 +199,27 @@ func TestPlan_WholeWay(t *testing.T) {
 	// A table that Postfix cannot answer for is left out alone.
 	p = fresh(Options{Keep: true})
 	change(os.Remove(virtual + ".db"))
-	change(p.Verify(t.Context(), g.postfix, client))
+	change(p.Verify(t.Context(), g.postfix, agent))
 	if c := p.byName["hash:"+virtual].Check; len(p.Verified()) != 2 || !strings.Contains(c.Error, "open database") {
 		t.Errorf("%d tables are proved; %+v", len(p.Verified()), c)
 	}
 	g.postmap("postmap", "hash:"+virtual)
 
-	change(fresh(Options{Replace: true}).Import(t.Context(), client))
-	change(client.Put(t.Context(), "virtual", []byte("info@example.com"), []byte("changed"), false))
-	change(client.ChangeTable(t.Context(), &fsm.Drop{Table: "nets"}))
-	change(client.ChangeTable(t.Context(), &fsm.Create{Table: "nets", Type: dict.TypeHash}))
+	change(fresh(Options{Replace: true}).Import(t.Context(), agent))
+	change(agent.Put(t.Context(), "virtual", []byte("info@example.com"), []byte("changed"), false))
+	change(agent.ChangeTable(t.Context(), &fsm.Drop{Table: "nets"}))
+	change(agent.ChangeTable(t.Context(), &fsm.Create{Table: "nets", Type: dict.TypeHash}))
 	p = fresh(Options{Only: []string{"hash:" + virtual}})
-	change(p.Import(t.Context(), client))
-	if v, err := client.Get(t.Context(), "virtual", []byte("info@example.com"), true, false); string(v.Value) != "changed" {
+	change(p.Import(t.Context(), agent))
+	if v, err := agent.Get(t.Context(), "virtual", []byte("info@example.com"), true, false); string(v.Value) != "changed" {
 		t.Errorf("kept: %s, %v", v.Value, err)
 	}
 	p = fresh(Options{Only: []string{"hash:" + virtual}, Replace: true})
-	change(p.Import(t.Context(), client))
-	if v, err := client.Get(t.Context(), "virtual", []byte("info@example.com"), true, false); string(v.Value) != "a@x" {
+	change(p.Import(t.Context(), agent))
+	if v, err := agent.Get(t.Context(), "virtual", []byte("info@example.com"), true, false); string(v.Value) != "a@x" {
 		t.Errorf("replaced: %s, %v", v.Value, err)
 	}
-	if err := fresh(Options{Replace: true}).Import(t.Context(), client); err == nil ||
+	if err := fresh(Options{Replace: true}).Import(t.Context(), agent); err == nil ||
 		!strings.Contains(err.Error(), "another type") {
 		t.Errorf("another type: %v", err)
 	}

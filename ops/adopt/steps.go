@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 // Steps are the changes that make Postfix use the raft tables, as shell commands, and the commands that undo them.
@@ -32,7 +32,7 @@ func newSteps() *Steps {
 type StepsConfig struct {
 	ConfigDir string      // configuration directory of Postfix; empty means postconf's default
 	RunDir    string      // run directory of the agent; empty means the default
-	Aliases   []ops.Alias // present aliases of the agent
+	Aliases   []api.Alias // present aliases of the agent
 
 	// Approved returns which tables proxymap(8) would approve for reading and for writing, if main.cf had these
 	// parameters (name=value).
@@ -184,7 +184,7 @@ func (e *editor) addCommands(ctx context.Context, s *Steps, c StepsConfig) error
 }
 
 // addAliases adds the lines for postraft.cf, with the present aliases.
-func (e *editor) addAliases(s *Steps, present []ops.Alias) {
+func (e *editor) addAliases(s *Steps, present []api.Alias) {
 	if len(e.aliased) == 0 {
 		return
 	}
@@ -239,7 +239,7 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 		runDir = []string{"--run-dir", c.RunDir}
 	}
 	if c.RunDir != "" && !plainWord.MatchString(c.RunDir) {
-		return ops.Errorf(ops.Config, "master.cf cannot hold the directory %q", c.RunDir).
+		return api.Errorf(api.Config, "master.cf cannot hold the directory %q", c.RunDir).
 			Advise("choose a run_dir without white space and special characters")
 	}
 	for _, name := range p.Settings.proxymapServices() {

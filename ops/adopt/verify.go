@@ -10,7 +10,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/proxy"
 )
 
@@ -44,7 +45,7 @@ const (
 
 // Verify looks up the same keys in each shared Postfix table and its raft table, if that has the entries by now. A kept
 // raft table is known to differ: there the entries of the Postfix table answer, as postraft has read them.
-func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, client *ops.Client) error {
+func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
 	var all []*Source
 	for _, t := range p.Shared() {
 		if t.Source != nil {
@@ -62,7 +63,7 @@ func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, client *ops.Cl
 				if t.IsKept() {
 					return t.Source.lookup(keys, p.Settings.UTF8())
 				}
-				answers, raftErr = lookupRaft(ctx, client, t.Raft, keys, p.Settings.UTF8())
+				answers, raftErr = lookupRaft(ctx, agent, t.Raft, keys, p.Settings.UTF8())
 				return answers, raftErr
 			})
 		if err := cmp.Or(ctx.Err(), raftErr); err != nil {
@@ -91,17 +92,17 @@ func ParsePair(word string) (*Pair, error) {
 	if pair.Old, pair.New, ok = strings.Cut(word, arrow); !ok {
 		at := strings.LastIndexByte(word, '=')
 		if at < 0 {
-			return nil, ops.Errorf(ops.Usage, "%q: want TABLE=NAME", word)
+			return nil, api.Errorf(api.Usage, "%q: want TABLE=NAME", word)
 		}
 		name := strings.TrimPrefix(word[at+1:], dict.RaftType+":")
 		if err := dict.CheckTableName(name); err != nil {
-			return nil, ops.Errorf(ops.Usage, "%q: %v", word, err)
+			return nil, api.Errorf(api.Usage, "%q: %v", word, err)
 		}
 		pair.Old, pair.New = word[:at], raftPrefix+name
 	}
 	for _, table := range []string{pair.Old, dict.TrimProxy(pair.New)} {
 		if typ, name, ok := strings.Cut(table, ":"); !ok || !maincf.IsTable(typ, name) {
-			return nil, ops.Errorf(ops.Usage, "%q: %q is not a table that Postfix knows: want TYPE:NAME", word, table)
+			return nil, api.Errorf(api.Usage, "%q: %q is not a table that Postfix knows: want TYPE:NAME", word, table)
 		}
 	}
 	return pair, nil

@@ -17,13 +17,18 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/task"
+	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/fsutil"
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/fsm"
-	"postraft/ops"
 	"postraft/ops/keyring"
 	"postraft/ops/tables"
-	"postraft/ops/watch"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -46,7 +51,7 @@ const (
 type Options struct {
 	Version    string        // of the program
 	Stderr     io.Writer     // for the log
-	Supervised bool          // a node that has left its cluster fails with ops.Denied instead of ops.Config
+	Supervised bool          // a node that has left its cluster fails with api.Denied instead of api.Config
 	WatchPoll  time.Duration // interval between checks of watched files, of sources and in keep; only tests set it
 }
 
@@ -64,18 +69,18 @@ type agent struct {
 	address       nodeAddress
 	web           *watch.Server // metrics and the status page
 	admin         *ops.Server
-	certificate   ops.Certificate // of the API for other hosts
+	certificate   apicert.Certificate // of the API for other hosts
 	handoff       net.Listener    // accepts front ends
 	frontEnds     *master.FrontEnds
 	proxy         *proxy.Server
 	instance      proxy.Instance // what postconf(1) has said last
-	postfix       ops.Postfix
+	postfix       postfix.Host
 	services      []*socketService
-	autoSnapshots *ops.AutoSnapshots // nil if switched off
-	mirrors       []*ops.Mirror
+	autoSnapshots *autosave.Saver // nil if switched off
+	mirrors       []*mirror.Mirror
 	sources       *ops.Sources
 	background    []func(context.Context) // what the agent does by itself, such as mirrors
-	warnings      *ops.Warnings           // of background, and of what keep does
+	warnings      *task.Warnings           // of background, and of what keep does
 
 	tasks  sync.WaitGroup
 	failed chan error // errors of tasks that should never end by themselves
@@ -103,13 +108,13 @@ func Run(ctx context.Context, s *Settings, o Options) error {
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
 	if s.reset {
-		if err := store.Dir(s.Node.DataDir).Discard(ops.AskedWith + "--reset"); err != nil {
+		if err := store.Dir(s.Node.DataDir).Discard(api.ResetMarkPrefix + "--reset"); err != nil {
 			return configError("%v", err)
 		}
 	}
 	for {
 		g := &agent{Options: o, settings: s, level: level, log: log, syslog: syslog, failed: make(chan error, 8),
-			warnings: &ops.Warnings{Logger: log}, web: watch.New(watch.Config{Version: o.Version, Logger: log})}
+			warnings: &task.Warnings{Logger: log}, web: watch.New(watch.Config{Version: o.Version, Logger: log})}
 		g.sources = &ops.Sources{List: s.sourceTables(), Logger: log, Warnings: g.warnings, CompareEvery: o.WatchPoll,
 			ConfigDir: s.postfixConfig}
 		g.ring = &keyring.Ring{File: s.secretFile, Logger: log}
@@ -163,7 +168,7 @@ func (g *agent) open(ctx context.Context) (err error) {
 		return err
 	}
 	for _, w := range s.mirrors {
-		m := &ops.Mirror{Table: w.table, Target: w.target, Node: ops.MirrorNode{Node: g.node}, Logger: g.log, Warnings: g.warnings,
+		m := &mirror.Mirror{Table: w.table, Target: w.target, Node: mirror.NodeSource{Node: g.node}, Logger: g.log, Warnings: g.warnings,
 			ConfigDir: s.postfixConfig, Aliases: w.aliases}
 		g.mirrors, g.background = append(g.mirrors, m), append(g.background, m.Run)
 	}
@@ -171,12 +176,12 @@ func (g *agent) open(ctx context.Context) (err error) {
 		g.background = append(g.background, g.newFileWatch(f).Run)
 	}
 	if s.snapshotDir != "" {
-		g.autoSnapshots = &ops.AutoSnapshots{Dir: s.snapshotDir, Every: s.snapshotEvery, Keep: s.snapshotKeep, Source: g.node,
+		g.autoSnapshots = &autosave.Saver{Dir: s.snapshotDir, Every: s.snapshotEvery, Keep: s.snapshotKeep, Source: g.node,
 			Logger: g.log, Warnings: g.warnings}
 		g.background = append(g.background, g.autoSnapshots.Run)
 	}
-	g.certificate = cmp.Or(s.apiCertificate, ops.OwnCertificate(s.Node.DataDir))
-	if g.admin, err = ops.Listen(ops.ServerConfig{Path: filepath.Join(s.runDir, ops.AdminSocket), Node: g.node, Status: g.Status,
+	g.certificate = cmp.Or(s.apiCertificate, apicert.SelfSigned(s.Node.DataDir))
+	if g.admin, err = ops.Listen(ops.ServerConfig{Path: filepath.Join(s.runDir, api.AdminSocket), Node: g.node, Status: g.Status,
 		Sources: g.sources, Postfix: &g.postfix, Logger: g.log}); err != nil {
 		return directoryError(s.runDir, err)
 	}
@@ -186,7 +191,7 @@ func (g *agent) open(ctx context.Context) (err error) {
 		g.postfix.AddFrontEnd(front)
 		g.proxy.ServeFrontEnd(ctx, front)
 	}}
-	if g.handoff, err = ops.ListenUnix(filepath.Join(s.runDir, handoffSocket), 0o666); err != nil {
+	if g.handoff, err = fsutil.ListenUnix(filepath.Join(s.runDir, handoffSocket), 0o666); err != nil {
 		return configError("listen for front ends: %v", err)
 	}
 	instance, err := s.askPostfix(ctx)
@@ -206,7 +211,7 @@ func (g *agent) configure(s *Settings, instance proxy.Instance) {
 	aliases, _ := s.proxyAliases() // Load has checked them
 	g.level.Set(s.logLevel)
 	g.proxy.SetAliases(aliases)
-	g.postfix.Configure(ops.PostfixSettings{ConfigDir: s.postfixConfig, Stock: g.settings.passthroughRead, Aliases: aliases})
+	g.postfix.Configure(postfix.Settings{ConfigDir: s.postfixConfig, Stock: g.settings.passthroughRead, Aliases: aliases})
 	g.approveTables(s)
 }
 
@@ -265,7 +270,7 @@ func (g *agent) wait(ctx context.Context, hup <-chan os.Signal) error {
 			case errors.Is(err, fsm.ErrUnreadable):
 				return configError("%v; this is postraft %s", err, g.Version).Advise("install the version that the other relays run")
 			case err != nil:
-				return ops.Errorf(ops.Internal, "the node has ended: %v", err).Advise("the log says more")
+				return api.Errorf(api.Internal, "the node has ended: %v", err).Advise("the log says more")
 			}
 			g.log.Info("agent stops: its node has left the cluster")
 			return nil
@@ -273,7 +278,7 @@ func (g *agent) wait(ctx context.Context, hup <-chan os.Signal) error {
 			if errors.Is(err, cluster.ErrRestart) {
 				return err
 			}
-			return ops.Errorf(ops.Internal, "%v", err)
+			return api.Errorf(api.Internal, "%v", err)
 		case <-hup:
 			if err := g.ring.Reload(g.node.Node); err != nil { // before the configuration, which may have errors: a new secret may be urgent
 				g.log.Error("secret file or certificates not reloaded", "err", err)
@@ -350,7 +355,7 @@ func (g *agent) stop(stopServing func(), leave bool) error {
 	case err := <-left:
 		return err
 	default:
-		return ops.Errorf(ops.Retry, "the agent did not stop in time, and its node may still be a member")
+		return api.Errorf(api.Retry, "the agent did not stop in time, and its node may still be a member")
 	}
 }
 

@@ -17,11 +17,13 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
+	"postraft/ops/api"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/fsutil"
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/ops"
 	"postraft/ops/keyring"
 	"postraft/proxy"
 )
@@ -76,7 +78,7 @@ func Check(ctx context.Context, s *Settings, loadErr error) *Report {
 			r.fail("source: %v", err)
 		}
 	}
-	if s.api != "" && s.apiCertificate != (ops.Certificate{}) {
+	if s.api != "" && s.apiCertificate != (apicert.Certificate{}) {
 		_, err := s.apiCertificate.Load()
 		r.add(err)
 	}
@@ -141,7 +143,7 @@ func (r *Report) checkDirectory(what, dir string, creatable bool) {
 		return
 	}
 	info, err := os.Stat(dir)
-	if errors.Is(err, fs.ErrNotExist) && (dir == defaultDataDir || dir == ops.DefaultRunDir) {
+	if errors.Is(err, fs.ErrNotExist) && (dir == defaultDataDir || dir == api.DefaultRunDir) {
 		r.warn("%s: %s does not exist yet: the service makes it when it starts; without a service, make it as "+
 			"postraft-operations(7) shows", what, dir)
 		return
@@ -150,13 +152,13 @@ func (r *Report) checkDirectory(what, dir string, creatable bool) {
 		dir = filepath.Dir(dir)
 		info, err = os.Stat(dir)
 	}
-	switch refused := ops.CheckWritable(dir); {
+	switch refused := fsutil.CheckWritable(dir); {
 	case err == nil && !info.IsDir():
 		r.fail("%s %s: it is not a directory", what, dir)
 	case refused != nil:
 		r.fail("%s: user %s %v", what, r.User, refused)
 	case !r.unit.mayWrite(dir):
-		r.fail("%s: %v", what, ops.ReadOnlyError(dir))
+		r.fail("%s: %v", what, fsutil.ReadOnlyError(dir))
 	}
 }
 

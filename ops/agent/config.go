@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"postraft/ops/api"
 	"postraft/dict"
 	"postraft/dict/private"
-	"postraft/ops"
 )
 
 const (
@@ -24,8 +24,8 @@ const (
 	EnvPrefix = "POSTRAFT_"
 )
 
-func configError(format string, args ...any) *ops.Error {
-	return ops.Errorf(ops.Config, format, args...)
+func configError(format string, args ...any) *api.Error {
+	return api.Errorf(api.Config, format, args...)
 }
 
 // Load adds settings from the environment and the configuration file to those of the command line. It returns all

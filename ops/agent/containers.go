@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/ops"
 )
 
 // This file supports short-lived relays, such as containers.
@@ -51,11 +51,11 @@ func (g *agent) leaveCluster() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), g.settings.leaveTimeout)
 	defer cancel()
-	err := g.node.LeaveUntilRestart(ctx, ops.AskedWith+"leave_on_stop")
+	err := g.node.LeaveUntilRestart(ctx, api.ResetMarkPrefix+"leave_on_stop")
 	if err == nil || errors.Is(err, cluster.ErrLastMember) {
 		return nil
 	}
-	return ops.Errorf(ops.Retry, "%s could not leave the cluster within leave_timeout (%v) and may still be a member: %v",
+	return api.Errorf(api.Retry, "%s could not leave the cluster within leave_timeout (%v) and may still be a member: %v",
 		status.Name, g.settings.leaveTimeout, err).
 		Advise("start it again with its data directory, or run on another node: postraft remove %s", status.Name)
 }

@@ -9,9 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/server"
 	"postraft/cluster/trust"
 	"postraft/dict/private"
-	"postraft/ops"
 )
 
 // Lookups do not need what is in this file. If some of it fails, the agent starts without, and tries again until it works.
@@ -25,7 +26,7 @@ const (
 )
 
 // keep calls try at once, and again and again until ctx ends. try returns nil if there is nothing left to do. As long as it
-// fails, a warning says why. The text of failure begins with a setting, see ops.Warnings.
+// fails, a warning says why. The text of failure begins with a setting, see task.Warnings.
 func (g *agent) keep(ctx context.Context, failure string, try func(ctx context.Context) error) {
 	attempt := func() {
 		limited, cancel := context.WithTimeout(ctx, tryTimeout)
@@ -94,13 +95,13 @@ func (g *agent) serveAPI(ctx context.Context) {
 		return
 	}
 	serve := g.serveOnce(func(ctx context.Context) (net.Listener, error) {
-		ln, err := ops.ListenTLS(ctx, s.api, g.certificate)
+		ln, err := server.ListenTLS(ctx, s.api, g.certificate)
 		if err == nil {
 			g.log.Info("API for other hosts", "address", s.api, "fingerprint", g.certificate.Fingerprint())
 		}
 		return ln, err
 	}, g.admin.ServeRemote)
-	if s.apiCertificate == (ops.Certificate{}) {
+	if s.apiCertificate == (apicert.Certificate{}) {
 		g.keepOwnCertificate(ctx)
 	}
 	g.keep(ctx, "api: nobody is served on "+s.api, func(ctx context.Context) error {

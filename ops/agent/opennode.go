@@ -11,11 +11,13 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/filewatch"
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/dict/private"
 	"postraft/fsm"
-	"postraft/ops"
 	"postraft/ops/keyring"
 	"postraft/ops/tables"
 )
@@ -96,7 +98,7 @@ func (g *agent) openOnDisk(ctx context.Context) (err error) {
 			return configError("%v", err).
 				Advise("is another agent running here? postraft status tells; else choose other ports with --bind and --gossip")
 		case g.Supervised && errors.Is(err, cluster.ErrRefused):
-			return ops.Errorf(ops.Denied, "%v", err)
+			return api.Errorf(api.Denied, "%v", err)
 		case !isDiskError(err):
 			return directoryError(config.DataDir, err)
 		case try%diskRetryLog == 0:
@@ -105,7 +107,7 @@ func (g *agent) openOnDisk(ctx context.Context) (err error) {
 		select {
 		case <-time.After(diskRetry):
 		case <-ctx.Done():
-			return ops.Errorf(ops.Retry, "start interrupted: %v", err)
+			return api.Errorf(api.Retry, "start interrupted: %v", err)
 		}
 	}
 }
@@ -128,15 +130,15 @@ func isDiskError(err error) bool {
 
 // newFileWatch returns the FileWatch for a file of the setting watch_file. The digest of the last import is in a file of the
 // data directory.
-func (g *agent) newFileWatch(f watchedFile) *ops.FileWatch {
+func (g *agent) newFileWatch(f watchedFile) *filewatch.Watcher {
 	digestFile := filepath.Join(g.settings.Node.DataDir, "watched-"+f.table)
 	imported, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		g.log.Warn("cannot read the digest of the last import", "table", f.table, "err", err)
 	}
-	return &ops.FileWatch{
+	return &filewatch.Watcher{
 		Table: f.table, Path: f.path, Type: f.typ, Logger: g.log, Poll: g.WatchPoll, Warnings: g.warnings,
-		To:             ops.ChangeLimit{Importer: g.node, Percent: g.settings.watchMaxChange},
+		To:             client.ChangeLimit{Importer: g.node, Percent: g.settings.watchMaxChange},
 		ImportedDigest: string(imported),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}

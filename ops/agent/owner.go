@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/proxy/master"
 )
 
@@ -65,9 +66,9 @@ func userName() string {
 
 // directoryError returns the error of a step that writes to dir, the data directory or the run directory. It says what to do if
 // the directory belongs to another user, for example because root has started an agent before.
-func directoryError(dir string, err error) *ops.Error {
+func directoryError(dir string, err error) *api.Error {
 	e := configError("%v", err)
-	if errors.Is(err, fs.ErrPermission) && ops.CheckWritable(dir) != nil {
+	if errors.Is(err, fs.ErrPermission) && fsutil.CheckWritable(dir) != nil {
 		return e.Advise("run as root: install -d %s && chown -R %s: %[1]s", dir, userName())
 	}
 	return e

@@ -14,9 +14,12 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/sourcesync"
+	"postraft/ops/internal/apicert"
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/ops"
 )
 
 // Settings are the settings of an agent. postraft.cf(5) describes them. Each has a flag.
@@ -41,7 +44,7 @@ type Settings struct {
 	watchFiles        []watchedFile
 	watchMaxChange    float64 // percent; 0 means no limit
 	mirrors           []mirror
-	sources           []ops.SourceTable
+	sources           []sourcesync.Table
 	sourceIntervals   []sourceInterval
 	passthroughRead   string
 	passthroughWrite  string
@@ -50,7 +53,7 @@ type Settings struct {
 	http string
 	api  string // ADDR:PORT; empty means none
 
-	apiCertificate ops.Certificate
+	apiCertificate apicert.Certificate
 
 	logFormat string
 	syslog    bool
@@ -66,7 +69,7 @@ type Settings struct {
 type reloadable struct {
 	logLevel      slog.Level
 	postfixConfig string
-	aliases       []ops.Alias
+	aliases       []api.Alias
 	readMaps      string
 	writeMaps     string
 	approveRaft   bool
@@ -132,7 +135,7 @@ func NewSettings() *Settings {
 	add(f, &s.config, "config", "FILE", "", text(), "configuration file (default "+defaultConfigFile+" if there)")
 	add(f, &n.Name, "name", "NAME", host, text(checkNodeName), "the node's name, unique in the cluster")
 	add(f, &n.DataDir, "data-dir", "DIR", defaultDataDir, text(notEmpty), "directory of raft log, votes, snapshots and node id")
-	add(f, &s.runDir, "run-dir", "DIR", ops.DefaultRunDir, text(notEmpty, CheckSocketDir), "directory of admin.sock, handoff.sock")
+	add(f, &s.runDir, "run-dir", "DIR", api.DefaultRunDir, text(notEmpty, CheckSocketDir), "directory of admin.sock, handoff.sock")
 	add(f, &n.Bind, "bind", "ADDR:PORT", "0.0.0.0:7950", text(checkAddress), "raft and node-to-node requests: TCP, mutual TLS")
 	add(f, &n.Gossip, "gossip", "ADDR:PORT", "0.0.0.0:7951", text(checkAddress), "memberlist, TCP and UDP, encrypted")
 	add(f, &n.Advertise, "advertise", "ADDR", "", text(checkHost),
@@ -208,7 +211,7 @@ func NewSettings() *Settings {
 
 	// Settings of the versions before 1.0.
 	add(f, new(string), "log-store", "wal|bolt", "", text(oneOf("wal", "bolt")), "")
-	add(f, &s.watchMaxChange, "watch-max-change", "P%", "", ops.ParsePercent, "")
+	add(f, &s.watchMaxChange, "watch-max-change", "P%", "", client.ParsePercent, "")
 	f.MarkHidden("log-store")
 	f.MarkHidden("watch-max-change")
 	return s

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 // loaded parses a command line and loads the rest from an environment and the text of a file.
@@ -105,8 +105,8 @@ func TestSettings_Refused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), strings.Replace(tt.want, "FILE", path, 1)) {
 			t.Errorf("%q %q %v\n got %v\nwant %s", tt.file, tt.environ, tt.args, err, tt.want)
 		}
-		var e *ops.Error
-		if len(tt.args) != 2 && len(tt.args) != 1 && (!errors.As(err, &e) || e.Kind != ops.Config) {
+		var e *api.Error
+		if len(tt.args) != 2 && len(tt.args) != 1 && (!errors.As(err, &e) || e.Kind != api.Config) {
 			t.Errorf("%q: %#v is not a configuration error", tt.file, err)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/ops/internal/fsutil"
 	"postraft/dict"
-	"postraft/ops"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -48,7 +48,7 @@ func newSocketService(s *Settings, instance proxy.Instance, name string, passthr
 // listenSocket opens a socket. If the agent runs as root, the socket gets the primary group of mail_owner. No other user
 // should be in that group, because its members can change tables.
 func listenSocket(path, mailOwner string) (net.Listener, error) {
-	ln, err := ops.ListenUnix(path, 0o660)
+	ln, err := fsutil.ListenUnix(path, 0o660)
 	if err != nil {
 		return nil, configError("listen on %s: %v", path, err)
 	}

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/sourcesync"
+	"postraft/ops/internal/mirror"
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops"
 	"postraft/proxy"
 )
 
@@ -26,9 +28,9 @@ func cutPair(word string, index func(s, substr string) int) (before, after strin
 }
 
 // ParseAlias parses TYPE:NAME=TABLE.
-func ParseAlias(word string) (a ops.Alias, err error) {
+func ParseAlias(word string) (a api.Alias, err error) {
 	asked, table := cutPair(word, strings.LastIndex)
-	a = ops.Alias{Name: dict.TrimProxy(asked), Table: strings.TrimPrefix(table, dict.RaftType+":")}
+	a = api.Alias{Name: dict.TrimProxy(asked), Table: strings.TrimPrefix(table, dict.RaftType+":")}
 	name, err := dict.ParseName(a.Name)
 	switch {
 	case table == "" || err != nil || name.Map == "":
@@ -55,7 +57,7 @@ func (s *Settings) proxyAliases() (proxy.Aliases, error) {
 type mirror struct {
 	table   string
 	target  dict.Name
-	aliases bool // see ops.Mirror.Aliases
+	aliases bool // see mirror.Mirror.Aliases
 }
 
 // parseMirror parses [aliases:]TABLE=TYPE:PATH.
@@ -69,7 +71,7 @@ func parseMirror(word string) (m mirror, err error) {
 	if m.aliases && dict.DatabaseSuffix(m.target.Type) == "" {
 		return m, errors.New("aliases need a type that postalias(1) makes: lmdb, hash, btree or cdb")
 	}
-	return m, errors.Join(dict.CheckTableName(m.table), ops.CheckMirror(m.target))
+	return m, errors.Join(dict.CheckTableName(m.table), mirror.CheckTarget(m.target))
 }
 
 // A watchedFile is a file that is imported into a raft table. An empty type means that of the table.
@@ -120,7 +122,7 @@ func (s *Settings) checkFiles() error {
 		filled[t.Table] = true
 	}
 	for _, i := range s.sourceIntervals {
-		if i.table != "" && !slices.ContainsFunc(s.sources, func(t ops.SourceTable) bool { return t.Table == i.table }) {
+		if i.table != "" && !slices.ContainsFunc(s.sources, func(t sourcesync.Table) bool { return t.Table == i.table }) {
 			return configError("source_interval: table %s has no source", i.table)
 		}
 	}
@@ -128,7 +130,7 @@ func (s *Settings) checkFiles() error {
 }
 
 // parseSource parses [TYPE:]TABLE=KIND:WHAT.
-func parseSource(word string) (t ops.SourceTable, err error) {
+func parseSource(word string) (t sourcesync.Table, err error) {
 	if t.Type, t.Table, t.Setting, err = parseTableSource(word); err == nil {
 		t.Setting = dict.Unbrace(t.Setting)
 		t.Source, err = source.Parse(t.Setting)
@@ -154,7 +156,7 @@ func parseSourceInterval(word string) (i sourceInterval, err error) {
 }
 
 // sourceTables returns the tables that follow a source, with their intervals.
-func (s *Settings) sourceTables() []ops.SourceTable {
+func (s *Settings) sourceTables() []sourcesync.Table {
 	every := map[string]time.Duration{"": time.Minute} // the default
 	for _, i := range s.sourceIntervals {
 		every[i.table] = i.every

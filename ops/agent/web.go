@@ -5,18 +5,18 @@ import (
 	"maps"
 	"slices"
 
+	"postraft/ops/api"
 	"postraft/cluster"
-	"postraft/ops"
 )
 
 // Status returns what the agent reports about itself and its node.
-func (g *agent) Status() ops.Status {
-	s := ops.NewStatus(g.node)
+func (g *agent) Status() api.Status {
+	s := api.NewStatus(g.node)
 	s.AddProxymap(g.node, g.proxy.Counts())
 	s.Warnings = append(s.Warnings, g.frontEnds.Warnings()...)
 	aliases := g.proxy.Aliases()
 	for _, asked := range slices.Sorted(maps.Keys(aliases)) {
-		s.Aliases = append(s.Aliases, ops.Alias{Name: asked, Table: aliases[asked]})
+		s.Aliases = append(s.Aliases, api.Alias{Name: asked, Table: aliases[asked]})
 	}
 	for _, m := range g.mirrors {
 		s.Mirrors = append(s.Mirrors, m.State())

@@ -1,4 +1,4 @@
-package ops
+package api
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/internal/opstest"
 	"postraft/proxy"
 )
 
@@ -13,7 +14,7 @@ import (
 // it.
 func TestStatus_Missing(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	ago := func(table string, ago time.Duration) proxy.TableCounts {
 		return proxy.TableCounts{Name: table, Asked: time.Now().Add(-ago)}
 	}
@@ -24,7 +25,7 @@ func TestStatus_Missing(t *testing.T) {
 		{Name: "proxywrite", Tables: []proxy.TableCounts{ago("new", 50*time.Minute)}},
 	}})
 	text := strings.Join(s.Warnings, "\n")
-	if !slices.Equal(s.Missing, []string{"new"}) || strings.Count(text, "Postfix asks for") != 1 ||
+	if !slices.Equal(s.Missing, []string{"new"}) || strings.Count(text, "Postfix looks up") != 1 ||
 		!strings.Contains(text, "table new, which does not exist, and defers mail (last at "+last.Asked.Format(time.TimeOnly)) {
 		t.Errorf("missing are %q: %s", s.Missing, text)
 	}

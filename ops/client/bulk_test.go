@@ -1,4 +1,4 @@
-package ops
+package client
 
 import (
 	"io"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -18,11 +19,11 @@ func TestClient_NoUTF8ToOldAgent(t *testing.T) {
 		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "Äb") {
 			t.Error("the agent got the entry")
 		}
-		w.Header().Set(apiHeader, apiVersion)
+		w.Header().Set(api.VersionHeader, api.Version)
 		io.WriteString(w, `{"table":"t"}`)
 	}))
 	defer old.Close()
-	_, err := NewRemoteClient(old.URL, "token", "", time.Minute).Import(t.Context(), "t", tables.ImportOptions{NoUTF8: true},
+	_, err := NewRemote(old.URL, "token", "", time.Minute).Import(t.Context(), "t", tables.ImportOptions{NoUTF8: true},
 		func(yield func(k, v []byte) bool) { yield([]byte("Äb"), []byte("OK")) })
 	if err == nil || !strings.Contains(err.Error(), "too old") {
 		t.Errorf("got %v", err)

@@ -1,4 +1,4 @@
-package ops_test
+package client_test
 
 import (
 	"net"
@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops"
+	"postraft/ops/client"
 )
 
 // TestClient_SlowAttempts ensures that the time which failed attempts take counts towards the timeout.
@@ -28,7 +28,7 @@ func TestClient_SlowAttempts(t *testing.T) {
 	})}}
 	ending.Start()
 	defer ending.Close()
-	if _, err := ops.NewClient(path, 500*time.Millisecond).Status(t.Context()); err == nil || attempts.Load() > 2 {
+	if _, err := client.New(path, 500*time.Millisecond).Status(t.Context()); err == nil || attempts.Load() > 2 {
 		t.Errorf("%d attempts of 300 ms within a timeout of 500 ms: %v", attempts.Load(), err)
 	}
 }

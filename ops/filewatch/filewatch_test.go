@@ -1,4 +1,4 @@
-package ops
+package filewatch
 
 import (
 	"context"
@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -70,9 +73,9 @@ func (i *importer) fail(err error) {
 // again after a failure that passes; and that a file is left alone that says what it did before.
 func TestFileWatch(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "source")
-	to, log := &importer{}, &logLines{}
+	to, log := &importer{}, &opstest.Log{}
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	w := &FileWatch{Table: "t", Path: path, To: to, Logger: logger, Warnings: &Warnings{Logger: logger}, Poll: 5 * time.Millisecond}
+	w := &Watcher{Table: "t", Path: path, To: to, Logger: logger, Warnings: &task.Warnings{Logger: logger}, Poll: 5 * time.Millisecond}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); w.Run(ctx) }()
@@ -111,7 +114,7 @@ func TestFileWatch(t *testing.T) {
 	until("it says why", func() bool { return strings.Contains(log.String(), "away") })
 	to.fail(nil)
 	until("it tries again", has("b=2 "))
-	to.fail(Errorf(BadData, "too much"))
+	to.fail(api.Errorf(api.BadData, "too much"))
 	write("b 3\n")
 	until("it says that it is too much", func() bool {
 		texts := w.Warnings.Texts()
@@ -132,14 +135,14 @@ func TestFileWatch(t *testing.T) {
 	began := time.Now()
 	write("c 3\n")
 	until("the last file", has("c=3 "))
-	if took := time.Since(began); took < stablePolls*w.Poll {
+	if took := time.Since(began); took < pollsUntilStable*w.Poll {
 		t.Errorf("a file was imported after %v", took)
 	}
 }
 
 // TestFileWatch_FIFO ensures that what is no file when it is opened, though it was one before, is not waited for.
 func TestFileWatch_FIFO(t *testing.T) {
-	w := &FileWatch{Table: "t", Path: filepath.Join(t.TempDir(), "source"), To: &importer{}, Logger: slog.New(slog.DiscardHandler)}
+	w := &Watcher{Table: "t", Path: filepath.Join(t.TempDir(), "source"), To: &importer{}, Logger: slog.New(slog.DiscardHandler)}
 	if err := syscall.Mkfifo(w.Path, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -165,11 +168,11 @@ func TestFileWatch_Rules(t *testing.T) {
 		{"cidr", "", "00000001=# ours 00000002=192.0.2.0/24 OK "}, {"", "cidr", "00000001=# ours 00000002=192.0.2.0/24 OK "},
 		{"", "", "192.0.2.0/24=OK "},
 	} {
-		to, log := &importer{}, &logLines{}
+		to, log := &importer{}, &opstest.Log{}
 		if test.there != "" {
 			to.tables = []fsm.TableInfo{{Name: "other", Type: "pcre"}, {Name: "t", Type: test.there}}
 		}
-		w := &FileWatch{Table: "t", Path: path, To: to, Type: test.typ,
+		w := &Watcher{Table: "t", Path: path, To: to, Type: test.typ,
 			Logger: slog.New(slog.NewTextHandler(log, nil))}
 		load := func(text string) error {
 			t.Helper()
@@ -185,8 +188,8 @@ func TestFileWatch_Rules(t *testing.T) {
 			to.opts.Digest == "" {
 			t.Errorf("%+v: imported with %+v", test, to.opts)
 		}
-		var e *Error
-		if err := load("192.0.2.0/24 OK\n192.0.2.0/33 OK\nlonely\n"); !errors.As(err, &e) || e.Kind != BadData ||
+		var e *api.Error
+		if err := load("192.0.2.0/24 OK\n192.0.2.0/33 OK\nlonely\n"); !errors.As(err, &e) || e.Kind != api.BadData ||
 			!strings.Contains(e.Text, "line 3") || to.text != test.want {
 			t.Errorf("%+v: bad lines: %v, %q", test, err, to.text)
 		}

@@ -1,4 +1,4 @@
-package ops
+package filewatch
 
 import (
 	"context"
@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/task"
 )
 
 // TestFileWatch_HalfWritten ensures that a file is imported once whoever writes it has closed it, however long that takes.
@@ -23,7 +26,7 @@ func TestFileWatch_HalfWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	if !beingWritten(in) {
+	if !isOpenForWriting(in) {
 		t.Skip("this kernel does not tell that a file is open for writing")
 	}
 	write := func(text string) {
@@ -33,9 +36,9 @@ func TestFileWatch_HalfWritten(t *testing.T) {
 		}
 	}
 	write("a 1\n")
-	to, log := &importer{}, &logLines{}
+	to, log := &importer{}, &opstest.Log{}
 	logger := slog.New(slog.NewTextHandler(log, nil))
-	w := &FileWatch{Table: "t", Path: path, To: to, Logger: logger, Warnings: &Warnings{Logger: logger}, Poll: time.Millisecond}
+	w := &Watcher{Table: "t", Path: path, To: to, Logger: logger, Warnings: &task.Warnings{Logger: logger}, Poll: time.Millisecond}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); w.Run(ctx) }()

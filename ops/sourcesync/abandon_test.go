@@ -1,9 +1,8 @@
-package ops
+package sourcesync
 
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/dict/testkit"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -22,7 +22,7 @@ import (
 // and that such readings do not pile up. A FIFO as the file of CAs stands for a command that cannot be killed.
 func TestSources_StuckReading(t *testing.T) {
 	t.Parallel()
-	n, path, log := newNode(t, nil), filepath.Join(shortDir(t), "file"), slog.New(slog.DiscardHandler)
+	n, path := opstest.NewNode(t, nil), filepath.Join(opstest.ShortDir(t), "file")
 	server := httptest.NewServer(nil) // only for an address: no reading gets that far
 	defer server.Close()
 	settings := "hosts = " + server.Listener.Addr().String() +
@@ -34,7 +34,7 @@ func TestSources_StuckReading(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Sources{List: []SourceTable{{Table: "t", Source: from, Every: time.Minute}}, Logger: log, Warnings: &Warnings{Logger: log}}
+	s, svc := newSyncer(n, Table{Table: "t", Source: from, Every: time.Minute})
 	var writer *os.File
 	for range 3 {
 		if err := syscall.Mkfifo(path, 0o600); err != nil {
@@ -43,7 +43,7 @@ func TestSources_StuckReading(t *testing.T) {
 		ctx, depose := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() {
-			s.Lead(ctx, n)
+			s.Lead(ctx, svc)
 			close(ended)
 		}()
 		testkit.Eventually(t, "the leader reads", func() (err error) {
@@ -61,9 +61,9 @@ func TestSources_StuckReading(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, want := range []string{"3 earlier readings", "no such file"} {
+	for _, want := range []string{"3 earlier reads", "no such file"} {
 		testkit.Eventually(t, "a reading fails with "+want, func() error {
-			_, err := s.Sync(t.Context(), n, "t", tables.ImportOptions{}, new(atomic.Int64))
+			_, err := s.Sync(t.Context(), svc, "t", tables.ImportOptions{}, new(atomic.Int64))
 			if err == nil || !strings.Contains(err.Error(), want) {
 				return errors.Join(errors.New("another result"), err)
 			}

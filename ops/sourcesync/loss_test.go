@@ -1,4 +1,4 @@
-package ops
+package sourcesync
 
 import (
 	"log/slog"
@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -14,16 +15,16 @@ import (
 func TestSources_LossLastsADay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &Sources{Warnings: &Warnings{Logger: slog.New(slog.DiscardHandler)}}
+		s := &lossTracker{warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
 		for was := range uint64(3) {
-			s.warnOfLoss(tables.ImportResult{Table: "t", Removed: 11, Unchanged: 89, Was: was, Version: was + 1})
+			s.record(tables.ImportResult{Table: "t", Removed: 11, Unchanged: 89, Was: was, Version: was + 1})
 			time.Sleep(time.Hour)
 		}
 		time.Sleep(20 * time.Hour)
 		for _, want := range []string{"0 --force2 --force", "2 --force", ""} {
-			s.forgetLosses()
+			s.expire()
 			got := ""
-			for _, text := range s.Warnings.Texts() {
+			for _, text := range s.warnings.Texts() {
 				_, version, _ := strings.Cut(text, "--at-version ")
 				got += version
 			}

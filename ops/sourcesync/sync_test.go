@@ -1,71 +1,87 @@
-package ops
+package sourcesync
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
-// TestSources_TableMadeMeanwhile ensures that the source is read again if somebody else makes its table while the entries of the
-// first reading are on their way to the cluster.
+// newSyncer returns a Syncer for some tables, and a service of the node that uses it.
+func newSyncer(n tables.Node, list ...Table) (*Syncer, *service.Service) {
+	logger := slog.New(slog.DiscardHandler)
+	syncer := New(Config{Tables: list, Logger: logger, Warnings: &task.Warnings{Logger: logger}})
+	return syncer, service.New(service.Config{Node: n.Node, Sources: syncer, Logger: logger})
+}
+
+// TestSources_TableMadeMeanwhile ensures that the source is read again if somebody else creates its table while the entries of the
+// first read are on their way to the cluster.
 func TestSources_TableMadeMeanwhile(t *testing.T) {
 	t.Parallel()
-	n := tables.Node{Node: clustertest.New(t, 1).Nodes[0].Node}
-	var text strings.Builder
-	for i := range 50_000 {
-		fmt.Fprintf(&text, "user%06d@example.com %[1]d\n", i)
-	}
-	path := filepath.Join(shortDir(t), "text")
+	// The leader holds back the sync's first chunk until another node has created the table, so the order does not depend on
+	// how busy the machine is.
+	var holdOnce sync.Once
+	heldCh, releaseCh := make(chan struct{}), make(chan struct{})
+	nodes := clustertest.New(t, 2, func(cfg *cluster.Config) {
+		cfg.LevelOf = func(command []byte) int {
+			if bytes.Contains(command, []byte("first-read")) {
+				holdOnce.Do(func() {
+					close(heldCh)
+					<-releaseCh
+				})
+			}
+			return fsm.CommandLevel(command)
+		}
+	}).Nodes
+	n, other := tables.Node{Node: nodes[0].Node}, tables.Node{Node: nodes[1].Node}
+	path := filepath.Join(opstest.ShortDir(t), "text")
 	write := func(text string) {
 		t.Helper()
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	write(text.String())
+	write("a first-read\nb 2\n")
 	from, err := source.Parse("command:/bin/cat " + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Sources{List: []SourceTable{{Table: "made", Source: from, Every: time.Minute}}, Logger: slog.New(slog.DiscardHandler)}
-	s.Warnings = &Warnings{Logger: s.Logger}
-	done := make(chan error)
+	s, svc := newSyncer(n, Table{Table: "made", Source: from, Every: time.Minute})
+	done := make(chan error, 1)
 	go func() {
-		_, err := s.Sync(t.Context(), n, "made", tables.ImportOptions{}, new(atomic.Int64))
+		_, err := s.Sync(t.Context(), svc, "made", tables.ImportOptions{}, new(atomic.Int64))
 		done <- err
 	}()
-	testkit.Eventually(t, "entries are on their way", func() error {
-		if len(n.FSM().Stages()) == 0 {
-			return fmt.Errorf("none")
-		}
-		return nil
-	})
-	write("new 1\n" + text.String())
-	if _, err := n.Import(t.Context(), "made", tables.ImportOptions{},
-		pairs("new", "1", "user000000@example.com", "0", "user000001@example.com", "1")); err != nil {
-		t.Fatal(err)
-	}
+
+	<-heldCh
+	write("a 1\nb 2\nnew 1\n")
+	opstest.Import(t, other, "made", opstest.Pairs("a", "1", "new", "1"))
+	close(releaseCh)
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
 	table, _ := n.FSM().State().Table("made")
-	if _, found := table.Get([]byte("new")); !found {
-		t.Errorf("of %d entries, the newest is missing", table.Len())
+	if _, found := table.Get([]byte("new")); !found || table.Len() != 3 {
+		t.Errorf("the table has %d entries, and the newest: %t", table.Len(), found)
 	}
 }
 
@@ -73,27 +89,24 @@ func TestSources_TableMadeMeanwhile(t *testing.T) {
 // which is written again with the same text counts as a write.
 func TestExpiry_Followed(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	from, err := source.Parse("command:/bin/echo a 1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	path, nobody := filepath.Join(shortDir(t), "file"), &Warnings{Logger: slog.New(slog.DiscardHandler)}
-	sources := &Sources{List: []SourceTable{{Table: "source", Source: from, Every: 10 * time.Millisecond}}, Warnings: nobody,
-		Logger: nobody.Logger}
-	file := &FileWatch{Table: "file", Path: path, To: n, Warnings: nobody, Logger: nobody.Logger, Poll: 5 * time.Millisecond,
-		SaveDigest: func(string) error { return nil }}
+	path := filepath.Join(opstest.ShortDir(t), "file")
+	sources, svc := newSyncer(n, Table{Table: "source", Source: from, Every: 10 * time.Millisecond})
+	file := &filewatch.Watcher{Table: "file", Path: path, To: svc.Session(service.Job()), Logger: slog.New(slog.DiscardHandler),
+		Poll: 5 * time.Millisecond, SaveDigest: func(string) error { return nil }}
 	for _, name := range []string{"source", "file"} {
 		settings := dict.Settings{ExpireAfter: time.Hour}
-		if err := n.ChangeTable(t.Context(), &fsm.Create{Table: name, Type: dict.TypeHash, Settings: settings}); err != nil {
-			t.Fatal(err)
-		}
+		opstest.Alter(t, n, &fsm.Create{Table: name, Type: dict.TypeHash, Settings: settings})
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { sources.Lead(ctx, n) })
+	running.Go(func() { sources.Lead(ctx, svc) })
 	running.Go(func() { file.Run(ctx) })
 	for range 4 {
 		if err := cmp.Or(os.WriteFile(path+".new", []byte("a 1\n"), 0o644), os.Rename(path+".new", path)); err != nil {

@@ -1,4 +1,4 @@
-package ops_test
+package autosave_test
 
 import (
 	"context"
@@ -13,7 +13,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops"
+	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/task"
 )
 
 // source is a node with a table of that version, and one that does not change until it is dropped.
@@ -66,8 +67,8 @@ func TestAutoSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &source{version: 1}
-	a := &ops.AutoSnapshots{Dir: dir, Every: time.Millisecond, Keep: 2, Source: s, Logger: slog.New(slog.DiscardHandler),
-		Warnings: &ops.Warnings{Logger: slog.New(slog.DiscardHandler)}}
+	a := &autosave.Saver{Dir: dir, Every: time.Millisecond, Keep: 2, Source: s, Logger: slog.New(slog.DiscardHandler),
+		Warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); a.Run(ctx) }()
@@ -121,8 +122,8 @@ func TestAutoSnapshots_Names(t *testing.T) {
 	leave := []string{put(".postraft-n1.tmp"),
 		put("postraft-20991231T000000Z-7.snapshot"), put("postraft-20260101T000000Z-7.snapshot")}
 	s := &source{version: 7, leads: true}
-	a := &ops.AutoSnapshots{Dir: dir, Every: time.Millisecond, Keep: 2, Source: s, Logger: slog.New(slog.DiscardHandler),
-		Warnings: &ops.Warnings{Logger: slog.New(slog.DiscardHandler)}}
+	a := &autosave.Saver{Dir: dir, Every: time.Millisecond, Keep: 2, Source: s, Logger: slog.New(slog.DiscardHandler),
+		Warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); a.Run(ctx) }()

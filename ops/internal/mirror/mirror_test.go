@@ -1,4 +1,4 @@
-package ops
+package mirror
 
 import (
 	"context"
@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
@@ -18,8 +21,8 @@ import (
 // oddTable starts a node with a table of four entries, of which postmap(1) reads two.
 func oddTable(t *testing.T) tables.Node {
 	t.Helper()
-	n := newNode(t, nil)
-	fill(t, n, pairs("B", "v", "a", "v", "b", "v", "\xff", "v"))
+	n := opstest.NewNode(t, nil)
+	opstest.Fill(t, n, opstest.Pairs("B", "v", "a", "v", "b", "v", "\xff", "v"))
 	return n
 }
 
@@ -42,10 +45,10 @@ func TestMirror_Incomplete(t *testing.T) {
 		}
 	}
 	say(1)
-	m := &Mirror{Table: "t", Target: dict.Name{Type: "lmdb", Map: filepath.Join(dir, "v")}, Node: MirrorNode{oddTable(t)},
+	m := &Mirror{Table: "t", Target: dict.Name{Type: "lmdb", Map: filepath.Join(dir, "v")}, Node: NodeSource{oddTable(t)},
 		Logger: slog.New(slog.DiscardHandler), Postmap: command, Poll: 10 * time.Millisecond}
 	start(t, m)
-	until := func(what string, ok func(MirrorState) bool) {
+	until := func(what string, ok func(api.MirrorState) bool) {
 		t.Helper()
 		deadline := time.Now().Add(10 * time.Second)
 		for !ok(m.State()) {
@@ -55,22 +58,22 @@ func TestMirror_Incomplete(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
-	until("an incomplete database", func(s MirrorState) bool { return strings.Contains(s.Error, "has 1 entries, not 2") })
+	until("an incomplete database", func(s api.MirrorState) bool { return strings.Contains(s.Error, "has 1 entries, not 2") })
 	if _, err := os.Stat(m.Target.Map + ".lmdb"); err == nil {
 		t.Error("the incomplete database is in place")
 	}
 	say(2)
-	until("a whole one", func(s MirrorState) bool { return s.Current })
+	until("a whole one", func(s api.MirrorState) bool { return s.Current })
 	for _, path := range []string{m.Target.Map, m.Target.Map + ".lmdb"} {
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
-		until("what was removed comes back", func(MirrorState) bool {
+		until("what was removed comes back", func(api.MirrorState) bool {
 			_, err := os.Stat(path)
 			return err == nil
 		})
 	}
-	until("no temporary files are left", func(MirrorState) bool { // the database is in place before the text is
+	until("no temporary files are left", func(api.MirrorState) bool { // the database is in place before the text is
 		left, err := filepath.Glob(filepath.Join(dir, ".v*"))
 		return err == nil && len(left) == 0
 	})
@@ -80,7 +83,7 @@ func TestMirror_Incomplete(t *testing.T) {
 func start(t *testing.T, m *Mirror) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	m.Warnings = &Warnings{Logger: m.Logger}
+	m.Warnings = &task.Warnings{Logger: m.Logger}
 	go func() {
 		defer close(done)
 		m.Run(ctx)
@@ -119,7 +122,7 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 			written <- err
 		}
 	}})
-	m := &Mirror{Table: "t", Target: dict.Name{Type: "texthash", Map: path}, Node: MirrorNode{oddTable(t)}, Logger: logger,
+	m := &Mirror{Table: "t", Target: dict.Name{Type: "texthash", Map: path}, Node: NodeSource{oddTable(t)}, Logger: logger,
 		Poll: 5 * time.Millisecond}
 	start(t, m)
 	select {
@@ -139,7 +142,7 @@ func TestMirror_Redirected(t *testing.T) {
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
 		t.Skip("NOT RUN: there is no Postfix")
 	}
-	node := MirrorNode{oddTable(t)}
+	node := NodeSource{oddTable(t)}
 	for typ, settings := range map[string]string{
 		"btree": "default_cache_db_type = lmdb\nnon_bdb_custom_mapping = inline:{hash=cdb}",
 		"hash":  "default_cache_db_type = cdb\nnon_bdb_custom_mapping = inline:{hash=cdb, hash:$config_directory/v=lmdb}",

@@ -1,4 +1,4 @@
-package watch_test
+package monitor_test
 
 import (
 	"bufio"
@@ -18,25 +18,25 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops"
-	"postraft/ops/watch"
+	"postraft/ops/api"
+	"postraft/ops/internal/monitor"
 	"postraft/proxy"
 )
 
 // fake is an agent that says what it is told to.
 type fake struct {
-	status  ops.Status
+	status  api.Status
 	members []cluster.Member
 	err     error
 }
 
-func (f *fake) Status() ops.Status                                { return f.status }
+func (f *fake) Status() api.Status                                { return f.status }
 func (f *fake) Members(context.Context) ([]cluster.Member, error) { return f.members, f.err }
 
 // well is an agent with something of everything, and nothing wrong.
 func well() *fake {
 	return &fake{
-		status: ops.Status{
+		status: api.Status{
 			Status: cluster.Status{
 				Events: map[string]uint64{"election": 2},
 				Name:   "n1", State: "follower", Role: "voter", Leader: "n2", Term: 3, AppliedIndex: 10, CommitIndex: 10, LastLogIndex: 11,
@@ -44,7 +44,7 @@ func well() *fake {
 				Staleness: 1500 * time.Millisecond, Address: "192.0.2.1:7950", Gossip: "192.0.2.1:7951", Certificate: time.Unix(1e9, 0),
 				Tables: []fsm.TableInfo{{Name: "virtual", Type: "hash", Entries: 4, Bytes: 144, Version: 9}},
 			},
-			Snapshots: &ops.SnapshotState{Saved: 3, Failed: 1, Every: time.Hour, Current: time.Unix(1e9, 0)},
+			Snapshots: &api.SnapshotState{Saved: 3, Failed: 1, Every: time.Hour, Current: time.Unix(1e9, 0)},
 			Proxymap: proxy.Counts{Services: []proxy.ServiceCounts{{Name: "proxymap", Open: 2, Connections: 7, Tables: []proxy.TableCounts{
 				{Name: "virtual", Lookups: proxy.Results{OK: 5, NoKey: 6, Retry: 7, Config: 8}, Denied: 9},
 			}}}, Lookup: proxy.Latency{Buckets: map[float64]uint64{0.001: 20, 0.1: 26}, Count: 26, Sum: time.Second}},
@@ -56,17 +56,17 @@ func well() *fake {
 
 // A server is a Server with its address.
 type server struct {
-	*watch.Server
+	*monitor.Server
 	address string
 }
 
-func start(t *testing.T, a watch.Agent) server {
+func start(t *testing.T, a monitor.Agent) server {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := server{watch.New(watch.Config{Version: "1.2.3", Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	s := server{monitor.New(monitor.Config{Version: "1.2.3", Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		HeaderTimeout: 500 * time.Millisecond}), ln.Addr().String()}
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ln) }()
@@ -166,7 +166,7 @@ func TestReadyz_Reasons(t *testing.T) {
 	a.status.Faults, a.status.Warnings = map[string]string{"n3/1": "n3 gets no entries"}, []string{"n3 gets no entries"}
 	code, body := get(t, s, "/readyz")
 	want := `lookups are not answered: node has not heard of a leader for longer than max-staleness
-no leader, for 1m30s: lookups go on, changes wait
+no leader, for 1m30s: lookups continue, changes wait
 behind by 12345 entries
 disk failing: this node cannot write
 warning: n3 gets no entries
@@ -315,7 +315,7 @@ func ExampleServer() {
 		fmt.Println(err)
 		return
 	}
-	s := watch.New(watch.Config{Version: "1.2.3", Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	s := monitor.New(monitor.Config{Version: "1.2.3", Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 	done := make(chan error)
 	go func() { done <- s.Serve(ln) }()
 	resp, err := http.Get("http://" + ln.Addr().String() + "/readyz")
@@ -328,5 +328,5 @@ func ExampleServer() {
 	http.DefaultClient.CloseIdleConnections()
 	s.Shutdown(context.Background())
 	<-done
-	// Output: the agent starts: its tables are being read from disk
+	// Output: the agent is starting: its tables are being read from disk
 }

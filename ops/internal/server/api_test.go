@@ -1,15 +1,13 @@
-package ops
+package server
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +16,12 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
@@ -30,17 +34,17 @@ type remote struct {
 }
 
 // serveRemote starts a server for a node, and returns a client on its host and one elsewhere.
-func serveRemote(t *testing.T, n tables.Node, edit func(*ServerConfig)) (*Client, *remote) {
+func serveRemote(t *testing.T, n tables.Node, edit func(*serverOptions)) (*localClient, *remote) {
 	t.Helper()
 	files := testkit.NewCA(t).Issue("n1", nil)
-	certificate := Certificate{Cert: files.Cert, Key: files.Key}
+	certificate := apicert.Certificate{Cert: files.Cert, Key: files.Key}
 	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", certificate)
 	if err != nil {
 		t.Fatal(err)
 	}
 	local := serveWith(t, n, ln, edit)
 	return local, &remote{t: t, url: "https://" + ln.Addr().String(), http: &http.Client{Timeout: testkit.Patience,
-		Transport:     &http.Transport{TLSClientConfig: trustOnly(certificate.Fingerprint())},
+		Transport:     &http.Transport{TLSClientConfig: client.TLSConfig(certificate.Fingerprint())},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 }
 
@@ -79,7 +83,7 @@ func (r *remote) wants(status int, text, method, path, body string, header ...st
 	return received
 }
 
-func token(t *testing.T, c *Client, want Token) string {
+func token(t *testing.T, c *localClient, want api.Token) string {
 	t.Helper()
 	text, err := c.CreateToken(t.Context(), want)
 	if err != nil {
@@ -91,16 +95,14 @@ func token(t *testing.T, c *Client, want Token) string {
 // TestAPI_Rights ensures that a token allows what it was made for and nothing else, and that it ends when it is revoked.
 func TestAPI_Rights(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	if err := n.ChangeTable(t.Context(), &fsm.Create{Table: "other", Type: "hash"}); err != nil {
-		t.Fatal(err)
-	}
-	log := &logLines{}
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	n := opstest.NewNode(t, nil)
+	opstest.Alter(t, n, &fsm.Create{Table: "other", Type: "hash"})
+	log := &opstest.Log{}
+	local, r := serveRemote(t, n, func(cfg *serverOptions) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 	r.wants(401, "needs a token", "GET", "/v1/status", "")
-	reader := token(t, local, Token{Name: "reader", Tables: []string{"t"}})
-	writer := token(t, local, Token{Name: "writer", Tables: []string{"t"}, Write: true})
-	all := token(t, local, Token{Name: "all", Write: true})
+	reader := token(t, local, api.Token{Name: "reader", Tables: []string{"t"}})
+	writer := token(t, local, api.Token{Name: "writer", Tables: []string{"t"}, Write: true})
+	all := token(t, local, api.Token{Name: "all", Write: true})
 
 	r.token = reader
 	r.wants(200, `"value":"1"`, "GET", "/v1/tables/t/entries/a", "")
@@ -119,7 +121,7 @@ func TestAPI_Rights(t *testing.T) {
 		for _, path := range []string{"/v1/leave", "/v1/keyring?do=reload", "/v1/commands", "/v1/join?address=x"} {
 			r.wants(403, "no token allows this", "POST", path, "{}")
 		}
-		r.wants(403, "without --admin", "POST", "/v1/tokens", "{}")
+		r.wants(403, "may not manage tokens", "POST", "/v1/tokens", "{}")
 		r.wants(403, dict.TokenTable, "PUT", "/v1/tables/"+dict.TokenTable+"/entries/me", `{"value":"{}"}`)
 	}
 	r.token = writer
@@ -135,17 +137,17 @@ func TestAPI_Rights(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.wants(401, "revoked", "GET", "/v1/tables/t/entries/a", "")
-	r.wants(303, "", "GET", "/tables/t", "", "Authorization", "", "Cookie", tokenCookie+"="+writer)
-	r.token = token(t, local, Token{Name: "late", Expires: time.Now().Add(-time.Second)})
+	r.wants(303, "", "GET", "/tables/t", "", "Authorization", "", "Cookie", gate.SessionCookie+"="+writer)
+	r.token = token(t, local, api.Token{Name: "late", Expires: time.Now().Add(-time.Second)})
 	r.wants(401, "expired", "GET", "/v1/status", "")
 }
 
 // TestAPI_Tables ensures that a script can read and replace a table as text, and cannot undo what it has not seen.
 func TestAPI_Tables(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	local, r := serveRemote(t, n, nil)
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	seen := r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain").Get("ETag")
 	r.wants(200, `"added":1,"changed":1,"removed":1`, "PUT", "/v1/tables/t?dry_run", "a 2\nb 2\nc 4\n")
 	r.wants(422, "import with --force", "PUT", "/v1/tables/t", "")
@@ -173,70 +175,12 @@ func TestAPI_Tables(t *testing.T) {
 	r.wants(200, `[{"key":"b","value":"2"},{"key":"ba","value":"3"}]`, "GET", "/v1/tables/t/entries?prefix=b", "")
 }
 
-// TestAPI_Description ensures that openapi.json describes each endpoint that a token allows, with the parameters and fields that
-// it has.
-func TestAPI_Description(t *testing.T) {
-	t.Parallel()
-	n := newNode(t, nil)
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
-		cfg.Status = func() Status {
-			s := NewStatus(n)
-			s.APIFingerprint, s.APICertificate = "00", &CertificateState{}
-			return s
-		}
-	})
-	r.token = token(t, local, Token{Name: "script", Write: true})
-	var description struct {
-		Paths      map[string]map[string]json.RawMessage
-		Components struct {
-			Schemas map[string]struct{ Properties map[string]any }
-		}
-	}
-	if err := json.Unmarshal(openAPI, &description); err != nil {
-		t.Fatal(err)
-	}
-	var described, served []string
-	for path, methods := range description.Paths {
-		for method := range methods {
-			if method != "parameters" {
-				described = append(described, strings.ToUpper(method)+" "+path)
-			}
-		}
-	}
-	for pattern, e := range (&Server{}).endpoints() {
-		switch {
-		case e.needs == operator, pattern == "/v1/":
-		case pattern == "POST /v1/tables/{table}/diff", pattern == "POST /v1/tables/{table}/entries": // only for the Client
-		default:
-			served = append(served, strings.Replace(pattern, "...}", "}", 1))
-		}
-	}
-	slices.Sort(described)
-	if slices.Sort(served); !slices.Equal(described, served) {
-		t.Errorf("described:\n%s\nserved:\n%s", strings.Join(described, "\n"), strings.Join(served, "\n"))
-	}
-	for path, schema := range map[string]string{"status": "Status", "members": "Member", "tables": "Table", "tables/t": "Table",
-		"tables/t/entries": "Entry", "tables/t/entries/a": "Answer", "tables/t/history?key=a": "History"} {
-		_, reply, _ := r.do("GET", "/v1/"+path, "")
-		var object map[string]any
-		first := json.NewDecoder(bytes.NewReader([]byte(strings.TrimPrefix(reply, "["))))
-		if err := first.Decode(&object); err != nil {
-			t.Errorf("%s: %v in %s", path, err, reply)
-		}
-		for name := range description.Components.Schemas[schema].Properties {
-			if _, ok := object[name]; !ok {
-				t.Errorf("%s has no field %s of %s: %s", path, name, schema, fmt.Sprint(object))
-			}
-		}
-	}
-}
-
 // TestConsole_LargeImport ensures that the second form of an import has the whole text, and that a text that is too large is an
 // error. Taken for an empty one, it would remove all entries.
 func TestConsole_LargeImport(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	r.token = token(t, local, Token{Name: "writer", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	r.token = token(t, local, api.Token{Name: "writer", Write: true})
 	text := "a 2\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)
 	r.wants(400, "too large", "POST", "/tables/t/import", "text="+url.QueryEscape(text+text),
 		"Content-Type", "application/x-www-form-urlencoded")
@@ -251,14 +195,14 @@ func TestConsole_LargeImport(t *testing.T) {
 // TestAPI_ImportFollowed ensures that an import is refused if the table's source would undo it, as the change of an entry is.
 func TestAPI_ImportFollowed(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), func(cfg *ServerConfig) {
-		cfg.Sources = &Sources{List: []SourceTable{{Table: "t", Every: time.Minute}}}
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) {
+		cfg.Sources = []sourcesync.Table{{Table: "t", Every: time.Minute}}
 	})
-	r.token = token(t, local, Token{Name: "writer", Write: true})
+	r.token = token(t, local, api.Token{Name: "writer", Write: true})
 	r.wants(409, "would undo", "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
 	r.wants(409, "would undo", "PUT", "/v1/tables/t", "a 2\nb 2\nba 3\n")
 	r.wants(409, "would undo", "POST", "/tables/t/import", "text=a+2", "Content-Type", "application/x-www-form-urlencoded")
-	if _, err := local.Import(t.Context(), "t", tables.ImportOptions{}, pairs("a", "2", "b", "2")); Classify(err).Kind != Refused {
+	if _, err := local.Import(t.Context(), "t", tables.ImportOptions{}, opstest.Pairs("a", "2", "b", "2")); api.Classify(err).Kind != api.Refused {
 		t.Errorf("table import: %v", err)
 	}
 	r.wants(200, `"changed":1`, "PUT", "/v1/tables/t?dry_run", "a 2\nb 2\nba 3\n")
@@ -278,11 +222,11 @@ func TestAPI_ImportFollowed(t *testing.T) {
 // name the file.
 func TestAPI_WatchedFile(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, func(cfg *cluster.Config) {
+	local, r := serveRemote(t, opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.WatchedFiles = []cluster.WatchedFile{{Node: "mx2", Table: "t", Path: "/etc/postfix/t"}, {Node: "mx2", Table: "u", Path: "/u"}}
 	}), nil)
-	r.token = token(t, local, Token{Name: "writer", Write: true})
-	const want = "table t follows the file mx2:/etc/postfix/t, "
+	r.token = token(t, local, api.Token{Name: "writer", Write: true})
+	const want = "table t is imported from the file mx2:/etc/postfix/t, "
 	testkit.Eventually(t, "the reply names the file", func() error {
 		header := r.wants(200, "null", "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
 		if got := header.Get("Postraft-Warning"); !strings.HasPrefix(got, want) || strings.Contains(got, "/u") {
@@ -296,7 +240,7 @@ func TestAPI_WatchedFile(t *testing.T) {
 // TestAPI_LargestEntry ensures that an entry of the largest size can be written and read, whatever its bytes are.
 func TestAPI_LargestEntry(t *testing.T) {
 	t.Parallel()
-	c := serve(t, newNode(t, nil), nil)
+	c := serveLocal(t, opstest.NewNode(t, nil), nil)
 	for _, b := range []string{"x", "\xff", "<", "\x01"} {
 		key, value := []byte(strings.Repeat(b, dict.MaxKeyLen)), []byte(strings.Repeat(b, dict.MaxValueLen))
 		if err := c.Put(t.Context(), "t", key, value, false); err != nil {

@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bytes"
@@ -12,6 +12,10 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
@@ -28,7 +32,7 @@ func (r *remote) hasText(table, want string) {
 func (r *remote) step(method, path, body string) (undo string) {
 	r.t.Helper()
 	status, text, _ := r.do(method, path, body)
-	var reply batchReply
+	var reply api.BatchReply
 	if err := json.Unmarshal([]byte(text), &reply); err != nil || status != 200 {
 		r.t.Fatalf("%s %s: %d %s", method, path, status, text)
 	}
@@ -40,9 +44,9 @@ func batchOf(changes ...string) string { return `{"changes":[{` + strings.Join(c
 // TestAPI_Batch ensures that a batch and its undo happen as a whole or not at all.
 func TestAPI_Batch(t *testing.T) {
 	t.Parallel()
-	log := &logLines{}
-	local, r := serveRemote(t, newNode(t, nil), func(cfg *ServerConfig) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	log := &opstest.Log{}
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	r.step("PUT", "/v1/tables/u", "kim 1\n")
 	r.step("PUT", "/v1/tables/v?type=regexp", "/a/ OK\n")
 	const first, kim = `"table":"t","key":"A","value":"new","if_value":"1"`, `"table":"u","key":"kim","value":"2"`
@@ -52,7 +56,7 @@ func TestAPI_Batch(t *testing.T) {
 	}{
 		{412, `table u, key \"kim\"`, kim + `,"if_value":"0"`},
 		{412, `table u, key \"kim\"`, kim + `,"if_exists":false`},
-		{412, `table u, key \"kim\"`, kim + `,"if_match":` + etag([]byte("0"))},
+		{412, `table u, key \"kim\"`, kim + `,"if_match":` + api.EntryETag([]byte("0"))},
 		{412, `key \"x\"`, `"table":"u","key":"x","delete":true,"if_exists":true`},
 		{404, "zzz", `"table":"zzz","key":"k","value":"v"`},
 		{422, "holds rules", `"table":"v","key":"k","value":"v"`},
@@ -62,8 +66,8 @@ func TestAPI_Batch(t *testing.T) {
 		{400, "changes[1]", kim + `,"delete":true`},
 		{400, "changes[1]", kim + `,"if_match":""`},
 		{400, "changes[1]", kim + `,"if_value":"1","if_exists":true`},
-		{400, "1 to 10000", strings.Repeat("},{", maxBatch)},
-		{400, fmt.Sprint("at most ", maxBody, " bytes"), kim + strings.Repeat(" ", maxBody)},
+		{400, "1 to 10000", strings.Repeat("},{", api.MaxBatchSize)},
+		{400, fmt.Sprint("at most ", gate.MaxPayload, " bytes"), kim + strings.Repeat(" ", gate.MaxPayload)},
 	} {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}
@@ -90,8 +94,8 @@ func TestAPI_Batch(t *testing.T) {
 // TestAPI_UndoImport ensures that the undo of an import keeps later changes of other entries.
 func TestAPI_UndoImport(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	for _, text := range []string{"a 9\nb 2\nba 3\n", "a 9\nb 9\nc 9\n"} { // sent as a difference, and as a whole table
 		undo := r.step("PUT", "/v1/tables/t", text)
 		r.step("PUT", "/v1/tables/t/entries/z", `{"value":"later"}`)
@@ -113,18 +117,16 @@ func TestAPI_UndoImport(t *testing.T) {
 // TestAPI_UndoRestore ensures that the tables which a step has left as they were do not hinder its undo.
 func TestAPI_UndoRestore(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	local, r := serveRemote(t, n, nil)
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	r.step("PUT", "/v1/tables/r?type=regexp", "/a/ OK\n")
 	var snapshot bytes.Buffer
 	if err := n.SaveSnapshot(t.Context(), &snapshot); err != nil {
 		t.Fatal(err)
 	}
 	r.step("PUT", "/v1/tables/t/entries/z", `{"value":"later"}`)
-	if _, err := n.RestoreSnapshot(t.Context(), &snapshot, nil); err != nil {
-		t.Fatal(err)
-	}
+	opstest.Execute(t, n, &tables.LoadSnapshot{Snapshot: &snapshot})
 	restored, _ := n.FSM().State().Table("t")
 	if _, err := local.UndoStep(t.Context(), restored.Version, false); err != nil {
 		t.Error(err)
@@ -136,8 +138,8 @@ func TestAPI_UndoRestore(t *testing.T) {
 // TestAPI_ReplaceForms ensures that replace finds an address with blanks, and tells of addresses with an extension.
 func TestAPI_ReplaceForms(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	r.step("PUT", "/v1/tables/u", "a bob @ x\nb Bob+news@x\nc bob@x, bob+1@x\nd bob+1@xy\n")
 	r.wants(200, `"entries":2,"why":"the address has an extension`, "POST", "/v1/replace", `{"old":"bob@x","new":"eve@x"}`)
 	r.hasText("u", "a=eve@x;b=Bob+news@x;c=eve@x, bob+1@x;d=bob+1@xy;")
@@ -146,8 +148,8 @@ func TestAPI_ReplaceForms(t *testing.T) {
 // TestAPI_StepRights ensures that find, replace, batch and undo keep to the tables and domains of a token.
 func TestAPI_StepRights(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	all := token(t, local, Token{Name: "all", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	all := token(t, local, api.Token{Name: "all", Write: true})
 	r.token = all
 	r.step("PUT", "/v1/tables/u", "a@my.org ann\na@other.org ann\n")
 	r.step("PUT", "/v1/tables/v", "a@my.org bob\n")
@@ -155,7 +157,7 @@ func TestAPI_StepRights(t *testing.T) {
 	r.wants(200, `"entries":[]`, "GET", "/v1/find?text=hash", "")
 	const replace = `{"old":"bob","new":"eve"}`
 
-	r.token = token(t, local, Token{Name: "desk", Write: true, Tables: []string{"u"}, Domains: []string{"my.org"}})
+	r.token = token(t, local, api.Token{Name: "desk", Write: true, Tables: []string{"u"}, Domains: []string{"my.org"}})
 	r.wants(200, `{"entries":[{"table":"u","key":"a@my.org","value":"bob"}]}`, "GET", "/v1/find?text=bob&limit=1", "")
 	r.wants(403, "not for table v", "GET", "/v1/find?text=bob&table=v", "")
 	r.wants(403, "not for table v", "POST", "/v1/replace?table=v", replace)
@@ -165,7 +167,7 @@ func TestAPI_StepRights(t *testing.T) {
 	r.step("POST", r.step("POST", "/v1/batch", batchOf(`"table":"u","key":"a@My.org","delete":true`)), "")
 	own := r.step("POST", "/v1/replace", replace)
 
-	r.token = token(t, local, Token{Name: "reader"})
+	r.token = token(t, local, api.Token{Name: "reader"})
 	r.wants(200, `"value":"eve"`, "POST", "/v1/replace?dry_run", replace)
 	r.wants(403, "may only read", "POST", "/v1/replace", replace)
 	r.wants(403, "may only read", "POST", own, "")
@@ -178,13 +180,13 @@ func TestAPI_StepRights(t *testing.T) {
 // TestAPI_ReplacePreview ensures that a replacement does what its preview has shown, and names the tables that it leaves alone.
 func TestAPI_ReplacePreview(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, func(cfg *cluster.Config) {
+	n := opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.WatchedFiles = []cluster.WatchedFile{{Node: "n1", Table: "file", Path: "/f"}}
 	})
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
-		cfg.Sources = &Sources{List: []SourceTable{{Table: "sql", Every: time.Minute}}}
+	local, r := serveRemote(t, n, func(cfg *serverOptions) {
+		cfg.Sources = []sourcesync.Table{{Table: "sql", Every: time.Minute}}
 	})
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	for _, table := range []string{"file", "sql", "t"} {
 		r.step("PUT", "/v1/tables/"+table+"?force", "k bob\n")
 	}
@@ -203,7 +205,7 @@ func TestAPI_ReplacePreview(t *testing.T) {
 	r.hasText("t", "k=eve;more=ann;")
 	r.wants(409, "would undo", "POST", "/v1/replace?table=sql", `{"old":"bob","new":"eve"}`)
 	r.wants(409, "would undo", "POST", "/v1/batch", batchOf(`"table":"sql","key":"k","delete":true`))
-	if r.wants(200, `"value":"eve"`, "POST", "/v1/replace?table=file", `{"old":"bob","new":"eve"}`).Get(warningHeader) == "" {
+	if r.wants(200, `"value":"eve"`, "POST", "/v1/replace?table=file", `{"old":"bob","new":"eve"}`).Get(api.WarningHeader) == "" {
 		t.Error("no warning names the file")
 	}
 }

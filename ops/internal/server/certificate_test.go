@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"crypto"
@@ -13,6 +13,10 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/apicert"
 )
 
 // TestOwnCertificate_Renew ensures that a pinned fingerprint outlasts an upgrade and each renewal, and that browsers get a new
@@ -25,7 +29,7 @@ func TestOwnCertificate_Renew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c, now := OwnCertificate(t.TempDir()), time.Now()
+	c, now := apicert.SelfSigned(t.TempDir()), time.Now()
 	check(c.Renew(now, []string{"mx1"}, nil))
 	first, err := c.Load()
 	check(err)
@@ -42,23 +46,23 @@ func TestOwnCertificate_Renew(t *testing.T) {
 	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", c)
 	check(err)
 	reply := func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(apiHeader, apiVersion)
+		w.Header().Set(api.VersionHeader, api.Version)
 		io.WriteString(w, "{}")
 	}
 	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(reply)}}
 	server.Start()
 	defer server.Close()
-	address, pin, seen := ln.Addr().String(), fingerprint(der), fingerprint(der)
+	address, pin, seen := ln.Addr().String(), api.Fingerprint(der), api.Fingerprint(der)
 	step := func(what string, days int, name string, renewed bool) {
 		t.Helper()
 		check(c.Renew(now.AddDate(0, 0, days), []string{name}, nil))
-		_, err := NewRemoteClient("https://"+address, "token", pin, time.Minute).Status(t.Context())
+		_, err := client.NewRemote("https://"+address, "token", pin, time.Minute).Status(t.Context())
 		check(err)
 		browser, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
 		check(err)
 		defer browser.Close()
 		leaf, state := browser.ConnectionState().PeerCertificates[0], c.State(address)
-		if got := fingerprint(leaf.Raw); (got != seen) != renewed || got != state.Fingerprint || c.Fingerprint() != pin {
+		if got := api.Fingerprint(leaf.Raw); (got != seen) != renewed || got != state.Fingerprint || c.Fingerprint() != pin {
 			t.Fatalf("%s: a browser sees %s after %s; status shows %s and %+v", what, got, seen, c.Fingerprint(), state)
 		}
 		seen = state.Fingerprint

@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -23,6 +22,10 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/keyring"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -31,11 +34,11 @@ import (
 // TestClient_EveryRequest ensures that each request does on a node what its client asks for, and that its answer comes back.
 func TestClient_EveryRequest(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, func(cfg *cluster.Config) {
+	n := opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.Answerers = map[cluster.Topic]cluster.Answerer{cluster.TopicKeyring: (&keyring.Ring{Logger: cfg.Logger}).Answer}
 	})
-	log := &logLines{}
-	c := serve(t, n, func(cfg *ServerConfig) {
+	log := &opstest.Log{}
+	c := serveLocal(t, n, func(cfg *serverOptions) {
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	ctx := t.Context()
@@ -45,9 +48,9 @@ func TestClient_EveryRequest(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want %v", what, got, err, want)
 		}
 	}
-	refused := func(what string, err error, kind Kind) {
+	refused := func(what string, err error, kind api.Kind) {
 		t.Helper()
-		var e *Error
+		var e *api.Error
 		if !errors.As(err, &e) || e.Kind != kind {
 			t.Errorf("%s: %v, want the kind %s", what, err, kind)
 		}
@@ -56,12 +59,12 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("status", s.Name+" "+s.State, "n1 leader", err)
 	members, err := c.Members(ctx)
 	check("members", len(members), 1, err)
-	refused("join", c.WithTimeout(100*time.Millisecond).Join(ctx, []string{testkit.FreePort(t)}), Retry)
+	refused("join", c.WithTimeout(100*time.Millisecond).Join(ctx, []string{testkit.FreePort(t)}), api.Retry)
 	_, err = c.Route(ctx, route.Mail{})
-	refused("route without an address", err, Usage)
-	refused("leave", c.Leave(ctx), Refused)
-	refused("remove", c.Remove(ctx, "n3"), NotFound)
-	refused("transfer", c.TransferLeader(ctx, "n3"), NotFound)
+	refused("route without an address", err, api.Usage)
+	refused("leave", c.Leave(ctx), api.Refused)
+	refused("remove", c.Remove(ctx, "n3"), api.NotFound)
+	refused("transfer", c.TransferLeader(ctx, "n3"), api.NotFound)
 	keys, err := c.Keyring(ctx, keyring.List, "")
 	check("keyring", len(keys), 1, err)
 	keys, err = c.Keyring(ctx, keyring.Use, "none")
@@ -78,7 +81,7 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("a table with a name that looks like a path", info.Settings.MaxEntries, 9, err)
 	check("drop", nil, nil, c.ChangeTable(ctx, &fsm.Drop{Table: ".."}))
 	_, err = c.Table(ctx, "..")
-	refused("a table that was dropped", err, NotFound)
+	refused("a table that was dropped", err, api.NotFound)
 
 	v, err := c.Get(ctx, "t", []byte("a"), true, true)
 	check("get", v.Value, "1", err)
@@ -103,8 +106,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("delete what undo has put back", found, true, err)
 	found, err = c.Delete(ctx, "t", []byte("k\xff"), false)
 	check("delete again", found, false, err)
-	_, err = c.Batch(ctx, []BatchChange{{Table: "t", Entry: fsm.Entry{Key: "a"}, Delete: true, IfValue: new("0")}})
-	refused("batch", err, Changed)
+	_, err = c.Batch(ctx, []api.BatchChange{{Table: "t", Entry: fsm.Entry{Key: "a"}, Delete: true, IfValue: new("0")}})
+	refused("batch", err, api.Changed)
 	replaced, err := c.Replace(ctx, tables.Replacement{Old: "2", New: "two"})
 	check("replace", len(replaced.Changes), 1, err)
 	check("find", c.Find(ctx, "two", nil, func(h tables.Hit) error { return errors.New(h.Key) }), "b", nil)
@@ -114,14 +117,14 @@ func TestClient_EveryRequest(t *testing.T) {
 	err = c.Entries(ctx, "t", []byte("b"), func(k, v []byte) error { entries = append(entries, string(k)+string(v)); return nil })
 	check("entries", entries, "[b2 ba3]", err)
 	var changes []string
-	err = c.Diff(ctx, "t", pairs("a", "1", "b", "", "new", ""), func(c fsm.Change) error {
+	err = c.Diff(ctx, "t", opstest.Pairs("a", "1", "b", "", "new", ""), func(c fsm.Change) error {
 		changes = append(changes, fmt.Sprintf("%s %q %q %v %v", c.Key, c.Old, c.New, c.Old == nil, c.New == nil))
 		return nil
 	})
 	check("diff", strings.Join(changes, "|"), `b "2" "" false false|ba "3" "" false true|new "" "" true false`, err)
 	before, err := c.Table(ctx, "t")
 	check("table", before.Entries, 3, err)
-	r, err := c.Import(ctx, "t", tables.ImportOptions{Merge: true}, pairs("x", "1", "y", strings.Repeat("v", dict.MaxValueLen)))
+	r, err := c.Import(ctx, "t", tables.ImportOptions{Merge: true}, opstest.Pairs("x", "1", "y", strings.Repeat("v", dict.MaxValueLen)))
 	check("import", fmt.Sprint(r.Table, r.Added, r.Unchanged, r.Index), fmt.Sprint("t", 2, 0, c.Index()), err)
 	r, err = c.RestoreVersion(ctx, "t", before.Version, false, false)
 	check("restore of a version", r.Removed, 2, err)
@@ -137,11 +140,11 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("steps", whole.Whole, true, err)
 
 	_, err = c.SourceStates(ctx)
-	refused("sources of a node without an agent", err, Retry)
+	refused("sources of a node without an agent", err, api.Retry)
 	_, err = c.SyncSource(ctx, "t", tables.ImportOptions{}, func(int64) {})
-	refused("a table without a source", err, NotFound)
+	refused("a table without a source", err, api.NotFound)
 
-	text, err := c.CreateToken(ctx, Token{Name: "n"})
+	text, err := c.CreateToken(ctx, api.Token{Name: "n"})
 	check("create a token", strings.HasPrefix(text, "n."), true, err)
 	tokens, err := c.Tokens(ctx)
 	check("tokens", fmt.Sprint(len(tokens), tokens[0].Hash), "1 []", err)
@@ -150,8 +153,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("export", nil, nil, c.Export(ctx, "t", &export))
 	check("text", export.String(), "a\t1\nb\t2\nba\t3\n", nil)
 
-	for pattern := range (&Server{}).endpoints() {
-		if pattern == "/v1/" || pattern == "GET /v1/openapi.json" {
+	for _, pattern := range apiv1.Patterns() {
+		if pattern == "GET /v1/openapi.json" {
 			continue
 		}
 		testkit.Eventually(t, "the server has answered "+pattern, func() error {
@@ -163,52 +166,32 @@ func TestClient_EveryRequest(t *testing.T) {
 	}
 }
 
-// TestClassify ensures that every error has its kind, and keeps its text.
-func TestClassify(t *testing.T) {
-	for _, tt := range []struct {
-		err  error
-		kind Kind
-	}{
-		{dict.ErrRetry, Retry}, {dict.ErrUnknownOutcome, UnknownOutcome}, {dict.ErrNoTable, NoTable}, {dict.ErrReadOnly, Config},
-		{dict.ErrBadSource, BadData}, {context.DeadlineExceeded, Retry}, {errors.New("boom"), Internal},
-		{cluster.ErrRefused, Refused}, {fsm.ErrExists, Exists}, {fsm.ErrTooMuch, BadData}, {tables.ErrForgotten, NotFound},
-		{&os.PathError{Op: "open", Path: "x", Err: os.ErrPermission}, Denied},
-		{&os.PathError{Op: "open", Path: "x", Err: os.ErrNotExist}, BadData},
-		{Errorf(Denied, "no").Advise("do this"), Denied},
-	} {
-		if e := Classify(fmt.Errorf("write: %w", tt.err)); e.Kind != tt.kind || !strings.Contains(e.Text, "no") &&
-			!strings.Contains(e.Text, tt.err.Error()) {
-			t.Errorf("%v became %#v, want kind %s", tt.err, e, tt.kind)
-		}
-	}
-}
-
 // TestClient_Errors ensures that a missing table is told apart from a missing key, and that errors say what has happened.
 func TestClient_Errors(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	c := serve(t, n, nil)
-	wants := func(what string, err error, kind Kind, text string) {
+	n := opstest.NewNode(t, nil)
+	c := serveLocal(t, n, nil)
+	wants := func(what string, err error, kind api.Kind, text string) {
 		t.Helper()
-		var e *Error
+		var e *api.Error
 		if !errors.As(err, &e) || e.Kind != kind || !strings.Contains(e.Text, text) {
 			t.Errorf("%s: %#v, want %s: %s", what, err, kind, text)
 		}
 	}
-	wants("drop of a missing table", c.ChangeTable(t.Context(), &fsm.Drop{Table: "none"}), NotFound, "none")
-	wants("put to a missing table", c.Put(t.Context(), "none", []byte("a"), []byte("1"), false), NoTable, "none")
-	wants("bad table name", c.Put(t.Context(), "bad/name", nil, nil, false), BadData, "bad/name")
-	wants("NUL in a key", c.Put(t.Context(), "t", []byte("a\x00b"), nil, false), BadData, "")
+	wants("drop of a missing table", c.ChangeTable(t.Context(), &fsm.Drop{Table: "none"}), api.NotFound, "none")
+	wants("put to a missing table", c.Put(t.Context(), "none", []byte("a"), []byte("1"), false), api.NoTable, "none")
+	wants("bad table name", c.Put(t.Context(), "bad/name", nil, nil, false), api.BadData, "bad/name")
+	wants("NUL in a key", c.Put(t.Context(), "t", []byte("a\x00b"), nil, false), api.BadData, "")
 	n.Close()
-	wants("put to a node that has ended", c.Put(t.Context(), "t", []byte("a"), []byte("1"), false), Retry, "; nothing was changed")
+	wants("put to a node that has ended", c.Put(t.Context(), "t", []byte("a"), []byte("1"), false), api.Retry, "; nothing was changed")
 }
 
 // TestClient_AgentRestarts ensures that a request waits for an agent that was there a moment ago, and that a write is sent again
 // only if the agent has not taken it.
 func TestClient_AgentRestarts(t *testing.T) {
 	t.Parallel()
-	c := serve(t, newNode(t, nil), nil)
-	path := filepath.Join(shortDir(t), "admin.sock")
+	c := serveLocal(t, opstest.NewNode(t, nil), nil)
+	path := filepath.Join(opstest.ShortDir(t), "admin.sock")
 	// stopping accepts one connection and closes it after it has read this much. Then the socket is gone, until another agent
 	// has started.
 	stopping := func(read func(net.Conn)) {
@@ -225,7 +208,7 @@ func TestClient_AgentRestarts(t *testing.T) {
 		}
 		read(conn)
 		conn.Close()
-		time.Sleep(2 * retryInterval)
+		time.Sleep(100 * time.Millisecond)
 		if err := os.Symlink(c.path, path); err != nil {
 			t.Error(err)
 		}
@@ -237,12 +220,12 @@ func TestClient_AgentRestarts(t *testing.T) {
 		header(conn)
 	}
 	ctx := t.Context()
-	put := func(c *Client) error { return c.Put(ctx, "t", []byte("k"), []byte("v"), false) }
-	get := func(c *Client) error { _, err := c.Get(ctx, "t", []byte("a"), true, true); return err }
+	put := func(c *client.Client) error { return c.Put(ctx, "t", []byte("k"), []byte("v"), false) }
+	get := func(c *client.Client) error { _, err := c.Get(ctx, "t", []byte("a"), true, true); return err }
 	for _, tt := range []struct {
 		what    string
 		read    func(net.Conn)
-		request func(*Client) error
+		request func(*client.Client) error
 		unknown bool
 	}{
 		{"write that was not taken", header, put, false}, {"write that was taken", body, put, true},
@@ -250,10 +233,10 @@ func TestClient_AgentRestarts(t *testing.T) {
 	} {
 		var agent sync.WaitGroup
 		agent.Go(func() { stopping(tt.read) })
-		err := tt.request(NewClient(path, 10*time.Second))
+		err := tt.request(client.New(path, 10*time.Second))
 		agent.Wait()
-		var e *Error
-		if unknown := errors.As(err, &e) && e.Kind == UnknownOutcome; unknown != tt.unknown || !unknown && err != nil {
+		var e *api.Error
+		if unknown := errors.As(err, &e) && e.Kind == api.UnknownOutcome; unknown != tt.unknown || !unknown && err != nil {
 			t.Errorf("%s: %v", tt.what, err)
 		}
 		os.Remove(path)
@@ -266,9 +249,9 @@ func TestClient_NoAgent(t *testing.T) {
 	if err := os.Chtimes(dir, time.Time{}, time.Now().Add(-time.Hour)); err != nil { // no agent was there lately
 		t.Fatal(err)
 	}
-	var e *Error
-	_, err := NewClient(filepath.Join(dir, "none"), time.Minute).Status(t.Context())
-	if !errors.As(err, &e) || e.Kind != NoAgent || e.Next == "" {
+	var e *api.Error
+	_, err := client.New(filepath.Join(dir, "none"), time.Minute).Status(t.Context())
+	if !errors.As(err, &e) || e.Kind != api.NoAgent || e.Next == "" {
 		t.Errorf("no socket: %#v", err)
 	}
 	path := filepath.Join(dir, "dead")
@@ -278,10 +261,12 @@ func TestClient_NoAgent(t *testing.T) {
 	}
 	ln.(*net.UnixListener).SetUnlinkOnClose(false)
 	ln.Close()
-	if _, err := NewClient(path, time.Second).Status(t.Context()); !errors.As(err, &e) || e.Kind != NoAgent {
+	if _, err := client.New(path, time.Second).Status(t.Context()); !errors.As(err, &e) || e.Kind != api.NoAgent {
 		t.Errorf("dead socket: %#v", err)
 	}
-	s, err := Listen(ServerConfig{Path: path, Logger: slog.New(slog.DiscardHandler)})
+	config := serverConfig(t, tables.Node{}, nil)
+	config.SocketPath = path
+	s, err := Listen(config)
 	if err != nil {
 		t.Fatalf("listen in place of a dead agent: %v", err)
 	}
@@ -290,7 +275,7 @@ func TestClient_NoAgent(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode of the socket: %v %v, want 0600", info.Mode(), err)
 	}
-	if _, err := Listen(ServerConfig{Path: path}); err == nil || !strings.Contains(err.Error(), "another process") {
+	if _, err := Listen(config); err == nil || !strings.Contains(err.Error(), "another process") {
 		t.Errorf("second agent on one socket: %v", err)
 	}
 	s.Shutdown(t.Context())
@@ -305,12 +290,12 @@ func TestClient_NoAgent(t *testing.T) {
 func TestClient_Timeout(t *testing.T) {
 	t.Parallel()
 	disk := &testkit.Disk{}
-	c := serve(t, newNode(t, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault }), nil)
+	c := serveLocal(t, opstest.NewNode(t, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault }), nil)
 	disk.Slow(time.Minute)
 	defer disk.Heal()
-	var e *Error
+	var e *api.Error
 	err := c.WithTimeout(50*time.Millisecond).Put(t.Context(), "t", []byte("k"), []byte("v"), false)
-	if !errors.As(err, &e) || e.Kind != UnknownOutcome {
+	if !errors.As(err, &e) || e.Kind != api.UnknownOutcome {
 		t.Errorf("slow agent: %#v", err)
 	}
 	path := filepath.Join(t.TempDir(), "mute")
@@ -319,14 +304,14 @@ func TestClient_Timeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ln.Close()
-	mute := NewClient(path, 10*time.Millisecond)
+	mute := client.New(path, 10*time.Millisecond)
 	if err := mute.Put(t.Context(), "t", []byte("k"), []byte("v"), false); !errors.As(err, &e) ||
-		e.Kind != Retry || !strings.Contains(e.Text, "no answer") || !strings.Contains(e.Text, "nothing was changed") {
+		e.Kind != api.Retry || !strings.Contains(e.Text, "no answer") || !strings.Contains(e.Text, "nothing was changed") {
 		t.Errorf("mute agent, write: %#v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := mute.Status(ctx); !errors.As(err, &e) || e.Kind != Retry || e.Text != "interrupted" {
+	if _, err := mute.Status(ctx); !errors.As(err, &e) || e.Kind != api.Retry || e.Text != "interrupted" {
 		t.Errorf("interrupted: %#v", err)
 	}
 }
@@ -334,8 +319,8 @@ func TestClient_Timeout(t *testing.T) {
 // TestServer_CutImport ensures that an upload that breaks off, at whatever point, never becomes an import.
 func TestServer_CutImport(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	c := serve(t, n, nil)
+	n := opstest.NewNode(t, nil)
+	c := serveLocal(t, n, nil)
 	var whole bytes.Buffer
 	fsm.WriteChanges(&whole, fsm.Additions(func(yield func(k, v []byte) bool) {
 		for i := range 50 {
@@ -344,31 +329,29 @@ func TestServer_CutImport(t *testing.T) {
 			}
 		}
 	}))
-	post := func(body io.Reader) error {
-		return c.do(t.Context(), request{method: "PUT", path: apiPath("tables", "t"), query: url.Values{"force": {""}},
-			media: entriesType, body: body, into: new(any), effect: acts})
+	put := func(status int, text string, body []byte) {
+		t.Helper()
+		c.raw(t).wants(status, text, "PUT", "/v1/tables/t?force", string(body), "Content-Type", api.EntriesMediaType)
 	}
 	entries := func() int { return n.Status().Tables[0].Entries }
 	for length := 0; length < whole.Len(); length += 7 {
 		// A body that ends early and properly for HTTP: only the missing end of the stream tells.
-		var e *Error
-		if err := post(bytes.NewReader(whole.Bytes()[:length])); !errors.As(err, &e) || e.Kind != Retry {
-			t.Fatalf("cut after %d bytes: %v", length, err)
-		}
+		put(503, `"kind":"retry"`, whole.Bytes()[:length])
 	}
 	// A connection that breaks.
 	conn, err := net.Dial("unix", c.path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(conn, "PUT /v1/tables/t HTTP/1.1\r\nHost: agent\r\nContent-Type: %s\r\n", entriesType)
+	fmt.Fprintf(conn, "PUT /v1/tables/t HTTP/1.1\r\nHost: agent\r\nContent-Type: %s\r\n", api.EntriesMediaType)
 	fmt.Fprint(conn, "Transfer-Encoding: chunked\r\n\r\n4\r\n\x02k\x00\x02\r\n") // one chunk, and no last one
 	conn.Close()
 	if entries() != 3 {
 		t.Errorf("a cut import has left %d entries", entries())
 	}
-	if err := post(bytes.NewReader(whole.Bytes())); err != nil || entries() != 50 {
-		t.Errorf("whole import: %v, %d entries", err, entries())
+	put(200, `"added":50`, whole.Bytes())
+	if entries() != 50 {
+		t.Errorf("the whole import has left %d entries", entries())
 	}
 }
 
@@ -376,9 +359,9 @@ func TestServer_CutImport(t *testing.T) {
 // writer is not taken for that.
 func TestClient_CutDownload(t *testing.T) {
 	t.Parallel()
-	c := serve(t, newNode(t, nil), nil)
-	var e *Error
-	if err := cutting(t, c, 250).SaveSnapshot(t.Context(), io.Discard); !errors.As(err, &e) || e.Kind != Retry {
+	c := serveLocal(t, opstest.NewNode(t, nil), nil)
+	var e *api.Error
+	if err := cutting(t, c, 250).SaveSnapshot(t.Context(), io.Discard); !errors.As(err, &e) || e.Kind != api.Retry {
 		t.Errorf("cut snapshot: %v", err)
 	}
 	if err := c.SaveSnapshot(t.Context(), failingWriter{}); err == nil || err.Error() != "no space" {
@@ -398,14 +381,14 @@ func TestClient_OtherVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(apiHeader, "2")
+		w.Header().Set(api.VersionHeader, "2")
 		w.Write([]byte("{}"))
 	})}
 	done := make(chan struct{})
 	go func() { defer close(done); srv.Serve(ln) }()
 	defer func() { srv.Close(); <-done }()
-	var e *Error
-	if _, err := NewClient(path, time.Second).Status(t.Context()); !errors.As(err, &e) ||
+	var e *api.Error
+	if _, err := client.New(path, time.Second).Status(t.Context()); !errors.As(err, &e) ||
 		!strings.Contains(e.Text, `version "2"`) {
 		t.Errorf("got %v", err)
 	}
@@ -413,24 +396,17 @@ func TestClient_OtherVersion(t *testing.T) {
 
 // TestServer_UnknownRequest ensures that what a newer client asks is refused by name.
 func TestServer_UnknownRequest(t *testing.T) {
-	c := serve(t, tables.Node{}, nil)
+	c := serveLocal(t, tables.Node{}, nil)
 	for request, want := range map[string]string{"/v1/frobnicate {}": "/v1/frobnicate", `/v1/tokens {"nosuch":1}`: "nosuch"} {
 		path, body, _ := strings.Cut(request, " ")
-		resp, err := c.http.Post("http://agent"+path, "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if e := readError(resp); e.Kind != Usage || !strings.Contains(e.Text, want) {
-			t.Errorf("%s: %v", request, e)
-		}
-		resp.Body.Close()
+		c.raw(t).wants(400, want, "POST", path, body)
 	}
 }
 
 // TestClient_ImportKnown ensures that entries are sent only to an agent that wants them.
 func TestClient_ImportKnown(t *testing.T) {
 	t.Parallel()
-	c := serve(t, newNode(t, nil), nil)
+	c := serveLocal(t, opstest.NewNode(t, nil), nil)
 	const count = 50_000
 	read := 0
 	entries := func(yield func(k, v []byte) bool) {
@@ -456,8 +432,9 @@ func TestClient_ImportKnown(t *testing.T) {
 // TestClient_Lookup ensures that many keys, and large ones, are answered in their order.
 func TestClient_Lookup(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	c := serve(t, n, nil)
+	n := opstest.NewNode(t, nil)
+	c := serveLocal(t, n, nil)
+	const lookupKeys, lookupBytes = 2000, 256 << 10 // the limits of one request
 	var keys [][]byte
 	for i := range 2*lookupKeys + 1 {
 		keys = append(keys, fmt.Appendf(nil, "none%d", i))
@@ -466,7 +443,7 @@ func TestClient_Lookup(t *testing.T) {
 	for range 3 * lookupBytes / len(long) {
 		keys = append(keys, long)
 	}
-	fill(t, n, pairs("a", "1", "b", "2", string(long), "long"))
+	opstest.Fill(t, n, opstest.Pairs("a", "1", "b", "2", string(long), "long"))
 	keys[5], keys[lookupKeys] = []byte("a"), []byte("b")
 	values, err := c.Lookup(t.Context(), "t", keys)
 	if err != nil || len(values) != len(keys) {

@@ -1,11 +1,9 @@
-package ops
+package server
 
 import (
 	"fmt"
 	"html"
 	"net/url"
-	"os"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -13,6 +11,13 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/console"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
@@ -37,6 +42,18 @@ func (r *remote) send(status int, text, path string, fields ...string) (page str
 	return page
 }
 
+// Sizes that the tests expect of the console.
+const (
+	pageSize  = 50
+	smallForm = 64 << 10
+	maxForm   = 16 << 20
+)
+
+// isPublicPage reports whether a route of the console needs no login.
+func isPublicPage(pattern string) bool {
+	return slices.Contains([]string{"GET /login", "POST /login", "POST /logout", "GET /style.css"}, pattern)
+}
+
 var shellWords = regexp.MustCompile(` --[a-z]|postraft [a-z]`)
 
 // hidden returns the names and values of the hidden fields of a page, and more.
@@ -48,11 +65,11 @@ func hidden(page string, more ...string) []string {
 }
 
 // newDesk returns somebody who may change everything on the relay of newRelay, whose main.cf has more lines.
-func newDesk(t *testing.T, lines string) (*Client, *remote) {
+func newDesk(t *testing.T, lines string) (*localClient, *remote) {
 	n, edit, write := newRelay(t)
 	write(lines, "")
 	local, r := serveRemote(t, n, edit)
-	r.token = token(t, local, Token{Name: "desk", Write: true, Admin: true})
+	r.token = token(t, local, api.Token{Name: "desk", Write: true, Admin: true})
 	return local, r
 }
 
@@ -78,7 +95,7 @@ func TestConsole_Import(t *testing.T) {
 	r.send(303, "Undo", path, hidden(page, "force", "yes")...)
 	r.send(412, text, path, hidden(stale)...)
 	r.wants(200, "abe@example.org\n", "GET", "/tables/virtual/download", "")
-	r.send(200, "is no mail address", path, "text", "x@example.com x@@example.org")
+	r.send(200, "is not a mail address", path, "text", "x@example.com x@@example.org")
 	for _, bad := range []string{"alone", "name:value", "/^a$/ b"} {
 		r.send(422, bad, path, "text", bad)
 	}
@@ -89,9 +106,9 @@ func TestConsole_NoMajority(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)
 	n := tables.Node{Node: c.Leader().Node}
-	fill(t, n, pairs("a", "1"))
+	opstest.Fill(t, n, opstest.Pairs("a", "1"))
 	local, r := serveRemote(t, n, nil)
-	r.token = token(t, local, Token{Name: "desk", Write: true, Admin: true})
+	r.token = token(t, local, api.Token{Name: "desk", Write: true, Admin: true})
 	for _, follower := range c.Followers() {
 		follower.Kill()
 	}
@@ -108,8 +125,8 @@ func TestConsole_NoMajority(t *testing.T) {
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
 func TestConsole_ExpiredSession(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	desk := token(t, local, Token{Name: "desk", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	desk := token(t, local, api.Token{Name: "desk", Write: true})
 	page := r.send(403, "my words", "/tables/t/entry", "key", "k", "value", "my words")
 	page = r.send(403, "token is wrong", "/tables/t/entry", hidden(page, "token", "desk.wrong")...)
 	if strings.Contains(page, "desk.wrong") {
@@ -166,7 +183,7 @@ func TestConsole_Purposes(t *testing.T) {
 	}
 	r.send(303, "Saved.", "/tables/virtual/entry", "key", "root", "value", "admin", "sure", "on")
 	r.send(412, "ann@example.org", "/tables/virtual/entry", "key", "ANN@example.com", "value", "b@example.org")
-	r.send(409, "no list of blocked senders", "/tables/virtual/block", "sender", "example.net")
+	r.send(409, "not a list of blocked senders", "/tables/virtual/block", "sender", "example.net")
 }
 
 // TestConsole_Rights ensures that a reader is offered no change and can make none, and that no page shows text as markup.
@@ -174,11 +191,14 @@ func TestConsole_Rights(t *testing.T) {
 	t.Parallel()
 	local, r := newDesk(t, "")
 	r.send(303, "Undo", "/tables/virtual/entry", "key", "<i>@example.com", "value", "<i>, ann@example.org", "sure", "on")
-	index := r.wants(200, "", "PUT", "/v1/tables/virtual/entries/c@example.com", `{"value":"<i>"}`).Get(indexHeader)
+	index := r.wants(200, "", "PUT", "/v1/tables/virtual/entries/c@example.com", `{"value":"<i>"}`).Get(api.IndexHeader)
 	_, preview, _ := r.do("GET", "/replace?old=ann@example.org", "")
-	r.token = token(t, local, Token{Name: "reader"})
+	r.token = token(t, local, api.Token{Name: "reader"})
 	query := "?key=%3Ci%3E@example.com&q=%3Ci%3E&old=ann@example.org&address=c@example.com&force=1&index=" + index
-	for pattern := range (&Server{}).pages() {
+	for _, pattern := range console.Patterns() {
+		if isPublicPage(pattern) {
+			continue
+		}
 		method, path, _ := strings.Cut(strings.NewReplacer("{table}", "virtual", "{$}", "").Replace(pattern), " ")
 		if method == "POST" {
 			r.send(403, "reader may", path+query, hidden(preview)...)
@@ -220,32 +240,6 @@ func TestConsole_WholeChange(t *testing.T) {
 	}
 }
 
-// TestConsole_NoShell ensures that no message in the agent's source keeps its advice for a shell on a page.
-func TestConsole_NoShell(t *testing.T) {
-	t.Parallel()
-	files, _ := filepath.Glob("../[dfo]*/*.go")
-	for _, dir := range []string{"tables", "../cluster", "../cluster/*"} {
-		more, _ := filepath.Glob(dir + "/*.go")
-		files = append(files, more...)
-	}
-	advised := 0
-	for _, file := range files {
-		source, _ := os.ReadFile(file)
-		for text := range strings.SplitSeq(string(source), `"`) {
-			if strings.Contains(text, "\n") || !shellWords.MatchString(text) || strings.Contains(file, "_test") {
-				continue
-			}
-			if advised++; shellWords.MatchString(withoutShell("it failed; " + text)) {
-				t.Errorf("%s: %q", file, text)
-			}
-		}
-	}
-	const text = "line 1: bad (use --type x); line 2: worse; see: postraft status; nothing was changed"
-	if got := withoutShell(text); advised < 20 || got != "line 1: bad; line 2: worse; nothing was changed" {
-		t.Errorf("%d messages; %q", advised, got)
-	}
-}
-
 // TestConsole_Million ensures that each page of a large table has its entries, and in the long run that it takes less than 0.2 s
 // of processor. The test is not parallel, since it reads the time of the whole process.
 func TestConsole_Million(t *testing.T) {
@@ -273,13 +267,13 @@ func TestConsole_Million(t *testing.T) {
 	}
 	const table = "/tables/virtual"
 	last, runs := key(size-1), testkit.Size[time.Duration](1, 5)
-	forDomain := token(t, local, Token{Name: "one", Domains: []string{"d9.example.com"}})
+	forDomain := token(t, local, api.Token{Name: "one", Domains: []string{"d9.example.com"}})
 	for entries, who := range map[int]string{size: r.token, size / 10: forDomain} {
 		r.token = who
 		for _, x := range [][2]string{{table, key(9)}, {fmt.Sprint(table, "?page=", entries/pageSize), last},
 			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
 			{table + "?q=nobody", "No entry has"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
-			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", groupDigits(entries)},
+			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", message.NewPrinter(language.English).Sprint(entries)},
 			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "answers"}} {
 			runtime.GC()
 			began, used := time.Now(), processor()

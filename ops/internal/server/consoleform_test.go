@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -51,7 +53,7 @@ func TestConsole_NotUTF8(t *testing.T) {
 	r.shows(false, `action="/tables/rules/import"`, "/tables/rules/import")
 	const part = "--x\r\nContent-Disposition: form-data; name="
 	const upload = part + "text\r\n\r\nmy words\r\n" + part + "file; filename=f\r\n\r\nk caf\xe9\r\n--x--\r\n"
-	for who, secret := range map[string]string{"desk": r.token, "reader": token(t, local, Token{Name: "reader"}), "nobody": ""} {
+	for who, secret := range map[string]string{"desk": r.token, "reader": token(t, local, api.Token{Name: "reader"}), "nobody": ""} {
 		r.token = secret
 		status, page, _ := r.do("POST", "/tables/t/import", upload, "Content-Type", "multipart/form-data; boundary=x")
 		if status != 422 || !strings.Contains(page, "not UTF-8") || strings.Contains(page, "k caf") ||
@@ -115,7 +117,7 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 	t.Parallel()
 	var sent atomic.Bool
 	diskCh := make(chan struct{})
-	local, r := serveRemote(t, newNode(t, func(cfg *cluster.Config) {
+	local, r := serveRemote(t, opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.LevelOf = func(command []byte) int {
 			sent.CompareAndSwap(false, bytes.Contains(command, []byte("my-words")))
 			return fsm.CommandLevel(command)
@@ -127,9 +129,9 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 			return nil
 		}
 	}), nil)
-	r.token = token(t, local, Token{Name: "desk", Write: true})
+	r.token = token(t, local, api.Token{Name: "desk", Write: true})
 	status, page, _ := r.do("POST", "/tables/t/entry", "key=k&value=my-words",
-		form("", timeoutHeader, fmt.Sprint(testkit.Busy*time.Second))...)
+		form("", api.TimeoutHeader, fmt.Sprint(testkit.Busy*time.Second))...)
 	close(diskCh)
 	if status != 504 || !strings.Contains(page, "may have been saved") || !strings.Contains(page, "my-words") {
 		t.Errorf("%d %s", status, page)

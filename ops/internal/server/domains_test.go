@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"context"
@@ -15,6 +15,11 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/apiv1"
+	"postraft/ops/internal/server/console"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -25,9 +30,9 @@ var otherKeys = []string{"", "secret@example.org", "a@notexample.com", "a@sub.ex
 // twoDomains serves the table t with otherKeys and three keys of example.com, and the table rules. The tokens are for all keys,
 // and for example.com. When the test ends, otherKeys must be unchanged.
 func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
-	n = newNode(t, nil)
+	n = opstest.NewNode(t, nil)
 	local, all := serveRemote(t, n, nil)
-	all.token = token(t, local, Token{Name: "all", Write: true, Admin: true})
+	all.token = token(t, local, api.Token{Name: "all", Write: true, Admin: true})
 	all.wants(200, "", "PUT", "/v1/tables/t?force", "a@example.com 1\n@example.com 2\nexample.com 3\nsecret@example.org old\n")
 	all.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/example/ secret\n")
 	table := n.Table("t", fsm.WayCommand)
@@ -42,29 +47,25 @@ func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
 		})
 	}
 	return n, all, &remote{t, all.url, all.http,
-		token(t, local, Token{Name: "own", Domains: []string{"Example.COM"}, Write: true, Admin: true})}
+		token(t, local, api.Token{Name: "own", Domains: []string{"Example.COM"}, Write: true, Admin: true})}
 }
 
 // TestDomains_EveryEndpoint ensures that no endpoint and no page shows or changes a key of another domain, or a rule.
 func TestDomains_EveryEndpoint(t *testing.T) {
 	t.Parallel()
 	n, _, r := twoDomains(t)
-	endpoints := (&Server{}).endpoints()
-	for pattern := range (&Server{}).pages() {
-		endpoints[strings.TrimSuffix(pattern, "{$}")] = endpoint{needs: anyToken, domains: true}
-	}
 	for index := range n.FSM().State().Index + 1 {
 		if _, page, _ := r.do("GET", fmt.Sprint("/change?index=", index), ""); strings.Contains(page, "secret") {
 			t.Errorf("change %d: %s", index, page)
 		}
 	}
 	var stream strings.Builder
-	fsm.WriteChanges(&stream, fsm.Additions(pairs("a@example.com", "9")))
-	for pattern, e := range endpoints {
-		method, path, ok := strings.Cut(pattern, " ")
-		if !ok {
+	fsm.WriteChanges(&stream, fsm.Additions(opstest.Pairs("a@example.com", "9")))
+	for _, pattern := range slices.Concat(apiv1.Patterns(), console.Patterns()) {
+		if isPublicPage(pattern) {
 			continue
 		}
+		method, path, _ := strings.Cut(strings.TrimSuffix(pattern, "{$}"), " ")
 		for _, at := range [][2]string{{"t", ""}, {"t", "a@sub.example.com"}, {"rules", "a@example.com"}} {
 			target := strings.NewReplacer("{table}", at[0], "{key...}", at[1], "{name}", "all").Replace(path) +
 				"?force&explain&text=e&q=e&address=a@sub.example.com"
@@ -72,13 +73,13 @@ func TestDomains_EveryEndpoint(t *testing.T) {
 				target += "&table=" + at[0] + "&key=" + at[1]
 			}
 			for _, body := range [][2]string{{"application/json", `{"value":"x"}`}, {"application/json", `[""]`},
-				{"text/plain", "a@example.com 8\n"}, {entriesType, stream.String()}} {
+				{"text/plain", "a@example.com 8\n"}, {api.EntriesMediaType, stream.String()}} {
 				header := []string{"Accept", body[0], "Content-Type", body[0]}
 				if strings.HasSuffix(path, "/watch") || strings.HasSuffix(path, "/steps") { // they have no end
-					header = append(header, timeoutHeader, "20ms")
+					header = append(header, api.TimeoutHeader, "20ms")
 				}
 				status, reply, _ := r.do(method, target, body[1], header...)
-				closed := !e.domains || e.needs == operator
+				closed := isOperatorOnly(pattern)
 				if closed && status != 403 || strings.Contains(reply, "secret") || strings.Contains(reply, "c2VjcmV0") { // base64
 					t.Errorf("%s %s: %d %.300q", method, target, status, reply)
 				}
@@ -94,7 +95,7 @@ func TestDomains_Keys(t *testing.T) {
 	put := func(status int, table string, keys ...string) {
 		t.Helper()
 		for _, key := range keys {
-			r.wants(status, "", "PUT", apiPath("tables", table, "entries", key), `{"value":"x"}`)
+			r.wants(status, "", "PUT", entryPath(table, key), `{"value":"x"}`)
 		}
 	}
 	put(403, "t", otherKeys...)
@@ -109,13 +110,11 @@ func TestDomains_Keys(t *testing.T) {
 	put(403, "bytes", "a@strasse.example")
 
 	cache := &fsm.Create{Table: "cache", Type: "hash", Settings: dict.Settings{MaxEntries: 1}}
-	if err := n.ChangeTable(t.Context(), cache); err != nil {
-		t.Fatal(err)
-	}
+	opstest.Alter(t, n, cache)
 	put(403, "cache", "a@bücher.example")
 
 	// A relay of version 1.0 ignores the domains, and accepts a token with this hash.
-	var stored Token
+	var stored api.Token
 	value, _, _ := n.Table(dict.TokenTable, fsm.WayUnknown).Lookup([]byte("street"))
 	if hash := sha256.Sum256([]byte(r.token)); json.Unmarshal(value, &stored) != nil || slices.Equal(stored.Hash, hash[:]) {
 		t.Errorf("an older relay would give all keys to %s", value)
@@ -174,7 +173,7 @@ func TestDomains_Watch(t *testing.T) {
 				return nil
 			})
 	}()
-	every(ctx, 50*time.Millisecond, func() { n.Table("t", fsm.WayCommand).Update(ctx, []byte("b@example.org"), []byte("x")) })
+	task.Every(ctx, 50*time.Millisecond, func() { n.Table("t", fsm.WayCommand).Update(ctx, []byte("b@example.org"), []byte("x")) })
 	if err := <-done; signs < 2 || fmt.Sprint(keys) != "[@example.com a@example.com example.com]" {
 		t.Errorf("%d signs of life, changes of %q, %v", signs, keys, err)
 	}
@@ -195,27 +194,27 @@ func (r *remote) issue(body string) *remote {
 func TestTokens_Admin(t *testing.T) {
 	t.Parallel()
 	_, all, _ := twoDomains(t)
-	for pattern, e := range (&Server{}).endpoints() {
-		if method, path, _ := strings.Cut(pattern, " "); e.needs == operator {
+	for _, pattern := range apiv1.Patterns() {
+		if method, path, _ := strings.Cut(pattern, " "); isOperatorOnly(pattern) {
 			all.wants(403, "no token allows this", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
 		}
 	}
 	all.wants(403, "", "GET", "/v1/tables/"+dict.TokenTable, "")
 	for _, domain := range []string{"", "root", "192.0.2", "@example.com", ".example.com", "*.example.com", "a.com,b.com"} {
-		all.wants(400, "is no domain", "POST", "/v1/tokens", `{"name":"x","domains":["`+domain+`"]}`)
+		all.wants(400, "is not a domain", "POST", "/v1/tokens", `{"name":"x","domains":["`+domain+`"]}`)
 	}
 	const limits, end = `"tables":["t"],"domains":["example.com"]`, `"expires":"2999-01-01T00:00:00Z"`
 	r := all.issue(`{"name":"boss","admin":true,` + limits + `,` + end + `}`)
 	for more, why := range map[string]string{
 		`"write":true`: "only read", `"tables":[]`: "tables t", `"tables":["t","u"]`: "tables t",
-		`"domains":[]`: "domains", `"domains":["sub.example.com"]`: "domains", `"expires":"2999-01-01T00:00:01Z"`: "ends at"} {
+		`"domains":[]`: "domains", `"domains":["sub.example.com"]`: "domains", `"expires":"2999-01-01T00:00:01Z"`: "expires at"} {
 		r.wants(403, why, "POST", "/v1/tokens", `{"name":"x",`+limits+`,`+more+`}`)
 	}
 	r.wants(409, "already", "POST", "/v1/tokens", `{"name":"all",`+limits+`}`)
 	clerk := r.issue(`{"name":"clerk","by":"all",` + limits + `}`)
 	clerk.wants(200, "", "GET", "/v1/tables/t/entries/a@example.com", "")
-	clerk.wants(403, "without --admin", "GET", "/v1/tokens", "")
-	clerk.wants(403, "without --admin", "DELETE", "/v1/tokens/boss", "")
+	clerk.wants(403, "may not manage tokens", "GET", "/v1/tokens", "")
+	clerk.wants(403, "may not manage tokens", "DELETE", "/v1/tokens/boss", "")
 	_, list, _ := r.do("GET", "/v1/tokens", "")
 	if strings.Count(list, `"name"`) != 2 || !strings.Contains(list, `"by":"boss",`+end) || strings.Contains(list, "hash") {
 		t.Errorf("the list is %s", list)

@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bytes"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -13,9 +15,9 @@ import (
 // never asks for the other. What Postfix itself has written, or an earlier version took, stays and can be moved.
 func TestAPI_EmptyEntries(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	local, r := serveRemote(t, n, nil)
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	const path, why = "/v1/tables/t/entries/", "empty"
 	r.wants(422, why, "PUT", path+"a", `{"value":""}`)
 	r.wants(422, why, "PUT", path+"a", `{"value":"","value_base64":""}`, "If-Match", "*")
@@ -23,7 +25,7 @@ func TestAPI_EmptyEntries(t *testing.T) {
 	r.wants(422, why, "PUT", path, `{"value":"x"}`)
 	r.wants(422, why, "POST", "/tables/t/entry", "key=new&value=", form(r.token)...)
 	r.wants(422, why, "POST", "/tables/t/entry", "key=&value=x", form(r.token)...)
-	if err := local.Put(t.Context(), "t", []byte("new"), nil, false); err == nil || Classify(err).Kind != BadData {
+	if err := local.Put(t.Context(), "t", []byte("new"), nil, false); err == nil || api.Classify(err).Kind != api.BadData {
 		t.Errorf("put: %v", err)
 	}
 
@@ -32,8 +34,8 @@ func TestAPI_EmptyEntries(t *testing.T) {
 	r.wants(422, "defers mail: 1", "PUT", "/v1/tables/t?merge", "#postraft:entry \"a\" \"\"\n")
 	r.wants(422, "defers mail: 2", "PUT", "/v1/tables/other", rest+"#postraft:entry \"new\" \"\"\n#postraft:entry \"\" \"x\"\n")
 	r.wants(200, "defers mail: 1", "PUT", "/v1/tables/t?dry_run", rest+"#postraft:entry \"new\" \"\"\n")
-	_, err := local.Import(t.Context(), "t", tables.ImportOptions{}, pairs("a", "1", "b", "2", "ba", ""))
-	if err == nil || Classify(err).Kind != BadData {
+	_, err := local.Import(t.Context(), "t", tables.ImportOptions{}, opstest.Pairs("a", "1", "b", "2", "ba", ""))
+	if err == nil || api.Classify(err).Kind != api.BadData {
 		t.Errorf("import: %v", err)
 	}
 	if _, text, _ := r.do("GET", "/v1/tables/t", "", "Accept", "text/plain"); text != strings.ReplaceAll(rest, " ", "\t") {

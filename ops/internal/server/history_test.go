@@ -1,18 +1,21 @@
-package ops
+package server
 
 import (
 	"html"
 	"regexp"
 	"strings"
 	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 )
 
 // TestAPI_Undo ensures that neither the API nor the console undoes a later change of somebody else, and that a token lists and
 // undoes only what it has the right to.
 func TestAPI_Undo(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	desk, script := token(t, local, Token{Name: "desk", Write: true}), token(t, local, Token{Name: "script", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	desk, script := token(t, local, api.Token{Name: "desk", Write: true}), token(t, local, api.Token{Name: "script", Write: true})
 	r.token = desk
 	r.wants(200, "", "PUT", "/v1/tables/other", "hidden 1\n")
 	r.wants(200, "", "PUT", "/v1/tables/t/entries/a", `{"value":"2"}`)
@@ -34,7 +37,7 @@ func TestAPI_Undo(t *testing.T) {
 	r.wants(400, "since", "GET", "/v1/history?since=x", "")
 	r.wants(200, `"table":"other"`, "GET", "/v1/history?by=desk&since=7d", "")
 
-	r.token = token(t, local, Token{Name: "reader", Tables: []string{"t"}})
+	r.token = token(t, local, api.Token{Name: "reader", Tables: []string{"t"}})
 	r.wants(403, "may only read", "POST", button, "")
 	r.wants(403, "may only read", "POST", "/v1"+button, "")
 	r.wants(403, "not for table other", "GET", "/v1/history?table=other", "")

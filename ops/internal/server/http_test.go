@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"context"
@@ -14,21 +14,23 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
 // TestAPI_HTTP ensures that the API behaves as libraries for HTTP expect it.
 func TestAPI_HTTP(t *testing.T) {
 	t.Parallel()
-	local, shared := serveRemote(t, newNode(t, nil), nil)
-	shared.token = token(t, local, Token{Name: "script", Write: true, Admin: true})
-	for name, test := range map[string]func(*testing.T, *Client, *remote){"conditions": testConditions, "methods": testMethods,
+	local, shared := serveRemote(t, opstest.NewNode(t, nil), nil)
+	shared.token = token(t, local, api.Token{Name: "script", Write: true, Admin: true})
+	for name, test := range map[string]func(*testing.T, *localClient, *remote){"conditions": testConditions, "methods": testMethods,
 		"way": testWay, "login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
 		t.Run(name, func(t *testing.T) { test(t, local, &remote{t, shared.url, shared.http, shared.token}) })
 	}
 }
 
-func testConditions(t *testing.T, _ *Client, r *remote) {
+func testConditions(t *testing.T, _ *localClient, r *remote) {
 	for path, format := range map[string]string{"/v1/tables/new": "k %d\n", "/v1/tables/t/entries/new": `{"value":"%d"}`} {
 		count := 0
 		put := func(status int, header ...string) (etag string) {
@@ -62,7 +64,7 @@ func TestAPI_OneCreator(t *testing.T) {
 	var relays []*remote
 	for i, n := range clustertest.New(t, 2).Nodes {
 		local, r := serveRemote(t, tables.Node{Node: n.Node}, nil)
-		r.token = token(t, local, Token{Name: fmt.Sprint("script", i), Write: true})
+		r.token = token(t, local, api.Token{Name: fmt.Sprint("script", i), Write: true})
 		testkit.Eventually(t, "the relay answers", func() error { return n.CheckServing(dict.TokenTable) })
 		t.Cleanup(r.http.CloseIdleConnections) // Shutdown would wait for a connection that was never used
 		relays = append(relays, r)
@@ -85,14 +87,14 @@ func TestAPI_OneCreator(t *testing.T) {
 }
 
 // testWay ensures that an import cannot pass for the work of Postfix, which the history hides and undo ignores.
-func testWay(_ *testing.T, _ *Client, r *remote) {
+func testWay(_ *testing.T, _ *localClient, r *remote) {
 	r.step("PUT", "/v1/tables/way", "a 1\nb 2\nc 3\n")
 	undo := r.step("PUT", "/v1/tables/way?way=1", "a 1\nb 2\nc 4\n")
 	r.wants(200, `"way":"import","key":"c"`, "GET", "/v1/history?table=way&no_caches", "")
 	r.wants(200, "", "POST", undo, "")
 }
 
-func testMethods(t *testing.T, _ *Client, r *remote) {
+func testMethods(t *testing.T, _ *localClient, r *remote) {
 	for request, want := range map[string]string{"POST /v1/status": "GET, HEAD", "DELETE /v1/tables/t": "GET, HEAD, PUT",
 		"PATCH /v1/tables/t/entries/a": "DELETE, GET, HEAD, PUT", "DELETE /v1/tables/t/entries": "GET, HEAD, POST"} {
 		method, path, _ := strings.Cut(request, " ")
@@ -102,11 +104,11 @@ func testMethods(t *testing.T, _ *Client, r *remote) {
 	}
 }
 
-func testLogin(t *testing.T, local *Client, r *remote) {
+func testLogin(t *testing.T, local *localClient, r *remote) {
 	for _, scheme := range []string{"bearer ", "BEARER  "} {
 		r.wants(200, "", "GET", "/v1/tables", "", "Authorization", scheme+r.token)
 	}
-	late := token(t, local, Token{Name: "late", Expires: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)})
+	late := token(t, local, api.Token{Name: "late", Expires: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)})
 	for _, c := range []struct{ token, text, challenge string }{
 		{"", "needs a token", `Bearer realm="postraft"`},
 		{late, "has expired at 2020-01-02T03:04:05Z", `Bearer realm="postraft", error="invalid_token"`},
@@ -119,7 +121,7 @@ func testLogin(t *testing.T, local *Client, r *remote) {
 	}
 }
 
-func testBadInput(t *testing.T, _ *Client, r *remote) {
+func testBadInput(t *testing.T, _ *localClient, r *remote) {
 	const path = "/v1/tables/t/entries/bad"
 	for body, want := range map[string]string{
 		"{\"value\":\"m\xfcller\"}":       "not UTF-8",
@@ -130,7 +132,7 @@ func testBadInput(t *testing.T, _ *Client, r *remote) {
 		`["x"]`:                           "request: the body has a JSON array in the place of an object",
 		`{"value":"x"} {"value":"y"}`:     "more than one JSON",
 		`{"value_base64":"?"}`:            "value_base64",
-		`{"valeu":"x"}`:                   `request: unknown field \"valeu\"`,
+		`{"valeu":"x"}`:                   `json: unknown field \"valeu\"`,
 		``:                                "empty or ends too early",
 	} {
 		r.wants(400, want, "PUT", path, body)
@@ -152,7 +154,7 @@ func testBadInput(t *testing.T, _ *Client, r *remote) {
 	}
 }
 
-func testOneConnection(t *testing.T, _ *Client, r *remote) {
+func testOneConnection(t *testing.T, _ *localClient, r *remote) {
 	var connections atomic.Int32
 	transport := r.http.Transport.(*http.Transport).Clone()
 	transport.ExpectContinueTimeout = time.Hour

@@ -1,64 +1,77 @@
-package ops
+package server
 
 import (
 	"context"
 	"io"
-	"iter"
 	"log/slog"
 	"net"
-	"os"
+	"net/http"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"postraft/cluster"
-	"postraft/cluster/clustertest"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
-// newNode starts a cluster of one node. Its table t has the entries a=1, b=2 and ba=3.
-func newNode(t *testing.T, edit func(*cluster.Config)) tables.Node {
-	t.Helper()
-	n := tables.Node{Node: clustertest.New(t, 1, edit).Nodes[0].Node}
-	fill(t, n, pairs("a", "1", "b", "2", "ba", "3"))
-	return n
+// serverOptions are what a test can change about a server and its service.
+type serverOptions struct {
+	Logger    *slog.Logger
+	Status    func() api.Status
+	Sources   []sourcesync.Table
+	Postfix   *postfix.Host
+	MaxUpload int64
+	Silence   time.Duration
 }
 
-// fill makes the table t equal to entries.
-func fill(t *testing.T, n tables.Node, entries iter.Seq2[[]byte, []byte]) {
-	t.Helper()
-	if _, err := n.Import(t.Context(), "t", tables.ImportOptions{Force: true}, entries); err != nil {
-		t.Fatal(err)
+// A localClient is a client on the admin socket.
+type localClient struct {
+	*client.Client
+	path string
+}
+
+// serverConfig returns the configuration of a server for a node. edit may be nil.
+func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config {
+	opts := serverOptions{Logger: slog.New(slog.DiscardHandler)}
+	if edit != nil {
+		edit(&opts)
+	}
+	sources := sourcesync.New(sourcesync.Config{Tables: opts.Sources, Logger: opts.Logger, Warnings: &task.Warnings{Logger: opts.Logger}})
+	return Config{
+		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),
+		Logger:     opts.Logger,
+		MaxUpload:  opts.MaxUpload,
+		Silence:    opts.Silence,
+		Service: service.New(service.Config{
+			Node:    n.Node,
+			Sources: sources,
+			Logger:  opts.Logger,
+			Status:  opts.Status,
+			Postfix: opts.Postfix,
+		}),
 	}
 }
 
-func pairs(kv ...string) iter.Seq2[[]byte, []byte] {
-	return func(yield func(k, v []byte) bool) {
-		for i := 0; i < len(kv); i += 2 {
-			if !yield([]byte(kv[i]), []byte(kv[i+1])) {
-				return
-			}
-		}
-	}
-}
-
-// serve starts a server for a node and returns a client of it.
-func serve(t *testing.T, n tables.Node, edit func(*ServerConfig)) *Client {
+// serveLocal starts a server for a node and returns a client of it.
+func serveLocal(t *testing.T, n tables.Node, edit func(*serverOptions)) *localClient {
 	t.Helper()
 	return serveWith(t, n, nil, edit)
 }
 
 // serveWith also serves other hosts, if remote is not nil.
-func serveWith(t *testing.T, n tables.Node, remote net.Listener, edit func(*ServerConfig)) *Client {
+func serveWith(t *testing.T, n tables.Node, remote net.Listener, edit func(*serverOptions)) *localClient {
 	t.Helper()
-	cfg := ServerConfig{Path: filepath.Join(shortDir(t), "admin.sock"), Node: n, Status: func() Status { return NewStatus(n) },
-		Logger: slog.New(slog.DiscardHandler)}
-	if edit != nil {
-		edit(&cfg)
-	}
-	s, err := Listen(cfg)
+	config := serverConfig(t, n, edit)
+	s, err := Listen(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,27 +90,24 @@ func serveWith(t *testing.T, n tables.Node, remote net.Listener, edit func(*Serv
 			t.Errorf("serve: %v", err)
 		}
 	})
-	return NewClient(cfg.Path, 10*time.Second)
+	return &localClient{Client: client.New(config.SocketPath, 10*time.Second), path: config.SocketPath}
 }
 
-// shortDir returns a directory whose name leaves room for sockets, and which other users can enter.
-func shortDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "ops")
-	if err == nil {
-		err = os.Chmod(dir, 0o755)
+// raw returns a script that sends plain HTTP requests to the admin socket.
+func (c *localClient) raw(t *testing.T) *remote {
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("unix", c.path)
+		},
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
+	return &remote{t: t, url: "http://agent", http: &http.Client{Transport: transport}}
 }
 
 // cutting returns a client of the same agent, whose connections break after so many bytes of a reply.
-func cutting(t *testing.T, c *Client, after int64) *Client {
+func cutting(t *testing.T, c *localClient, after int64) *localClient {
 	t.Helper()
-	path := filepath.Join(shortDir(t), "cut")
+	path := filepath.Join(opstest.ShortDir(t), "cut")
 	ln, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)
@@ -125,23 +135,10 @@ func cutting(t *testing.T, c *Client, after int64) *Client {
 		ln.Close()
 		connections.Wait()
 	})
-	return NewClient(path, c.timeout)
+	return &localClient{Client: client.New(path, 10*time.Second), path: path}
 }
 
-// logLines is a log that is read while it is written.
-type logLines struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *logLines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logLines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
+// entryPath returns the path of an entry in the API.
+func entryPath(table, key string) string {
+	return "/v1/tables/" + table + "/entries/" + strings.ReplaceAll(url.PathEscape(key), ".", "%2E")
 }

@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"encoding/json"
@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -36,22 +39,20 @@ smtp inet n - y - - smtpd `
 
 // newRelay returns a node with the tables of relayCF, and a function that writes that main.cf with more lines, and a master.cf
 // with options for the SMTP server.
-func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func(lines, options string)) {
+func newRelay(t *testing.T) (n tables.Node, edit func(*serverOptions), write func(lines, options string)) {
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("NOT RUN: route without Postfix")
 	}
-	n, dir, p := newNode(t, nil), t.TempDir(), &Postfix{}
+	n, dir, p := opstest.NewNode(t, nil), t.TempDir(), &postfix.Host{}
 	for name, entries := range map[string][]string{
 		"virtual": {"ann@example.com", "ann@example.org", "bob@example.com", "bob@example.org",
 			"bob@example.org", "private@example.net"},
 		"transport": {"example.org", "smtp:[inside]", "gone@example.org", "error:inside no more"},
 	} {
-		if _, err := n.Import(t.Context(), name, tables.ImportOptions{}, pairs(entries...)); err != nil {
-			t.Fatal(err)
-		}
+		opstest.Import(t, n, name, opstest.Pairs(entries...))
 	}
-	p.Configure(PostfixSettings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
-	return n, func(cfg *ServerConfig) { cfg.Postfix = p }, func(lines, options string) {
+	p.Configure(postfix.Settings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
+	return n, func(cfg *serverOptions) { cfg.Postfix = p }, func(lines, options string) {
 		for name, text := range map[string]string{"main.cf": relayCF + lines + "\n",
 			"master.cf": relayServices + options + "\n"} {
 			path, old := filepath.Join(dir, name), time.Now().Add(-time.Hour) // postconf waits for a new file
@@ -66,10 +67,10 @@ func newRelay(t *testing.T) (n tables.Node, edit func(*ServerConfig), write func
 func TestRoute_NeverGuesses(t *testing.T) {
 	t.Parallel()
 	n, edit, write := newRelay(t)
-	c := serve(t, n, edit)
+	c := serveLocal(t, n, edit)
 	const ann, list, policy = "ann@example.com", "smtpd_recipient_restrictions = ", "check_policy_service unix:grey"
 	const screen, relay = "-v\nsmtpd pass - - y - - smtpd", "smtpd_relay_restrictions = "
-	if _, err := c.Route(t.Context(), route.Mail{To: ann}); err == nil || Classify(err).Kind != Config {
+	if _, err := c.Route(t.Context(), route.Mail{To: ann}); err == nil || api.Classify(err).Kind != api.Config {
 		t.Errorf("without main.cf: %v", err)
 	}
 	for _, x := range []struct{ main, master, to, client, outcome, has string }{
@@ -119,7 +120,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		}
 	}
 	for _, m := range []route.Mail{{To: "a\nb"}, {To: "<>"}, {To: ann, Client: "host"}, {To: ann, From: "\x00"}} {
-		if _, err := c.Route(t.Context(), m); err == nil || Classify(err).Kind != BadData {
+		if _, err := c.Route(t.Context(), m); err == nil || api.Classify(err).Kind != api.BadData {
 			t.Errorf("%q: %v", m, err)
 		}
 	}
@@ -130,7 +131,7 @@ func TestRoute_OtherTables(t *testing.T) {
 	t.Parallel()
 	n, edit, write := newRelay(t)
 	local, remote := serveRemote(t, n, edit)
-	remote.token = token(t, local, Token{Name: "all"})
+	remote.token = token(t, local, api.Token{Name: "all"})
 	file := filepath.Join(t.TempDir(), "users")
 	old := time.Now().Add(-time.Hour)
 	if os.WriteFile(file, []byte("ann@example.org hunter2\n"), 0o644) != nil || os.Chtimes(file, old, old) != nil {
@@ -156,8 +157,7 @@ func TestRoute_OtherTables(t *testing.T) {
 	defer mute.Close()
 	write("relay_recipient_maps = tcp:"+mute.Addr().String(), "")
 	remote.wants(200, "rejected", "GET", "/v1/route?address=no@example.com", "") // the agent reads main.cf without haste
-	local.timeout = 4 * time.Second
-	r, err := local.Route(t.Context(), route.Mail{To: "ann@example.org"})
+	r, err := local.WithTimeout(4*time.Second).Route(t.Context(), route.Mail{To: "ann@example.org"})
 	if err != nil || r.Outcome != route.Unknown || !strings.Contains(r.Summary, mute.Addr().String()) {
 		t.Errorf("a table that hangs: %v, %v", r, err)
 	}
@@ -169,10 +169,10 @@ func TestRoute_Tokens(t *testing.T) {
 	n, edit, write := newRelay(t)
 	local, r := serveRemote(t, n, edit)
 	write("", "")
-	all := token(t, local, Token{Name: "all", Write: true})
-	table := token(t, local, Token{Name: "table", Tables: []string{"virtual"}})
-	other := token(t, local, Token{Name: "other", Tables: []string{"transport"}})
-	domain := token(t, local, Token{Name: "domain", Domains: []string{"example.com"}})
+	all := token(t, local, api.Token{Name: "all", Write: true})
+	table := token(t, local, api.Token{Name: "table", Tables: []string{"virtual"}})
+	other := token(t, local, api.Token{Name: "other", Tables: []string{"transport"}})
+	domain := token(t, local, api.Token{Name: "domain", Domains: []string{"example.com"}})
 	r.token = all
 	r.wants(200, "", "PUT", "/v1/tables/virtual/entries/cy@example.com", `{"value": "cy@example.org"}`)
 	_, reply, _ := r.do("GET", "/v1/route?address=CY@example.com", "")

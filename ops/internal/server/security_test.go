@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bufio"
@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -18,19 +17,24 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/gate"
 )
 
 // form is the header of a form that a browser sends with its cookie.
 func form(token string, more ...string) []string {
-	return append([]string{"Content-Type", "application/x-www-form-urlencoded", "Cookie", tokenCookie + "=" + token}, more...)
+	return append([]string{"Content-Type", "application/x-www-form-urlencoded", "Cookie", gate.SessionCookie + "=" + token}, more...)
 }
 
 // TestConsole_OtherSites ensures that pages of other sites can neither log a browser in, nor change a table with its cookie, nor
 // show the console in a frame.
 func TestConsole_OtherSites(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), nil)
-	cookie := token(t, local, Token{Name: "person", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	cookie := token(t, local, api.Token{Name: "person", Write: true})
 	for _, header := range [][]string{{"Origin", "https://evil.example.com"}, {"Origin", "null"}, {"Sec-Fetch-Site", "cross-site"},
 		{"Sec-Fetch-Site", "same-site"}} {
 		r.wants(403, "", "POST", "/login", "token="+cookie, form("", header...)...)
@@ -54,15 +58,13 @@ func TestConsole_OtherSites(t *testing.T) {
 // values as text.
 func TestAPI_StrangeBytes(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	if err := n.ChangeTable(t.Context(), &fsm.Create{Table: "other", Type: "hash"}); err != nil {
-		t.Fatal(err)
-	}
-	log := &logLines{}
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
+	n := opstest.NewNode(t, nil)
+	opstest.Alter(t, n, &fsm.Create{Table: "other", Type: "hash"})
+	log := &opstest.Log{}
+	local, r := serveRemote(t, n, func(cfg *serverOptions) {
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	r.token = token(t, local, Token{Name: "writer", Tables: []string{"t"}, Write: true})
+	r.token = token(t, local, api.Token{Name: "writer", Tables: []string{"t"}, Write: true})
 	for _, name := range []string{"t%2F..%2Fother", "t%00", "%ff", "other%2F", "t%20other", "%3Cscript%3E"} {
 		r.wants(422, "", "GET", "/v1/tables/"+name, "")
 		if _, page, _ := r.do("GET", "/tables/"+name, ""); strings.Contains(page, "<script") {
@@ -95,7 +97,7 @@ func TestAPI_StrangeBytes(t *testing.T) {
 func TestAPI_Strangers(t *testing.T) {
 	t.Parallel()
 	const maxUpload = 1 << 20
-	local, r := serveRemote(t, newNode(t, nil), func(cfg *ServerConfig) { cfg.MaxUpload = maxUpload })
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) { cfg.MaxUpload = maxUpload })
 	address := strings.TrimPrefix(r.url, "https://")
 	ask := func(header string) (replies int) {
 		conn, err := tls.Dial("tcp", address, r.http.Transport.(*http.Transport).TLSClientConfig)
@@ -114,7 +116,7 @@ func TestAPI_Strangers(t *testing.T) {
 			io.Copy(io.Discard, resp.Body)
 		}
 	}
-	r.token = token(t, local, Token{Name: "owner"})
+	r.token = token(t, local, api.Token{Name: "owner"})
 	if got := ask(""); got != 1 {
 		t.Errorf("a stranger got %d replies over a connection", got)
 	}
@@ -140,13 +142,13 @@ func TestAPI_Strangers(t *testing.T) {
 // TestAPI_Revoked ensures that a watch ends with its token.
 func TestAPI_Revoked(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	local, r := serveRemote(t, n, nil)
 	req, err := http.NewRequestWithContext(t.Context(), "GET", r.url+"/v1/tables/t/watch", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("Authorization", "Bearer "+token(t, local, Token{Name: "watcher"}))
+	req.Header.Set("Authorization", "Bearer "+token(t, local, api.Token{Name: "watcher"}))
 	resp, err := r.http.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +157,7 @@ func TestAPI_Revoked(t *testing.T) {
 	if err := local.RevokeToken(t.Context(), "watcher"); err != nil {
 		t.Fatal(err)
 	}
-	fill(t, n, pairs("secret", "1"))
+	opstest.Fill(t, n, opstest.Pairs("secret", "1"))
 	if seen, err := io.ReadAll(resp.Body); err != nil || strings.Contains(string(seen), "secret") {
 		t.Errorf("%s, %v", seen, err)
 	}
@@ -164,16 +166,17 @@ func TestAPI_Revoked(t *testing.T) {
 // TestAPI_StatusOfOthers ensures that the state of a relay tells nothing of tables that a token is not for.
 func TestAPI_StatusOfOthers(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
-		cfg.Status = func() Status {
-			s := NewStatus(n)
-			s.Aliases, s.Mirrors = []Alias{{"hash:/secret", "other"}}, []MirrorState{{Table: "other", Error: "secret"}}
-			s.Warnings = []string{"watch_file: a file is not imported into table other, since 2026-12-21 05:00:00: bad rule: secret"}
+	n := opstest.NewNode(t, nil)
+	local, r := serveRemote(t, n, func(cfg *serverOptions) {
+		cfg.Status = func() api.Status {
+			s := api.NewStatus(n)
+			s.Aliases, s.Mirrors = []api.Alias{{Name: "hash:/secret", Table: "other"}}, []api.MirrorState{{Table: "other", Error: "secret"}}
+			s.AddWarning(api.Warning{Kind: api.WarnTask, Setting: "watch_file", Text: "a file is not imported into table other",
+				Since: time.Now(), Cause: "bad rule: secret"})
 			return s
 		}
 	})
-	r.token = token(t, local, Token{Name: "limited", Tables: []string{"t"}})
+	r.token = token(t, local, api.Token{Name: "limited", Tables: []string{"t"}})
 	for _, path := range []string{"/v1/status", "/relays"} {
 		_, reply, _ := r.do("GET", path, "")
 		if strings.Contains(reply, "secret") || !strings.Contains(reply, "a file is not imported") {
@@ -186,13 +189,14 @@ func TestAPI_StatusOfOthers(t *testing.T) {
 // changes of operators.
 func TestServer_StopWithStranger(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	files := testkit.NewCA(t).Issue("n1", nil)
-	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", Certificate{Cert: files.Cert, Key: files.Key})
+	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", apicert.Certificate{Cert: files.Cert, Key: files.Key})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Listen(ServerConfig{Path: filepath.Join(shortDir(t), AdminSocket), Node: n, Logger: slog.New(slog.DiscardHandler)})
+	config := serverConfig(t, n, nil)
+	s, err := Listen(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,9 +211,9 @@ func TestServer_StopWithStranger(t *testing.T) {
 	defer stranger.Close()
 	for range 8 {
 		running.Go(func() {
-			for c := NewClient(s.Path, 3*time.Second); ; {
+			for c := client.New(config.SocketPath, 3*time.Second); ; {
 				if err := c.Put(t.Context(), "t", []byte("a"), []byte("x"), false); err != nil {
-					if Classify(err).Kind == UnknownOutcome {
+					if api.Classify(err).Kind == api.UnknownOutcome {
 						t.Errorf("a change was interrupted: %v", err)
 					}
 					return

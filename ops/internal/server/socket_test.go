@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bufio"
@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -59,7 +58,7 @@ func dialAs(t *testing.T, uid int, path string) (net.Conn, error) {
 // TestServer_OtherUsers ensures that another local user cannot open the socket, and is told nothing by it where its
 // mode was loosened.
 func TestServer_OtherUsers(t *testing.T) {
-	path := serve(t, tables.Node{}, nil).path // any request that comes through would panic
+	path := serveLocal(t, tables.Node{}, nil).path // any request that comes through would panic
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("mode %v %v", info.Mode(), err)
 	}
@@ -87,33 +86,5 @@ func TestServer_OtherUsers(t *testing.T) {
 			t.Errorf("%s: %s %s", request, resp.Status, body)
 		}
 		conn.Close()
-	}
-}
-
-// TestChmodSocket ensures that only a socket gets another mode, not what somebody put in its place.
-func TestChmodSocket(t *testing.T) {
-	dir := t.TempDir()
-	secret, link := filepath.Join(dir, "secret"), filepath.Join(dir, "link")
-	if err := os.WriteFile(secret, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(secret, link); err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range []string{secret, link, filepath.Join(dir, "none")} {
-		if err := chmodSocket(path, 0o660); err == nil {
-			t.Errorf("%s is no socket", path)
-		}
-	}
-	if info, err := os.Stat(secret); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v %v", info.Mode(), err)
-	}
-	ln, err := ListenUnix(filepath.Join(dir, "s"), 0o640)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	if info, err := os.Stat(filepath.Join(dir, "s")); err != nil || info.Mode().Perm() != 0o640 {
-		t.Errorf("mode %v %v", info.Mode(), err)
 	}
 }

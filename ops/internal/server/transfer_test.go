@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"bytes"
@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -40,7 +42,7 @@ func (r *remote) upload(body io.Reader) (status int, reply string) {
 		r.t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+r.token)
-	req.Header.Set(timeoutHeader, "2s")
+	req.Header.Set(api.TimeoutHeader, "2s")
 	resp, err := r.http.Do(req)
 	if err != nil {
 		return 0, err.Error()
@@ -56,8 +58,8 @@ func (r *remote) upload(body io.Reader) (status int, reply string) {
 // TestAPI_SlowUpload ensures that an upload may take longer than any time limit as long as something comes.
 func TestAPI_SlowUpload(t *testing.T) {
 	t.Parallel()
-	local, r := serveRemote(t, newNode(t, nil), func(cfg *ServerConfig) { cfg.Silence = 2 * time.Second })
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) { cfg.Silence = 2 * time.Second })
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	lines := strings.SplitAfter(strings.Repeat("a 1\nb 2\nba 4\n", 10), "\n")
 	status, reply := r.upload(&slowText{lines, 100 * time.Millisecond})
 	if status != 200 || !strings.Contains(reply, `"changed":1`) {
@@ -68,20 +70,20 @@ func TestAPI_SlowUpload(t *testing.T) {
 // TestAPI_SilentUpload ensures that an upload ends when nothing more comes, and when a byte comes now and then.
 func TestAPI_SilentUpload(t *testing.T) {
 	t.Parallel()
-	log := &logLines{}
-	local, r := serveRemote(t, newNode(t, nil), func(cfg *ServerConfig) {
+	log := &opstest.Log{}
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) {
 		cfg.Silence = 50 * time.Millisecond
 		cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	})
-	r.token = token(t, local, Token{Name: "script", Write: true})
+	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	silent, end := io.Pipe()
 	defer end.Close()
 	if status, reply := r.upload(io.MultiReader(strings.NewReader("a 1\n"), silent)); status != 503 ||
-		!strings.Contains(reply, "did not come in time") {
+		!strings.Contains(reply, "did not arrive in time") {
 		t.Errorf("silent: %d %s", status, reply)
 	}
 	status, reply := r.upload(&slowText{strings.Split(strings.Repeat("#", 100_000), ""), 10 * time.Millisecond})
-	if strings.Count(log.String(), "did not come in time") != 2 {
+	if strings.Count(log.String(), "did not arrive in time") != 2 {
 		t.Errorf("trickle: %d %s", status, reply)
 	}
 	r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain")
@@ -91,15 +93,15 @@ func TestAPI_SilentUpload(t *testing.T) {
 func TestAPI_SlowDownload(t *testing.T) {
 	t.Parallel()
 	const silence = time.Second
-	n := newNode(t, nil)
-	log := &logLines{}
-	local, r := serveRemote(t, n, func(cfg *ServerConfig) {
+	n := opstest.NewNode(t, nil)
+	log := &opstest.Log{}
+	local, r := serveRemote(t, n, func(cfg *serverOptions) {
 		cfg.Silence = silence
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
-	r.token = token(t, local, Token{Name: "script"})
+	r.token = token(t, local, api.Token{Name: "script"})
 	const count, size = 24, 250_000 // much more than the buffers of the connection hold
-	fill(t, n, func(yield func(key, value []byte) bool) {
+	opstest.Fill(t, n, func(yield func(key, value []byte) bool) {
 		for i := range byte(count) {
 			if !yield([]byte{'A' + i}, bytes.Repeat([]byte("x"), size)) {
 				return
@@ -144,16 +146,16 @@ func TestAPI_SlowDownload(t *testing.T) {
 // TestClient_SlowUpload ensures that the time limit of a client is not for the time in which it sends entries.
 func TestClient_SlowUpload(t *testing.T) {
 	t.Parallel()
-	c := serve(t, newNode(t, nil), nil).WithTimeout(time.Second)
+	c := serveLocal(t, opstest.NewNode(t, nil), nil).WithTimeout(time.Second)
 	result, err := c.Import(t.Context(), "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
 		large := bytes.Repeat([]byte("x"), 100_000) // so that each entry is sent at once
 		for i := range byte(30) {
-			time.Sleep((time.Second + replyMargin) / 25)
+			time.Sleep(3 * time.Second / 25)
 			if !yield([]byte{'A' + i}, large) {
 				return
 			}
 		}
-		for key, value := range pairs("a", "1", "b", "2", "ba", "3") {
+		for key, value := range opstest.Pairs("a", "1", "b", "2", "ba", "3") {
 			yield(key, value)
 		}
 	})

@@ -1,4 +1,4 @@
-package ops
+package server
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -17,13 +19,13 @@ import (
 // goes on without a change missing or coming twice, and that it says where to go on when the agent stays away.
 func TestClient_WatchGoesOn(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
-	c := serve(t, n, nil)
+	n := opstest.NewNode(t, nil)
+	c := serveLocal(t, n, nil)
 	from := n.Status().AppliedIndex
 	var want []string
 	for i := range 3 { // each import changes three entries at one index
 		kv := []string{"a", fmt.Sprint("x", i), "b", fmt.Sprint("y", i), "ba", fmt.Sprint("z", i)}
-		fill(t, n, pairs(kv...))
+		opstest.Fill(t, n, opstest.Pairs(kv...))
 		want = append(want, kv[1], kv[3], kv[5])
 	}
 	for after := int64(900); after <= 1400; after += 100 {
@@ -40,10 +42,10 @@ func TestClient_WatchGoesOn(t *testing.T) {
 			t.Errorf("broken off after %d bytes: %v, lost %d times: %q", after, err, lost, seen)
 		}
 	}
-	cut := cutting(t, c.WithTimeout(300*time.Millisecond), 900)
-	err := cut.Watch(t.Context(), "t", &from, func(tables.Event) error { return nil }, func(error) { os.Remove(cut.path) })
-	var e *Error
-	if !errors.As(err, &e) || e.Kind != Retry || !strings.Contains(e.Next, "postraft watch t --from ") {
+	cut := cutting(t, c, 900)
+	err := cut.WithTimeout(300*time.Millisecond).Watch(t.Context(), "t", &from, func(tables.Event) error { return nil }, func(error) { os.Remove(cut.path) })
+	var e *api.Error
+	if !errors.As(err, &e) || e.Kind != api.Retry || !strings.Contains(e.Next, "postraft watch t --from ") {
 		t.Errorf("an agent that stays away: %v", err)
 	}
 }
@@ -51,10 +53,10 @@ func TestClient_WatchGoesOn(t *testing.T) {
 // TestClient_WatchEnds ensures that a watch that whoever watches ends is no failure of the agent.
 func TestClient_WatchEnds(t *testing.T) {
 	t.Parallel()
-	n := newNode(t, nil)
+	n := opstest.NewNode(t, nil)
 	from := n.Status().AppliedIndex
-	c := serve(t, n, nil)
-	fill(t, n, pairs("a", "2"))
+	c := serveLocal(t, n, nil)
+	opstest.Fill(t, n, opstest.Pairs("a", "2"))
 	ctx, cancel := context.WithCancel(t.Context())
 	if err := c.Watch(ctx, "t", &from, func(tables.Event) error { cancel(); return nil },
 		func(err error) { t.Errorf("lost: %v", err) }); err != nil {

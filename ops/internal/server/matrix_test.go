@@ -1,0 +1,330 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/apiv0"
+	"postraft/ops/internal/server/apiv1"
+	"postraft/ops/internal/server/console"
+	"postraft/ops/tables"
+)
+
+// matrixCallers are the columns of the permission matrix. Every request is about the key a@my.org in the table "m".
+var matrixCallers = []struct {
+	name  string
+	token *api.Token // nil for a client without a token
+}{
+	{"none", nil},
+	{"expired", &api.Token{Write: true, Admin: true, Expires: time.Unix(1e9, 0)}},
+	{"reader", &api.Token{}},
+	{"writer", &api.Token{Write: true}},
+	{"admin-reader", &api.Token{Admin: true}},
+	{"admin-writer", &api.Token{Admin: true, Write: true}},
+	{"table-reader", &api.Token{Tables: []string{"m"}}},
+	{"table-writer", &api.Token{Tables: []string{"m"}, Write: true}},
+	{"other-table", &api.Token{Tables: []string{"t"}, Write: true}},
+	{"domain-reader", &api.Token{Domains: []string{"my.org"}}},
+	{"domain-writer", &api.Token{Domains: []string{"my.org"}, Write: true}},
+	{"other-domain", &api.Token{Domains: []string{"other.org"}, Write: true}},
+}
+
+// The rows of the matrix share these sets of statuses. Each has one status for each of matrixCallers:
+//
+//	none expired, all: r w, admin: r w, table: r w other, domain: r w other
+const (
+	apiAnyToken   = "401 401  200 200  200 200  200 200 200  200 200 200"
+	apiReadTable  = "401 401  200 200  200 200  200 200 403  200 200 200"
+	apiReadKey    = "401 401  200 200  200 200  200 200 403  200 200 403"
+	apiWriteTable = "401 401  403 200  403 200  403 200 403  403 200 200"
+	apiWriteKey   = "401 401  403 200  403 200  403 200 403  403 200 403"
+	apiAdmin      = "401 401  403 403  200 200  403 403 403  403 403 403"
+	apiOperator   = "401 401  403 403  403 403  403 403 403  403 403 403"
+
+	pagePublic     = "200 200  200 200  200 200  200 200 200  200 200 200"
+	pageAnyToken   = "303 303  200 200  200 200  200 200 200  200 200 200"
+	pageReadTable  = "303 303  200 200  200 200  200 200 403  200 200 200"
+	pageReadKey    = "303 303  200 200  200 200  200 200 403  200 200 403"
+	pageWriteTable = "303 303  403 200  403 200  403 200 403  403 200 200"
+	pageAdmin      = "303 303  403 403  200 200  403 403 403  403 403 403"
+	formWriteKey   = "403 403  403 303  403 303  403 303 403  403 303 403"
+	formAdmin      = "403 403  403 403  200 200  403 403 403  403 403 403"
+)
+
+// A matrixRow is a valid request for one route, with the status that each caller must get. The target and the body may have
+// placeholders; see matrix.expand.
+type matrixRow struct {
+	target   string
+	body     string
+	statuses string
+}
+
+var permissionMatrix = map[string]matrixRow{
+	"GET /v1/openapi.json": {"/v1/openapi.json", "", apiAnyToken},
+	"GET /v1/status":       {"/v1/status", "", apiAnyToken},
+	"GET /v1/members":      {"/v1/members", "", apiAnyToken},
+	"GET /v1/tables":       {"/v1/tables", "", apiAnyToken},
+	"GET /v1/history":      {"/v1/history?table=m&key=a@my.org", "", apiReadKey},
+	"GET /v1/find":         {"/v1/find?text=a&table=m", "", apiReadTable},
+	"GET /v1/route":        {"/v1/route?address=a@my.org", "", "401 401  200 200  200 200  200 200 200  200 200 403"},
+
+	"GET /v1/tables/{table}":                  {"/v1/tables/m", "", apiReadTable},
+	"GET /v1/tables/{table}/entries":          {"/v1/tables/m/entries", "", apiReadTable},
+	"GET /v1/tables/{table}/watch":            {"/v1/tables/m/watch", "", apiReadTable},
+	"GET /v1/tables/{table}/steps":            {"/v1/tables/m/steps", "", apiReadTable},
+	"GET /v1/tables/{table}/history":          {"/v1/tables/m/history?key=a@my.org", "", apiReadKey},
+	"GET /v1/tables/{table}/entries/{key...}": {"/v1/tables/m/entries/a@my.org", "", apiReadKey},
+	"POST /v1/tables/{table}/entries":         {"/v1/tables/m/entries", `["YUBteS5vcmc="]`, apiReadKey},
+	"POST /v1/tables/{table}/diff":            {"/v1/tables/m/diff", "$STREAM", apiReadKey},
+
+	"PUT /v1/tables/{table}/entries/{key...}":    {"/v1/tables/m/entries/a@my.org", `{"value":"REJECT new"}`, apiWriteKey},
+	"DELETE /v1/tables/{table}/entries/{key...}": {"/v1/tables/m/entries/a@my.org", "", apiWriteKey},
+	"PUT /v1/tables/{table}":                     {"/v1/tables/m?merge", "a@my.org REJECT new\n", apiWriteKey},
+	"POST /v1/tables/{table}/undo":               {"/v1/tables/m/undo?key=a@my.org", "", apiWriteKey},
+	"POST /v1/tables/{table}/restore":            {"/v1/tables/m/restore?index=$BEFORE", "", apiWriteTable},
+	"POST /v1/undo":                              {"/v1/undo?index=$INDEX", "", apiWriteKey},
+	"POST /v1/batch":                             {"/v1/batch", batchOf(`"table":"m","key":"a@my.org","delete":true`), apiWriteKey},
+	"POST /v1/replace":                           {"/v1/replace?table=m", `{"old":"x@y.org","new":"z@y.org"}`, apiWriteTable},
+
+	"GET /v1/tokens":           {"/v1/tokens", "", apiAdmin},
+	"POST /v1/tokens":          {"/v1/tokens", `{"name":"made-by-$CALLER"}`, apiAdmin},
+	"DELETE /v1/tokens/{name}": {"/v1/tokens/$VICTIM", "", apiAdmin},
+
+	"GET /v1/tables/{table}/uses": {"/v1/tables/m/uses", "", apiOperator},
+	"POST /v1/commands":           {"/v1/commands", string(fsm.EncodeCommand(&fsm.Command{Body: &fsm.Drop{Table: "m"}})), apiOperator},
+	"POST /v1/join":               {"/v1/join", "", apiOperator},
+	"POST /v1/leave":              {"/v1/leave", "", apiOperator},
+	"DELETE /v1/members/{name}":   {"/v1/members/n2", "", apiOperator},
+	"POST /v1/leader":             {"/v1/leader", "", apiOperator},
+	"POST /v1/keyring":            {"/v1/keyring?do=list", "", apiOperator},
+	"GET /v1/sources":             {"/v1/sources", "", apiOperator},
+	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
+	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
+	"PUT /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
+
+	"GET /style.css": {"/style.css", "", pagePublic},
+	"GET /login":     {"/login", "", pagePublic},
+	"POST /login":    {"/login", "token=$SECRET", "403 403  303 303  303 303  303 303 303  303 303 303"},
+	"POST /logout":   {"/logout", "", "303 303  303 303  303 303  303 303 303  303 303 303"},
+
+	"GET /{$}":     {"/", "", pageAnyToken},
+	"GET /search":  {"/search?q=a", "", pageAnyToken},
+	"GET /changes": {"/changes", "", pageAnyToken},
+	"GET /relays":  {"/relays", "", pageAnyToken},
+	"GET /tables":  {"/tables", "", pageAnyToken},
+	"GET /replace": {"/replace?old=x@y.org", "", pageAnyToken},
+	"GET /change":  {"/change?index=$INDEX", "", "303 303  200 200  200 200  200 200 404  200 200 404"},
+
+	"GET /tables/{table}":          {"/tables/m", "", pageReadTable},
+	"GET /tables/{table}/download": {"/tables/m/download", "", pageReadTable},
+	"GET /tables/{table}/entry":    {"/tables/m/entry?key=a@my.org", "", pageReadKey},
+	"GET /tables/{table}/new":      {"/tables/m/new", "", pageWriteTable},
+	"GET /tables/{table}/block":    {"/tables/m/block", "", pageWriteTable},
+	"GET /tables/{table}/import":   {"/tables/m/import", "", pageWriteTable},
+
+	"POST /tables/{table}/entry":  {"/tables/m/entry", "key=new@my.org&value=REJECT", formWriteKey},
+	"POST /tables/{table}/block":  {"/tables/m/block", "sender=new@my.org", formWriteKey},
+	"POST /tables/{table}/undo":   {"/tables/m/undo?key=a@my.org", "", formWriteKey},
+	"POST /tables/{table}/import": {"/tables/m/import", "text=a@my.org+REJECT+new&seen=$DIGEST", formWriteKey},
+	"POST /undo":                  {"/undo?index=$INDEX", "", formWriteKey},
+	"POST /replace":               {"/replace", "old=x@y.org&seen=$NOCHANGES", "403 403  403 303  403 303  403 303 303  403 303 303"},
+
+	"GET /people":         {"/people", "", pageAdmin},
+	"GET /people/revoke":  {"/people/revoke?name=reader", "", pageAdmin},
+	"POST /people":        {"/people", "name=page-by-$CALLER", formAdmin},
+	"POST /people/revoke": {"/people/revoke?name=$VICTIM", "", formAdmin},
+}
+
+// isOperatorOnly reports whether no token may use a route.
+func isOperatorOnly(pattern string) bool {
+	return permissionMatrix[pattern].statuses == apiOperator
+}
+
+// TestPermissions_AllRoutesListed ensures that the matrix has a row for every endpoint and page, and no other.
+func TestPermissions_AllRoutesListed(t *testing.T) {
+	served := slices.Concat(apiv1.Patterns(), console.Patterns())
+	for _, pattern := range served {
+		if _, listed := permissionMatrix[pattern]; !listed {
+			t.Errorf("the permission matrix lacks %s", pattern)
+		}
+	}
+	for pattern := range permissionMatrix {
+		if !slices.Contains(served, pattern) {
+			t.Errorf("the permission matrix has %s, which is not served", pattern)
+		}
+	}
+}
+
+// TestPermissions_Matrix sends every request as every kind of caller, and ensures the exact status. A request that is not
+// accepted must not change any table.
+func TestPermissions_Matrix(t *testing.T) {
+	t.Parallel()
+	m := newMatrix(t)
+	for _, pattern := range slices.Sorted(maps.Keys(permissionMatrix)) {
+		row := permissionMatrix[pattern]
+		statuses := strings.Fields(row.statuses)
+		if len(statuses) != len(matrixCallers) {
+			t.Fatalf("%s has %d statuses for %d callers", pattern, len(statuses), len(matrixCallers))
+		}
+		method, _, _ := strings.Cut(pattern, " ")
+		for i, caller := range matrixCallers {
+			status, reply, changed := m.send(caller.name, method, row)
+			if strconv.Itoa(status) != statuses[i] {
+				t.Errorf("%s as %s: status %d, want %s: %.300s", pattern, caller.name, status, statuses[i], reply)
+			}
+			if changed && (status >= 400 || method == "GET") {
+				t.Errorf("%s as %s: status %d, but a table has changed", pattern, caller.name, status)
+			}
+		}
+	}
+}
+
+// TestPermissions_OldAPI ensures that no token reaches an endpoint that only the old API has.
+func TestPermissions_OldAPI(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	r.token = token(t, local, api.Token{Name: "all", Write: true, Admin: true})
+	for _, pattern := range apiv0.Patterns() {
+		if slices.Contains(apiv1.Patterns(), pattern) {
+			continue
+		}
+		method, path, _ := strings.Cut(pattern, " ")
+		want := 400
+		if pattern == "POST /v1/snapshot" { // the current API has this path with other methods
+			want = 405
+		}
+		r.wants(want, `"kind":"usage"`, method, path+"?name=t", "{}")
+	}
+}
+
+// TestPermissions_InvalidTokens ensures that a wrong or revoked token counts as none. Each such request takes a second, so
+// they are sent together.
+func TestPermissions_InvalidTokens(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
+	valid := token(t, local, api.Token{Name: "valid", Write: true, Admin: true})
+	revoked := token(t, local, api.Token{Name: "revoked", Write: true, Admin: true})
+	if err := local.RevokeToken(t.Context(), "revoked"); err != nil {
+		t.Fatal(err)
+	}
+
+	var requests sync.WaitGroup
+	limitCh := make(chan struct{}, 48)
+	for pattern, row := range permissionMatrix {
+		for _, secret := range []string{valid + "x", revoked} {
+			requests.Go(func() {
+				limitCh <- struct{}{}
+				defer func() { <-limitCh }()
+				method, _, _ := strings.Cut(pattern, " ")
+				status, _, _ := r.do(method, row.target, strings.ReplaceAll(row.body, "$SECRET", secret), form(secret)...)
+				if want := strings.Fields(row.statuses)[0]; strconv.Itoa(status) != want {
+					t.Errorf("%s with an invalid token: status %d, want %s", pattern, status, want)
+				}
+			})
+		}
+	}
+	requests.Wait()
+	r.http.CloseIdleConnections()
+}
+
+// A matrix is a relay with a token for each of matrixCallers.
+type matrix struct {
+	t       *testing.T
+	node    tables.Node
+	local   *localClient
+	remote  *remote
+	secrets map[string]string // by the name of the caller
+
+	// The last change of the table has rewritten a@my.org at index. Before that, the table had the version before.
+	before, index uint64
+	victims       int
+}
+
+func newMatrix(t *testing.T) *matrix {
+	node, edit, writeMainCF := newRelay(t)
+	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m", "")
+	m := &matrix{t: t, node: node, secrets: map[string]string{}}
+	m.local, m.remote = serveRemote(t, node, edit)
+	for _, caller := range matrixCallers {
+		if caller.token != nil {
+			wanted := *caller.token
+			wanted.Name = caller.name
+			m.secrets[caller.name] = token(t, m.local, wanted)
+		}
+	}
+	m.reset()
+	return m
+}
+
+// reset gives the table "m" the content and the last change that the rows expect.
+func (m *matrix) reset() {
+	opstest.Import(m.t, m.node, "m", opstest.Pairs("a@my.org", "REJECT old", "b@other.org", "REJECT"))
+	m.before = m.node.FSM().State().Index
+	m.index = opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "m", Key: []byte("a@my.org"), Value: []byte("REJECT")}).Index
+}
+
+// send sends the request of a row, and reports whether any table has changed.
+func (m *matrix) send(caller, method string, row matrixRow) (status int, reply string, changed bool) {
+	header := []string{"Authorization", "Bearer " + m.secrets[caller]}
+	if !strings.HasPrefix(row.target, "/v1/") {
+		header = form(m.secrets[caller])
+	}
+	target, body := m.expand(caller, row.target), m.expand(caller, row.body)
+	if strings.HasSuffix(target, "/watch") || strings.HasSuffix(target, "/steps") {
+		// A stream runs until its timeout, which must not already expire in the wait for a barrier.
+		header = append(header, api.TimeoutHeader, "20ms")
+		target += "?local"
+	}
+
+	before := fmt.Sprint(m.node.FSM().State().Tables())
+	status, reply, _ = m.remote.do(method, target, body, header...)
+	changed = fmt.Sprint(m.node.FSM().State().Tables()) != before
+	if changed {
+		m.reset()
+	}
+	return status, reply, changed
+}
+
+// expand replaces the placeholders in a part of a request.
+func (m *matrix) expand(caller, text string) string {
+	return regexp.MustCompile(`\$[A-Z]+`).ReplaceAllStringFunc(text, func(placeholder string) string {
+		switch placeholder {
+		case "$CALLER":
+			return caller
+		case "$SECRET":
+			return m.secrets[caller]
+		case "$INDEX":
+			return fmt.Sprint(m.index)
+		case "$BEFORE":
+			return fmt.Sprint(m.before)
+		case "$NOCHANGES": // the digest of a replacement that finds nothing
+			return string(fsm.IfValue([]byte{}))
+		case "$DIGEST": // of the table as the caller sees it
+			_, _, header := m.remote.do("GET", "/v1/tables/m", "", "Authorization", "Bearer "+m.secrets[caller])
+			return strings.Trim(header.Get("ETag"), `"`)
+		case "$STREAM":
+			var stream bytes.Buffer
+			fsm.WriteChanges(&stream, fsm.Additions(opstest.Pairs("a@my.org", "OK")))
+			return stream.String()
+		case "$VICTIM": // a token that every admin may revoke
+			m.victims++
+			name := fmt.Sprint("victim", m.victims)
+			opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: []byte("{}")})
+			return name
+		}
+		m.t.Fatalf("unknown placeholder %s", placeholder)
+		return ""
+	})
+}
