@@ -349,7 +349,7 @@ func TestDiscard_Twice(t *testing.T) {
 // with it.
 func TestDiscard_PledgesNothing(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	n := c.Nodes[0]
 	n.Kill()
 	if err := store.Dir(n.Config.DataDir).Discard("asked for"); err != nil {

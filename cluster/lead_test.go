@@ -20,7 +20,7 @@ import (
 func TestNode_LeadsOnceItCanWrite(t *testing.T) {
 	t.Parallel()
 	disk := &testkit.Disk{}
-	c := clustertest.New(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
+	c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
 	n := c.Nodes[0]
 	n.Create("t")
 	n.Put("t", "k", "v")

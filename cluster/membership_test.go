@@ -200,7 +200,7 @@ func TestNode_ForeignNamesake(t *testing.T) {
 // TestNode_TenAgents ensures that ten nodes which join one after the other settle on five voters, and that all of them work.
 func TestNode_TenAgents(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	for range 9 { // the leader takes in about one a second
 		c.Add()
 	}

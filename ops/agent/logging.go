@@ -9,84 +9,111 @@ import (
 	"sync"
 )
 
-// newLogger returns the logger of the agent. The syslogWriter is nil if the log goes to stderr.
-func newLogger(s *Settings, level slog.Leveler, stderr io.Writer) (*slog.Logger, *syslogWriter) {
-	opts := &slog.HandlerOptions{Level: level}
+// logging is the log of the process. It outlives restarts of the node.
+type logging struct {
+	logger *slog.Logger
+	level  slog.LevelVar
+	syslog *syslogWriter // nil if the log goes to standard error
+}
+
+// newLogging returns the log that the settings ask for. The caller must close it.
+func newLogging(settings *Settings, stderr io.Writer) *logging {
+	l := &logging{}
+	l.level.Set(settings.logLevel)
+	options := &slog.HandlerOptions{Level: &l.level}
 	out := stderr
-	var w *syslogWriter
-	if s.syslog {
-		w = &syslogWriter{stderr: stderr}
-		out = w
-		opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
-			if len(groups) == 0 && a.Key == slog.TimeKey { // syslog adds the time
-				return slog.Attr{}
-			}
-			return a
-		}
+	if settings.syslog {
+		l.syslog = &syslogWriter{fallback: stderr}
+		out = l.syslog
+		options.ReplaceAttr = dropTime
 	}
-	if s.logFormat == "json" {
-		return slog.New(slog.NewJSONHandler(out, opts)), w
+	if settings.logFormat == "json" {
+		l.logger = slog.New(slog.NewJSONHandler(out, options))
+	} else {
+		l.logger = slog.New(slog.NewTextHandler(out, options))
 	}
-	return slog.New(slog.NewTextHandler(out, opts)), w
+	return l
 }
 
-// A syslogWriter sends each line to syslog with the priority of its level. Every line begins with the level, as in
-// level=WARN or {"level":"WARN", because it has no time. While there is no syslog, the lines go to stderr.
+func (l *logging) close() {
+	if l.syslog != nil {
+		l.syslog.close()
+	}
+}
+
+// dropTime removes the timestamp of a record, because syslog adds its own.
+func dropTime(groups []string, attr slog.Attr) slog.Attr {
+	if len(groups) == 0 && attr.Key == slog.TimeKey {
+		return slog.Attr{}
+	}
+	return attr
+}
+
+// A syslogWriter sends each line to syslog with the priority of its level. While syslog is
+// unavailable, it writes to fallback instead.
 type syslogWriter struct {
-	stderr io.Writer
+	fallback io.Writer
 
-	mu sync.Mutex
-	to *syslog.Writer // nil while there is no connection; guarded by mu
+	mu   sync.Mutex     // guards conn
+	conn *syslog.Writer // nil while there is no connection
 }
 
-// open connects to syslog, unless there is a connection.
+// open connects to syslog, unless there is a connection already.
 func (w *syslogWriter) open(context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.openLocked()
 }
 
-func (w *syslogWriter) openLocked() (err error) {
-	if w.to != nil {
+func (w *syslogWriter) openLocked() error {
+	if w.conn != nil {
 		return nil
 	}
-	if w.to, err = syslog.New(syslog.LOG_MAIL|syslog.LOG_INFO, "postraft"); err != nil {
-		return configError("open syslog: %v", err).Advise("start it, or leave --syslog out to log to standard error")
+	conn, err := syslog.New(syslog.LOG_MAIL|syslog.LOG_INFO, "postraft")
+	if err != nil {
+		return configError("open syslog: %v", err).Advise("start it, or omit --syslog to log to standard error")
 	}
+	w.conn = conn
 	return nil
 }
 
-// Write implements io.Writer.
+// Write implements io.Writer for one line of the log.
 func (w *syslogWriter) Write(line []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.openLocked() != nil {
-		return w.stderr.Write(line)
+	if err := w.openLocked(); err != nil {
+		return w.fallback.Write(line)
 	}
-	send := w.to.Info
-	switch level := line[:min(len(line), len(`{"level":"ERROR`))]; {
-	case bytes.Contains(level, []byte("ERROR")):
-		send = w.to.Err
-	case bytes.Contains(level, []byte("WARN")):
-		send = w.to.Warning
-	case bytes.Contains(level, []byte("DEBUG")):
-		send = w.to.Debug
-	}
-	if send(string(bytes.TrimSpace(line))) != nil { // syslog has ended
-		w.to.Close()
-		w.to = nil
-		return w.stderr.Write(line)
+	if err := w.sendLocked(line); err != nil {
+		w.conn.Close()
+		w.conn = nil
+		return w.fallback.Write(line)
 	}
 	return len(line), nil
 }
 
-func (w *syslogWriter) close() {
-	if w == nil {
-		return
+// sendLocked sends a line with the priority of its level. Without a timestamp, each line starts
+// with the level, as in level=WARN or {"level":"WARN".
+func (w *syslogWriter) sendLocked(line []byte) error {
+	const longestLevel = len(`{"level":"ERROR`)
+	level := line[:min(len(line), longestLevel)]
+	message := string(bytes.TrimSpace(line))
+	switch {
+	case bytes.Contains(level, []byte("ERROR")):
+		return w.conn.Err(message)
+	case bytes.Contains(level, []byte("WARN")):
+		return w.conn.Warning(message)
+	case bytes.Contains(level, []byte("DEBUG")):
+		return w.conn.Debug(message)
+	default:
+		return w.conn.Info(message)
 	}
+}
+
+func (w *syslogWriter) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.to != nil {
-		w.to.Close()
+	if w.conn != nil {
+		w.conn.Close()
 	}
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
@@ -13,16 +14,19 @@ import (
 	"postraft/proxy/master"
 )
 
-// BecomeOwner changes the user of the process from root to the owner of dir. If dir does not exist or belongs to root,
-// it does nothing. The agent runs as that user, so it could not open files that root creates. As root, the process
-// might also follow a symbolic link that the user has placed there.
+// BecomeOwner drops root privileges and switches to the owner of dir. It does nothing unless the
+// process runs as root and dir belongs to another user.
+//
+// The agent runs as that user, and could not open files that root has created. Root might also
+// follow a symbolic link that the user has placed in the directory.
 func BecomeOwner(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	owner, err := ownerOf(os.Lstat(dir))
-	if err == nil && owner.Uid == 0 { // a symbolic link that belongs to root can be followed
-		owner, err = ownerOf(os.Stat(dir))
+	info, err := os.Lstat(dir)
+	if err == nil && statOf(info).Uid == 0 {
+		// A symbolic link is safe to follow if it belongs to root.
+		info, err = os.Stat(dir)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -30,20 +34,26 @@ func BecomeOwner(dir string) error {
 	if err != nil {
 		return err
 	}
-	if owner.Uid == 0 {
+
+	uid := int(statOf(info).Uid)
+	gid := int(statOf(info).Gid)
+	if uid == 0 {
 		return nil
 	}
-	if u, err := user.LookupId(strconv.Itoa(int(owner.Uid))); err == nil {
-		return becomeUser(u.Username)
+	owner, err := user.LookupId(strconv.Itoa(uid))
+	if err == nil {
+		return becomeUser(owner.Username)
 	}
-	account := master.Account{UID: int(owner.Uid), GID: int(owner.Gid), Groups: []int{int(owner.Gid)}}
-	if err := master.DropPrivileges(&account, ""); err != nil {
-		return configError("run as user %d, who owns %s: %v", owner.Uid, dir, err)
+
+	// In a container, the user often has no name.
+	account := &master.Account{UID: uid, GID: gid, Groups: []int{gid}}
+	if err := master.DropPrivileges(account, ""); err != nil {
+		return configError("run as user %d, who owns %s: %v", uid, dir, err)
 	}
 	return nil
 }
 
-// becomeUser changes the user of the process from root to the user of this name.
+// becomeUser drops root privileges and switches to the named user.
 func becomeUser(name string) error {
 	account, err := master.LookupAccount(name)
 	if err == nil {
@@ -55,28 +65,65 @@ func becomeUser(name string) error {
 	return nil
 }
 
-// userName returns the name of the user that the process runs as.
+// userName returns the name of the effective user, or its ID if it has no name.
 func userName() string {
 	id := strconv.Itoa(os.Geteuid())
-	if u, err := user.LookupId(id); err == nil {
-		return u.Username
-	}
-	return id
-}
-
-// directoryError returns the error of a step that writes to dir, the data directory or the run directory. It says what to do if
-// the directory belongs to another user, for example because root has started an agent before.
-func directoryError(dir string, err error) *api.Error {
-	e := configError("%v", err)
-	if errors.Is(err, fs.ErrPermission) && fsutil.CheckWritable(dir) != nil {
-		return e.Advise("run as root: install -d %s && chown -R %s: %[1]s", dir, userName())
-	}
-	return e
-}
-
-func ownerOf(info fs.FileInfo, err error) (*syscall.Stat_t, error) {
+	current, err := user.LookupId(id)
 	if err != nil {
-		return nil, err
+		return id
 	}
-	return info.Sys().(*syscall.Stat_t), nil
+	return current.Username
+}
+
+func statOf(info fs.FileInfo) *syscall.Stat_t {
+	return info.Sys().(*syscall.Stat_t)
+}
+
+// directoryError classifies an error from writing to the data or run directory. It adds advice if
+// the directory belongs to another user, as happens after root has once started an agent.
+func directoryError(dir string, err error) *api.Error {
+	classified := configError("%v", err)
+	if errors.Is(err, fs.ErrPermission) && fsutil.CheckWritable(dir) != nil {
+		return classified.Advise("run as root: install -d %s && chown -R %s: %[1]s", dir, userName())
+	}
+	return classified
+}
+
+// makeRunDir creates the run directory if necessary, and checks its permissions.
+func makeRunDir(dir string) error {
+	_, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = makePublicDir(dir)
+	}
+	if err != nil {
+		return directoryError(dir, fmt.Errorf("create the run directory: %w", err))
+	}
+	return checkRunDirOwner(dir)
+}
+
+// makePublicDir creates a directory that all users may enter, regardless of the umask.
+func makePublicDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(dir, 0o755)
+}
+
+// checkRunDirOwner returns an error if another user could replace the sockets in the run
+// directory. Root would then send its requests to a program of that user.
+func checkRunDirOwner(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return configError("run directory: %v", err)
+	}
+	if info.Mode().Perm()&0o002 != 0 {
+		return configError("all users can write to the run directory %s", dir).
+			Advise("run: chmod o-w %s, or choose another with --run-dir", dir)
+	}
+	owner := int(statOf(info).Uid)
+	if owner != 0 && owner != os.Geteuid() {
+		return configError("the run directory %s belongs to user %d, not to root or to the user of the agent", dir, owner).
+			Advise("run the agent as its owner, as in: runuser -u postraft -- postraft agent; or choose another with --run-dir")
+	}
+	return nil
 }

@@ -84,13 +84,13 @@ func TestSettings_Refused(t *testing.T) {
 		{"config = /x\n", "", nil, `FILE line 1: there is no setting "config"`},
 		{"voters = 3\nvoters\n", "", nil, "FILE line 2: want: name = value"},
 		{" voters = 3\n", "", nil, "FILE line 1: want: name = value"},
-		{"\nvoters = 0\n", "", nil, "FILE line 2: voters = 0: want a number from 1 on"},
+		{"\nvoters = 0\n", "", nil, "FILE line 2: voters = 0: want a number of at least 1"},
 		{"bind = 7950\n", "", nil, "FILE line 1: bind = 7950: want ADDR:PORT"},
 		{"bind = a b:7950\n", "", nil, "want an address or a host name"},
 		{"gossip = 1.2.3.4:70000\n", "", nil, "want a port"},
 		{"nonvoter = perhaps\n", "", nil, "FILE line 1: nonvoter = perhaps: want yes or no"},
 		{"max_staleness = 10\n", "", nil, "want a duration"},
-		{"heartbeat_timeout = 1ms\n", "", nil, "want a duration from 50ms on"},
+		{"heartbeat_timeout = 1ms\n", "", nil, "want a duration of at least 50ms"},
 		{"log_level = loud\n", "", nil, "want debug, info, warn, error"},
 		{"mail_version = new\n", "", nil, "want a version such as"},
 		{"name = a/b\n", "", nil, "want 1 to 64"},
@@ -98,7 +98,7 @@ func TestSettings_Refused(t *testing.T) {
 		// A bad value is refused even where another one is used.
 		{"voters = many\n", "POSTRAFT_VOTERS=3", []string{"--voters", "3"}, "FILE line 1: voters = many"},
 		{"", "POSTRAFT_VOTERS=many", nil, `environment variable POSTRAFT_VOTERS="many": want a number`},
-		{"", "", []string{"--voters", "many"}, `invalid argument "many" for "--voters" flag: want a number from 1 on`},
+		{"", "", []string{"--voters", "many"}, `invalid argument "many" for "--voters" flag: want a number of at least 1`},
 		{"", "", []string{"--nosuch"}, "unknown flag: --nosuch"},
 	} {
 		_, path, err := loaded(t, tt.file, []string{tt.environ}, tt.args...)
@@ -118,7 +118,7 @@ func TestSettings_Warnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := path + " line 2: voters overrides line 1|environment variable POSTRAFT_SERVICE_HOST is no setting of the agent"
+	want := path + " line 2: voters overrides line 1|environment variable POSTRAFT_SERVICE_HOST is not a setting of the agent"
 	if got := strings.Join(s.warnings, "|"); got != want || s.Node.Voters != 4 {
 		t.Errorf("got %s, %d voters, want %s", got, s.Node.Voters, want)
 	}

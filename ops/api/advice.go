@@ -54,6 +54,11 @@ func errorAdvice(reason Reason, subject Subject) string {
 		return "revoke it first: postraft token revoke " + subject.Token
 	case ReasonNoSuchChange:
 		return fmt.Sprintf("see: postraft history %s KEY", subject.Table)
+	case ReasonNewestEvicted:
+		return fmt.Sprintf("to undo the newest one that it has, add --index %d", subject.Index)
+	case ReasonResultEvicted:
+		return fmt.Sprintf("to undo it together with all later changes, run: postraft table restore %s --at-version %d",
+			subject.Table, subject.Index)
 	case ReasonUndoCreate:
 		return "if Postfix does not need it, run: postraft table drop " + subject.Table
 	case ReasonUndoRestore:

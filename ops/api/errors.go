@@ -50,6 +50,8 @@ const (
 	ReasonConditionFailed // the condition of a change in a batch does not hold
 	ReasonUndoConflict    // an entry was modified again after the change to undo
 	ReasonHistoryTooShort // the history does not reach back far enough
+	ReasonNewestEvicted   // the newest change of a key may be evicted; Subject.Index is the newest left
+	ReasonResultEvicted   // only a restore of Subject.Table at Subject.Index can revert the change
 	ReasonNoSuchChange    // the history of a key in Subject.Table lacks the change
 	ReasonUndoCreate      // the change to undo created Subject.Table
 	ReasonUndoRename      // the change to undo renamed a table

@@ -7,10 +7,11 @@ import (
 	"postraft/cluster"
 )
 
-// TellTime tells a table the time, of which so much has passed, and returns from when on more of it counts.
+// TellTime advances the clock of a table by passed, and returns the moment from which the next step is measured.
 func TellTime(ctx context.Context, node *cluster.Node, table string, passed time.Duration) time.Time {
 	t, _ := node.FSM().State().Table(table)
-	seen := map[string]clockReading{table: {t.Clock(), time.Now().Add(-passed)}}
-	Node{Node: node}.expireTable(ctx, table, t, seen)
-	return seen[table].since
+	reading := clockReading{clock: t.Clock(), since: time.Now().Add(-passed)}
+	m := &maintainer{node: node, clocks: map[string]clockReading{table: reading}}
+	m.expireTable(ctx, table, t, reading)
+	return m.clocks[table].since
 }

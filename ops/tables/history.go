@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -15,68 +16,76 @@ type History struct {
 	Events []Event `json:"events"` // changes of the key, oldest first
 	Begin  uint64  `json:"begin"`  // Events has all changes after this index; earlier ones may be missing
 
-	Versions []Version `json:"versions"` // former versions that can be restored, oldest first
+	Versions []Version `json:"versions"` // previous versions that can be restored, oldest first
 	From     uint64    `json:"from"`     // the table as of any index from this one on can be restored too
 }
 
-// A Version is a former version of a table, before it was dropped or changed by an import. Those before an import that changed
-// only some entries are listed if no key was asked for.
+// A Version is a previous version of a table, which an import has changed or a drop has removed.
 type Version struct {
 	Version uint64    `json:"version"`
 	Entries int       `json:"entries"`
 	Until   time.Time `json:"until,omitzero"`
-	Way     string    `json:"way,omitempty"`  // how it was replaced or dropped, as in Event
-	Node    string    `json:"node,omitempty"` // where that was done, as in Event
-	Token   string    `json:"token,omitempty"`
+
+	// These describe the change that ended the version, as in Event.
+	Way   string `json:"way,omitempty"`
+	Node  string `json:"node,omitempty"`
+	Token string `json:"token,omitempty"`
 }
 
-// History returns the history of a table and of one key.
+// History returns the history of a table and of one key. Without a key, it also lists the
+// versions before imports that changed only some entries.
 func (n Node) History(table string, key []byte) (History, error) {
-	s, err := n.State()
+	state, err := n.State()
 	if err != nil {
 		return History{}, err
 	}
-	h := History{Table: table, Versions: []Version{}}
-	h.Events, h.Begin = n.eventsOf(s, table, key)
-	versions, from := n.FSM().History().Versions(s, table)
-	for _, r := range versions {
-		h.Versions = append(h.Versions, Version{r.Before.Version, r.Before.Len(), r.Time, r.Way.String(), r.Node, r.Token})
+
+	versions := []Version{}
+	replacements, restorableFrom := n.FSM().History().Versions(state, table)
+	for _, record := range replacements {
+		versions = append(versions, versionBefore(record, record.Before.Version, record.Before.Len()))
 	}
 	if len(key) == 0 {
-		imports, entries := n.FSM().History().Imports(s, table)
-		for i, r := range imports {
-			h.Versions = append(h.Versions, Version{r.Index - 1, entries[i], r.Time, r.Way.String(), r.Node, r.Token})
+		imports, entries := n.FSM().History().Imports(state, table)
+		for i, record := range imports {
+			versions = append(versions, versionBefore(record, record.Index-1, entries[i]))
 		}
-		slices.SortFunc(h.Versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
+		slices.SortFunc(versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
-	h.Versions, h.From = n.ownVersions(s, table, h.Versions), from
-	return h, nil
+
+	keyHistory := n.keyHistory(state, table, key)
+	return History{
+		Table:    table,
+		Events:   keyHistory.Events,
+		Begin:    keyHistory.Begin,
+		Versions: n.ownVersions(state, table, versions),
+		From:     restorableFrom,
+	}, nil
 }
 
-// eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
-func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
-	records, begin := n.FSM().History().Records(s, table)
+// versionBefore describes the version that a record has replaced.
+func versionBefore(record fsm.Record, version uint64, entries int) Version {
+	return Version{
+		Version: version,
+		Entries: entries,
+		Until:   record.Time,
+		Way:     record.Way.String(),
+		Node:    record.Node,
+		Token:   record.Token,
+	}
+}
+
+// keyHistory returns the history of a key up to a state. It has no events if the key is outside
+// Node.Domains.
+func (n Node) keyHistory(state *fsm.State, table string, key []byte) fsm.KeyHistory {
+	history := n.FSM().History().Key(state, table, key)
 	if !n.Owner(table)(key) {
-		records = nil
+		return fsm.KeyHistory{Events: []Event{}, Begin: history.Begin}
 	}
-	now, _ := s.Table(table)
-	events, value := []Event{}, valueIn(now, key)
-	for _, r := range slices.Backward(records) {
-		if r.Whole {
-			r.Change = fsm.Change{Key: key, Old: valueIn(r.Before, key), New: value}
-			if r.Index <= begin || sameValue(r.Old, r.New) { // up to begin, value may come from a forgotten change
-				continue
-			}
-		} else if string(r.Key) != string(key) {
-			continue
-		}
-		events, value = append(events, r), r.Old
-	}
-	slices.Reverse(events)
-	return events, begin
+	return history
 }
 
-// Earliest returns the earliest version of a table that RestoreVersion can restore.
+// Earliest returns the earliest version of a table that can be restored.
 func (n Node) Earliest(table string) uint64 {
 	versions, from := n.FSM().History().Versions(n.FSM().State(), table)
 	if len(versions) > 0 {
@@ -85,8 +94,79 @@ func (n Node) Earliest(table string) uint64 {
 	return from
 }
 
-// forgotten returns an ErrForgotten that says how far back the history of a table goes.
+// forgotten returns an ErrForgotten that says how far back the history of a table reaches.
 func (n Node) forgotten(table string) error {
 	_, from := n.FSM().History().Versions(n.FSM().State(), table)
 	return fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from)
+}
+
+// A Filter selects changes from the history. The zero value selects all.
+type Filter struct {
+	Table    string
+	Key      []byte        // requires Table
+	By       string        // the name of a token or a node
+	Since    time.Duration // the maximum age
+	NoCaches bool          // see fsm.Record.ByCache
+	Limit    uint          // the maximum number of changes, counted from the newest
+}
+
+// matches applies the fields By, Since and NoCaches.
+func (f Filter) matches(record *fsm.Record, now time.Time) bool {
+	if f.By != "" && f.By != record.Token && f.By != record.Node {
+		return false
+	}
+	if f.Since != 0 && now.Sub(record.Time) > f.Since {
+		return false
+	}
+	return !f.NoCaches || !record.ByCache()
+}
+
+// Changes returns the changes of the visible tables, newest first.
+func (n Node) Changes(filter Filter, visible func(table string) bool) ([]fsm.TableRecord, error) {
+	state, err := n.State()
+	if err != nil {
+		return nil, err
+	}
+	changes := []fsm.TableRecord{}
+	for _, table := range n.FSM().History().Names() {
+		if visible(table) && (filter.Table == "" || filter.Table == table) {
+			changes = append(changes, n.tableChanges(state, table, filter)...)
+		}
+	}
+	slices.SortStableFunc(changes, func(a, b fsm.TableRecord) int { return cmp.Compare(b.Index, a.Index) })
+	if filter.Limit > 0 && uint(len(changes)) > filter.Limit {
+		changes = changes[:filter.Limit]
+	}
+	return changes, nil
+}
+
+// tableChanges returns the changes of one table that match a filter, newest first.
+func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.TableRecord {
+	var records []fsm.Record
+	if filter.Key != nil {
+		records = n.keyHistory(state, table, filter.Key).Events
+	} else {
+		records, _ = n.FSM().History().Records(state, table)
+	}
+
+	var changes []fsm.TableRecord
+	now := time.Now()
+	owns := n.Owner(table)
+	for i := range slices.Backward(records) {
+		record := &records[i]
+		isOwn := record.Whole || owns(record.Key)
+		if !isOwn || !filter.matches(record, now) {
+			continue
+		}
+		change := record.In(table)
+		if table == dict.TokenTable {
+			// The values contain the hashes of tokens.
+			redacted := *record
+			redacted.Old = nil
+			redacted.New = nil
+			change.Record = &redacted
+		}
+		changes = append(changes, change)
+	}
+	return changes
 }

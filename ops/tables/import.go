@@ -60,7 +60,7 @@ func (op *ImportTable) validate() error {
 }
 
 func (op *ImportTable) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
-	if n.limited() && op.Options.Accept == nil {
+	if n.hasDomains() && op.Options.Accept == nil {
 		// A conditional import sends only the difference, which leaves other domains untouched.
 		op.Options.Accept = func(string) bool { return true }
 	}
@@ -109,7 +109,7 @@ func (op *ImportTable) readEntries(ctx context.Context, n Node) error {
 	op.Entries = nil // releases the caller's copy of a large table
 	if opts.Way == fsm.WayRestore {
 		// A previous version contains the keys of all domains.
-		entries = n.own(op.Table, entries)
+		entries = n.ownEntries(op.Table, entries)
 	}
 	next, err := build(ctx, entries)
 	if err != nil {
@@ -138,7 +138,7 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 	plan.Forced = opts.Force
 	current, exists := plan.state.Table(op.Table)
 	refolds := opts.changesFolding(current)
-	if n.limited() && (!exists || dict.IsPattern(current.Type) || refolds) {
+	if n.hasDomains() && (!exists || dict.IsPattern(current.Type) || refolds) {
 		return nil, n.otherDomain("it cannot create a table, or change how a table folds its keys")
 	}
 

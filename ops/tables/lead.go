@@ -1,122 +1,156 @@
 package tables
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"time"
 
 	"postraft/cluster"
 	"postraft/fsm"
 )
 
-// A Leader does the work on tables that only the leader of the cluster does: it removes expired entries, and aborts
-// abandoned imports and restores.
+const (
+	// maintenanceInterval is how often the leader looks for expired entries and abandoned stages.
+	maintenanceInterval = 500 * time.Millisecond
+
+	defaultStageTimeout = time.Minute
+
+	// The leader advances the clock of a table clockStepsPerLifetime times during its
+	// expire-after, and at least every maxClockInterval. A failover loses at most one such step.
+	clockStepsPerLifetime = 64
+	maxClockInterval      = 10 * time.Minute
+)
+
+// A Leader does the maintenance that only the cluster's leader may do. It removes expired entries,
+// and aborts abandoned imports and restores.
 type Leader struct {
-	StageTimeout time.Duration // an import or restore without progress for this long is abandoned; 0 means 1 min
+	// StageTimeout is how long an import or restore may stall before it is aborted. Zero means
+	// one minute.
+	StageTimeout time.Duration
 }
 
-// Lead runs until ctx ends, which is when this node stops being the leader. It is the value for Config.Lead of package
-// cluster.
+// Lead runs until ctx ends, which is when the node loses leadership. It is meant for
+// cluster.Config.Lead.
 func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
-	n := Node{Node: node}
-	clocks, stages := map[string]clockReading{}, map[fsm.ID]stageProgress{}
-	ticker := time.NewTicker(expireEvery)
+	m := &maintainer{
+		node:         node,
+		stageTimeout: l.StageTimeout,
+	}
+	if m.stageTimeout == 0 {
+		m.stageTimeout = defaultStageTimeout
+	}
+
+	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			n.expire(ctx, clocks)
-			n.abortAbandoned(ctx, stages, cmp.Or(l.StageTimeout, time.Minute))
+			m.expire(ctx)
+			m.abortAbandoned(ctx)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// A stageProgress is the index of the last log entry of a stage, and when this leader saw it first.
+// A maintainer holds what a Leader has observed during one term. It ignores errors from raft,
+// because the next round tries again.
+type maintainer struct {
+	node         *cluster.Node
+	stageTimeout time.Duration
+
+	stages map[fsm.ID]stageProgress
+	clocks map[string]clockReading // by table name
+}
+
+// A stageProgress is the index of the last log entry of a stage, and when the leader first saw it.
 type stageProgress struct {
 	index uint64
 	since time.Time
 }
 
-// abortAbandoned aborts the stages that have made no progress for timeout. Their node has probably stopped.
-func (n Node) abortAbandoned(ctx context.Context, seen map[fsm.ID]stageProgress, timeout time.Duration) {
-	stages := n.FSM().Stages()
-	maps.DeleteFunc(seen, func(id fsm.ID, _ stageProgress) bool { _, ok := stages[id]; return !ok })
-	for id, index := range stages {
-		s, ok := seen[id]
-		if !ok || s.index != index {
-			seen[id] = stageProgress{index, time.Now()}
-		} else if time.Since(s.since) > timeout {
-			n.Apply(ctx, &fsm.Command{Body: &fsm.StageAbort{ID: id}}) // after an error, the next call tries again
-		}
-	}
-}
-
-const (
-	// expireEvery is how often the leader checks the tables for expired entries and advances their clocks.
-	expireEvery = 500 * time.Millisecond
-
-	// The leader advances the clock of a table each 64th part of its expire-after, but at least this often. A change of
-	// leaders loses at most one such interval.
-	maxClockInterval = 10 * time.Minute
-)
-
-// A clockReading is the value of the clock of a table, and when this leader saw that value first.
+// A clockReading is the value of the clock of a table, and when the leader first saw it.
 type clockReading struct {
 	clock time.Duration
 	since time.Time
 }
 
-// expire advances the clocks of the tables whose entries expire, and removes entries that are due.
-//
-// A table has a clock of its own, in the replicated state, because wall clocks are not safe: a wall clock that is set
-// forward would empty a cache, and one that is set back would keep everything. The leader measures with its monotonic
-// clock how long the clock of the table has had its current value, and then advances it by that time. A new leader
-// continues from the value in the log.
-//
-// So the clock of a table never runs faster than time. It stands still while there is no leader, and a change of leaders
-// loses the time since the last command. Then entries live longer.
-//
-// The command contains the old value of the clock, and does nothing if the clock has another value. So a delayed or
-// repeated command does not count twice.
-func (n Node) expire(ctx context.Context, seen map[string]clockReading) {
-	s := n.FSM().State()
-	maps.DeleteFunc(seen, func(name string, _ clockReading) bool { _, ok := s.Table(name); return !ok })
-	for name, t := range s.Each() {
-		if t.Settings.IsCache() {
-			n.expireTable(ctx, name, t, seen)
+// abortAbandoned aborts the stages that have stalled. The node that sent them has probably stopped.
+func (m *maintainer) abortAbandoned(ctx context.Context) {
+	previous := m.stages
+	m.stages = map[fsm.ID]stageProgress{}
+	for id, index := range m.node.FSM().Stages() {
+		progress, known := previous[id]
+		if !known || progress.index != index {
+			progress = stageProgress{index: index, since: time.Now()}
+		}
+		m.stages[id] = progress
+		if time.Since(progress.since) > m.stageTimeout {
+			m.node.Apply(ctx, &fsm.Command{Body: &fsm.StageAbort{ID: id}})
 		}
 	}
 }
 
-// expireTable does the work of expire for one table.
-func (n Node) expireTable(ctx context.Context, name string, t *fsm.Table, seen map[string]clockReading) {
-	now := time.Now()
-	reading, ok := seen[name]
-	if !ok || reading.clock != t.Clock() {
-		reading = clockReading{t.Clock(), now}
-		seen[name] = reading
+// expire advances the clocks of the caches, which removes the entries that are due.
+//
+// Each table has its own clock in the replicated state, because wall clocks are not safe: one
+// that is set forward would empty a cache, and one that is set back would keep everything. The
+// leader measures with its monotonic clock how long the table's clock has had its value, and
+// advances it by that much. A new leader continues from the value in the log.
+//
+// A table's clock therefore never runs fast. It stops while there is no leader, so entries may
+// live longer than configured.
+func (m *maintainer) expire(ctx context.Context) {
+	previous := m.clocks
+	m.clocks = map[string]clockReading{}
+	for name, table := range m.node.FSM().State().Each() {
+		if !table.Settings.IsCache() {
+			continue
+		}
+		reading, known := previous[name]
+		if !known || reading.clock != table.Clock() {
+			reading = clockReading{clock: table.Clock(), since: time.Now()}
+		}
+		m.clocks[name] = reading
+		m.expireTable(ctx, name, table, reading)
 	}
-	passed, interval := now.Sub(reading.since), min(max(t.Settings.ExpireAfter/64, expireEvery), maxClockInterval)
-	advance := t.Settings.ExpireAfter > 0 && t.Len() > 0 && passed >= interval
-	if !advance {
-		passed = 0
-	}
-	for more := advance || t.Overdue(); more && ctx.Err() == nil; {
-		command := &fsm.Expire{Table: name, From: reading.clock, To: reading.clock + passed}
-		r, err := n.Apply(ctx, &fsm.Command{Body: command})
-		if err != nil || r.Status != fsm.Applied { // the next call of expire tries again
+}
+
+// expireTable advances the clock of one table if a step is due, and removes its overdue entries.
+func (m *maintainer) expireTable(ctx context.Context, name string, table *fsm.Table, reading clockReading) {
+	clock := reading.clock
+	elapsed := time.Since(reading.since)
+	if table.Settings.ExpireAfter > 0 && table.Len() > 0 && elapsed >= clockInterval(table.Settings.ExpireAfter) {
+		if !m.moveClock(ctx, name, clock, clock+elapsed) {
 			return
 		}
-		// The state machine counts the age of an entry from the clock value at its write. Entries written until now have
-		// the new value, so time counts from now on.
-		reading, passed = clockReading{command.To, time.Now()}, 0
-		if advance {
-			seen[name] = reading
-		}
-		t, ok = n.FSM().State().Table(name)
-		more = ok && t.Overdue() && t.Clock() == reading.clock
+		// Entries written until now carry the new value, so the next step is measured from here.
+		clock += elapsed
+		m.clocks[name] = clockReading{clock: clock, since: time.Now()}
 	}
+
+	// One command removes a limited number of entries.
+	for ctx.Err() == nil && m.hasOverdue(name, clock) {
+		if !m.moveClock(ctx, name, clock, clock) {
+			return
+		}
+	}
+}
+
+// moveClock commits an Expire command and reports whether it took effect. The command is
+// conditional on the old value, so a delayed or repeated one does not count twice.
+func (m *maintainer) moveClock(ctx context.Context, name string, from, to time.Duration) bool {
+	result, err := m.node.Apply(ctx, &fsm.Command{Body: &fsm.Expire{Table: name, From: from, To: to}})
+	return err == nil && result.Status == fsm.Applied
+}
+
+// hasOverdue reports whether a table still has the given clock, and entries to remove.
+func (m *maintainer) hasOverdue(name string, clock time.Duration) bool {
+	table, exists := m.node.FSM().State().Table(name)
+	return exists && table.Overdue() && table.Clock() == clock
+}
+
+// clockInterval returns the time between two steps of the clock of a table.
+func clockInterval(expireAfter time.Duration) time.Duration {
+	interval := expireAfter / clockStepsPerLifetime
+	return min(max(interval, maintenanceInterval), maxClockInterval)
 }

@@ -150,7 +150,7 @@ func (op *LoadSnapshot) validate() error {
 		if err := checkEntries(table); err != nil {
 			return fmt.Errorf("restore snapshot: table %s: %w", name, err)
 		}
-		op.loads[name] = load{name: name, typ: table.Type, table: table.Table, settings: table.Settings}
+		op.loads[name] = loadOf(name, table)
 		op.writeOrders[name] = snapshot.WriteOrder(name)
 	}
 	return nil

@@ -202,7 +202,7 @@ func TestPermissions_OldAPI(t *testing.T) {
 		}
 		method, path, _ := strings.Cut(pattern, " ")
 		want := 400
-		if pattern == "POST /v1/snapshot" { // the current API has this path with other methods
+		if path == "/v1/snapshot" || path == "/v1/keyring" { // the current API has these paths with other methods
 			want = 405
 		}
 		r.wants(want, `"kind":"usage"`, method, path+"?name=t", "{}")

@@ -50,6 +50,8 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonEmptyAlias:      "Name a successor, or confirm that those aliases are deleted.",
 	api.ReasonUpgradeNeeded:   askOperator,
 	api.ReasonHistoryTooShort: "A relay only remembers recent changes.",
+	api.ReasonNewestEvicted:   "A relay only remembers recent changes.",
+	api.ReasonResultEvicted:   "A relay only remembers recent changes.",
 }
 
 // explainError returns the message for an error. isSave is true if the request has tried to change something.

@@ -1,0 +1,213 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/store"
+	"postraft/cluster/trust"
+	"postraft/dict/private"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/task"
+	"postraft/ops/keyring"
+	"postraft/ops/tables"
+)
+
+const (
+	// dataFormat is the format of the data directory. A release increments it if earlier releases
+	// cannot read what it writes.
+	dataFormat = 1
+
+	// versionFile records the release and the dataFormat that last wrote the data directory.
+	versionFile = "version"
+
+	// After a disk error, the start is retried every diskRetryInterval. Only one in
+	// diskErrorsPerLog of these errors is logged.
+	diskRetryInterval = 500 * time.Millisecond
+	diskErrorsPerLog  = 120
+)
+
+// openNode starts the node. It does not touch a data directory that has a newer format.
+func (a *agent) openNode(ctx context.Context) error {
+	dir := a.settings.Node.DataDir
+	writer := a.options.Version
+	format := 0
+	if !a.settings.reset {
+		if err := RefuseFormat0(dir); err != nil {
+			return err
+		}
+		// Without a readable file, the defaults above apply.
+		text, _ := os.ReadFile(filepath.Join(dir, versionFile))
+		fmt.Sscan(string(text), &writer, &format)
+	}
+
+	if format > dataFormat {
+		return a.newerDataError(writer)
+	}
+	err := a.openNodeWhenDiskWorks(ctx)
+	if errors.Is(err, fsm.ErrUnreadable) {
+		return a.newerDataError(writer)
+	}
+	return err
+}
+
+// newerDataError returns the error for data that only the release writer can read.
+func (a *agent) newerDataError(writer string) error {
+	err := configError("postraft %s has written the data in %s, and this version %s cannot read them",
+		writer, a.settings.Node.DataDir, a.options.Version)
+	return err.Advise("install %s again, or see GO BACK in postraft-operations(7)", writer)
+}
+
+// RefuseFormat0 returns an error if a release before 1.0 has written the data directory. Those
+// wrote no version file, and kept their log in hashicorp/raft-wal's files or in stable.db.
+func RefuseFormat0(dir string) error {
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	hasWALLog := exists("wal/wal-meta.db")
+	hasBoltLog := exists("ready") && !exists("wal")
+	if exists(versionFile) || !hasWALLog && !hasBoltLog {
+		return nil
+	}
+	return configError("a version before 1.0 has written the data in %s, and this version cannot read them", dir).
+		Advise(`start the old version and run "postraft snapshot save FILE"; then start this version on all nodes ` +
+			`with empty data directories, and run "postraft snapshot restore FILE"`)
+}
+
+// openNodeWhenDiskWorks starts the node. While the disk is full or failing it keeps trying, just as
+// a running node would wait.
+func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
+	for attempt := 0; ; attempt++ {
+		secrets, err := keyring.ReadFile(a.settings.secretFile)
+		if err != nil {
+			return configError("%v", err)
+		}
+		err = a.tryOpenNode(ctx, a.nodeConfig(secrets))
+		if !isDiskError(err) {
+			return a.explainOpenError(err)
+		}
+
+		if attempt%diskErrorsPerLog == 0 {
+			a.log.Error("disk error: the start waits until the disk works", "err", err)
+		}
+		select {
+		case <-time.After(diskRetryInterval):
+		case <-ctx.Done():
+			return api.Errorf(api.Retry, "start interrupted: %v", err)
+		}
+	}
+}
+
+// tryOpenNode makes one attempt to start the node. A fallback address is good enough to start with.
+func (a *agent) tryOpenNode(ctx context.Context, config cluster.Config) error {
+	addressErr := setAddress(ctx, &config)
+	if config.GossipIP == nil {
+		return addressErr
+	}
+	a.address = nodeAddress{
+		ip:          config.GossipIP,
+		wasLocal:    isLocalIP(config.GossipIP),
+		fallbackErr: addressErr,
+	}
+	node, err := cluster.Open(config)
+	if err != nil {
+		return err
+	}
+	a.node.Node = node
+	return nil
+}
+
+// nodeConfig returns the configuration of the node, without its addresses.
+func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
+	config := a.settings.Node
+	config.Secrets = secrets
+	config.Version = a.options.Version
+	config.Logger = a.log
+	config.Lead = a.lead
+	config.Answerers = map[cluster.Topic]cluster.Answerer{
+		cluster.TopicKeyring: a.keyring.Answer,
+		cluster.TopicLeader:  a.sources.Answer,
+		cluster.TopicUses:    a.answerTableUses,
+	}
+	for _, file := range a.settings.watchFiles {
+		config.WatchedFiles = append(config.WatchedFiles, cluster.WatchedFile{Node: config.Name, Table: file.table, Path: file.path})
+	}
+	return config
+}
+
+// explainOpenError classifies a permanent error of cluster.Open. It returns nil for nil.
+func (a *agent) explainOpenError(err error) error {
+	switch {
+	case err == nil, errors.Is(err, fsm.ErrUnreadable):
+		return err
+	case errors.Is(err, syscall.EADDRINUSE):
+		return configError("%v", err).
+			Advise("check with postraft status whether another agent is running, or choose other ports with --bind and --gossip")
+	case a.options.Supervised && errors.Is(err, cluster.ErrRefused):
+		return api.Errorf(api.Denied, "%v", err)
+	default:
+		return directoryError(a.settings.Node.DataDir, err)
+	}
+}
+
+// isDiskError reports whether an error may go away when the disk works or has space again.
+func isDiskError(err error) bool {
+	if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrUnreadable) {
+		return false
+	}
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// lead runs the leader's jobs until ctx ends with the leadership.
+func (a *agent) lead(ctx context.Context, node *cluster.Node) {
+	var jobs sync.WaitGroup
+	jobs.Go(func() { tables.Leader{}.Lead(ctx, node) })
+
+	// The node can win an election before cluster.Open has returned.
+	select {
+	case <-a.serviceReadyCh:
+		a.sources.Lead(ctx, a.service)
+	case <-ctx.Done():
+	}
+	jobs.Wait()
+}
+
+// answerTableUses tells another node which Postfix services on this relay use a table.
+func (a *agent) answerTableUses(node *cluster.Node, _ string, table []byte) []byte {
+	uses := api.LocalTableUses(node.Name(), string(table), a.proxy.Counts())
+	answer, _ := json.Marshal(uses) // cannot fail for this type
+	return answer
+}
+
+// writeVersionFile records this release in the data directory.
+func (a *agent) writeVersionFile(ctx context.Context) {
+	path := filepath.Join(a.settings.Node.DataDir, versionFile)
+	failure := task.Failure{Setting: "data_dir", Effect: "the file " + versionFile + " is not written"}
+	a.retryLoop(ctx, failure, func(context.Context) error {
+		return private.WriteFile(path, fmt.Appendln(nil, a.options.Version, dataFormat))
+	})
+}
+
+// loadNodeCertificate reloads the operator's certificate for this node until it is usable.
+func (a *agent) loadNodeCertificate(ctx context.Context) {
+	if a.settings.Node.Certificates == (trust.Files{}) {
+		return
+	}
+	failure := task.Failure{Setting: "tls_cert", Effect: "this node cannot connect to the others"}
+	a.retryLoop(ctx, failure, func(context.Context) error {
+		if !a.node.Status().Certificate.IsZero() {
+			return nil
+		}
+		return a.keyring.Reload(a.node.Node)
+	})
+}

@@ -1,0 +1,231 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"postraft/dict/private"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/server"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+	"postraft/ops/keyring"
+	"postraft/ops/tables"
+	"postraft/proxy"
+	"postraft/proxy/master"
+)
+
+const (
+	// catchUpTimeout is how long the agent lets Postfix wait for a node that is catching up. After
+	// that it accepts connections, and defers lookups until the node is ready.
+	catchUpTimeout = time.Second
+
+	// handoffSocket is the socket in the run directory to which the front ends connect.
+	handoffSocket = "handoff.sock"
+)
+
+// open starts the node and opens the sockets in the run directory. It accepts no connections yet.
+// The caller must call close, even after an error.
+func (a *agent) open(ctx context.Context) error {
+	if _, err := keyring.ReadFile(a.settings.secretFile); err != nil {
+		return configError("%v", err)
+	}
+	if err := makeRunDir(a.settings.runDir); err != nil {
+		return err
+	}
+
+	// The node asks the proxymap server for its counts, so the server must exist first.
+	a.proxy = proxy.New(proxy.Config{
+		Tables:       proxyTables{node: &a.node},
+		Logger:       a.log,
+		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
+	})
+	if err := a.openNode(ctx); err != nil {
+		return err
+	}
+	a.service = service.New(service.Config{
+		Node:    a.node.Node,
+		Sources: a.sources,
+		Logger:  a.log,
+		Status:  a.Status,
+		Postfix: &a.postfix,
+	})
+	close(a.serviceReadyCh)
+
+	a.createJobs()
+	if err := a.openAPI(); err != nil {
+		return err
+	}
+	return a.openProxymap(ctx)
+}
+
+// createJobs creates the background jobs that the settings ask for.
+func (a *agent) createJobs() {
+	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
+	for _, setting := range a.settings.mirrors {
+		m := &mirror.Mirror{
+			Table:     setting.table,
+			Target:    setting.target,
+			Aliases:   setting.aliases,
+			Node:      mirror.NodeSource{Node: a.node},
+			ConfigDir: a.settings.postfixConfig,
+			Logger:    a.log,
+			Warnings:  a.warnings,
+		}
+		a.mirrors = append(a.mirrors, m)
+		a.jobs = append(a.jobs, m.Run)
+	}
+	for _, file := range a.settings.watchFiles {
+		a.jobs = append(a.jobs, a.newFileWatcher(file).Run)
+	}
+	if a.settings.snapshotDir != "" {
+		a.autosave = &autosave.Saver{
+			Dir:      a.settings.snapshotDir,
+			Every:    a.settings.snapshotEvery,
+			Keep:     a.settings.snapshotKeep,
+			Source:   a.node,
+			Logger:   a.log,
+			Warnings: a.warnings,
+		}
+		a.jobs = append(a.jobs, a.autosave.Run)
+	}
+}
+
+// newFileWatcher returns the watcher for one watch_file. It keeps the digest of its last import in
+// the data directory.
+func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
+	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
+	digest, err := os.ReadFile(digestFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
+	}
+	return &filewatch.Watcher{
+		Table: file.table,
+		Path:  file.path,
+		Type:  file.typ,
+		To: client.ChangeLimit{
+			Importer: a.service.Session(service.Job()),
+			Percent:  a.settings.watchMaxChange,
+		},
+		Poll:           a.options.WatchPoll,
+		Logger:         a.log,
+		Warnings:       a.warnings,
+		ImportedDigest: string(digest),
+		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
+	}
+}
+
+// openAPI opens the admin socket.
+func (a *agent) openAPI() error {
+	a.certificate = a.settings.apiCertificate
+	if !a.settings.hasAPICertificate() {
+		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
+	}
+	apiServer, err := server.Listen(server.Config{
+		SocketPath: filepath.Join(a.settings.runDir, api.AdminSocket),
+		Service:    a.service,
+		Logger:     a.log,
+	})
+	if err != nil {
+		return directoryError(a.settings.runDir, err)
+	}
+	a.apiServer = apiServer
+	return nil
+}
+
+// openProxymap opens the socket for the front ends, and configures the proxymap server.
+func (a *agent) openProxymap(ctx context.Context) error {
+	a.frontEnds = &master.FrontEnds{
+		Logger: a.log,
+		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
+			a.postfix.AddFrontEnd(frontEnd)
+			a.proxy.ServeFrontEnd(ctx, frontEnd)
+		},
+	}
+
+	// Every user may connect, because a front end that has dropped its privileges waits here for
+	// the agent. Listening sockets are only accepted from root.
+	handoff, err := fsutil.ListenUnix(filepath.Join(a.settings.runDir, handoffSocket), 0o666)
+	if err != nil {
+		return configError("listen for front ends: %v", err)
+	}
+	a.handoff = handoff
+
+	instance, err := a.settings.postfixInstance(ctx)
+	if err != nil {
+		return err
+	}
+	for _, sockets := range a.settings.socketSettings() {
+		a.sockets = append(a.sockets, newSocketService(sockets, instance, a.settings.mailVersion))
+	}
+	a.applyReloadable(a.settings, instance)
+	return nil
+}
+
+// serve starts all tasks of an open agent. They end with ctx.
+func (a *agent) serve(ctx context.Context) {
+	for _, job := range a.jobs {
+		a.tasks.Go(func() { job(ctx) })
+	}
+	a.startEssential(a.apiServer.Serve)
+
+	caughtUpCh := a.waitForCatchUp(ctx)
+	a.startEssential(func() error {
+		<-caughtUpCh
+		return a.frontEnds.Run(ctx, a.handoff)
+	})
+	a.serveSockets(ctx, caughtUpCh)
+
+	a.serveRemoteAPI(ctx)
+	a.writeVersionFile(ctx)
+	a.loadNodeCertificate(ctx)
+	a.watchAddress(ctx)
+	if a.logging.syslog != nil {
+		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "the log goes to standard error"}, a.logging.syslog.open)
+	}
+}
+
+// waitForCatchUp returns a channel that is closed when the node is ready, or after catchUpTimeout.
+func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
+	doneCh := make(chan struct{})
+	a.tasks.Go(func() {
+		defer close(doneCh)
+		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		if err := a.node.WaitReady(ctx); err != nil {
+			a.log.Info("lookups are deferred until this node has caught up", "err", err)
+		}
+	})
+	return doneCh
+}
+
+// startEssential runs a task whose failure stops the agent.
+func (a *agent) startEssential(run func() error) {
+	a.tasks.Go(func() {
+		if err := run(); err != nil {
+			a.fail(err)
+		}
+	})
+}
+
+// proxyTables gives the proxymap server access to the tables of a node. The node must be open
+// before the server accepts its first connection.
+type proxyTables struct {
+	node *tables.Node
+}
+
+// Table implements proxy.Tables.
+func (t proxyTables) Table(name string) proxy.Table {
+	return t.node.Table(name, fsm.WayProxywrite)
+}

@@ -1,0 +1,74 @@
+package agent
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+const systemctlTimeout = 5 * time.Second
+
+// A systemdUnit describes how systemd runs the agent. The zero value is an agent without systemd.
+type systemdUnit struct {
+	user string
+
+	// managedDirs are created by systemd, and given to the user, when the service starts.
+	managedDirs []string
+
+	// If strict is set, the agent can write only to managedDirs and writableDirs.
+	strict       bool
+	writableDirs []string
+}
+
+// readSystemdUnit asks systemd about postraft.service. It returns the zero value if there is no
+// systemd, or if the settings belong to another agent than that of the service.
+func readSystemdUnit(ctx context.Context, settings *Settings) systemdUnit {
+	ctx, cancel := context.WithTimeout(ctx, systemctlTimeout)
+	defer cancel()
+	output, _ := exec.CommandContext(ctx, "systemctl", "show", "postraft.service").Output()
+	properties := map[string]string{}
+	for line := range strings.Lines(string(output)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		properties[name] = value
+	}
+
+	unit := systemdUnit{
+		user:   properties["User"],
+		strict: properties["ProtectSystem"] == "strict",
+	}
+	for _, name := range strings.Fields(properties["StateDirectory"]) {
+		unit.managedDirs = append(unit.managedDirs, filepath.Join("/var/lib", name))
+	}
+	for _, name := range strings.Fields(properties["RuntimeDirectory"]) {
+		unit.managedDirs = append(unit.managedDirs, filepath.Join("/run", name))
+	}
+	for _, path := range strings.Fields(properties["ReadWritePaths"]) {
+		unit.writableDirs = append(unit.writableDirs, strings.TrimLeft(path, "-+"))
+	}
+
+	usesServiceData := slices.Contains(unit.managedDirs, filepath.Clean(settings.Node.DataDir))
+	if settings.config != defaultConfigFile && !usesServiceData {
+		return systemdUnit{}
+	}
+	return unit
+}
+
+// manages reports whether systemd takes care of a directory.
+func (u systemdUnit) manages(dir string) bool {
+	return isWithin(dir, u.managedDirs)
+}
+
+// allowsWriting reports whether the sandbox of the unit lets the agent write to a directory.
+func (u systemdUnit) allowsWriting(dir string) bool {
+	return !u.strict || u.manages(dir) || isWithin(dir, u.writableDirs)
+}
+
+// isWithin reports whether a path is one of dirs, or below one of them.
+func isWithin(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		return path == dir || strings.HasPrefix(path, dir+"/")
+	})
+}

@@ -1,0 +1,240 @@
+package tables
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// This file restricts what a Node shows to the keys in Node.Domains, which it calls "own" keys.
+
+const (
+	// maxLinearDomains is the number of domains up to which comparing suffixes beats a map.
+	maxLinearDomains = 8
+
+	// maxCachedDomains limits the memory of a domainMatcher.
+	maxCachedDomains = 10_000
+)
+
+// InDomains reports whether a key is user@DOMAIN, @DOMAIN or DOMAIN for one of the domains. As in
+// Postfix, the domain of a key starts after its last @. A subdomain is a different domain.
+//
+// Both sides are folded like the keys of a table with the given NoUTF8 setting. The domains must
+// not contain ASCII capital letters.
+func InDomains(domains []string, key []byte, noUTF8 bool) bool {
+	// A search calls this for every key of a table, so avoid allocations.
+	var keyBuffer, domainBuffer [64]byte
+	folded := dict.AppendFoldAs(keyBuffer[:0], domainOf(key), noUTF8)
+	for _, domain := range domains {
+		if domain == string(folded) {
+			return true
+		}
+		isASCII := utf8.RuneCountInString(domain) == len(domain)
+		if !isASCII && bytes.Equal(folded, dict.AppendFoldAs(domainBuffer[:0], []byte(domain), noUTF8)) {
+			return true
+		}
+	}
+	return false
+}
+
+// domainOf returns what follows the last @ of a key, or the whole key if it has none.
+func domainOf(key []byte) []byte {
+	return key[bytes.LastIndexByte(key, '@')+1:]
+}
+
+func (n Node) hasDomains() bool {
+	return len(n.Domains) > 0
+}
+
+// Owner returns a function that reports whether a key of a table is in Node.Domains. The function
+// is not safe for concurrent use.
+func (n Node) Owner(table string) func(key []byte) bool {
+	if !n.hasDomains() {
+		return func([]byte) bool { return true }
+	}
+	matcher := &domainMatcher{
+		domains: n.Domains,
+		noUTF8:  n.SettingsOf(table).NoUTF8,
+		cache:   map[string]bool{},
+	}
+	for _, domain := range n.Domains {
+		matcher.folded = append(matcher.folded, dict.AppendFoldAs(nil, []byte(domain), matcher.noUTF8))
+	}
+	return matcher.matches
+}
+
+// A domainMatcher is InDomains for many keys. Folding is slow, and most keys share their domain
+// with others, so it caches its results.
+type domainMatcher struct {
+	domains []string
+	folded  [][]byte
+	noUTF8  bool
+	cache   map[string]bool // by the unfolded domain of a key
+}
+
+func (m *domainMatcher) matches(key []byte) bool {
+	if len(m.folded) <= maxLinearDomains && dict.IsASCII(key) {
+		return m.matchesASCII(key)
+	}
+	domain := domainOf(key)
+	matches, cached := m.cache[string(domain)]
+	if cached {
+		return matches
+	}
+	matches = InDomains(m.domains, domain, m.noUTF8)
+	if len(m.cache) < maxCachedDomains {
+		m.cache[string(domain)] = matches
+	}
+	return matches
+}
+
+func (m *domainMatcher) matchesASCII(key []byte) bool {
+	for _, domain := range m.folded {
+		start := len(key) - len(domain)
+		if start < 0 || start > 0 && key[start-1] != '@' {
+			continue
+		}
+		if bytes.EqualFold(key[start:], domain) {
+			return true
+		}
+	}
+	return false
+}
+
+// otherDomain returns ErrOtherDomain with the domains and an explanation.
+func (n Node) otherDomain(why string) error {
+	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
+}
+
+// ownEntries filters the entries of a table by Node.Domains.
+func (n Node) ownEntries(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
+	if !n.hasDomains() {
+		return entries
+	}
+	return func(yield func(key, value []byte) bool) {
+		owns := n.Owner(table)
+		for key, value := range entries {
+			if owns(key) && !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
+// countOwn returns the number of own entries in content, which may be nil.
+func (n Node) countOwn(table string, content *packed.Table) int {
+	if content == nil {
+		return 0
+	}
+	count := 0
+	for range n.ownEntries(table, content.After(nil)) {
+		count++
+	}
+	return count
+}
+
+// Part returns a version of a table with only the own entries. It returns nil if table is nil.
+func (n Node) Part(name string, table *fsm.Table) *fsm.Table {
+	if !n.hasDomains() || table == nil {
+		return table
+	}
+	// Build cannot fail, because the entries come from a valid table.
+	entries, _ := packed.Build(n.ownEntries(name, table.After(nil)))
+	return &fsm.Table{
+		Table:    entries,
+		Type:     table.Type,
+		Version:  table.Version,
+		Settings: table.Settings,
+	}
+}
+
+// PartInfo returns the description of a table as it applies to the own entries. Unlike Part, it
+// does not copy them.
+func (n Node) PartInfo(state *fsm.State, info fsm.TableInfo) fsm.TableInfo {
+	if !n.hasDomains() {
+		return info
+	}
+	info.Entries = 0
+	info.Bytes = 0
+	info.Expired = 0
+	info.Evicted = 0
+
+	table, exists := state.Table(info.Name)
+	countedEntries := func(yield func(key, value []byte) bool) {
+		if !exists {
+			return
+		}
+		for key, value := range n.ownEntries(info.Name, table.After(nil)) {
+			info.Entries++
+			info.Bytes += int64(len(key) + len(value))
+			if !yield(key, value) {
+				return
+			}
+		}
+	}
+	info.Digest = packed.DigestOf(countedEntries).String()
+	return info
+}
+
+// checkOwn returns an error unless all entries of an import are own entries.
+func (n Node) checkOwn(table string, next *packed.Table) error {
+	if !n.hasDomains() {
+		return nil
+	}
+	foreign := next.Len() - n.countOwn(table, next)
+	if foreign > 0 {
+		return n.otherDomain(fmt.Sprintf("keys of other domains in the text: %d of %d", foreign, next.Len()))
+	}
+	return nil
+}
+
+// ownVersions returns the versions with the number of own entries in each. It omits a version if
+// the import that ended it changed only some entries, and no own ones.
+func (n Node) ownVersions(state *fsm.State, table string, versions []Version) []Version {
+	if !n.hasDomains() || len(versions) == 0 {
+		return versions
+	}
+	counts := n.countOwnByVersion(state, table)
+	own := []Version{}
+	for _, version := range versions {
+		if count, ok := counts[version.Version]; ok {
+			version.Entries = count
+			own = append(own, version)
+		}
+	}
+	return own
+}
+
+// countOwnByVersion walks the history of a table backwards, and returns the number of own entries
+// before each change that may have affected them.
+func (n Node) countOwnByVersion(state *fsm.State, table string) map[uint64]int {
+	records, _ := n.FSM().History().Records(state, table)
+	current, _ := state.Table(table)
+	owns := n.Owner(table)
+
+	counts := map[uint64]int{}
+	count := n.countOwn(table, entriesOf(current))
+	for _, record := range slices.Backward(records) {
+		version := record.Index - 1
+		switch {
+		case record.Before != nil:
+			version = record.Before.Version
+			count = n.countOwn(table, record.Before.Table)
+		case record.Whole || !owns(record.Key):
+			continue
+		case record.Old == nil:
+			count--
+		case record.New == nil:
+			count++
+		}
+		counts[version] = count
+	}
+	return counts
+}
