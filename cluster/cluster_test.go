@@ -282,7 +282,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 // TestNode_WrongSecret ensures that a node with another secret gets nowhere, and that the status says so on both sides.
 func TestNode_WrongSecret(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	stranger := c.Add(func(cfg *cluster.Config) { cfg.Secrets = trust.Secrets{trust.NewSecret()} })
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -306,7 +306,7 @@ func TestNode_WrongSecret(t *testing.T) {
 // TestNode_NewNodeAlone ensures that a node that knows nothing never says "not found".
 func TestNode_NewNodeAlone(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	lost := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
 	if _, _, err := lost.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
 		t.Fatalf("lookup: %v", err)
@@ -413,7 +413,7 @@ func TestNode_TransferLeader(t *testing.T) {
 // being told again, and that it serves meanwhile.
 func TestNode_FindsAgain(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	c.Nodes[0].Create("t")
 	c.Nodes[0].Put("t", "k", "v")
 	n2 := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.Nonvoter = nil, true })
@@ -452,7 +452,7 @@ func TestNode_FindsAgain(t *testing.T) {
 // take it in, and that a new node in the same gossip joins one cluster, not both: it waits until only one has a leader.
 func TestNode_JoinRefused(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	alone := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.BootstrapExpect = nil, 1 })
 	alone.WaitReady()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)

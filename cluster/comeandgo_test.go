@@ -97,7 +97,7 @@ func TestNode_Zones(t *testing.T) {
 func TestNode_QuickReplacement(t *testing.T) {
 	t.Parallel()
 	edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
-	c := clustertest.New(t, 1, edit)
+	c := clustertest.New(t, 1, clustertest.Growing, edit)
 	last, away := c.Nodes[0], c.Add(edit)
 	last.Create("t")
 	c.Eventually("the node knows its cluster", func() error {

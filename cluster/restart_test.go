@@ -24,7 +24,7 @@ import (
 // compacted starts a node of its own whose log begins behind a snapshot that ends with an entry of membership.
 func compacted(t *testing.T) *clustertest.Node {
 	t.Helper()
-	c := clustertest.New(t, 1)
+	c := clustertest.New(t, 1, clustertest.Growing)
 	n := c.Nodes[0]
 	n.Create("t")
 	for i := range 20 {

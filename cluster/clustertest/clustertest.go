@@ -38,11 +38,24 @@ type Node struct {
 // An Edit changes the configuration of a node before its first start; nil changes nothing.
 type Edit = func(*cluster.Config)
 
-// New starts n nodes that form a cluster, and waits until all are ready.
+// heartbeat is the heartbeat timeout of the nodes. It is twice the default, because the machine may be busy.
+const heartbeat = time.Second
+
+// soloHeartbeat is the heartbeat timeout of a cluster with one node. That node waits for one timeout before it elects itself,
+// and it has no followers whose delays could depose it.
+const soloHeartbeat = 50 * time.Millisecond
+
+// New starts n nodes that form a cluster, and waits until all are ready. A test that adds nodes to a cluster of one must pass
+// Growing.
 func New(t testing.TB, n int, edits ...Edit) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Secret: trust.NewSecret()}
-	expect := func(cfg *cluster.Config) { cfg.BootstrapExpect = n }
+	expect := func(cfg *cluster.Config) {
+		cfg.BootstrapExpect = n
+		if n == 1 {
+			cfg.HeartbeatTimeout = soloHeartbeat
+		}
+	}
 	for range n {
 		c.Add(append([]Edit{expect}, edits...)...)
 	}
@@ -50,6 +63,11 @@ func New(t testing.TB, n int, edits ...Edit) *Cluster {
 		node.WaitReady()
 	}
 	return c
+}
+
+// Growing is the Edit for a cluster that starts with one node and will have more. It restores the usual heartbeat timeout.
+func Growing(cfg *cluster.Config) {
+	cfg.HeartbeatTimeout = heartbeat
 }
 
 // Add starts one more node, which joins the first ones.
@@ -63,8 +81,8 @@ func (c *Cluster) Add(edits ...Edit) *Node {
 	node := &Node{c: c, Config: cluster.Config{
 		Name: name, DataDir: filepath.Join(c.t.TempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
 		Secrets:          trust.Secrets{c.Secret},
-		HeartbeatTimeout: time.Second, // twice the default, as the machine may be busy
-		CheckEvery:       time.Hour,   // else the repair of tables that differ would hide the fault
+		HeartbeatTimeout: heartbeat,
+		CheckEvery:       time.Hour, // else the repair of tables that differ would hide the fault
 		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
 		Advertise: "127.0.0.1", GossipIP: net.IPv4(127, 0, 0, 1),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),

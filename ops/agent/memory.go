@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -15,106 +14,132 @@ import (
 	"time"
 )
 
-// tuneCollector fits Go's garbage collector to the memory of the host and the size of the heap, until stop is called. GOMEMLIMIT
-// and GOGC in the environment come first.
+const (
+	defaultGCPercent = 100
+	tightGCPercent   = 25
+
+	// smallHeap is the size below which tightGCPercent would make collections too frequent.
+	smallHeap = 32 << 20
+
+	// unlimited stands for a memory limit that is unknown or not set.
+	unlimited = math.MaxInt64
+)
+
+// tuneCollector adapts the garbage collector to the host's memory and to the heap, until stop is
+// called. GOMEMLIMIT and GOGC in the environment take precedence.
 func tuneCollector() (stop func()) {
-	if memory := memoryLimit("/"); memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
+	memory := memoryLimit("/")
+	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory / 10 * 9)
 	}
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
+
 	stopCh := make(chan struct{})
-	var tuning sync.WaitGroup
-	tuning.Go(func() {
-		heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
-		percent, decidedFor := 0, uint64(math.MaxUint64)
-		for {
-			metrics.Read(heap)
-			// Only a collection changes live. Later on, the bytes with pointers include more and more garbage.
-			if live := heap[0].Value.Uint64(); live != decidedFor {
-				if next := gcPercent(live, heap[1].Value.Uint64()); next != percent { // SetGCPercent stops all goroutines
-					percent = next
-					debug.SetGCPercent(percent)
-				}
-				decidedFor = live
-			}
-			select {
-			case <-time.After(time.Second):
-			case <-stopCh:
-				return
+	var tuner sync.WaitGroup
+	tuner.Go(func() { adjustGCPercent(stopCh) })
+	return func() {
+		close(stopCh)
+		tuner.Wait()
+	}
+}
+
+// adjustGCPercent applies gcPercent at once, and again after each collection, until stopCh is closed.
+func adjustGCPercent(stopCh <-chan struct{}) {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+	lastLive := uint64(math.MaxUint64)
+	current := 0
+	for {
+		metrics.Read(samples)
+		live := samples[0].Value.Uint64()
+
+		// Only a collection changes live. Between collections, the scannable bytes include more
+		// and more garbage.
+		if live != lastLive {
+			lastLive = live
+			wanted := gcPercent(live, samples[1].Value.Uint64())
+			// SetGCPercent stops the world, so call it only for a change.
+			if wanted != current {
+				debug.SetGCPercent(wanted)
+				current = wanted
 			}
 		}
-	})
-	return func() { close(stopCh); tuning.Wait() }
-}
 
-// gcPercent returns by how much a heap may grow between two collections. Tables have few pointers, so a heap that consists of
-// them is cheap to collect. Go's default stays for a small heap, which would else be collected after each megabyte. It also stays
-// where much of the heap has pointers, as the history of a busy cache has: frequent collections would slow its updates down.
-func gcPercent(liveBytes, bytesWithPointers uint64) int {
-	if liveBytes < 32<<20 || bytesWithPointers > liveBytes/3 {
-		return 100
+		select {
+		case <-time.After(time.Second):
+		case <-stopCh:
+			return
+		}
 	}
-	return 25
 }
 
-// defaultTableBytes returns the default of max-table-bytes: a quarter of the memory. The rest is needed because a table exists
-// twice while it is replaced, because changes leave gaps in the heap, and for the garbage collector.
+// gcPercent returns by how much the heap may grow between two collections. Tables contain few
+// pointers, so a heap that consists of tables is cheap to collect often. That is not true of the
+// history of a busy cache, whose updates would be slowed down.
+func gcPercent(liveBytes, scannableBytes uint64) int {
+	if liveBytes < smallHeap || scannableBytes > liveBytes/3 {
+		return defaultGCPercent
+	}
+	return tightGCPercent
+}
+
+// defaultTableBytes returns the default of max_table_bytes, which is a quarter of the memory. The
+// rest is for the second copy of a table that is being replaced, for fragmentation, and for garbage.
 func defaultTableBytes(root string) string {
-	if memory := memoryLimit(root); memory > 0 {
-		return fmt.Sprintf("%dM", max(memory/4>>20, 1))
+	memory := memoryLimit(root)
+	if memory == 0 {
+		return "256M"
 	}
-	return "256M"
+	return fmt.Sprintf("%dM", max(memory/4>>20, 1))
 }
 
-// memoryLimit returns how many bytes of memory this process may use: the lowest limit of its cgroup and the parents of
-// that, or the memory of the machine. It returns 0 if the files in /proc and /sys do not exist. root is "/" except in
-// tests.
+// memoryLimit returns how many bytes this process may use: the machine's memory, or the lowest
+// limit of its cgroups. It returns 0 if neither is known. root is "/" except in tests.
 func memoryLimit(root string) int64 {
-	limit, kb := int64(math.MaxInt64), int64(0)
-	meminfo, _ := os.ReadFile(filepath.Join(root, "proc/meminfo"))
-	if _, err := fmt.Sscanf(string(meminfo), "MemTotal: %d kB", &kb); err == nil {
-		limit = kb << 10
-	}
-	groups, _ := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
-	for line := range strings.Lines(string(groups)) { // cgroup v2: 0::/system.slice; v1: 4:memory:/system.slice
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(parts) < 3 || parts[1] != "" && parts[1] != "memory" {
+	limit := machineMemory(root)
+
+	// The lines are "0::/system.slice" for cgroup v2, and "4:memory:/system.slice" for v1.
+	cgroups, _ := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
+	for line := range strings.Lines(string(cgroups)) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
+		if len(fields) < 3 {
 			continue
 		}
-		mount, file := "sys/fs/cgroup", "memory.max"
-		if parts[1] == "memory" {
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
-		}
-		for group := path.Clean(parts[2]); ; group = path.Dir(group) {
-			text, _ := os.ReadFile(filepath.Join(root, mount, group, file))
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-				limit = min(limit, n)
-			}
-			if group == path.Dir(group) {
-				break
-			}
+		controller, group := fields[1], path.Clean(fields[2])
+		switch controller {
+		case "":
+			limit = min(limit, cgroupLimit(filepath.Join(root, "sys/fs/cgroup"), group, "memory.max"))
+		case "memory":
+			limit = min(limit, cgroupLimit(filepath.Join(root, "sys/fs/cgroup/memory"), group, "memory.limit_in_bytes"))
 		}
 	}
-	if limit == math.MaxInt64 {
+	if limit == unlimited {
 		return 0
 	}
 	return limit
 }
 
-// parseSize parses a number of bytes such as 100000, 512M or 2G.
-func parseSize(text string) (int64, error) {
-	shift := 0
-	for i, unit := range []string{"K", "M", "G", "T"} {
-		if digits, ok := strings.CutSuffix(text, unit); ok {
-			text, shift = digits, 10*(i+1)
-			break
-		}
+// machineMemory returns the size of the physical memory in bytes, or unlimited.
+func machineMemory(root string) int64 {
+	meminfo, _ := os.ReadFile(filepath.Join(root, "proc/meminfo"))
+	var kibibytes int64
+	if _, err := fmt.Sscanf(string(meminfo), "MemTotal: %d kB", &kibibytes); err != nil {
+		return unlimited
 	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 1 || n > math.MaxInt64>>shift {
-		return 0, errors.New("want a size such as 100000, 512M or 2G")
+	return kibibytes << 10
+}
+
+// cgroupLimit returns the lowest number in the given file of a cgroup and its ancestors, or unlimited.
+func cgroupLimit(mount, group, file string) int64 {
+	text, _ := os.ReadFile(filepath.Join(mount, group, file))
+	limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	if err != nil {
+		limit = unlimited
 	}
-	return n << shift, nil
+	parent := path.Dir(group)
+	if parent == group {
+		return limit
+	}
+	return min(limit, cgroupLimit(mount, parent, file))
 }

@@ -3,157 +3,184 @@ package agent
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"net"
 	"os"
-	"syscall"
 	"time"
 
 	"postraft/dict"
-	"postraft/ops"
+	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
 
-// fallbackVersion is the version of Postfix that is assumed if Postfix is not installed.
-const fallbackVersion = "3.7"
+const (
+	// fallbackMailVersion is the version of Postfix that is assumed if none is installed.
+	fallbackMailVersion = "3.7"
 
-// A socketService is the proxymap or proxywrite service on the agent's own sockets, without master(8).
-type socketService struct {
-	proxy.Service
-	stock   *proxy.Stock // nil without a passthrough setting
-	sockets []string     // paths
+	postconfTimeout = 20 * time.Second
+)
+
+// socketSettings are the settings of one service on the agent's own sockets. Postfix uses those
+// where master(8) does not start a front end.
+type socketSettings struct {
+	name        string // proxymap or proxywrite
+	write       bool
+	paths       []string
+	passthrough string // the socket of the stock service; may be empty
 }
 
-// newSocketService returns the service with this name. Its sockets are not open yet.
-func newSocketService(s *Settings, instance proxy.Instance, name string, passthrough string, sockets []string) *socketService {
-	svc := &socketService{}
-	for _, path := range sockets {
-		svc.sockets = append(svc.sockets, dict.Unbrace(path))
-	}
-	svc.Name, svc.Write, svc.SMTPUTF8 = name, name == "proxywrite", instance.SMTPUTF8
-	svc.Hint = "run the stock proxymap(8) as another service, and name its socket with --passthrough-read or --passthrough-write"
-	svc.SetVersion(cmp.Or(s.mailVersion, instance.MailVersion, fallbackVersion))
-	if passthrough != "" {
-		svc.stock = &proxy.Stock{Announce: svc.Announce, Dial: func(ctx context.Context) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", passthrough)
-		}}
-		svc.Passthrough = svc.stock
-	}
-	return svc
-}
-
-// listenSocket opens a socket. If the agent runs as root, the socket gets the primary group of mail_owner. No other user
-// should be in that group, because its members can change tables.
-func listenSocket(path, mailOwner string) (net.Listener, error) {
-	ln, err := ops.ListenUnix(path, 0o660)
-	if err != nil {
-		return nil, configError("listen on %s: %v", path, err)
-	}
-	owner, err := master.LookupAccount(mailOwner)
-	if err != nil || os.Geteuid() != 0 {
-		return ln, nil
-	}
-	// Lchown does not follow a symbolic link, which another user may have placed there.
-	if err := os.Lchown(path, -1, owner.GID); err != nil {
-		ln.Close()
-		return nil, configError("give %s to the group of mail_owner: %v", path, err)
-	}
-	return ln, nil
-}
-
-func (svc *socketService) close() {
-	if svc.stock != nil {
-		svc.stock.Close()
+// socketSettings returns the settings of the proxymap and the proxywrite service.
+func (s *Settings) socketSettings() []socketSettings {
+	return []socketSettings{
+		{
+			name:        "proxymap",
+			paths:       unbraceAll(s.proxymapSockets),
+			passthrough: s.passthroughRead,
+		},
+		{
+			name:        "proxywrite",
+			write:       true,
+			paths:       unbraceAll(s.proxywriteSockets),
+			passthrough: s.passthroughWrite,
+		},
 	}
 }
 
-// approveTables sets the tables that Postfix may use on the agent's own sockets.
-func (g *agent) approveTables(s *Settings) {
-	if s.approveRaft && s.readMaps+s.writeMaps != "" {
-		g.log.Warn("approve_all_raft lets Postfix use every raft table: " +
-			"remove it, so that proxy_read_maps and proxy_write_maps count")
+func unbraceAll(words []string) []string {
+	var unbraced []string
+	for _, word := range words {
+		unbraced = append(unbraced, dict.Unbrace(word))
 	}
-	for _, svc := range g.services {
-		if !svc.approve(s, g.instance) && len(svc.sockets) > 0 {
-			g.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",
-				"service", svc.Name)
-		}
-	}
+	return unbraced
 }
 
-// approve sets the approved tables. It returns false if there are none.
-func (svc *socketService) approve(s *Settings, instance proxy.Instance) bool {
-	if s.approveRaft {
-		svc.Approve(proxy.ApproveAllRaft())
-		return true
+// approval returns the tables that are approved for reading or writing on the agent's own sockets.
+// A list in postraft.cf takes precedence over that of Postfix.
+func (s *Settings) approval(write bool, instance proxy.Instance) proxy.Approval {
+	ownList, postfixList := s.readMaps, instance.ReadMaps
+	if write {
+		ownList, postfixList = s.writeMaps, instance.WriteMaps
 	}
-	own, postfix := s.readMaps, instance.ReadMaps
-	if svc.Write {
-		own, postfix = s.writeMaps, instance.WriteMaps
+	if ownList == "" && instance != (proxy.Instance{}) {
+		return proxy.ParseApproval(postfixList)
 	}
-	approval := proxy.ParseApproval(cmp.Or(own, postfix))
-	if own != "" || instance == (proxy.Instance{}) {
-		approval.File = "postraft.cf"
-	}
-	svc.Approve(approval)
-	return len(approval.Tables()) > 0
+	approval := proxy.ParseApproval(ownList)
+	approval.File = "postraft.cf"
+	return approval
 }
 
-// askPostfix asks the Postfix instance of this host for its settings. It returns an empty Instance if the agent has no sockets of
-// its own, because nothing else needs the answer.
-func (s *Settings) askPostfix(ctx context.Context) (proxy.Instance, error) {
-	if len(s.proxymapSockets)+len(s.proxywriteSockets) == 0 {
+// postfixInstance returns the settings of this host's Postfix. Only the agent's own sockets need
+// them, so the result is zero if there are none.
+func (s *Settings) postfixInstance(ctx context.Context) (proxy.Instance, error) {
+	if len(s.proxymapSockets) == 0 && len(s.proxywriteSockets) == 0 {
 		return proxy.Instance{}, nil
 	}
 	return askPostfix(ctx, s.postfixConfig)
 }
 
-// askPostfix asks the Postfix instance with this configuration directory for its settings. If the directory is empty, it asks
-// postconf's own instance, and returns an empty Instance if Postfix is not installed or not configured.
+// askPostfix returns the settings of the Postfix instance in configDir. If configDir is empty, it
+// asks the default instance, and returns a zero Instance if that is not installed or configured.
 func askPostfix(ctx context.Context, configDir string) (proxy.Instance, error) {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
 	instance, err := proxy.AskPostfix(ctx, "postconf", configDir, nil)
-	switch {
-	case err != nil && configDir != "":
-		return instance, configError("%v", err)
-	case err != nil:
+	if err == nil {
+		return instance, nil
+	}
+	if configDir == "" {
 		return proxy.Instance{}, nil
 	}
-	return instance, nil
+	return proxy.Instance{}, configError("%v", err)
 }
 
-// makeRunDir creates the run directory, if needed, and checks its permissions. All users may enter it, whatever the
-// umask is. Only root and the user of the agent may write to it; otherwise another user could replace a socket, and
-// root would send requests to a program of that user.
-func makeRunDir(dir string) error {
-	_, err := os.Stat(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = cmp.Or(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o755))
-	}
-	if err != nil {
-		return directoryError(dir, fmt.Errorf("make run directory: %w", err))
-	}
-	return checkOwner(dir)
+// A socketService is the proxymap or proxywrite service on the agent's own sockets.
+type socketService struct {
+	proxy.Service
+	paths []string
+	stock *proxy.Stock // nil without a passthrough setting
 }
 
-// checkOwner returns an error if another user could replace the sockets in the run directory.
-func checkOwner(dir string) error {
-	info, err := os.Stat(dir)
+// newSocketService returns a service whose sockets are not open yet. mailVersion may be empty.
+func newSocketService(settings socketSettings, instance proxy.Instance, mailVersion string) *socketService {
+	s := &socketService{paths: settings.paths}
+	s.Name = settings.name
+	s.Write = settings.write
+	s.SMTPUTF8 = instance.SMTPUTF8
+	s.Hint = "run the stock proxymap(8) as another service, and name its socket with --passthrough-read or --passthrough-write"
+	s.SetVersion(cmp.Or(mailVersion, instance.MailVersion, fallbackMailVersion))
+
+	if settings.passthrough != "" {
+		s.stock = &proxy.Stock{
+			Announce: s.Announce,
+			Dial: func(ctx context.Context) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, "unix", settings.passthrough)
+			},
+		}
+		s.Passthrough = s.stock
+	}
+	return s
+}
+
+func (s *socketService) close() {
+	if s.stock != nil {
+		s.stock.Close()
+	}
+}
+
+// serveSockets opens the agent's own sockets, and accepts connections once readyCh is closed.
+func (a *agent) serveSockets(ctx context.Context, readyCh <-chan struct{}) {
+	mailOwner := a.instance.MailOwner
+	for _, sockets := range a.sockets {
+		serve := func(listener net.Listener) error {
+			<-readyCh
+			return a.proxy.Serve(ctx, listener, &sockets.Service)
+		}
+		for _, path := range sockets.paths {
+			listen := func(context.Context) (net.Listener, error) {
+				return listenForPostfix(path, mailOwner)
+			}
+			failure := task.Failure{Setting: sockets.Name + "_socket", Effect: "nobody is served on " + path}
+			a.retryLoop(ctx, failure, a.ensureServing(listen, serve))
+		}
+	}
+}
+
+// listenForPostfix opens a socket. If the agent runs as root, the socket gets the primary group of
+// mailOwner. No other user should be in that group, because its members can change tables.
+func listenForPostfix(path, mailOwner string) (net.Listener, error) {
+	listener, err := fsutil.ListenUnix(path, 0o660)
 	if err != nil {
-		return configError("run directory: %v", err)
+		return nil, configError("listen on %s: %v", path, err)
 	}
-	if info.Mode().Perm()&0o002 != 0 {
-		return configError("all users can write to the run directory %s", dir).
-			Advise("run: chmod o-w %s, or choose another with --run-dir", dir)
+	account, err := master.LookupAccount(mailOwner)
+	if err != nil || os.Geteuid() != 0 {
+		return listener, nil
 	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if owner := int(stat.Uid); ok && owner != 0 && owner != os.Geteuid() {
-		return configError("the run directory %s belongs to user %d, not to root or to the user of the agent", dir, owner).
-			Advise("run the agent as its owner, as in: runuser -u postraft -- postraft agent; or choose another with --run-dir")
+	// Lchown does not follow a symbolic link, which another user may have placed there.
+	if err := os.Lchown(path, -1, account.GID); err != nil {
+		listener.Close()
+		return nil, configError("change the group of %s to that of mail_owner: %v", path, err)
 	}
-	return nil
+	return listener, nil
+}
+
+// approveTables sets the tables that Postfix may use on the agent's own sockets.
+func (a *agent) approveTables(settings *Settings) {
+	if settings.approveRaft && (settings.readMaps != "" || settings.writeMaps != "") {
+		a.log.Warn("approve_all_raft lets Postfix use every raft table: " +
+			"remove it, so that proxy_read_maps and proxy_write_maps take effect")
+	}
+	for _, sockets := range a.sockets {
+		if settings.approveRaft {
+			sockets.Approve(proxy.ApproveAllRaft())
+			continue
+		}
+		approval := settings.approval(sockets.Write, a.instance)
+		sockets.Approve(approval)
+		if len(approval.Tables()) == 0 && len(sockets.paths) > 0 {
+			a.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",
+				"service", sockets.Name)
+		}
+	}
 }

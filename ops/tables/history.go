@@ -2,18 +2,13 @@ package tables
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"postraft/cluster"
+	"postraft/dict"
 	"postraft/fsm"
 )
-
-// ErrForgotten means that the history of this node does not go back far enough.
-var ErrForgotten = errors.New("not in this node's history any more")
 
 // A History is what a node still knows about past changes of a table and of one of its keys.
 type History struct {
@@ -21,73 +16,76 @@ type History struct {
 	Events []Event `json:"events"` // changes of the key, oldest first
 	Begin  uint64  `json:"begin"`  // Events has all changes after this index; earlier ones may be missing
 
-	Versions []Version `json:"versions"` // former versions that can be restored, oldest first
+	Versions []Version `json:"versions"` // previous versions that can be restored, oldest first
 	From     uint64    `json:"from"`     // the table as of any index from this one on can be restored too
 }
 
-// A Version is a former version of a table, before it was dropped or changed by an import. Those before an import that changed
-// only some entries are listed if no key was asked for.
+// A Version is a previous version of a table, which an import has changed or a drop has removed.
 type Version struct {
 	Version uint64    `json:"version"`
 	Entries int       `json:"entries"`
 	Until   time.Time `json:"until,omitzero"`
-	Way     string    `json:"way,omitempty"`  // how it was replaced or dropped, as in Event
-	Node    string    `json:"node,omitempty"` // where that was done, as in Event
-	Token   string    `json:"token,omitempty"`
+
+	// These describe the change that ended the version, as in Event.
+	Way   string `json:"way,omitempty"`
+	Node  string `json:"node,omitempty"`
+	Token string `json:"token,omitempty"`
 }
 
-// History returns the history of a table and of one key.
+// History returns the history of a table and of one key. Without a key, it also lists the
+// versions before imports that changed only some entries.
 func (n Node) History(table string, key []byte) (History, error) {
-	s, err := n.State()
+	state, err := n.State()
 	if err != nil {
 		return History{}, err
 	}
-	h := History{Table: table, Versions: []Version{}}
-	h.Events, h.Begin = n.eventsOf(s, table, key)
-	versions, from := n.FSM().History().Versions(s, table)
-	for _, r := range versions {
-		h.Versions = append(h.Versions, versionBefore(r, r.Before.Version, r.Before.Len()))
+
+	versions := []Version{}
+	replacements, restorableFrom := n.FSM().History().Versions(state, table)
+	for _, record := range replacements {
+		versions = append(versions, versionBefore(record, record.Before.Version, record.Before.Len()))
 	}
 	if len(key) == 0 {
-		imports, entries := n.FSM().History().Imports(s, table)
-		for i, r := range imports {
-			h.Versions = append(h.Versions, versionBefore(r, r.Index-1, entries[i]))
+		imports, entries := n.FSM().History().Imports(state, table)
+		for i, record := range imports {
+			versions = append(versions, versionBefore(record, record.Index-1, entries[i]))
 		}
-		slices.SortFunc(h.Versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
+		slices.SortFunc(versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
-	h.Versions = n.ownVersions(s, table, h.Versions)
-	h.From = from
-	return h, nil
+
+	keyHistory := n.keyHistory(state, table, key)
+	return History{
+		Table:    table,
+		Events:   keyHistory.Events,
+		Begin:    keyHistory.Begin,
+		Versions: n.ownVersions(state, table, versions),
+		From:     restorableFrom,
+	}, nil
 }
 
-// versionBefore describes the version that r has replaced.
-func versionBefore(r fsm.Record, version uint64, entries int) Version {
+// versionBefore describes the version that a record has replaced.
+func versionBefore(record fsm.Record, version uint64, entries int) Version {
 	return Version{
 		Version: version,
 		Entries: entries,
-		Until:   r.Time,
-		Way:     r.Way.String(),
-		Node:    r.Node,
-		Token:   r.Token,
+		Until:   record.Time,
+		Way:     record.Way.String(),
+		Node:    record.Node,
+		Token:   record.Token,
 	}
 }
 
-// keyHistory returns the history of a key up to the State s. It has no events if the key is not the caller's.
-func (n Node) keyHistory(s *fsm.State, table string, key []byte) fsm.KeyHistory {
-	h := n.FSM().History().Key(s, table, key)
+// keyHistory returns the history of a key up to a state. It has no events if the key is outside
+// Node.Domains.
+func (n Node) keyHistory(state *fsm.State, table string, key []byte) fsm.KeyHistory {
+	history := n.FSM().History().Key(state, table, key)
 	if !n.Owner(table)(key) {
-		return fsm.KeyHistory{Events: []Event{}, Begin: h.Begin}
+		return fsm.KeyHistory{Events: []Event{}, Begin: history.Begin}
 	}
-	return h
+	return history
 }
 
-// eventsOf returns the changes of a key up to the State s, oldest first, and the index after which they are complete.
-func (n Node) eventsOf(s *fsm.State, table string, key []byte) ([]Event, uint64) {
-	h := n.keyHistory(s, table, key)
-	return h.Events, h.Begin
-}
-
-// Earliest returns the earliest version of a table that RestoreVersion can restore.
+// Earliest returns the earliest version of a table that can be restored.
 func (n Node) Earliest(table string) uint64 {
 	versions, from := n.FSM().History().Versions(n.FSM().State(), table)
 	if len(versions) > 0 {
@@ -96,49 +94,79 @@ func (n Node) Earliest(table string) uint64 {
 	return from
 }
 
-// forgotten returns an ErrForgotten that says how far back the history of a table goes.
+// forgotten returns an ErrForgotten that says how far back the history of a table reaches.
 func (n Node) forgotten(table string) error {
 	_, from := n.FSM().History().Versions(n.FSM().State(), table)
 	return fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from)
 }
 
-// valueIn returns the value of a key, or nil if there is no such key or no table. An empty value is not nil.
-func valueIn(t *fsm.Table, key []byte) []byte {
-	if t != nil {
-		if v, ok := t.Get(key); ok {
-			return append([]byte{}, v...)
-		}
-	}
-	return nil
+// A Filter selects changes from the history. The zero value selects all.
+type Filter struct {
+	Table    string
+	Key      []byte        // requires Table
+	By       string        // the name of a token or a node
+	Since    time.Duration // the maximum age
+	NoCaches bool          // see fsm.Record.ByCache
+	Limit    uint          // the maximum number of changes, counted from the newest
 }
 
-// RestoreVersion replaces the content of a table with its content as of index. With dryRun, it only counts what would change. It
-// fails if there was no such table then.
-func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dryRun bool) (r ImportResult, err error) {
-	if err := n.Barrier(ctx); err != nil {
-		return r, fmt.Errorf("restore table %s: %w", table, err)
+// matches applies the fields By, Since and NoCaches.
+func (f Filter) matches(record *fsm.Record, now time.Time) bool {
+	if f.By != "" && f.By != record.Token && f.By != record.Node {
+		return false
 	}
-	s, err := n.State()
+	if f.Since != 0 && now.Sub(record.Time) > f.Since {
+		return false
+	}
+	return !f.NoCaches || !record.ByCache()
+}
+
+// Changes returns the changes of the visible tables, newest first.
+func (n Node) Changes(filter Filter, visible func(table string) bool) ([]fsm.TableRecord, error) {
+	state, err := n.State()
 	if err != nil {
-		return r, err
+		return nil, err
 	}
-	was, ok := n.FSM().History().At(s, table, index)
-	switch {
-	case index > s.Index:
-		err = fmt.Errorf("%w: the newest index is %d", cluster.ErrRefused, s.Index)
-	case !ok:
-		err = n.forgotten(table)
-	case was == nil:
-		err = fmt.Errorf("%w: there was no such table", cluster.ErrRefused)
+	changes := []fsm.TableRecord{}
+	for _, table := range n.FSM().History().Names() {
+		if visible(table) && (filter.Table == "" || filter.Table == table) {
+			changes = append(changes, n.tableChanges(state, table, filter)...)
+		}
 	}
-	if err != nil {
-		return r, fmt.Errorf("restore table %s at %d: %w", table, index, err)
+	slices.SortStableFunc(changes, func(a, b fsm.TableRecord) int { return cmp.Compare(b.Index, a.Index) })
+	if filter.Limit > 0 && uint(len(changes)) > filter.Limit {
+		changes = changes[:filter.Limit]
 	}
-	settings := was.Settings // the newest settings, not those as of index
-	if int64(was.Len()) > settings.MaxEntries {
-		settings.MaxEntries = 0 // otherwise this limit would remove restored entries again
+	return changes, nil
+}
+
+// tableChanges returns the changes of one table that match a filter, newest first.
+func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.TableRecord {
+	var records []fsm.Record
+	if filter.Key != nil {
+		records = n.keyHistory(state, table, filter.Key).Events
+	} else {
+		records, _ = n.FSM().History().Records(state, table)
 	}
-	opts := ImportOptions{Type: was.Type, DryRun: dryRun, Force: true, Way: fsm.WayRestore, settings: settings,
-		NoUTF8: settings.NoUTF8, UTF8: !settings.NoUTF8}
-	return n.Import(ctx, table, opts, was.All())
+
+	var changes []fsm.TableRecord
+	now := time.Now()
+	owns := n.Owner(table)
+	for i := range slices.Backward(records) {
+		record := &records[i]
+		isOwn := record.Whole || owns(record.Key)
+		if !isOwn || !filter.matches(record, now) {
+			continue
+		}
+		change := record.In(table)
+		if table == dict.TokenTable {
+			// The values contain the hashes of tokens.
+			redacted := *record
+			redacted.Old = nil
+			redacted.New = nil
+			change.Record = &redacted
+		}
+		changes = append(changes, change)
+	}
+	return changes
 }

@@ -1,160 +1,232 @@
 package tables
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"iter"
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
 // A Node is a cluster.Node with the operations of this package.
 type Node struct {
 	*cluster.Node
-	Token string // name of the caller's token, for the history; empty for an operator
 
-	// Domains, if there are any, limit entries, pages, explanations, histories, watches, diffs, imports and restores to their keys.
-	// They do not limit State, Tables and the methods of a Table.
+	// Token is the name of the caller's token, which the history records. It is empty for an operator.
+	Token string
+
+	// Domains, unless empty, restricts entries, pages, explanations, histories, watches, diffs,
+	// imports and restores to the keys of these domains. It does not restrict State, Tables or the
+	// methods of a Table.
 	Domains []string
 }
 
-// Apply calls cluster.Node.Apply, and adds the token to the command.
-func (n Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
-	c.Origin.Token = n.Token
-	return n.Node.Apply(ctx, c)
+// Apply adds the token to a command and calls cluster.Node.Apply.
+func (n Node) Apply(ctx context.Context, command *fsm.Command) (fsm.Result, error) {
+	command.Origin.Token = n.Token
+	return n.Node.Apply(ctx, command)
 }
 
-// Tables describes all tables. It fails whenever a lookup would fail: a node that has not caught up does not know its tables.
+// Tables describes all tables. It fails whenever a lookup would fail, because a node that has not
+// caught up does not know which tables exist.
 func (n Node) Tables(context.Context) ([]fsm.TableInfo, error) {
-	s, err := n.State()
+	state, err := n.State()
 	if err != nil {
 		return nil, err
 	}
-	return s.Tables(), nil
+	return state.Tables(), nil
 }
 
-// Entries returns the entries whose keys begin with prefix, ordered by key, as they are now.
-func (n Node) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte], error) {
-	s, err := n.State()
+// servedTable returns the current version of a table, if the node may serve lookups.
+func (n Node) servedTable(name string) (*fsm.Table, error) {
+	state, err := n.State()
 	if err != nil {
 		return nil, err
 	}
-	t, ok := s.Table(table)
-	if !ok {
-		return nil, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
+	table, exists := state.Table(name)
+	if !exists {
+		return nil, noTableError(name)
 	}
-	return n.own(table, t.Prefix(prefix)), nil
+	return table, nil
 }
 
-// Page returns up to limit entries whose keys begin with prefix and are greater than after, ordered by key. An empty after means
-// from the beginning.
-func (n Node) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, error) {
-	s, err := n.State()
+// Entries returns the entries whose keys start with prefix, ordered by key. Later changes do not
+// affect the sequence.
+func (n Node) Entries(name string, prefix []byte) (iter.Seq2[[]byte, []byte], error) {
+	table, err := n.servedTable(name)
 	if err != nil {
 		return nil, err
 	}
-	t, ok := s.Table(table)
-	if !ok {
-		return nil, fmt.Errorf("table %s: %w", table, dict.ErrNoTable)
+	return n.ownEntries(name, table.Prefix(prefix)), nil
+}
+
+// Page returns up to limit entries whose keys start with prefix and are greater than after,
+// ordered by key. If after is empty, the page starts at the first such key.
+func (n Node) Page(name string, prefix, after []byte, limit int) ([]fsm.Entry, error) {
+	table, err := n.servedTable(name)
+	if err != nil {
+		return nil, err
 	}
-	entries := t.Prefix(prefix)
+	entries := table.Prefix(prefix)
 	if len(after) > 0 && bytes.Compare(after, prefix) >= 0 {
-		entries = t.After(after)
+		entries = table.After(after)
 	}
-	list, owns := []fsm.Entry{}, n.Owner(table)
+
+	page := []fsm.Entry{}
+	owns := n.Owner(name)
 	for key, value := range entries {
-		if len(list) == limit || !bytes.HasPrefix(key, prefix) {
+		if len(page) == limit || !bytes.HasPrefix(key, prefix) {
 			break
 		}
 		if owns(key) {
-			list = append(list, fsm.NewEntry(key, value))
+			page = append(page, fsm.NewEntry(key, value))
 		}
 	}
-	return list, nil
+	return page, nil
 }
 
-// WriteText writes a table as source text that imports to the same table.
-func WriteText(w io.Writer, t *fsm.Table) error {
-	if dict.IsPattern(t.Type) {
-		_, err := w.Write(pattern.Text(t.All()))
-		return err
+// TypeOf returns the type of a table. For a missing table it returns the type that the table
+// would be created with: wanted, or hash if wanted is empty.
+func (n Node) TypeOf(name, wanted string) string {
+	if table, exists := n.FSM().State().Table(name); exists {
+		return table.Type
 	}
-	out := bufio.NewWriterSize(w, 64<<10)
-	if t.Len() == 0 {
-		out.WriteString("# no entries\n") // a text without a comment creates no table, see ImportOptions.MayBeEmpty
+	if wanted != "" {
+		return wanted
 	}
-	source := dict.NewSourceWriter(out)
-	source.Options.NoUTF8 = t.Settings.NoUTF8
-	for key, value := range t.All() {
-		if err := source.Entry(key, value); err != nil {
-			return err
-		}
-	}
-	return out.Flush()
-}
-
-// TypeOf returns the type of a table. If the table does not exist, it returns wanted, or hash if that is empty.
-func (n Node) TypeOf(table, wanted string) string {
-	if t, ok := n.FSM().State().Table(table); ok {
-		return t.Type
-	}
-	return cmp.Or(wanted, dict.TypeHash)
+	return dict.TypeHash
 }
 
 // SettingsOf returns the settings of a table. They are zero if the table does not exist.
-func (n Node) SettingsOf(table string) dict.Settings {
-	if t, ok := n.FSM().State().Table(table); ok {
-		return t.Settings
+func (n Node) SettingsOf(name string) dict.Settings {
+	if table, exists := n.FSM().State().Table(name); exists {
+		return table.Settings
 	}
 	return dict.Settings{}
 }
 
-// Fold folds a key as the keys of a table are folded.
+// Fold folds a key in the same way as the keys of a table.
 func (n Node) Fold(table string, key []byte) []byte {
 	return dict.AppendFoldAs(nil, key, n.SettingsOf(table).NoUTF8)
 }
 
-// Diff returns what an import of entries would change. A table that does not exist counts as empty.
-func (n Node) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
+// Diff returns what an import of entries would change. A missing table counts as empty.
+func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
 	next, err := build(ctx, entries)
 	if err != nil {
-		return nil, fmt.Errorf("diff with table %s: %w", table, err)
+		return nil, fmt.Errorf("diff with table %s: %w", name, err)
 	}
-	s, err := n.State()
+	state, err := n.State()
 	if err != nil {
 		return nil, err
 	}
-	t, _ := s.Table(table)
-	return fsm.Diff(entriesOf(n.Part(table, t)), next), n.checkOwn(table, next)
+	if err := n.checkOwn(name, next); err != nil {
+		return nil, err
+	}
+	current, _ := state.Table(name)
+	return fsm.Diff(entriesOf(n.Part(name, current)), next), nil
 }
 
-// build packs entries. It fails if ctx has ended, because then entries may be missing.
-func build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
-	t, err := packed.Build(entries)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", dict.ErrBadSource, err)
-	}
-	return t, nil
+// An Explanation is the result of a lookup on this node, with the facts that led to it.
+type Explanation struct {
+	Table   string `json:"table"`
+	Type    string `json:"type"`
+	Key     string `json:"key"`
+	Asked   string `json:"asked"` // the key as it was looked up, after case folding
+	Found   bool   `json:"found"`
+	Value   string `json:"value"`
+	Line    int    `json:"line,omitempty"` // of the rule that matched, in a pattern table
+	Rule    string `json:"rule,omitempty"`
+	Version uint64 `json:"version"` // of the table
+	Index   uint64 `json:"index"`   // the newest raft index that the node has applied
+	Node    string `json:"node"`
+	Leader  string `json:"leader"` // empty if none is known
+	AgeMS   int64  `json:"age_ms"` // since the last message from the leader; 0 on the leader
+
+	ValueBase64 string `json:"value_base64,omitempty"` // only if the value is not UTF-8
 }
 
-// ChangeTable applies a command of an operator. The error can be fsm.ErrExists, dict.ErrNoTable or dict.ErrBadSource.
-func (n Node) ChangeTable(ctx context.Context, body fsm.Body) error {
-	command := &fsm.Command{Origin: fsm.Origin{Way: fsm.WayCommand}, Body: body}
-	// Every node stops at a command that it cannot decode, such as a new table of an unknown type.
-	if err := fsm.CheckCommand(fsm.EncodeCommand(command)); err != nil {
-		return fmt.Errorf("%w: %w", dict.ErrBadSource, err)
+// ValueBytes returns the exact bytes of the value.
+func (e *Explanation) ValueBytes() []byte {
+	return fsm.ToBytes(e.Value, e.ValueBase64)
+}
+
+// Explain looks up a key on this node. It folds the key as Postfix does, unless exact is set or
+// the table is a pattern table.
+func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error) {
+	if n.hasDomains() {
+		// A rule belongs to no domain.
+		if !n.Owner(table)(key) || dict.IsPattern(n.TypeOf(table, "")) {
+			return Explanation{}, n.otherDomain("this key is not among them")
+		}
 	}
-	r, err := n.Apply(ctx, command)
-	return cmp.Or(err, r.Err())
+	if exact {
+		return n.ExplainFlags(table, key, 0)
+	}
+	return n.ExplainFlags(table, key, dict.FoldFix)
+}
+
+// ExplainFlags is like Explain, for a lookup with Postfix's flags FoldFix and NoRegSub. It ignores
+// Node.Domains.
+func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanation, error) {
+	if err := n.CheckServing(name); err != nil {
+		return Explanation{}, err
+	}
+	state := n.FSM().State()
+	table, exists := state.Table(name)
+	if !exists {
+		return Explanation{}, noTableError(name)
+	}
+	folded := key
+	if flags&dict.FoldFix != 0 && !dict.IsPattern(table.Type) {
+		folded = dict.AppendFoldAs(nil, key, table.Settings.NoUTF8)
+	}
+
+	// Unlike Match, Lookup fails if an uncommitted log entry may change the key.
+	if _, _, err := state.Lookup(name, folded); err != nil {
+		return Explanation{}, err
+	}
+	match, err := table.Match(folded, flags&dict.NoRegSub)
+	if err == nil && !match.Found {
+		err = n.CheckComplete()
+	}
+
+	status := n.Node.Status()
+	return Explanation{
+		Table:       name,
+		Type:        table.Type,
+		Key:         string(key),
+		Asked:       string(folded),
+		Found:       match.Found,
+		Value:       string(match.Value),
+		ValueBase64: fsm.Base64IfBinary(match.Value),
+		Line:        match.Line,
+		Rule:        match.Rule,
+		Version:     table.Version,
+		Index:       state.Index,
+		Node:        status.Name,
+		Leader:      status.Leader,
+		AgeMS:       status.Staleness.Milliseconds(),
+	}, err
+}
+
+// LastChange returns the newest change of the entry that a lookup has found. For a rule, it is the
+// newest change of the table. The Event is zero if the history may lack the newest change.
+func (n Node) LastChange(e Explanation) Event {
+	state := n.FSM().State()
+	events, completeAfter := n.FSM().History().Records(state, e.Table)
+	if !dict.IsPattern(e.Type) {
+		events = n.keyHistory(state, e.Table, []byte(e.Asked)).Events
+	}
+	if len(events) == 0 {
+		return Event{}
+	}
+	newest := events[len(events)-1]
+	if newest.Index < completeAfter {
+		return Event{}
+	}
+	return newest
 }

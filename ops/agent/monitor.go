@@ -1,0 +1,63 @@
+package agent
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/task"
+)
+
+// serveMonitor serves the metrics, health checks and status page, unless the setting http is empty.
+func (a *agent) serveMonitor(ctx context.Context) {
+	if a.settings.http == "" {
+		return
+	}
+	listen := func(ctx context.Context) (net.Listener, error) {
+		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", a.settings.http)
+		if err != nil {
+			return nil, configError("%v", err).Advise("free the port, choose another address with --http, or disable it with --http ''")
+		}
+		return listener, nil
+	}
+	failure := task.Failure{Setting: "http", Effect: "metrics and the status page are unavailable"}
+	a.retryLoop(ctx, failure, a.ensureServing(listen, a.monitor.Serve))
+}
+
+// Status implements monitor.Agent. It combines the states of the node and of all other components.
+func (a *agent) Status() api.Status {
+	status := api.NewStatus(a.node)
+	status.AddProxymap(a.node, a.proxy.Counts())
+	for _, text := range a.frontEnds.Warnings() {
+		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text})
+	}
+	for _, warning := range a.warnings.List() {
+		status.AddWarning(warning)
+	}
+
+	aliases := a.proxy.Aliases()
+	for _, name := range slices.Sorted(maps.Keys(aliases)) {
+		status.Aliases = append(status.Aliases, api.Alias{Name: name, Table: aliases[name]})
+	}
+	for _, mirror := range a.mirrors {
+		status.Mirrors = append(status.Mirrors, mirror.State())
+	}
+	status.Sources = a.sources.States()
+	if a.autosave != nil {
+		state := a.autosave.State()
+		status.Snapshots = &state
+	}
+	if a.settings.api != "" {
+		status.APIFingerprint = a.certificate.Fingerprint()
+		status.APICertificate = a.certificate.State(a.apiAddress())
+	}
+	return status
+}
+
+// Members implements monitor.Agent.
+func (a *agent) Members(ctx context.Context) ([]cluster.Member, error) {
+	return a.node.Members(ctx)
+}

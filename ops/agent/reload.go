@@ -1,0 +1,106 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix"
+	"postraft/proxy"
+)
+
+// reloadable holds the settings that take effect without a restart.
+type reloadable struct {
+	logLevel      slog.Level
+	postfixConfig string
+	aliases       []api.Alias
+	readMaps      string
+	writeMaps     string
+	approveRaft   bool
+}
+
+// reloadableFlags names the flags of the fields of reloadable.
+var reloadableFlags = []string{"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft"}
+
+// reload handles SIGHUP. After an error, the previous values stay in effect.
+func (a *agent) reload(ctx context.Context) {
+	// A new secret may be urgent, so it must not depend on a valid configuration file.
+	if err := a.keyring.Reload(a.node.Node); err != nil {
+		a.log.Error("secret file or certificates not reloaded", "err", err)
+	}
+	if err := a.reloadSettings(ctx); err != nil {
+		a.log.Error("configuration not reloaded", "err", err)
+	}
+}
+
+// reloadSettings reads the configuration file again and applies the reloadable settings.
+func (a *agent) reloadSettings(ctx context.Context) error {
+	next, err := a.settings.reload()
+	if err != nil {
+		return err
+	}
+	next.logWarnings(a.log)
+	instance, err := next.postfixInstance(ctx)
+	if err != nil {
+		return err
+	}
+	a.applyReloadable(next, instance)
+
+	names := a.settings.needRestart(next)
+	if len(names) > 0 {
+		a.log.Warn("changed settings require a restart of the agent", "settings", names)
+	}
+	// A later restart of the node must keep the new values.
+	a.settings.reloadable = next.reloadable
+	a.log.Info("configuration reloaded")
+	return nil
+}
+
+// applyReloadable puts the reloadable settings into effect. instance is zero if postconf(1) has
+// failed, for example while somebody edits main.cf. Its previous answer then remains in use.
+func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
+	if instance != (proxy.Instance{}) {
+		a.instance = instance
+	}
+	a.logging.level.Set(settings.logLevel)
+
+	aliases, _ := settings.proxyAliases() // validated by Load
+	a.proxy.SetAliases(aliases)
+	a.postfix.Configure(postfix.Settings{
+		ConfigDir: settings.postfixConfig,
+		Stock:     a.settings.passthroughRead,
+		Aliases:   aliases,
+	})
+	a.approveTables(settings)
+}
+
+// reload returns new settings from the same command line and environment, and from the current
+// content of the configuration file.
+func (s *Settings) reload() (*Settings, error) {
+	next := NewSettings()
+	var errs []error
+	s.Flags.VisitAll(func(flag *pflag.Flag) {
+		// Only flags from the command line are marked as changed.
+		if flag.Changed {
+			errs = append(errs, next.Flags.Set(flag.Name, flag.Value.String()))
+		}
+	})
+	errs = append(errs, next.Load(s.environ))
+	return next, errors.Join(errs...)
+}
+
+// needRestart returns the names of the settings that differ in next and are not reloadable.
+func (s *Settings) needRestart(next *Settings) []string {
+	var names []string
+	s.Flags.VisitAll(func(flag *pflag.Flag) {
+		changed := next.Flags.Lookup(flag.Name).Value.String() != flag.Value.String()
+		if changed && !slices.Contains(reloadableFlags, flag.Name) {
+			names = append(names, flag.Name)
+		}
+	})
+	return names
+}

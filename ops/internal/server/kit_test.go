@@ -1,0 +1,144 @@
+package server
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+	"postraft/ops/sourcesync"
+	"postraft/ops/tables"
+)
+
+// serverOptions are what a test can change about a server and its service.
+type serverOptions struct {
+	Logger    *slog.Logger
+	Status    func() api.Status
+	Sources   []sourcesync.Table
+	Postfix   *postfix.Host
+	MaxUpload int64
+	Silence   time.Duration
+}
+
+// A localClient is a client on the admin socket.
+type localClient struct {
+	*client.Client
+	path string
+}
+
+// serverConfig returns the configuration of a server for a node. edit may be nil.
+func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config {
+	opts := serverOptions{Logger: slog.New(slog.DiscardHandler)}
+	if edit != nil {
+		edit(&opts)
+	}
+	sources := sourcesync.New(sourcesync.Config{Tables: opts.Sources, Logger: opts.Logger, Warnings: &task.Warnings{Logger: opts.Logger}})
+	return Config{
+		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),
+		Logger:     opts.Logger,
+		MaxUpload:  opts.MaxUpload,
+		Silence:    opts.Silence,
+		Service: service.New(service.Config{
+			Node:    n.Node,
+			Sources: sources,
+			Logger:  opts.Logger,
+			Status:  opts.Status,
+			Postfix: opts.Postfix,
+		}),
+	}
+}
+
+// serveLocal starts a server for a node and returns a client of it.
+func serveLocal(t *testing.T, n tables.Node, edit func(*serverOptions)) *localClient {
+	t.Helper()
+	return serveWith(t, n, nil, edit)
+}
+
+// serveWith also serves other hosts, if remote is not nil.
+func serveWith(t *testing.T, n tables.Node, remote net.Listener, edit func(*serverOptions)) *localClient {
+	t.Helper()
+	config := serverConfig(t, n, edit)
+	s, err := Listen(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error, 2)
+	go func() { served <- s.Serve() }()
+	if remote != nil {
+		go func() { served <- s.ServeRemote(remote) }()
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		if err := s.Shutdown(ctx); err != nil {
+			t.Errorf("shutdown: %v", err)
+		}
+		if err := <-served; err != nil {
+			t.Errorf("serve: %v", err)
+		}
+	})
+	return &localClient{Client: client.New(config.SocketPath, 10*time.Second), path: config.SocketPath}
+}
+
+// raw returns a script that sends plain HTTP requests to the admin socket.
+func (c *localClient) raw(t *testing.T) *remote {
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("unix", c.path)
+		},
+	}
+	return &remote{t: t, url: "http://agent", http: &http.Client{Transport: transport}}
+}
+
+// cutting returns a client of the same agent, whose connections break after so many bytes of a reply.
+func cutting(t *testing.T, c *localClient, after int64) *localClient {
+	t.Helper()
+	path := filepath.Join(opstest.ShortDir(t), "cut")
+	ln, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var connections sync.WaitGroup
+	connections.Go(func() {
+		for {
+			from, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			connections.Go(func() {
+				defer from.Close()
+				to, err := net.Dial("unix", c.path)
+				if err != nil {
+					return
+				}
+				defer to.Close()
+				connections.Go(func() { io.Copy(to, from) })
+				io.CopyN(from, to, after)
+			})
+		}
+	})
+	t.Cleanup(func() {
+		ln.Close()
+		connections.Wait()
+	})
+	return &localClient{Client: client.New(path, 10*time.Second), path: path}
+}
+
+// entryPath returns the path of an entry in the API.
+func entryPath(table, key string) string {
+	return "/v1/tables/" + table + "/entries/" + strings.ReplaceAll(url.PathEscape(key), ".", "%2E")
+}
