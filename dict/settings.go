@@ -97,8 +97,14 @@ const (
 	smallTable        = 20 // from a table with fewer entries an import may remove any number, but not all
 )
 
+// HasRemovalLimit reports whether TooMuchRemoved applies to imports. An explicit max-removal of 100% lifts every limit.
+func (s Settings) HasRemovalLimit() bool { return s.MaxRemoval != 100 }
+
 // TooMuchRemoved returns why an import may not remove this number of a table's entries without force. It is empty if it
 // may.
+//
+// The state machine calls it too, so its results must never change. That is why it refuses the removal of all entries even
+// at 100%, and why the sender of an import must check HasRemovalLimit first.
 func (s Settings) TooMuchRemoved(removed, entries int) (why string) {
 	most := cmp.Or(s.MaxRemoval, defaultMaxRemoval)
 	switch {

@@ -131,7 +131,7 @@ func (l *layout) selectColumns(selection []string) error {
 }
 
 func (l *layout) separatorRemedy() dict.Remedy {
-	return remedy("separator", "comma|semicolon|tab|pipe", "if the columns are split at the wrong character")
+	return remedy("separator", "NAME", "(comma, semicolon, tab or pipe) if the columns are split at the wrong character")
 }
 
 // assignByPosition assigns the columns of a file without a header.

@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
@@ -40,11 +41,15 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	io.Copy(io.Discard, output) // After a syntax error, the command must still be able to finish.
 	exitErr := <-exitCh
 
+	_, looksLikeCSV := errors.AsType[*dict.FormatError](parseErr)
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case exitErr != nil:
 		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(stderr.String()))
+	case looksLikeCSV:
+		return nil, fmt.Errorf("%w: output of %s: %w; let it print postmap source text, with the line %q if it already does",
+			ErrData, s.program(), parseErr, dict.TextDirective)
 	case parseErr != nil:
 		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, s.program(), parseErr)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"postraft/dict"
@@ -27,6 +28,8 @@ const (
 type Options struct {
 	Format Format
 	CSV    csvtable.Options // Load sets its fields Lenient, NoFold and NoUTF8
+
+	flags []string // what Set was called with
 }
 
 // OptionNames returns the names that Set accepts.
@@ -45,10 +48,35 @@ func (o *Options) Set(name, value string) error {
 	default:
 		err = errors.New("want text or csv")
 	}
-	if err == nil && o.Format == Text && o.CSV.IsCustomized() {
+	if err != nil {
+		return err
+	}
+	if o.Format == Text && o.CSV.IsCustomized() {
 		return fmt.Errorf("the format text has none of the options %s", strings.Join(csvtable.OptionNames(), ", "))
 	}
-	return err
+	o.flags = append(o.flags, Flag(name, value))
+	return nil
+}
+
+// Flags returns the options that have been set, as flags for a shell.
+func (o Options) Flags() []string {
+	return o.flags
+}
+
+// Flag returns an option as a flag for a shell.
+func Flag(name, value string) string {
+	return "--" + name + " " + ShellQuote(value)
+}
+
+// shellWord matches a word that a shell leaves as it is.
+var shellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// ShellQuote returns a text as one word for a shell.
+func ShellQuote(text string) string {
+	if shellWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // IsCSV reports whether the file with the given name, which may be empty, is read as CSV.

@@ -69,10 +69,26 @@ func errorAdvice(reason Reason, subject Subject) string {
 		return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
 			"postraft table create %s --type %s", subject.Table, subject.Type)
 	case ReasonRemovalLimit:
-		return "nothing was changed; import with --force if this is intended, or raise the limit: " +
-			"postraft table set " + subject.Table + " --max-removal PERCENT"
+		return "nothing was changed; import with --force if this is intended, or raise the limit: " + RaiseRemovalLimit(subject)
+	case ReasonFileFormat:
+		return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)
 	}
 	return fixedAdvice[reason]
+}
+
+// RaiseRemovalLimit returns the command that would allow an import with ReasonRemovalLimit.
+func RaiseRemovalLimit(subject Subject) string {
+	percent := "PERCENT"
+	if subject.Percent > 0 {
+		percent = fmt.Sprintf("%d%%", subject.Percent)
+	}
+	return fmt.Sprintf("postraft table set %s --max-removal %s", subject.Table, percent)
+}
+
+// spellQueryParameter spells an option for the HTTP API. The command and watched files parse files
+// themselves, and give their own advice.
+func spellQueryParameter(option, value string) string {
+	return fmt.Sprintf("the query parameter %s=%s", option, value)
 }
 
 // warningAdvice returns what an operator should do about a warning, or "" if there is no advice.

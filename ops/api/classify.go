@@ -91,6 +91,9 @@ func InvalidText(err error) *Error {
 	if _, ok := errors.AsType[*dict.RulesError](err); ok {
 		return Classify(err)
 	}
+	if format, ok := errors.AsType[*dict.FormatError](err); ok && len(format.Remedies) > 0 {
+		return Errorf(BadData, "%v", err).Because(ReasonFileFormat).About(Subject{Format: format})
+	}
 	return Errorf(BadData, "%v", err).Because(ReasonInvalidText)
 }
 
@@ -101,9 +104,10 @@ func subjectOf(err error) Subject {
 		return Subject{}
 	}
 	return Subject{
-		Table: refusal.Table,
-		Type:  refusal.Type,
-		Index: refusal.Index,
+		Table:   refusal.Table,
+		Type:    refusal.Type,
+		Index:   refusal.Index,
+		Percent: refusal.Percent,
 	}
 }
 

@@ -1,6 +1,10 @@
 package api
 
-import "fmt"
+import (
+	"fmt"
+
+	"postraft/dict"
+)
 
 // A Kind groups errors by what the caller can do about them. It determines the HTTP status and the
 // exit code of a command.
@@ -60,6 +64,7 @@ const (
 	ReasonPatternTable   // single entries of a pattern table cannot be changed
 	ReasonSourceOwned    // Subject.Table is synchronized from a source
 	ReasonInvalidText    // a source text has errors
+	ReasonFileFormat     // a file cannot be read without one of the options in Subject.Format
 	ReasonBadSnapshot    // a snapshot file is damaged
 	ReasonLooksLikeRules // the keys look like rules for a table of Subject.Type
 	ReasonEmptyEntries   // an import adds empty keys or values
@@ -76,6 +81,9 @@ type Subject struct {
 	Type  string // a table type
 	Token string // a token name
 	Index uint64 // a raft index
+
+	Percent int               // the max-removal that an import needs; 0 if it is unknown
+	Format  *dict.FormatError // has the options that would make a file readable
 }
 
 // An Error is a classified error. Its JSON fields are members of an RFC 9457 problem document.

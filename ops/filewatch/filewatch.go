@@ -1,13 +1,15 @@
 // Package filewatch imports a file into a table, and imports it again whenever its entries change.
 //
-// A file is imported only after it has been stable for a while and nobody has it open for writing,
-// so a half-written file never becomes a table. A file with errors changes nothing. Several nodes
-// may watch identical files for the same table, because an import without differences writes nothing.
+// A half-written file must not become a table. So a file is imported after it has been stable for a
+// while, and never while somebody has it open for writing. A file that keeps changing is sampled; see
+// busy.go. A file with errors changes nothing. Several nodes may watch identical files for the same
+// table, because an import without differences writes nothing.
 package filewatch
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -15,6 +17,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/task"
@@ -27,8 +31,12 @@ const (
 	pollsUntilStable  = 5  // after it has changed
 	pollsAfterRetry   = 1  // after a transient error
 	pollsAfterFailure = 10 // after other errors
-	pollsAfterRefusal = 60 // after it was refused; meanwhile somebody may import it by hand
+	pollsAfterRefusal = 60 // after it was refused
 )
+
+// pollsPerTableCheck is how often a refused file's table is checked for a change, such as a forced
+// import or a higher max-removal, that may let the import succeed.
+const pollsPerTableCheck = 3
 
 // A Watcher keeps one table equal to one file. Set the exported fields before calling Run.
 type Watcher struct {
@@ -41,6 +49,12 @@ type Watcher struct {
 	// Type is the type of the table, or dict.TypeAliases. Empty means the type of the existing
 	// table, or hash if there is none.
 	Type string
+
+	// Format selects text or CSV. By default, the name of the file decides.
+	Format tablefile.Options
+
+	// IsCommand makes the advice in errors refer to flags, instead of settings in postraft.cf.
+	IsCommand bool
 
 	// Warnings reports why the current file has not been imported. If it is nil, the failures are
 	// only logged.
@@ -57,6 +71,14 @@ type Watcher struct {
 
 	firstDigest string // of the first content that was read; see noteContent
 	edited      bool   // the file has had another content since
+
+	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
+	sawCreation bool          // the file has been missing or empty since Run was called
+	countdown   int           // polls until the file is read; 0 if no read is scheduled
+	isUnsettled bool          // the file has not been stable since it last changed
+	busy        busyState     // valid while isUnsettled
+	lastTable   fsm.TableInfo // before the last attempt to import
+	wasRefused  bool          // that attempt was refused because of the table's state
 }
 
 // Run watches and imports the file until ctx ends.
@@ -64,31 +86,69 @@ func (w *Watcher) Run(ctx context.Context) {
 	if w.Warnings == nil {
 		w.Warnings = &task.Warnings{Logger: w.Logger}
 	}
-	var lastSeen fs.FileInfo
-	countdown := 0 // polls until the file is read; 0 if no read is scheduled
+	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() { w.poll(ctx) })
+}
 
-	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() {
-		info, err := os.Stat(w.Path)
-		if err != nil {
-			lastSeen = nil
-			w.report(ctx, unreadableError(err))
-			return
-		}
-		if !fsutil.Unchanged(lastSeen, info) {
-			lastSeen = info
-			countdown = pollsUntilStable
-			return
-		}
-		if countdown == 0 {
-			return
-		}
-		countdown--
-		if countdown == 0 {
-			err := w.importFile(ctx)
-			w.report(ctx, err)
-			countdown = pollsUntilRetry(err)
-		}
-	})
+// poll checks the file once, and imports it if that is due.
+func (w *Watcher) poll(ctx context.Context) {
+	info, err := os.Stat(w.Path)
+	if err != nil {
+		w.lastSeen = nil
+		w.sawCreation = true
+		w.busy.smallestSize = 0
+		w.report(ctx, unreadableError(err))
+		return
+	}
+	w.sawCreation = w.sawCreation || info.Size() == 0
+	w.busy.smallestSize = min(w.busy.smallestSize, info.Size())
+
+	if !fsutil.Unchanged(w.lastSeen, info) {
+		w.lastSeen = info
+		w.countdown = pollsUntilStable
+		w.isUnsettled = true
+	} else if w.isDue(ctx) {
+		w.pollStable(ctx)
+	}
+	if w.isUnsettled {
+		w.pollBusy(ctx)
+	}
+}
+
+// isDue advances the countdown, and reports whether the unchanged file should be read now.
+func (w *Watcher) isDue(ctx context.Context) bool {
+	if w.countdown == 0 {
+		return false
+	}
+	w.countdown--
+	if w.countdown == 0 {
+		return true
+	}
+	return w.wasRefused && !w.isUnsettled && w.countdown%pollsPerTableCheck == 0 && w.hasTableChanged(ctx)
+}
+
+func (w *Watcher) pollStable(ctx context.Context) {
+	w.isUnsettled = false
+	w.busy = busyState{}
+	w.lastTable = fsm.TableInfo{}
+
+	err := w.importFile(ctx)
+	w.report(ctx, err)
+	w.countdown = pollsUntilRetry(err)
+	w.wasRefused = err != nil && w.lastTable.Name != ""
+}
+
+func (w *Watcher) pollBusy(ctx context.Context) {
+	w.busy.polls++
+	if w.busy.polls < pollsPerSample {
+		return
+	}
+	err := w.importSample(ctx)
+	w.report(ctx, err)
+
+	// After these errors, the next poll may catch a better moment.
+	if !errors.Is(err, errBeingWritten) && !errors.Is(err, errPartialLine) {
+		w.busy.polls = 0
+	}
 }
 
 // report sets or clears the warning about the file.

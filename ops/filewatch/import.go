@@ -1,13 +1,12 @@
 package filewatch
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -15,38 +14,24 @@ import (
 // importTimeout limits one import of the file.
 const importTimeout = 10 * time.Minute
 
-// invalidDigest stands in for the digest of a file that cannot be parsed.
-const invalidDigest = "invalid"
-
-// importFile imports the file, unless this node has already imported the same entries.
+// importFile imports a file that is stable.
 func (w *Watcher) importFile(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
-	table, exists, err := w.findTable(ctx)
+	current, err := w.readVersion(ctx, false)
 	if err != nil {
 		return err
 	}
+	return w.importVersion(ctx, current)
+}
 
-	typ, format := w.Options.ForType(cmp.Or(w.Type, table.Type, dict.TypeHash))
-	if table.Settings.NoUTF8 {
-		format.NoUTF8 = true
-	}
-	content, problems, err := readFile(w.Path, typ, format)
-	if err != nil {
-		return w.explainReadError(err)
-	}
-	opts := tables.ImportOptions{
-		Type:       typ,
-		NoUTF8:     format.NoUTF8,
-		Way:        fsm.WayWatchFile,
-		Digest:     packed.DigestOf(content.All()).String(),
-		MayBeEmpty: !content.IsBlank(),
-	}
-	w.noteContent(opts.Digest)
+// importVersion imports a version of the file, unless this node has already imported the same entries.
+func (w *Watcher) importVersion(ctx context.Context, v *version) error {
+	opts := v.options
 
 	// If the table does not exist, the earlier import went into another cluster.
-	if exists && opts.Digest == w.ImportedDigest {
-		if table.Settings.ExpireAfter == 0 || table.Digest != opts.Digest {
+	if v.tableExists && opts.Digest == w.ImportedDigest {
+		if v.table.Settings.ExpireAfter == 0 || v.table.Digest != opts.Digest {
 			w.Logger.Debug("file has not changed since it was imported", "file", w.Path, "table", w.Table)
 			return nil
 		}
@@ -54,12 +39,19 @@ func (w *Watcher) importFile(ctx context.Context) error {
 		opts.IfDigest = opts.Digest
 	}
 
-	result, err := w.importContent(ctx, opts, content)
+	w.lastTable = v.table
+	result, err := w.importContent(ctx, opts, v.file)
 	if err != nil {
-		return err
+		return w.explainImportError(err)
 	}
-	w.finishImport(opts.Digest, result, problems)
+	w.finishImport(opts.Digest, result, v.file)
 	return nil
+}
+
+// hasTableChanged reports whether the table's entries or settings differ from those at the last import.
+func (w *Watcher) hasTableChanged(ctx context.Context) bool {
+	table, _, err := w.findTable(ctx)
+	return err == nil && (table.Digest != w.lastTable.Digest || table.Settings.Settings != w.lastTable.Settings.Settings)
 }
 
 // findTable returns the description of the table, and whether it exists.
@@ -100,19 +92,25 @@ func (w *Watcher) importContent(ctx context.Context, opts tables.ImportOptions, 
 	if trial.Modified() > 0 {
 		return tables.ImportResult{}, api.Errorf(api.Changed,
 			"this node has never imported it, and the table has other entries, which may be newer").
-			Advise("if the file is right, run: postraft table import %s %s", w.Table, w.Path)
+			Advise("if the file is right, run: %s", w.importCommand())
 	}
 	return trial, nil
 }
 
 // finishImport logs a successful import and remembers its digest.
-func (w *Watcher) finishImport(digest string, result tables.ImportResult, problems []dict.Problem) {
+func (w *Watcher) finishImport(digest string, result tables.ImportResult, file tablefile.File) {
 	logger := w.Logger.With("file", w.Path, "table", w.Table)
 	if result.Modified() > 0 {
 		logger.Info("table imported", "way", fsm.WayWatchFile.String(),
 			"added", result.Added, "changed", result.Changed, "removed", result.Removed, "entries", result.Imported())
 	}
-	for _, problem := range problems {
+	for _, text := range file.Summary {
+		logger.Info("file was read", "summary", text)
+	}
+	for _, text := range file.Warnings {
+		logger.Warn("file has content that is not imported", "problem", text)
+	}
+	for _, problem := range file.Problems {
 		logger.Warn("file has a bad line", "problem", problem.String())
 	}
 

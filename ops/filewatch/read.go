@@ -1,84 +1,143 @@
 package filewatch
 
 import (
-	"errors"
+	"bytes"
+	"cmp"
+	"context"
 	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"syscall"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
+	"postraft/dict/tablefile"
+	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/tables"
 )
 
-// errBeingWritten means that the file may be incomplete, so it must be read again later.
-var errBeingWritten = api.Errorf(api.Retry, "it is open for writing")
+// These errors mean that the file may be incomplete, so it must be read again later.
+var (
+	errBeingWritten = api.Errorf(api.Retry, "it is open for writing")
+	errPartialLine  = api.Errorf(api.Retry, "it keeps changing, and does not end with a newline")
+)
 
-// A syntaxError means that the file is complete, but is not valid source text.
-type syntaxError struct {
-	err error
+// invalidDigest stands in for the digest of a file that cannot be parsed.
+const invalidDigest = "invalid"
+
+// A version is the parsed content of the file at one moment.
+type version struct {
+	file    tablefile.File
+	size    int64
+	options tables.ImportOptions
+
+	table       fsm.TableInfo // when the file was read
+	tableExists bool
 }
 
-// Error implements error.
-func (e *syntaxError) Error() string {
-	return e.err.Error()
+// readVersion reads and parses the file for the type that its table has or will get. isBusy
+// says that the file keeps changing.
+func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error) {
+	table, exists, err := w.findTable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	typ, textOptions := w.Options.ForType(cmp.Or(w.Type, table.Type, dict.TypeHash))
+	if table.Settings.NoUTF8 {
+		textOptions.NoUTF8 = true
+	}
+
+	file, err := open(w.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	var text io.Reader = file
+	if isBusy {
+		text, err = file.copyWholeLines()
+		if err != nil {
+			return nil, err
+		}
+	}
+	parsed, parseErr := tablefile.Load(text, w.Path, typ, textOptions, w.Format)
+
+	// A concurrent write invalidates the result, whether or not the text could be parsed.
+	if !isBusy && file.hasChanged() {
+		return nil, errBeingWritten
+	}
+	if parseErr != nil {
+		// An invalid file counts as a content, so that correcting it is recognized as an edit.
+		w.noteContent(invalidDigest)
+		return nil, w.explainSyntaxError(parseErr)
+	}
+
+	options := tables.ImportOptions{
+		Type:       typ,
+		NoUTF8:     textOptions.NoUTF8,
+		Way:        fsm.WayWatchFile,
+		Digest:     packed.DigestOf(parsed.All()).String(),
+		MayBeEmpty: !parsed.IsBlank(),
+	}
+	w.noteContent(options.Digest)
+	return &version{
+		file:        parsed,
+		size:        file.info.Size(),
+		options:     options,
+		table:       table,
+		tableExists: exists,
+	}, nil
 }
 
-// readFile parses a file as the source text for a table of the given type. It also returns the
-// problems that do not prevent an import.
-func readFile(path, typ string, format dict.SourceOptions) (dict.Content, []dict.Problem, error) {
+// An openFile is a file that nobody had open for writing when it was opened.
+type openFile struct {
+	*os.File
+	info fs.FileInfo // at that time
+}
+
+// open opens a file for reading. The caller must close it.
+func open(path string) (openFile, error) {
 	// Without O_NONBLOCK, opening a FIFO would block.
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return nil, nil, unreadableError(err)
+		return openFile{}, unreadableError(err)
 	}
-	defer file.Close()
+	info, err := file.Stat()
+	switch {
+	case err != nil:
+	case !info.Mode().IsRegular():
+		err = fmt.Errorf("%s is not a regular file", path)
+	case isOpenForWriting(file):
+		err = errBeingWritten
+	default:
+		return openFile{File: file, info: info}, nil
+	}
+	file.Close()
+	return openFile{}, err
+}
 
-	before, err := file.Stat()
+// hasChanged reports whether somebody has written to the file since it was opened.
+func (f openFile) hasChanged() bool {
+	info, err := f.Stat()
+	return err != nil || !fsutil.Unchanged(f.info, info)
+}
+
+// copyWholeLines returns a copy of a file that keeps changing. Parsing the file itself might take
+// longer than the pause between two writes.
+func (f openFile) copyWholeLines() (io.Reader, error) {
+	text, err := io.ReadAll(f)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if !before.Mode().IsRegular() {
-		return nil, nil, fmt.Errorf("%s is not a regular file", path)
+	if f.hasChanged() {
+		return nil, errBeingWritten
 	}
-	if isOpenForWriting(file) {
-		return nil, nil, errBeingWritten
+	// In UTF-16, a NUL byte may follow the newline.
+	trimmed := bytes.TrimRight(text, "\x00")
+	if !bytes.HasSuffix(trimmed, []byte("\n")) && !bytes.HasSuffix(trimmed, []byte("\r")) {
+		return nil, errPartialLine
 	}
-
-	content, problems, parseErr := pattern.Load(file, typ, format)
-
-	// A concurrent write invalidates the result, whether or not the text could be parsed.
-	after, err := file.Stat()
-	if err != nil || !fsutil.Unchanged(before, after) {
-		return nil, nil, errBeingWritten
-	}
-	if parseErr != nil {
-		return nil, nil, &syntaxError{err: parseErr}
-	}
-	return content, problems, nil
-}
-
-// explainReadError adds advice for the operator to an error of readFile. A syntax error counts as a
-// content of the file, so that correcting it is recognized as an edit.
-func (w *Watcher) explainReadError(err error) error {
-	syntax, ok := errors.AsType[*syntaxError](err)
-	if !ok {
-		return err
-	}
-	w.noteContent(invalidDigest)
-
-	invalid := api.InvalidText(syntax.err)
-	if invalid.Reason == api.ReasonLooksLikeRules {
-		return invalid
-	}
-	if badLines, ok := errors.AsType[*dict.SourceError](syntax.err); ok && badLines.IsAliasFile() {
-		return invalid.Advise("if so, write: watch_file = aliases:%s=%s", w.Table, w.Path)
-	}
-	return invalid.Advise("correct the file")
-}
-
-// unreadableError returns the error for a file that cannot be opened.
-func unreadableError(err error) error {
-	return api.Errorf(api.Config, "%v", err).Advise("let the user of the agent read the file, or remove the setting")
+	return bytes.NewReader(text), nil
 }

@@ -71,30 +71,46 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 		return service.Result{}, err
 	}
 	var version uint64
-	if current, exists := state.Table(table.Table); exists {
+	current, exists := state.Table(table.Table)
+	if exists {
 		version = current.Version
 	}
 
 	opts.Type = node.TypeOf(table.Table, table.Type)
+	start := time.Now()
 	content, err := s.read(ctx, table, opts.Type, rows)
 	if err != nil {
 		return service.Result{}, ClassifyError(err)
 	}
 	s.reportNotices(table, content.Notices)
 
+	entries := content.All()
+	if exists && table.Source.IsServer() {
+		entries, err = s.orders[table.Table].settle(ctx, orderCheck{
+			table:    current.Table,
+			reading:  content,
+			readTime: time.Since(start),
+			reread:   func() (dict.Content, error) { return s.read(ctx, table, opts.Type, new(atomic.Int64)) },
+			thorough: opts.NewVersion,
+		})
+		if err != nil {
+			return service.Result{}, ClassifyError(err)
+		}
+	}
+
 	opts.Way = fsm.WayServer
 	opts.IfVersion = &version
 	opts.MayBeEmpty = !content.IsBlank()
 	opts.UTF8 = true // a source folds its keys as Unicode
 	if !opts.NewVersion {
-		opts.Digest = packed.DigestOf(content.All()).String()
+		opts.Digest = packed.DigestOf(entries).String()
 		if result, ok := unchangedResult(node, table.Table, opts); ok {
 			return result, nil
 		}
 	}
 
 	request := service.ImportRequest{Table: table.Table, Options: opts, OverrideSource: true}
-	result, err := svc.Session(service.Job()).ImportEntries(ctx, request, content.All())
+	result, err := svc.Session(service.Job()).ImportEntries(ctx, request, entries)
 	if err == nil && !opts.DryRun && !opts.Force {
 		s.losses.record(result.Import)
 	}
@@ -137,8 +153,9 @@ func unchangedResult(node tables.Node, name string, opts tables.ImportOptions) (
 func explainImportError(table string, version uint64, result tables.ImportResult, err error) error {
 	if errors.Is(err, fsm.ErrTooMuch) {
 		// The usual advice, to force an import, would not last beyond the next sync.
-		return api.Classify(err).Advise("nothing was changed; if the source is right: postraft source sync %s --force, "+
-			"or raise the limit: postraft table set %[1]s --max-removal PERCENT", table)
+		refusal := api.Classify(err)
+		return refusal.Advise("nothing was changed; if the source is right: postraft source sync %s --force, or raise the limit: %s",
+			table, api.RaiseRemovalLimit(refusal.Subject))
 	}
 	if err != nil {
 		return err

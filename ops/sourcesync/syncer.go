@@ -60,6 +60,7 @@ type Syncer struct {
 	config Config
 	reads  readTracker
 	losses lossTracker
+	orders map[string]*orderTracker // by table
 
 	mu           sync.Mutex        // guards the fields below
 	states       []api.SourceState // parallel to config.Tables while this node leads; otherwise nil
@@ -69,8 +70,13 @@ type Syncer struct {
 
 // New returns a Syncer. It does nothing until Run and Lead are called.
 func New(config Config) *Syncer {
+	orders := map[string]*orderTracker{}
+	for _, table := range config.Tables {
+		orders[table.Table] = &orderTracker{}
+	}
 	return &Syncer{
 		config:       config,
+		orders:       orders,
 		losses:       lossTracker{warnings: config.Warnings},
 		peerSettings: map[string]string{},
 	}

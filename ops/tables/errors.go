@@ -73,6 +73,10 @@ type Refusal struct {
 	Table string // the table concerned, if there is exactly one
 	Type  string // the type of that table; set for ErrNothing
 	Index uint64 // the change that cannot be undone, unless the reason says otherwise
+
+	// Percent is the smallest max-removal that would allow the import, or 0 if that is unknown. It
+	// is set for ErrRemovalLimit.
+	Percent int
 }
 
 // Error implements error.

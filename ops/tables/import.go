@@ -271,7 +271,7 @@ func (c *importCommit) run(ctx context.Context) error {
 	}
 	result, err := send(ctx)
 	if result.Status == fsm.TooMuch {
-		return removalLimitError(c.op.Table, result.Text)
+		return removalLimitError(c.op.Table, result.Text, nil)
 	}
 	if err != nil {
 		return err
@@ -346,7 +346,7 @@ func (c *importCommit) sendWhole(ctx context.Context) (fsm.Result, error) {
 		commit.Restore = true
 	}
 	loads[0].settings.NoUTF8 = !dict.IsPattern(opts.Type) && opts.TakesBytes(loads[0].settings)
-	if !opts.Force && !opts.Merge {
+	if !opts.Force && !opts.Merge && (c.current == nil || c.current.Settings.HasRemovalLimit()) {
 		commit.CheckedVersion = new(versionOf(c.current))
 	}
 

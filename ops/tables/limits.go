@@ -83,14 +83,14 @@ func (t *TableChange) CheckContent() error {
 // CheckRemovalLimit refuses an import that deletes more entries than the table's max-removal
 // allows. A forced import passes.
 func (t *TableChange) CheckRemovalLimit() error {
-	if t.limits == nil || t.plan.Forced {
+	if t.limits == nil || t.plan.Forced || !t.limits.settings.HasRemovalLimit() {
 		return nil
 	}
 	excess := t.limits.settings.TooMuchRemoved(t.limits.removed, t.limits.entries)
 	if excess == "" {
 		return nil
 	}
-	return removalLimitError(t.Name, excess)
+	return removalLimitError(t.Name, excess, t.limits)
 }
 
 // CheckMaxEntries refuses an import that grows a table beyond its max-entries. Forcing does not
@@ -126,11 +126,15 @@ func (t *TableChange) refuseImport(reason error, format string, args ...any) err
 }
 
 // removalLimitError returns the refusal for an import that deletes too much. excess is the
-// result of dict.Settings.TooMuchRemoved.
-func removalLimitError(table, excess string) error {
-	return &Refusal{
+// result of dict.Settings.TooMuchRemoved, and limits is nil if the figures are unknown.
+func removalLimitError(table, excess string, limits *importLimits) error {
+	refusal := &Refusal{
 		Reason: ErrRemovalLimit,
 		Text:   fmt.Sprintf("import into %s refused: it would delete %s", table, excess),
 		Table:  table,
 	}
+	if limits != nil {
+		refusal.Percent = (100*limits.removed + limits.entries - 1) / limits.entries
+	}
+	return refusal
 }

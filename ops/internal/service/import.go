@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
@@ -21,6 +21,7 @@ import (
 type ImportRequest struct {
 	Table   string
 	Options tables.ImportOptions
+	Format  tablefile.Options // for ParseText
 
 	// These are passed on to the Change.
 	OverrideSource   bool
@@ -50,11 +51,10 @@ func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries 
 	return result, err
 }
 
-// A Text is parsed source text for a table.
+// A Text is parsed source text or CSV for a table.
 type Text struct {
-	Content  dict.Content
-	Type     string         // the table type that it was parsed for
-	Problems []dict.Problem // that do not prevent an import
+	tablefile.File
+	Type string // the table type that it was parsed for
 }
 
 // ParseText reads the source text for an import. It is parsed for the type and the key folding that the
@@ -64,6 +64,24 @@ func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader)
 	if err := s.admit(req.change(nil)); err != nil {
 		return Text{}, err
 	}
+	return s.parseText(ctx, req, r)
+}
+
+// DiffText returns what an import of a source text would change. Unlike a dry run, it needs only the
+// right to read the table.
+func (s *Session) DiffText(ctx context.Context, req ImportRequest, r io.Reader) (iter.Seq[fsm.Change], Text, error) {
+	if err := s.Require(ReadTable, req.Table); err != nil {
+		return nil, Text{}, err
+	}
+	text, err := s.parseText(ctx, req, r)
+	if err != nil {
+		return nil, Text{}, err
+	}
+	changes, err := s.Diff(ctx, req.Table, text.All())
+	return changes, text, err
+}
+
+func (s *Session) parseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
 	// The table may just have been created on another node.
 	if err := s.node.Barrier(ctx); err != nil {
 		return Text{}, err
@@ -72,11 +90,11 @@ func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader)
 	format := dict.SourceOptions{NoUTF8: req.Options.TakesBytes(s.node.SettingsOf(req.Table))}
 	requestedType, format := format.ForType(req.Options.Type)
 	typ := s.node.TypeOf(req.Table, requestedType)
-	content, problems, err := pattern.Load(r, typ, format)
+	file, err := tablefile.Load(r, "", typ, format, req.Format)
 	if err != nil {
 		return Text{}, api.InvalidText(err)
 	}
-	return Text{Content: content, Type: typ, Problems: problems}, nil
+	return Text{File: file, Type: typ}, nil
 }
 
 // ImportText imports a text that ParseText has returned.

@@ -16,6 +16,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
@@ -299,7 +300,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 func plausibleArgument(ctx context.Context, typ reflect.Type) reflect.Value {
 	for _, value := range []any{
 		ctx, "t", io.Discard, route.Mail{To: "a@example.com"}, tables.Search{Text: "a"},
-		Text{Content: &dict.Source{}}, Change{Op: &tables.WriteEntry{Table: "t"}},
+		Text{File: tablefile.File{Content: &dict.Source{}}}, Change{Op: &tables.WriteEntry{Table: "t"}},
 	} {
 		if reflect.TypeOf(value).AssignableTo(typ) {
 			return reflect.ValueOf(value)

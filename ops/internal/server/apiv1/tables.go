@@ -5,9 +5,10 @@ import (
 	"errors"
 	"iter"
 	"strconv"
-	"strings"
 
 	"postraft/dict"
+	"postraft/dict/csvtable"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
@@ -20,54 +21,74 @@ func listTables(r *gate.Request) ([]fsm.TableInfo, error) {
 	return r.Session.Tables(r.Context())
 }
 
-// getTable describes a table, or exports it as source text if the client accepts text/plain.
+// getTable describes a table, or exports it if the request asks for source text or CSV.
 func getTable(r *gate.Request) error {
+	format, err := exportFormat(r)
+	if err != nil {
+		return err
+	}
 	table, err := r.Session.Table(r.Table)
 	if err != nil {
 		return err
 	}
-	header := r.Writer.Header()
-	header.Set("ETag", strconv.Quote(table.Info.Digest))
-	if !strings.HasPrefix(r.Header.Get("Accept"), "text/plain") {
-		writeJSON(r, table.Info)
-		return nil
+	if format.Format == tablefile.CSV && dict.IsPattern(table.Info.Type) {
+		return api.Errorf(api.Usage, "table %s has rules, and CSV is for tables of fixed keys", r.Table).Advise("export it as text")
 	}
 
-	header.Set("Content-Type", gate.TextMediaType(table.Info))
-	table.WriteText(r.Writer)
+	header := r.Writer.Header()
+	header.Set("ETag", strconv.Quote(table.Info.Digest))
+	switch format.Format {
+	case tablefile.CSV:
+		header.Set("Content-Type", api.CSVMediaType+"; charset=utf-8; header=present")
+		csvtable.Write(r.Writer, csvtable.Rows(table.Entries()), format.CSV.Separator)
+	case tablefile.Text:
+		header.Set("Content-Type", gate.TextMediaType(table.Info))
+		table.WriteText(r.Writer)
+	default:
+		writeJSON(r, table.Info)
+	}
 	return nil
 }
 
-// importTable replaces a table with the body, which is either an entry stream or source text.
-func importTable(r *gate.Request) (tables.ImportResult, error) {
+// importTable replaces a table with the body, which is an entry stream, source text or CSV.
+func importTable(r *gate.Request) (api.ImportReply, error) {
 	opts := importOptions(r)
 	request := service.ImportRequest{
 		Table:          r.Table,
 		Options:        opts,
 		OverrideSource: opts.Force || opts.DryRun,
 	}
-	importBody := importText
+	var result service.Result
+	var reading api.Reading
+	var err error
 	if r.Header.Get("Content-Type") == api.EntriesMediaType {
-		importBody = importStream
+		result, err = importStream(r, request)
+	} else {
+		result, reading, err = importText(r, request)
 	}
-	result, err := importBody(r, request)
 	if err != nil {
-		return tables.ImportResult{}, err
+		return api.ImportReply{}, err
 	}
 
 	// Somebody else may already have changed the table again, so the ETag is that of the imported version.
 	if digest, ok := r.Session.DigestAt(r.Table, result.Import.Version); ok {
 		r.Writer.Header().Set("ETag", strconv.Quote(digest))
 	}
-	return result.ImportReport(), nil
+	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading}, nil
 }
 
-func importText(r *gate.Request, request service.ImportRequest) (service.Result, error) {
+func importText(r *gate.Request, request service.ImportRequest) (service.Result, api.Reading, error) {
+	var err error
+	request.Format, err = bodyFormat(r)
+	if err != nil {
+		return service.Result{}, api.Reading{}, err
+	}
 	text, err := r.Session.ParseText(r.Context(), request, r.Body)
 	if err != nil {
-		return service.Result{}, err
+		return service.Result{}, api.Reading{}, err
 	}
-	return r.Session.ImportText(r.Context(), request, text)
+	result, err := r.Session.ImportText(r.Context(), request, text)
+	return result, api.ReadingOf(text.File), err
 }
 
 func importStream(r *gate.Request, request service.ImportRequest) (service.Result, error) {
@@ -125,14 +146,46 @@ func readEntryStream(r *gate.Request) (context.Context, iter.Seq2[[]byte, []byte
 	}
 }
 
-// diffTable streams the changes that importing the entry stream in the body would make.
+// diffTable returns the changes that importing the body would make. It answers an entry stream with a
+// stream, and source text or CSV with JSON.
 func diffTable(r *gate.Request) error {
+	if hasTextBody(r) {
+		return diffText(r)
+	}
 	ctx, entries := readEntryStream(r)
 	changes, err := r.Session.Diff(ctx, r.Table, entries)
 	if err != nil {
 		return err
 	}
 	fsm.WriteChanges(r.Writer, changes)
+	return nil
+}
+
+// A diffReply is the answer to a diff of source text or CSV.
+type diffReply struct {
+	Changes []api.EntryChange `json:"changes"`
+	api.Reading
+}
+
+func diffText(r *gate.Request) error {
+	format, err := bodyFormat(r)
+	if err != nil {
+		return err
+	}
+	request := service.ImportRequest{
+		Table:   r.Table,
+		Options: tables.ImportOptions{Type: r.Query("type")},
+		Format:  format,
+	}
+	changes, text, err := r.Session.DiffText(r.Context(), request, r.Body)
+	if err != nil {
+		return err
+	}
+	reply := diffReply{Changes: []api.EntryChange{}, Reading: api.ReadingOf(text.File)}
+	for change := range changes {
+		reply.Changes = append(reply.Changes, api.NewEntryChange(change))
+	}
+	writeJSON(r, reply)
 	return nil
 }
 

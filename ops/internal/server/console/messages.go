@@ -46,6 +46,7 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonPatternTable:    "Use “Change the rules” on the page of the table.",
 	api.ReasonSourceOwned:     "Change it there.",
 	api.ReasonInvalidText:     "Correct the text.",
+	api.ReasonFileFormat:      "Write each key, a space and its value on a line. If the text is right, add the line " + dict.TextDirective,
 	api.ReasonLooksLikeRules:  "Rules need a table of their own, which the person who runs the relays can create.",
 	api.ReasonEmptyAlias:      "Name a successor, or confirm that those aliases are deleted.",
 	api.ReasonUpgradeNeeded:   askOperator,

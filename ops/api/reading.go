@@ -1,0 +1,62 @@
+package api
+
+import (
+	"postraft/dict/tablefile"
+	"postraft/fsm"
+	"postraft/ops/tables"
+)
+
+// CSVMediaType is the media type of a table as CSV.
+const CSVMediaType = "text/csv"
+
+// A Reading says how the file of an import or a diff was read.
+type Reading struct {
+	Summary  []string `json:"summary,omitempty"`  // for CSV: the columns that were used, and the lines that were skipped
+	Warnings []string `json:"warnings,omitempty"` // about doubtful lines and ignored columns
+}
+
+// ReadingOf returns the messages about a file.
+func ReadingOf(file tablefile.File) Reading {
+	reading := Reading{Summary: file.Summary}
+	for _, problem := range file.Problems {
+		reading.Warnings = append(reading.Warnings, problem.String())
+	}
+	reading.Warnings = append(reading.Warnings, file.Warnings...)
+	return reading
+}
+
+// An ImportReply is the result of importing a file.
+type ImportReply struct {
+	tables.ImportResult
+	Reading
+}
+
+// An EntryChange is the difference in one key, as JSON. Null means that there is no entry. Text that
+// is not UTF-8 is also given in base64.
+type EntryChange struct {
+	Key       string  `json:"key"`
+	Old       *string `json:"old"`
+	New       *string `json:"new"`
+	KeyBase64 string  `json:"key_base64,omitempty"`
+	OldBase64 string  `json:"old_base64,omitempty"`
+	NewBase64 string  `json:"new_base64,omitempty"`
+}
+
+// NewEntryChange copies a change.
+func NewEntryChange(change fsm.Change) EntryChange {
+	return EntryChange{
+		Key:       string(change.Key),
+		Old:       stringOrNil(change.Old),
+		New:       stringOrNil(change.New),
+		KeyBase64: fsm.Base64IfBinary(change.Key),
+		OldBase64: fsm.Base64IfBinary(change.Old),
+		NewBase64: fsm.Base64IfBinary(change.New),
+	}
+}
+
+func stringOrNil(value []byte) *string {
+	if value == nil {
+		return nil
+	}
+	return new(string(value))
+}

@@ -1,0 +1,76 @@
+package apiv1
+
+import (
+	"mime"
+	"strings"
+
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+)
+
+const (
+	textMediaType = "text/plain"
+	tsvMediaType  = "text/tab-separated-values"
+)
+
+// queryFormat returns the options of the given names that the query has.
+func queryFormat(r *gate.Request, names ...string) (tablefile.Options, error) {
+	var format tablefile.Options
+	query := r.URL.Query()
+	for _, name := range names {
+		if !query.Has(name) {
+			continue
+		}
+		if err := format.Set(name, query.Get(name)); err != nil {
+			return tablefile.Options{}, api.Errorf(api.Usage, "%s: %v", name, err)
+		}
+	}
+	return format, nil
+}
+
+// bodyFormat returns the format of a body with source text or CSV. The query takes precedence over the
+// Content-Type. The type text/plain does not declare source text, because clients send it for any file.
+func bodyFormat(r *gate.Request) (tablefile.Options, error) {
+	format, err := queryFormat(r, tablefile.OptionNames()...)
+	if err != nil {
+		return tablefile.Options{}, err
+	}
+	mediaType, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // An invalid type selects nothing.
+	if format.Format == tablefile.Text || mediaType != api.CSVMediaType && mediaType != tsvMediaType {
+		return format, nil
+	}
+
+	format.Format = tablefile.CSV
+	charset := strings.ToLower(parameters["charset"])
+	// The reader recognizes Unicode by itself, and then reports invalid bytes instead of replacing them.
+	if charset != "" && !strings.HasPrefix(charset, "utf") && format.CSV.Encoding == "" {
+		if err := format.Set("encoding", charset); err != nil {
+			return tablefile.Options{}, api.Errorf(api.Usage, "charset: %v", err)
+		}
+	}
+	return format, nil
+}
+
+// hasTextBody reports whether a request says that its body is source text or CSV.
+func hasTextBody(r *gate.Request) bool {
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return mediaType == textMediaType || mediaType == api.CSVMediaType || mediaType == tsvMediaType || r.URL.Query().Has("format")
+}
+
+// exportFormat returns the format that the query or else the Accept header asks for. It is
+// tablefile.Auto if neither asks for an export.
+func exportFormat(r *gate.Request) (tablefile.Options, error) {
+	format, err := queryFormat(r, "format", "separator")
+	if err != nil || format.Format != tablefile.Auto {
+		return format, err
+	}
+	accept := r.Header.Get("Accept")
+	switch {
+	case strings.HasPrefix(accept, api.CSVMediaType):
+		format.Format = tablefile.CSV
+	case strings.HasPrefix(accept, textMediaType):
+		format.Format = tablefile.Text
+	}
+	return format, nil
+}
