@@ -68,12 +68,12 @@ func (a *agent) start() (err error) {
 
 func (a *agent) socket(name string) string { return filepath.Join(a.runDir, name) }
 
-func (a *agent) lookupClient() (client, error) {
+func (a *agent) lookupClient() (requester, error) {
 	conn, err := dialProxymap(a.socket("proxymap"), "raft:virtual")
 	return lookupClient{conn}, err
 }
 
-func (a *agent) updateClient() (client, error) {
+func (a *agent) updateClient() (requester, error) {
 	conn, err := dialProxymap(a.socket("proxywrite"), "raft:virtual")
 	return updateClient{conn}, err
 }

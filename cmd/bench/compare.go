@@ -12,8 +12,8 @@ import (
 // entries is the number of keys that clients look up or change.
 const entries = 100_000
 
-// A client has a connection of its own. request looks one entry up or changes it, and checks the reply.
-type client interface {
+// A requester is a client with a connection of its own. request looks one entry up or changes it, and checks the reply.
+type requester interface {
 	request(entry int) error
 	Close() error
 }
@@ -21,7 +21,7 @@ type client interface {
 // A server is one of the programs that are compared. connect makes a client. The first client has the number 0.
 type server struct {
 	name    string
-	connect func(number int) (client, error)
+	connect func(number int) (requester, error)
 }
 
 // compare prints for each number of clients what the servers do.
@@ -61,7 +61,7 @@ func (b *bench) compare(clientCounts []int, servers []server) error {
 // measure lets clients send requests for b.time. It returns how many a second were answered, and the time within which 99 of
 // 100 were.
 func (b *bench) measure(s server, clients int) (rate float64, p99 time.Duration, err error) {
-	connected := make([]client, clients)
+	connected := make([]requester, clients)
 	for i := range connected {
 		if connected[i], err = s.connect(i); err != nil {
 			return 0, 0, err

@@ -54,7 +54,7 @@ type etcdClient struct {
 	stream  uint32        // number of the last request
 }
 
-func dialEtcd(address string) (client, error) {
+func dialEtcd(address string) (requester, error) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return nil, err

@@ -21,11 +21,11 @@ func lookups(b *bench) error {
 	if err := agents[0].importAll(source); err != nil {
 		return err
 	}
-	servers := []server{{"postraft", func(int) (client, error) { return agents[0].lookupClient() }}}
+	servers := []server{{"postraft", func(int) (requester, error) { return agents[0].lookupClient() }}}
 	if socket, err := b.startPostfix("lmdb:" + source); err != nil {
 		fmt.Fprintf(b.out, "LEFT OUT: the stock proxymap, which needs root, postfix and postfix-lmdb: %v\n", err)
 	} else {
-		servers = append(servers, server{"stock proxymap", func(int) (client, error) {
+		servers = append(servers, server{"stock proxymap", func(int) (requester, error) {
 			conn, err := dialProxymap(socket, "lmdb:"+source)
 			return lookupClient{conn}, err
 		}})

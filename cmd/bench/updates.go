@@ -11,11 +11,11 @@ func updates(b *bench) error {
 	if err := agents[0].postraft("table", "create", "virtual"); err != nil {
 		return err
 	}
-	servers := []server{{"postraft", func(number int) (client, error) { return agents[number%3].updateClient() }}}
+	servers := []server{{"postraft", func(number int) (requester, error) { return agents[number%3].updateClient() }}}
 	if addresses, err := b.startEtcd(); err != nil {
 		fmt.Fprintf(b.out, "LEFT OUT: etcd: %v\n", err)
 	} else {
-		servers = append(servers, server{"etcd", func(number int) (client, error) { return dialEtcd(addresses[number%3]) }})
+		servers = append(servers, server{"etcd", func(number int) (requester, error) { return dialEtcd(addresses[number%3]) }})
 	}
 	return b.compare([]int{1, 16, 64, 256}, servers)
 }

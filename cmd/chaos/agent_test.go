@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/ops/client"
+	apiclient "postraft/ops/client"
 )
 
 // A node is one agent of the cluster, with its disk, network namespace and clock.
@@ -49,8 +49,8 @@ func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
 func (n *node) socket(service string) string { return filepath.Join(n.runDir(), service) }
 
 // admin returns a client of the agent's operator API.
-func (n *node) admin(timeout time.Duration) *client.Client {
-	return client.New(n.socket("admin.sock"), timeout)
+func (n *node) admin(timeout time.Duration) *apiclient.Client {
+	return apiclient.New(n.socket("admin.sock"), timeout)
 }
 
 // start starts the agent, unless it runs already.

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"postraft/ops/api"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 const memberTimeout = 40 * time.Second // for a command of an operator, such as remove

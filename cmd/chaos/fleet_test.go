@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops/api"
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 )
 
 // A fleet is many hosts on one network. Unlike a site, it has plain disks and clocks, and its agents come and go. They find each

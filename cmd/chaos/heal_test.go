@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"postraft/ops/api"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 // How long the cluster may take to heal.

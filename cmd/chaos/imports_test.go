@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/ops/api"
-	"postraft/ops/client"
+	apiclient "postraft/ops/client"
 	"postraft/ops/tables"
 )
 
@@ -40,7 +39,7 @@ func generation(g int, emit func(key, value string)) {
 }
 
 // importEntries makes a table equal to entries, which come in the order of their keys.
-func importEntries(ctx context.Context, api *client.Client, table string, entries func(emit func(key, value string))) error {
+func importEntries(ctx context.Context, api *apiclient.Client, table string, entries func(emit func(key, value string))) error {
 	_, err := api.Import(ctx, table, tables.ImportOptions{Force: true}, func(yield func(key, value []byte) bool) {
 		more := true
 		entries(func(key, value string) {

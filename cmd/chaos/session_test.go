@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/client"
+	apiclient "postraft/ops/client"
 )
 
 // How long the answer to a request may take (I7).
@@ -34,7 +34,7 @@ type session struct {
 	n           *node
 	worker      string
 	read, write *client
-	api         *client.Client
+	api         *apiclient.Client
 }
 
 func (s *site) session(n *node, worker string) *session {

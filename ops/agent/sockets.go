@@ -57,7 +57,7 @@ func unbraceAll(words []string) []string {
 
 // approval returns the tables that are approved for reading or writing on the agent's own sockets.
 // A list in postraft.cf takes precedence over that of Postfix.
-func (s *Settings) approval(write bool, instance proxy.Instance) proxy.Approval {
+func (s *Settings) approval(write bool, instance proxy.Instance) *proxy.Approval {
 	ownList, postfixList := s.readMaps, instance.ReadMaps
 	if write {
 		ownList, postfixList = s.writeMaps, instance.WriteMaps

@@ -39,7 +39,7 @@ func TestMirrors_Refused(t *testing.T) {
 		"virtual":                      "want TABLE=TYPE:PATH",
 		"virtual=lmdb:relative":        "absolute path",
 		"a/b=lmdb:/x":                  "table name",
-		"virtual=mysql:/x":             "cannot be kept",
+		"virtual=mysql:/x":             "cannot be mirrored",
 		"a=lmdb:/x, b=hash:/x":         "listed twice",
 		"virtual=lmdb:/etc/../x":       "absolute path",
 		"virtual=pipemap:{raft:b}":     "absolute path",

@@ -1,0 +1,112 @@
+package postfix
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// TestAdopt_Leave ensures that a site goes back to its own tables with the entries that the raft tables have by then, that
+// Postfix answers after each line of the way, and that it needs no agent in the end.
+func TestAdopt_Leave(t *testing.T) {
+	t.Parallel()
+	needPostfix(t)
+	n := newAgent(t)
+	n.start()
+	n.ready(1)
+	s := newSink(t)
+	p := newPostfix(t, n.runDir(), s.port)
+	p.master.Stock = true
+	files := map[string]string{
+		"hash:virtual":    "one@alias.test box1@relay.test\nstays@alias.test box1@relay.test\n",
+		"lmdb:recipients": "box1@relay.test x\nbox2@relay.test x\n",
+		"cidr:clients":    "192.0.2.0/24 REJECT\n",
+	}
+	for name, value := range map[string]string{
+		"virtual_alias_maps":        "hash:$config_directory/virtual",
+		"relay_recipient_maps":      "proxy:lmdb:" + p.config() + "/recipients",
+		"smtpd_client_restrictions": "permit_sasl_authenticated, check_client_access cidr:$config_directory/clients",
+		"smtpd_sender_restrictions": "", "relocated_maps": "", "proxy_write_maps": "",
+		"default_process_limit": "1", // no second smtpd that is still starting while main.cf changes
+	} {
+		p.settings[name] = value
+	}
+	p.configure()
+	tool := func(name string, args ...string) string {
+		t.Helper()
+		out, status := command(t, "", installed().command(name), append([]string{"-c", p.config()}, args...)...)
+		if status > 1 || strings.Contains(out, "fatal:") {
+			t.Fatalf("%s %q: exit status %d\n%s", name, args, status, out)
+		}
+		return out
+	}
+	for table, text := range files {
+		typ, file, _ := strings.Cut(table, ":")
+		path := filepath.Join(p.config(), file)
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if typ != "cidr" {
+			tool("postmap", typ+":"+path)
+		}
+	}
+	p.start()
+	aged(t, filepath.Join(p.config(), "main.cf"))
+	configuration := func() string { return tool("postconf", "-n") + tool("postconf", "-M") }
+	before, complaints := configuration(), tool("postfix", "check")
+	lines := func(args ...string) []string {
+		t.Helper()
+		out := n.must("", append([]string{"adopt", "--config-dir", p.config(), "--lines", "change"}, args...)...)
+		return strings.Split(strings.TrimSpace(out), "\n")
+	}
+	p.shell(lines("--yes")...)
+	if now := configuration(); strings.Count(now, "proxy:raft:") < 3 || !strings.Contains(now, "postraft_proxymap") {
+		t.Fatalf("not adopted:\n%s", now)
+	}
+	p.wantRcpt("a@sender.test", "one@alias.test", "250")
+	p.wantRcpt("a@sender.test", "new@alias.test", "550")
+	n.must("", "put", "virtual", "new@alias.test", "box2@relay.test")
+	n.must("", "delete", "virtual", "one@alias.test")
+
+	tool("postconf", "-Fe", "proxymap/unix/command=postraft_proxymap -n proxymap --passthrough proxymap-local --run-dir "+
+		n.runDir()) // the same options in another order
+	adopted := configuration()
+	plan := n.must("", "adopt", "--leave", "--config-dir", p.config())
+	if !strings.Contains(plan, "1 entries added, 0 changed, 1 removed") {
+		t.Errorf("the plan says\n%s", plan)
+	}
+	if out, status := n.run("", "adopt", "--leave", "--config-dir", p.config(), "--lines", "change"); status != 65 {
+		t.Errorf("lines without files: exit status %d, %s", status, out)
+	}
+	leave := lines("--leave", "--yes")
+	if configuration() != adopted {
+		t.Error("--leave --yes has changed the configuration")
+	}
+	for i, line := range leave {
+		p.shell(line)
+		table := strings.TrimSpace(tool("postconf", "-hx", "virtual_alias_maps"))
+		if got := tool("postmap", "-q", "new@alias.test", table); got != "box2@relay.test\n" {
+			t.Fatalf("after line %d, %s: %s answers %q", i, line, table, got)
+		}
+	}
+	if now := configuration(); now != before {
+		t.Errorf("the configuration is\n%s\nit was\n%s", now, before)
+	}
+	n.end(syscall.SIGTERM)
+	p.wantRcpt("a@sender.test", "new@alias.test", "250")
+	p.wantRcpt("a@sender.test", "stays@alias.test", "250")
+	p.wantRcpt("a@sender.test", "one@alias.test", "550")
+	if out := tool("postfix", "check"); out != complaints {
+		t.Errorf("postfix check says\n%s\nbefore\n%s", out, complaints)
+	}
+	kept, err := filepath.Glob(filepath.Join(p.config(), "virtual.2*Z"))
+	if err != nil || len(kept) != 1 {
+		t.Fatalf("former files: %q, %v", kept, err)
+	}
+	if got := tool("postmap", "-q", "one@alias.test", "hash:"+kept[0]); got != "box1@relay.test\n" {
+		t.Errorf("%s answers %q", kept[0], got)
+	}
+	p.quiet("panic:", "throttling", "fatal:")
+}

@@ -1,0 +1,188 @@
+package postfix
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+
+	"postraft/dict/testkit"
+)
+
+// A desk is a person in a browser, with the relay whose console it shows.
+type desk struct {
+	*browser
+	relay        *node
+	postfix      *postfix
+	token, other string // of this person, and of the colleague kim
+}
+
+// TestConsole ensures that each task of a help desk can be done with the keyboard, and that Postfix follows. The quick run does
+// each task on one screen, the long run on all.
+func TestConsole(t *testing.T) {
+	t.Parallel()
+	api := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	n := newAgent(t, "--api", api)
+	p := newPostfix(t, n.runDir(), freePort(t))
+	p.settings["relay_domains"], p.settings["relay_recipient_maps"], p.settings["relocated_maps"] = "", "", ""
+	p.configure()
+	n.start()
+	n.ready(1)
+	n.must("", "table", "create", "senders")
+	aliases := "info@alias.test ann@corp.test\nsales@alias.test ann@corp.test, bob@corp.test\nbob@alias.test bob@corp.test\n" +
+		"everybody@alias.test "
+	for i := range 60 {
+		aliases += fmt.Sprintf("person%d@corp.test, ", i)
+	}
+	aliases += "bob@corp.test\n"
+	n.must(aliases, "table", "import", "virtual", "-")
+	p.start()
+	p.wantRcpt("a@b.test", "info@alias.test", "250") // the front end tells the agent where main.cf is
+	d := desk{newBrowser(t, "https://"+api), n, p, n.must("", "token", "create", "help-desk", "--write", "--admin"),
+		strings.TrimSpace(n.must("", "token", "create", "kim", "--write"))}
+	d.open("/").logIn("no.no").wants("token is wrong").logIn(d.token)
+	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
+	for round := range testkit.Size(1, len(screens)) {
+		for i, task := range []struct {
+			name string
+			do   func()
+		}{{"bounce", d.explainBounce}, {"put-back", d.putBack}, {"new", d.newAlias}, {"forward", d.forward},
+			{"leaver", d.takeOut}, {"block", d.block}, {"relays", d.seeRelays}, {"import", d.importLines},
+			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules}} {
+			s := screens[(i+round)%len(screens)]
+			n.must(aliases, "table", "import", "virtual", "-", "--force")
+			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {
+				d.t, n.t, p.t = t, t, t
+				d.use(s)
+				d.press("Start")
+				task.do()
+			})
+			d.t, n.t, p.t = t, t, t
+		}
+	}
+}
+
+// postfixGets ensures what Postfix gets for an alias.
+func (d desk) postfixGets(name, want string) {
+	d.t.Helper()
+	if out, _ := d.postfix.postmap("-q", name+"@alias.test", "proxy:raft:virtual"); strings.TrimSpace(out) != want {
+		d.t.Errorf("for %s Postfix gets %q, want %q", name, out, want)
+	}
+}
+
+// kimWrites lets the colleague change an alias.
+func (d desk) kimWrites(name, value string) {
+	d.t.Helper()
+	r, _ := http.NewRequest("PUT", d.url+"/v1/tables/virtual/entries/"+name+"@alias.test",
+		strings.NewReader(`{"value":"`+value+`"}`))
+	r.Header.Set("Authorization", "Bearer "+d.other)
+	reply, err := (&http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}).RoundTrip(r)
+	d.must(nil, err)
+	reply.Body.Close()
+	d.postfixGets(name, value)
+}
+
+func (d desk) explainBounce() {
+	d.keys("Address", "infos@alias.test").press("Find out").wants("rejects the mail", "User unknown", "nothing for infos@alias.test")
+	d.postfix.wantRcpt("a@b.test", "infos@alias.test", "550")
+}
+
+func (d desk) putBack() {
+	d.kimWrites("info", "wrong@corp.test")
+	d.press("Tables").press("virtual").wants("and 57 more")
+	d.press("info@").wants("kim changed an entry").press("Undo").wants("Undone.")
+	d.postfixGets("info", "ann@corp.test")
+}
+
+func (d desk) newAlias() {
+	d.press("New alias").keys("Address", "Team@alias.test").keys("Recipients", "a@c.test\rb@c.test\rc@c")
+	d.press("Save").wants("“c@c” is no mail address").add("Recipients", ".test").press("Save").wants("Saved. You added")
+	d.postfixGets("team", "a@c.test, b@c.test, c@c.test")
+}
+
+// forward adds a forwarding address. The session ends meanwhile.
+func (d desk) forward() {
+	d.keys("Address", "info@alias.test").press("Find out").wants("accepts the mail", "ann@corp.test")
+	d.press("Change info@alias.test").add("Recipients", "\reve@corp.test")
+	d.must(chromedp.Call(d.ctx, network.DeleteCookies, network.DeleteCookiesParams{Name: "__Host-postraft", URL: d.url}))
+	d.press("Save").wants("session has ended").logIn(d.token).wants("Saved. You changed")
+	d.postfixGets("info", "ann@corp.test, eve@corp.test")
+}
+
+func (d desk) takeOut() {
+	d.press("Search").keys("Any part", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
+	d.press("Take this person out").wants("would change 3 aliases", "Nobody would be left in 1")
+	d.postfixGets("bob", "bob@corp.test")
+	d.keys("Delete the aliases", " ").press("Take BOB").wants("You changed 3 entries", "Undo", "No entry has")
+	d.postfixGets("sales", "ann@corp.test")
+	d.postfixGets("bob", "")
+}
+
+func (d desk) block() {
+	d.press("Block a sender").keys("Sender", "@spam.test").keys("Text", "No thanks").press("Block this").wants("Saved.")
+	if reply, err := d.postfix.rcpt("x@spam.test", "info@alias.test"); !strings.Contains(reply, "rejected: No thanks") {
+		d.t.Errorf("a blocked sender gets %q, %v", reply, err)
+	}
+	d.press("Delete the entry").wants("You deleted")
+	d.postfix.wantRcpt("x@spam.test", "info@alias.test", "250")
+}
+
+func (d desk) seeRelays() {
+	d.press("Relays").wants("All is well", "relay answers").lacks("voter", "leads")
+}
+
+func (d desk) importLines() {
+	d.press("Tables").press("virtual").press("Import").keys("Lines", "info@alias.test d@c.test\rhr@alias.test e@c.test")
+	d.press("Show what").wants("add 1, change 1 and remove 0", "d@c.test")
+	d.postfixGets("hr", "")
+	d.press("Import these").wants("You changed 2 entries of virtual by an import")
+	d.postfixGets("hr", "e@c.test")
+	d.press("Undo").wants("Undone.")
+	d.postfixGets("hr", "")
+	d.postfixGets("info", "ann@corp.test")
+}
+
+func (d desk) seeWeek() {
+	d.kimWrites("sales", "ann@corp.test, joe@corp.test")
+	d.press("Changes").wants("by an import").keys("Person", "k").keys("Week", "W").press("Show")
+	d.wants("kim changed an entry", "joe@corp.test", "Undo").lacks("by an import", "help-desk changed")
+	d.open("/changes?by=n1&table=senders").press("Show the whole change").wants("created the table senders")
+}
+
+// giveRights makes a token for one domain, uses it, and revokes it.
+func (d desk) giveRights() {
+	d.relay.must("", "put", "virtual", "hi@shop.test", "ann@corp.test")
+	d.press("People").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Make the token")
+	made := inBrowser(d.browser, chromedp.Evaluate[string](`document.querySelector("textarea").value`))
+	d.press("Log out").logIn(made).lacks("People").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
+	d.open("/tables/virtual/entry?key=info@alias.test").wants("only for keys of shop.test")
+	d.press("Log out").logIn(d.token).press("People").wants("the addresses of shop.test")
+	d.press("Revoke").press("Revoke it").wants("ada works no longer")
+	d.press("Log out").logIn(made).wants("wrong or revoked").logIn(d.token)
+}
+
+// meetConflict ensures that a colleague's change is overwritten by choice alone, and not after the browser's Back.
+func (d desk) meetConflict() {
+	d.open("/tables/virtual/entry?key=info@alias.test").add("Recipients", "\rme@c.test")
+	d.kimWrites("info", "kim@c.test")
+	d.press("Save").wants("As it is now By kim", "kim@c.test", "Your version").leadsTo(chromedp.NavigateBack()).press("Save")
+	d.postfixGets("info", "kim@c.test")
+	d.add("Recipients", "\rme@c.test")
+	d.kimWrites("info", "again@c.test")
+	d.press("Save").press("Replace it with my version").wants("Saved.")
+	d.postfixGets("info", "kim@c.test, me@c.test")
+}
+
+// changeRules ensures that the browser's Back does not put old rules beside the digest of a colleague's new ones.
+func (d desk) changeRules() {
+	write := func(text string) { d.relay.must(text, "table", "import", "rules", "-", "--type", "regexp", "--force") }
+	write("/a/ OK\n")
+	d.open("/tables/rules/import").add("Rules", "/me/ OK")
+	write("/a/ OK\n/kim/ OK\n")
+	d.press("Show what").wants("since you opened them", "/kim/", "Replace them with my version").leadsTo(chromedp.NavigateBack())
+	d.add("Rules", "/again/ OK").press("Show what").press("Import these").wants("Saved.", "/kim/", "/again/")
+}

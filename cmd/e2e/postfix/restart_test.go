@@ -1,0 +1,180 @@
+package postfix
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+)
+
+// pace is the pause of a busy client between two requests. Without it, the clients take all processors from the other tests.
+var pace = testkit.Size(5*time.Millisecond, 0)
+
+// steadily looks an alias up.
+func steadily(c *client) error {
+	status, value, err := c.lookup("raft:virtual", "alias@alias.test")
+	if err != nil || status != ok || value != "box@relay.test" {
+		return fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
+	}
+	return nil
+}
+
+// TestRestart_UnderTraffic ensures that among the lookups of 50 clients the agent and the front end can be killed, stopped
+// and started: nobody is told that a key is not found, nobody waits without end, no Postfix process ends and master(8) starts
+// each front end at once.
+func TestRestart_UnderTraffic(t *testing.T) {
+	t.Parallel()
+	nodes, p, _ := newMailHost(t, nil)
+	agent := nodes[0]
+	var stop atomic.Bool
+	var found, later atomic.Int64
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer stop.Store(true)
+	for range 50 {
+		work.Go(func() {
+			c := p.client("proxymap")
+			c.patient = 30 * time.Second
+			defer c.close()
+			for ; !stop.Load(); time.Sleep(4 * pace) {
+				switch status, value, err := c.lookup("raft:virtual", "alias@alias.test"); {
+				case err == nil && status == ok && value == "box@relay.test":
+					found.Add(1)
+				case err == nil && status == retry:
+					later.Add(1)
+				default:
+					t.Errorf("lookup: status %s, value %q, %v", status, value, err)
+					return
+				}
+			}
+		})
+	}
+	enough := testkit.Size[int64](500, 5000)
+	goesOn := func(what string) {
+		t.Helper()
+		before, began := found.Load(), time.Now()
+		within(t, 15*time.Second, "lookups after "+what, func() error {
+			if n := found.Load() - before; n < enough {
+				return fmt.Errorf("%d", n)
+			}
+			return nil
+		})
+		t.Logf("%s: %d lookups after %v, %d clients were told to try again later so far", what, enough,
+			time.Since(began).Round(time.Millisecond), later.Load())
+	}
+	goesOn("the start")
+	for _, how := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM, syscall.SIGKILL} {
+		agent.end(how)
+		agent.start()
+		goesOn("an agent's end by " + how.String())
+	}
+	for range 2 {
+		for _, pid := range frontEnds(t, p) {
+			syscall.Kill(pid, syscall.SIGKILL)
+		}
+		goesOn("kill -9 of the front ends")
+	}
+	p.control("reload")
+	goesOn("postfix reload")
+	stop.Store(true)
+	work.Wait()
+	p.quiet("panic:", "throttling", "fatal:")
+}
+
+// TestRestart_Rolling ensures that a rolling restart of all nodes under load fails no lookup, loses no write,
+// and holds no write on a node that goes on for over two seconds.
+func TestRestart_Rolling(t *testing.T) {
+	nodes, p, _ := newMailHost(t, nil)
+	var stop atomic.Bool
+	var lookups, worst atomic.Int64
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer stop.Store(true)
+	for range 4 {
+		work.Go(func() {
+			c := p.client("proxymap")
+			defer c.close()
+			for ; !stop.Load(); time.Sleep(pace) {
+				began := time.Now()
+				if err := steadily(c); err != nil {
+					t.Error(err)
+					return
+				}
+				lookups.Add(1)
+				if took := int64(time.Since(began)); took > worst.Load() {
+					worst.Store(took)
+				}
+			}
+		})
+	}
+	// Writers ask the nodes that are not being restarted.
+	var turns [3]atomic.Int64 // odd while the node is restarted
+	written := make([][]string, 3)
+	for i, n := range nodes {
+		work.Go(func() {
+			c := newClient(n.socket("proxywrite"))
+			defer c.close()
+			for k := 0; !stop.Load(); k++ {
+				time.Sleep(2 * pace)
+				turn := turns[i].Load()
+				if turn%2 == 1 {
+					c.close()
+					time.Sleep(10 * time.Millisecond)
+					continue
+				}
+				key := fmt.Sprintf("w%d-%d", i, k)
+				began := time.Now()
+				status, err := c.update("raft:virtual", key, "v")
+				took := time.Since(began)
+				if turns[i].Load() != turn {
+					continue // its own node was restarted meanwhile
+				}
+				if status != ok || err != nil {
+					t.Errorf("update at node %d: %s, %v", i+1, status, err)
+				} else {
+					written[i] = append(written[i], key)
+				}
+				if took > 2*time.Second {
+					t.Errorf("update at node %d took %v", i+1, took)
+				}
+			}
+		})
+	}
+	for i, n := range nodes {
+		from := lookups.Load()
+		turns[i].Add(1)
+		n.end(syscall.SIGTERM)
+		n.start()
+		n.ready(3)
+		turns[i].Add(1)
+		within(t, 15*time.Second, "lookups after the restart", func() error {
+			if got := lookups.Load() - from; got < 500 {
+				return fmt.Errorf("%d", got)
+			}
+			return nil
+		})
+	}
+	stop.Store(true)
+	work.Wait()
+	t.Logf("%d lookups, the slowest took %v; %d, %d, %d writes", lookups.Load(), time.Duration(worst.Load()).Round(time.Millisecond),
+		len(written[0]), len(written[1]), len(written[2]))
+	for _, n := range nodes {
+		c := newClient(n.socket("proxymap"))
+		defer c.close()
+		for _, keys := range written {
+			for _, key := range keys {
+				within(t, 5*time.Second, "write "+key+" on "+n.name, func() error {
+					if status, _, err := c.lookup("raft:virtual", key); status != ok || err != nil {
+						return fmt.Errorf("status %s, %v", status, err)
+					}
+					return nil
+				})
+			}
+		}
+	}
+	p.quiet("panic:", "throttling", "status=deferred")
+}

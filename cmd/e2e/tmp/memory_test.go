@@ -1,0 +1,45 @@
+package tmp
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	command "postraft/cmd/internal/cli"
+)
+
+// TestAgent_TableLimit ensures that commands and Postfix are told at once that the tables are full, and what to do.
+func TestAgent_TableLimit(t *testing.T) {
+	t.Parallel()
+	socket := filepath.Join(shortDir(t), "w")
+	n := startAgent(t, "--max-table-bytes", "1M", "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
+	source := func(entries int) (text string) {
+		for i := range entries {
+			text += fmt.Sprintf("key%02d %s\n", i, strings.Repeat("x", 100_000))
+		}
+		return text
+	}
+	full := []string{"max_table_bytes of n1 allows 1.0 MB",
+		"delete entries or drop a table, or raise --max-table-bytes on every node"}
+	if r := n.runIn(source(9), "table", "import", "t", "-"); r.code != command.ExitOK {
+		t.Fatal(r.err)
+	}
+	if out := n.ok("status"); !strings.HasPrefix(out, "WARNING: the tables are nearly full: they take 0.9 MB") {
+		t.Errorf("status begins with %q", strings.SplitN(out, "\n", 2)[0])
+	}
+	long := strings.Repeat("y", 150_000)
+	began := time.Now()
+	n.fails(command.ExitTempFail, full, "--timeout", "1h", "put", "t", "new", long)
+	n.failed(n.runIn(source(11), "--timeout", "1h", "table", "import", "t", "-"), command.ExitTempFail, full, "table", "import")
+	if got := dialProxymap(t, socket).ask("request", "update", "table", "raft:t", "flags", "16448", "key", "new", "value",
+		long); got != "status=2" {
+		t.Errorf("update: %s", got)
+	}
+	if took := time.Since(began); took > time.Minute {
+		t.Errorf("the refusals took %v", took)
+	}
+	n.ok("put", "t", "key00", "short")
+	n.ok("put", "t", "new", long)
+}

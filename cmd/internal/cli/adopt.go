@@ -1,0 +1,310 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/adopt"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/proxy"
+)
+
+// The values of --lines.
+const (
+	linesChange = "change"
+	linesBack   = "back"
+)
+
+// adoptCommand implements "postraft adopt".
+type adoptCommand struct {
+	*app
+
+	// These are the flags.
+	configDir string
+	options   adopt.Options
+	names     []string
+	yes       bool
+	leave     bool
+	verify    bool
+	lines     string // linesChange, linesBack, or empty to print the whole plan
+
+	// These are derived from the flags by prepare.
+	postfix     proxy.Postfix
+	stepsConfig adopt.StepsConfig
+}
+
+// A migration is the outcome of "adopt" or "adopt --leave".
+type migration struct {
+	plan  *adopt.Plan
+	steps *adopt.Steps // what the operator has to do next
+
+	status   *api.Status // nil if the agent was not reached
+	agentErr error       // why status is nil
+
+	// copied is true if the tables were imported, or with --leave written to files.
+	copied bool
+}
+
+func newAdoptCommand(a *app) *cobra.Command {
+	c := &adoptCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "adopt [--yes] | adopt --leave [--yes] | adopt --verify TABLE=NAME...",
+		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
+		Long: `Reads main.cf and master.cf, and lists every table that Postfix uses: where it is used, its source and size, and whether it
+can become a raft table. It then prints the shell commands that switch Postfix to the raft tables, and those that switch it
+back. It never edits main.cf, master.cf or the files of the tables.
+
+Without --yes, it changes nothing. With --yes, it imports the tables and compares each with the original for every key, for
+keys in a different case, and for 1000 absent keys. It exits 1 if an answer differs.
+
+After the switch, --verify compares the original tables with what Postfix gets through proxymap. The plan ends with the
+complete command for that.
+
+--leave migrates back, keeping the current entries. It shows which table each raft table came from. With --yes, it writes the
+entries to the original files, keeps their previous content under another name, builds the databases and verifies them.
+It then prints the shell commands that make Postfix use these tables without postraft.`,
+		Example: `  postraft adopt
+  postraft adopt --yes --lines change >change.sh
+  postraft adopt --leave --yes --lines change >leave.sh`,
+		Args: c.checkArgs,
+		RunE: a.runE(c.run),
+	}
+	c.addFlags(cmd)
+	return cmd
+}
+
+func (c *adoptCommand) addFlags(cmd *cobra.Command) {
+	addConfigDirFlag(cmd, &c.configDir)
+	flags := cmd.Flags()
+	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
+	flags.StringVar(&c.options.Prefix, "prefix", "", "prefix for the names of the raft tables")
+	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
+	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
+	flags.BoolVar(&c.options.Caches, "caches", false, "also share the caches of verify(8), postscreen(8) and smtp(8); they start empty")
+	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables that have other entries, on all relays")
+	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
+	flags.BoolVar(&c.yes, "yes", false, "import and verify the tables; with --leave, write and verify the files")
+	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
+	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
+	flags.StringVar(&c.lines, "lines", "", "print only the shell commands: `change or back`")
+
+	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
+	for _, name := range []string{"yes", "lines", "alias", "leave"} {
+		cmd.MarkFlagsMutuallyExclusive("verify", name)
+	}
+	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep"} {
+		cmd.MarkFlagsMutuallyExclusive("leave", name)
+	}
+}
+
+func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
+	if c.verify {
+		return rangeArgs(1, maxCheckArgs)(cmd, args)
+	}
+	return exactArgs(0)(cmd, args)
+}
+
+func (c *adoptCommand) run(ctx context.Context, args []string) error {
+	if err := c.checkLines(); err != nil {
+		return err
+	}
+	if err := c.prepare(); err != nil {
+		return err
+	}
+	switch {
+	case c.verify:
+		return c.runVerify(ctx, args)
+	case c.leave:
+		return c.runLeave(ctx)
+	default:
+		return c.runAdopt(ctx)
+	}
+}
+
+func (c *adoptCommand) checkLines() error {
+	if c.lines != "" && c.lines != linesChange && c.lines != linesBack {
+		return api.Errorf(api.Usage, "--lines %s: want change or back", c.lines)
+	}
+	if c.leave && c.lines == linesBack {
+		return api.Errorf(api.Usage, "--lines back cannot be used with --leave").Advise("to return to the raft tables, run: postraft adopt")
+	}
+	return nil
+}
+
+// prepare derives the remaining fields from the flags. Paths become absolute, because they end up
+// in shell commands.
+func (c *adoptCommand) prepare() error {
+	if c.configDir != "" {
+		dir, err := filepath.Abs(c.configDir)
+		if err != nil {
+			return err
+		}
+		if _, err := os.Stat(filepath.Join(dir, "main.cf")); err != nil {
+			return api.Errorf(api.Usage, "--config-dir: %v", err)
+		}
+		c.configDir = dir
+	}
+	c.postfix = proxy.Commands(c.configDir)
+
+	c.options.Names = map[string]string{}
+	for _, pair := range c.names {
+		alias, err := agent.ParseAlias(pair)
+		if err != nil {
+			return api.Errorf(api.Usage, "--name %s: %v", pair, err)
+		}
+		c.options.Names[alias.Name] = alias.Table
+	}
+
+	c.stepsConfig = adopt.StepsConfig{ConfigDir: c.configDir, Approved: c.approvedTables}
+	if c.runDir != api.DefaultRunDir {
+		dir, err := filepath.Abs(c.runDir)
+		if err != nil {
+			return err
+		}
+		c.stepsConfig.RunDir = dir
+	}
+	return nil
+}
+
+// approvedTables asks Postfix which tables proxymap and proxywrite would approve if main.cf had
+// the given overrides.
+func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (read, write func(string) bool, err error) {
+	instance, err := proxy.AskPostfix(ctx, proxy.PostfixCommand("postconf"), c.configDir, overrides)
+	if err != nil {
+		return nil, nil, api.Errorf(api.Config, "%v", err)
+	}
+	return proxy.ParseApproval(instance.ReadMaps).Allows, proxy.ParseApproval(instance.WriteMaps).Allows, nil
+}
+
+// readPostfixSettings reads main.cf and master.cf.
+func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings, error) {
+	settings, err := adopt.Read(ctx, c.postfix)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("it needs Postfix on this host")
+	}
+	if err != nil {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
+	}
+	return settings, nil
+}
+
+// runAdopt plans the migration to raft tables, and with --yes imports them.
+func (c *adoptCommand) runAdopt(ctx context.Context) error {
+	m, err := c.planAdoption(ctx)
+	if err != nil {
+		return err
+	}
+	if m.status != nil {
+		c.stepsConfig.Aliases = m.status.Aliases
+		if err := c.importAndVerify(ctx, m); err != nil {
+			return err
+		}
+	}
+
+	verified := m.plan.Verified()
+	m.steps, err = m.plan.Steps(ctx, verified, c.stepsConfig)
+	if err != nil {
+		return err
+	}
+	if err := c.printMigration(m); err != nil {
+		return err
+	}
+	if c.needsAgent() && len(verified) < len(m.plan.Shared()) {
+		return errDifferent
+	}
+	return nil
+}
+
+// needsAgent reports whether the output will be acted on, and must therefore rest on verified raft
+// tables. Otherwise a plan can be printed without an agent.
+func (c *adoptCommand) needsAgent() bool {
+	return c.yes || c.lines == linesChange
+}
+
+// planAdoption loads Postfix's tables, and compares them with the raft tables.
+func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
+	settings, err := c.readPostfixSettings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := adopt.NewPlan(settings, c.options)
+	if err != nil {
+		return nil, err
+	}
+	if err := plan.Load(ctx, c.postfix); err != nil {
+		return nil, err
+	}
+
+	status, agentErr := c.compareWithAgent(ctx, plan)
+	if agentErr != nil && c.needsAgent() {
+		return nil, agentErr
+	}
+	if c.lines == linesChange && !c.yes {
+		if err := checkAlreadyImported(plan); err != nil {
+			return nil, err
+		}
+	}
+	return &migration{plan: plan, status: status, agentErr: agentErr}, nil
+}
+
+// compareWithAgent records in the plan how each table compares with its raft table.
+func (c *adoptCommand) compareWithAgent(ctx context.Context, plan *adopt.Plan) (*api.Status, error) {
+	status, err := c.client().Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan.ExcludeAliased(status.Aliases)
+	if err := plan.Compare(ctx, c.bulkClient(plan.TotalBytes())); err != nil {
+		return nil, err
+	}
+	return &status, nil
+}
+
+// checkAlreadyImported returns an error unless every raft table has the entries that it should.
+func checkAlreadyImported(plan *adopt.Plan) error {
+	for _, table := range plan.Shared() {
+		if table.State == adopt.Equal || table.IsKept() {
+			continue
+		}
+		if err := plan.CheckConflicts(); err != nil {
+			return err
+		}
+		return api.Errorf(api.BadData, "the raft table %s does not have the expected entries", table.Raft).
+			Advise("import the tables first, with --yes")
+	}
+	return nil
+}
+
+// importAndVerify imports the tables if --yes was given. It compares the answers in any case,
+// because equal entries do not prove equal answers.
+func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error {
+	agent := c.bulkClient(m.plan.TotalBytes())
+	m.copied = c.yes && len(m.plan.Shared()) > 0
+	if m.copied {
+		if err := m.plan.Import(ctx, agent); err != nil {
+			return err
+		}
+	}
+	if err := c.verifyPlan(ctx, m.plan, agent); err != nil {
+		return err
+	}
+	if m.copied {
+		return m.plan.WriteCopies(c.runDir)
+	}
+	return nil
+}
+
+// verifyPlan records in the plan whether each table answers like its raft table.
+func (c *adoptCommand) verifyPlan(ctx context.Context, plan *adopt.Plan, agent *client.Client) error {
+	if err := plan.Verify(ctx, c.postfix, agent); err != nil {
+		return api.Errorf(api.Classify(err).Kind, "the tables exist, but could not be verified: %v", err).
+			Advise("Postfix is not affected; try again")
+	}
+	return nil
+}

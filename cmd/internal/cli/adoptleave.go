@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+)
+
+// runLeave implements "postraft adopt --leave", which migrates from raft tables back to files.
+func (c *adoptCommand) runLeave(ctx context.Context) error {
+	settings, err := c.readPostfixSettings(ctx)
+	if err != nil {
+		return err
+	}
+	status, err := c.client().Status(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := adopt.NewLeave(settings, c.options.Names, status.Aliases)
+	if err != nil {
+		return err
+	}
+
+	m := &migration{plan: plan, status: &status, copied: c.yes}
+	if err := c.exportAndVerify(ctx, m); err != nil {
+		return err
+	}
+	if c.lines == linesChange {
+		if err := checkAlreadyExported(plan); err != nil {
+			return err
+		}
+	}
+
+	m.steps = plan.LeaveSteps(c.stepsConfig)
+	m.steps.Notes = append(m.steps.Notes, plan.Leftovers(ctx, c.postfix, c.stepsConfig, status.Mirrors)...)
+	if err := c.printMigration(m); err != nil {
+		return err
+	}
+	if len(plan.Verified()) < len(plan.Tables) {
+		return api.Errorf(api.NotFound, "some answers differ").Advise("review them before you change main.cf")
+	}
+	return nil
+}
+
+// exportAndVerify compares the files with the raft tables, and rewrites them if --yes was given.
+func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error {
+	var totalBytes int64
+	for _, table := range m.status.Tables {
+		totalBytes += table.Bytes
+	}
+	agent := c.bulkClient(totalBytes)
+	if err := m.plan.CompareFiles(ctx, c.postfix, agent); err != nil {
+		return err
+	}
+	if c.yes {
+		if err := m.plan.Export(ctx, c.postfix, agent, c.configDir); err != nil {
+			return err
+		}
+	}
+	if !c.needsAgent() {
+		return nil
+	}
+	return c.verifyPlan(ctx, m.plan, agent)
+}
+
+// checkAlreadyExported returns an error unless every file answers like its raft table. Caches are
+// not exported.
+func checkAlreadyExported(plan *adopt.Plan) error {
+	for _, table := range plan.Tables {
+		if table.Cache || table.State == adopt.Equal && table.Check.Equal() {
+			continue
+		}
+		return api.Errorf(api.BadData, "%s does not answer as the raft table %s does", table.Name, table.Raft).
+			Advise("write its files first: postraft adopt --leave --yes")
+	}
+	return nil
+}
+
+// leaveGrid lists what becomes of each raft table.
+func leaveGrid(plan *adopt.Plan) *grid {
+	g := newGrid("TABLE", "IN", "BECOMES", "ITS FILES")
+	for _, table := range plan.Tables {
+		g.add(postfixName(table.Raft), describePlaces(table), table.Name, describeFiles(table))
+	}
+	return g
+}
+
+func describeFiles(table *adopt.Table) string {
+	switch {
+	case table.Cache:
+		return "it goes on with what it has"
+	case table.State == adopt.Equal:
+		return "have all entries"
+	case table.Source == nil:
+		return "to be made"
+	default:
+		// The counts describe an import of the file, so the export adds what that would remove.
+		counts := table.Counts
+		return fmt.Sprintf("to be written: %d entries added, %d changed, %d removed", counts.Removed, counts.Changed, counts.Added)
+	}
+}

@@ -1,0 +1,349 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+)
+
+// maxShownSourceWarnings limits the warnings that adopt prints about the text of each table.
+const maxShownSourceWarnings = 5
+
+// An adoptResult is the JSON result of "postraft adopt".
+type adoptResult struct {
+	Postfix  postfixInfo    `json:"postfix"`
+	Agent    string         `json:"agent"`              // the name of its node; empty if it was not reached
+	NoAgent  string         `json:"no_agent,omitempty"` // why the agent was not reached
+	Imported bool           `json:"imported"`
+	Tables   []*adopt.Table `json:"tables"`
+	*adopt.Steps
+	Reload string `json:"reload"`
+}
+
+// A postfixInfo identifies a Postfix instance.
+type postfixInfo struct {
+	MailVersion     string `json:"mail_version"`
+	ConfigDirectory string `json:"config_directory"`
+}
+
+func (m *migration) postfixInfo() postfixInfo {
+	return postfixInfo{
+		MailVersion:     m.plan.Settings.Value("mail_version"),
+		ConfigDirectory: m.plan.Settings.Value("config_directory"),
+	}
+}
+
+// printMigration prints a migration in the form that the flags ask for.
+func (c *adoptCommand) printMigration(m *migration) error {
+	switch {
+	case c.lines == linesBack:
+		return c.printBackScript(m)
+	case c.lines == linesChange:
+		c.printChangeScript(m)
+	case c.json:
+		return c.printJSON(c.jsonResult(m))
+	default:
+		c.printOverview(m)
+		c.printTableNotes(m)
+		c.printOutcomes(m)
+		c.printSteps(m)
+	}
+	return nil
+}
+
+func (c *adoptCommand) jsonResult(m *migration) adoptResult {
+	steps := *m.steps
+	steps.Notes = c.generalNotes(m)
+	result := adoptResult{
+		Postfix:  m.postfixInfo(),
+		Imported: m.copied,
+		Tables:   m.plan.Tables,
+		Steps:    &steps,
+		Reload:   c.stepsConfig.Reload(),
+	}
+	if m.status != nil {
+		result.Agent = m.status.Name
+	} else {
+		result.NoAgent = api.Classify(m.agentErr).Text
+	}
+	return result
+}
+
+// script returns shell commands followed by a reload of Postfix, or nil if there are no commands.
+func (c *adoptCommand) script(commands ...[]string) []string {
+	lines := slices.Concat(commands...)
+	if len(lines) == 0 {
+		return nil
+	}
+	return append(lines, c.stepsConfig.Reload())
+}
+
+func (c *adoptCommand) printLines(lines []string) {
+	for _, line := range lines {
+		c.printf("%s", line)
+	}
+}
+
+// printBackScript implements --lines back.
+func (c *adoptCommand) printBackScript(m *migration) error {
+	if len(m.steps.Back) == 0 {
+		return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
+			Advise("to leave postraft, run: postraft adopt --leave")
+	}
+	c.printLines(c.script(m.steps.Back))
+	return nil
+}
+
+// printChangeScript implements --lines change. The output is meant for a shell, so everything that
+// the operator should read goes to standard error.
+func (c *adoptCommand) printChangeScript(m *migration) {
+	for _, table := range m.plan.Shared() {
+		if !table.Check.Equal() {
+			c.warnf("%s is left out: %s; see: postraft adopt", table.Name, table.Check.Failure())
+		} else if table.Conflict != nil {
+			c.warnf("%s: %s", table.Name, m.plan.ConflictAdvice(table))
+		}
+	}
+	if c.leave {
+		for _, note := range m.steps.Notes {
+			c.warnf("%s", note)
+		}
+	}
+	for _, line := range m.steps.PostraftCF {
+		c.printf("# postraft.cf: %s", line)
+	}
+	c.printLines(c.script(m.steps.FrontEnd, m.steps.Change))
+}
+
+// printOverview prints the heading and one row for each table.
+func (c *adoptCommand) printOverview(m *migration) {
+	var agent string
+	if m.status != nil {
+		agent = fmt.Sprintf("agent %s with %d raft tables", m.status.Name, len(m.status.Tables))
+	} else {
+		agent = "the raft tables were not looked at: " + api.Classify(m.agentErr).Text
+	}
+	postfix := m.postfixInfo()
+	c.printf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent)
+	c.printBlankLine()
+	if c.leave {
+		c.printGrid(leaveGrid(m.plan))
+	} else {
+		c.printGrid(adoptGrid(m))
+	}
+}
+
+// adoptGrid lists what becomes of each of Postfix's tables.
+func adoptGrid(m *migration) *grid {
+	g := newGrid("TABLE", "IN", "PROXIED", "ENTRIES", "BYTES", "SOURCE", "BECOMES")
+	for _, table := range m.plan.Tables {
+		entries, size, kind := dash, dash, dash
+		if table.Source != nil {
+			entries = fmt.Sprint(table.Source.Entries)
+			size = fmt.Sprint(table.Source.Bytes)
+			kind = fmt.Sprint(table.Source.Kind)
+		}
+		outcome := "stays: " + table.StaysBecause
+		if table.Raft != "" {
+			outcome = postfixName(table.Raft) + describeRaftTable(table, m.copied)
+		}
+		g.add(table.Name, describePlaces(table), describeProxied(table), entries, size, kind, outcome)
+	}
+	return g
+}
+
+// describePlaces names the first place in Postfix's configuration that uses a table, and counts the others.
+func describePlaces(table *adopt.Table) string {
+	places := map[string]bool{}
+	for _, use := range table.Uses {
+		places[use.Place.String()] = true
+	}
+	first := table.Uses[0].Place.String()
+	if len(places) == 1 {
+		return first
+	}
+	return fmt.Sprintf("%s and %d more", first, len(places)-1)
+}
+
+func describeProxied(table *adopt.Table) string {
+	all, some := table.Proxied()
+	switch {
+	case all:
+		return "yes"
+	case some:
+		return "partly"
+	default:
+		return "no"
+	}
+}
+
+// describeRaftTable returns the state of a table's raft table, as a suffix for its name. It is
+// empty if the state is unknown.
+func describeRaftTable(table *adopt.Table, imported bool) string {
+	switch {
+	case table.Check != nil && table.Check.Error != "":
+		return ": left out, not compared"
+	case !table.Check.Equal():
+		return ": left out, answers differ"
+	case table.IsKept():
+		return fmt.Sprintf(": there and kept, %d entries differ", table.Conflict.Entries)
+	case imported && table.Cache:
+		return ": there"
+	case imported:
+		return ": imported"
+	case table.State == adopt.Absent:
+		return ": to be made"
+	case table.State == adopt.Equal:
+		return ": there, equal"
+	case table.State == adopt.Differs:
+		return fmt.Sprintf(": CONFLICT, there with other entries: %d would be added, %d changed, %d removed",
+			table.Counts.Added, table.Counts.Changed, table.Counts.Removed)
+	case table.State == adopt.OtherType:
+		return ": CONFLICT, there as another type"
+	default:
+		return ""
+	}
+}
+
+// printTableNotes prints the notes and warnings about individual tables.
+func (c *adoptCommand) printTableNotes(m *migration) {
+	var lines []string
+	for _, table := range m.plan.Tables {
+		for _, note := range tableNotes(table) {
+			lines = append(lines, fmt.Sprintf("%s: %s", table.Name, note))
+		}
+	}
+	if len(lines) > 0 {
+		c.printBlankLine()
+		c.printLines(lines)
+	}
+}
+
+func tableNotes(table *adopt.Table) []string {
+	var notes []string
+	if table.StaysBecause != "" && table.Help != "" {
+		notes = append(notes, table.Help)
+	}
+	for _, use := range table.Uses {
+		if use.Inside != "" && use.StaysBecause == "" && table.Raft != "" {
+			notes = append(notes, fmt.Sprintf("in %s inside %s", use.Place, use.Inside))
+		}
+	}
+	notes = append(notes, table.Notes...)
+	if table.Source == nil {
+		return notes
+	}
+
+	warnings := table.Source.Warnings
+	for _, warning := range warnings[:min(len(warnings), maxShownSourceWarnings)] {
+		notes = append(notes, fmt.Sprintf("%s (taken as Postfix takes it)", warning))
+	}
+	if len(warnings) > maxShownSourceWarnings {
+		notes = append(notes, fmt.Sprintf("%d more such lines", len(warnings)-maxShownSourceWarnings))
+	}
+	return notes
+}
+
+// printOutcomes prints what was imported, and the comparisons that are new or have failed.
+func (c *adoptCommand) printOutcomes(m *migration) {
+	if m.copied {
+		c.printBlankLine()
+	}
+	for _, table := range m.plan.Shared() {
+		if m.copied && !c.leave && !table.Cache && !table.IsKept() {
+			counts := table.Counts
+			c.printf("%s: %d added, %d changed, %d removed, %d unchanged",
+				table.Raft, counts.Added, counts.Changed, counts.Removed, counts.Unchanged)
+		}
+	}
+	for _, table := range m.plan.Shared() {
+		justVerified := m.copied && table.Check != nil && !table.IsKept()
+		if justVerified || !table.Check.Equal() {
+			c.printComparison(table.Raft, table.Name.String(), table.Check, maxShownDifferences)
+		}
+	}
+}
+
+// printSteps prints what remains for the operator to do.
+func (c *adoptCommand) printSteps(m *migration) {
+	steps := m.steps
+	change := c.script(steps.FrontEnd, steps.Change)
+	if len(change) == 0 && len(steps.PostraftCF) == 0 {
+		c.printBlankLine()
+		c.printf("There is nothing to change.")
+		c.printNotes(steps.Notes)
+		return
+	}
+
+	action, target := "imports the tables", "the raft tables"
+	if c.leave {
+		action, target = "writes the files", "these tables"
+	}
+	if !m.copied {
+		c.printBlankLine()
+		c.printf("Nothing was changed. --yes %s and verifies them; then come these steps.", action)
+	}
+	c.printSection("In postraft.cf on each relay, and then SIGHUP to its agent, or a restart for source:", steps.PostraftCF)
+	c.printSection("To bring Postfix onto "+target+" (all of it also with --lines change):", change)
+	if steps.Verify != "" {
+		c.printSection("To compare the answers then:", []string{steps.Verify})
+	}
+	c.printSection("The way back while the former tables are up to date (also with --lines back; later: postraft adopt --leave):",
+		c.script(steps.Back))
+
+	notes := c.generalNotes(m)
+	if len(notes) > 0 {
+		c.printBlankLine()
+		c.printNotes(notes)
+	}
+}
+
+// printSection prints lines under a heading, or nothing if there are no lines.
+func (c *adoptCommand) printSection(heading string, lines []string) {
+	if len(lines) == 0 {
+		return
+	}
+	c.printf("\n%s\n", heading)
+	c.printLines(lines)
+}
+
+func (c *adoptCommand) printNotes(notes []string) {
+	for _, note := range notes {
+		c.printf("Note: %s", note)
+	}
+}
+
+// generalNotes returns the notes that do not concern a single table.
+func (c *adoptCommand) generalNotes(m *migration) []string {
+	notes := slices.Clone(m.steps.Notes)
+	if c.leave {
+		return append(notes,
+			"what changes in a raft table from now on is not in the files: postraft table diff NAME FILE shows it",
+			"after the change nothing on this host asks postraft any more: postraft leave ends its membership in the cluster")
+	}
+	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
+
+	var watchFiles []string
+	for _, table := range m.plan.Verified() {
+		if isWatchable(table) {
+			watchFiles = append(watchFiles, table.Raft+"="+table.Source.File)
+		}
+	}
+	if len(watchFiles) > 0 {
+		notes = append(notes, "the files can go on being the source, if one relay has in postraft.cf: watch_file = "+
+			strings.Join(watchFiles, ", "))
+	}
+	return notes
+}
+
+// isWatchable reports whether a plain watch_file would import the text of a table as it is.
+func isWatchable(table *adopt.Table) bool {
+	source := table.Source
+	if source == nil || table.State == adopt.Differs {
+		return false
+	}
+	return source.Kind == adopt.SourceText && !source.Aliases && len(source.Warnings) == 0
+}

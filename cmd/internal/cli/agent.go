@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/agent"
+	"postraft/ops/api"
+)
+
+// agentCommand implements "postraft agent".
+type agentCommand struct {
+	*app
+	settings   *agent.Settings
+	supervised bool
+}
+
+func newAgentCommand(a *app) *cobra.Command {
+	c := &agentCommand{app: a, settings: agent.NewSettings()}
+	cmd := &cobra.Command{
+		Use:   "agent",
+		Short: "Run the agent of this host",
+		Long: `Runs the agent of this host until SIGTERM or SIGINT.
+
+Each flag can also be set as the environment variable POSTRAFT_FLAG_NAME, or as a line "flag_name = value" in the
+configuration file, which has the syntax of main.cf. The command line overrides the environment, which overrides the file.
+SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which of them need a restart.`,
+		Args: exactArgs(0),
+		RunE: a.runE(c.run),
+	}
+	cmd.Flags().AddFlagSet(c.settings.Flags)
+	cmd.Flags().BoolVar(&c.supervised, "supervised", false,
+		"exit 77 instead of 78 if the node has left its cluster (command line only)")
+
+	// These hide the global flags that mean nothing to the agent.
+	for _, name := range []string{"json", "timeout", "token-file", "api-fingerprint"} {
+		cmd.Flags().String(name, "", "")
+		cmd.Flags().MarkHidden(name)
+	}
+	return cmd
+}
+
+func (c *agentCommand) run(ctx context.Context, _ []string) error {
+	err := c.settings.Load(c.config.Environ)
+	if c.settings.CheckConfig {
+		return c.printReport(agent.Check(ctx, c.settings, err))
+	}
+	if err != nil {
+		return err
+	}
+	return agent.Run(ctx, c.settings, agent.Options{
+		Version:    c.config.Version,
+		Stderr:     c.config.Stderr,
+		Supervised: c.supervised,
+		WatchPoll:  c.config.WatchPoll,
+	})
+}
+
+// printReport prints the result of --check-config, and returns an error if the report has any.
+func (c *agentCommand) printReport(report *agent.Report) error {
+	settings := &grid{}
+	for _, line := range report.Lines {
+		setting, origin := line[0], line[1]
+		settings.add(setting, "# "+origin)
+	}
+	c.printGrid(settings)
+	if report.Advertised != "" {
+		c.printf("the other nodes reach this one at %s", report.Advertised)
+	}
+	for _, warning := range report.Warnings {
+		c.printf("warning: %s", warning)
+	}
+
+	var messages []string
+	for _, err := range report.Errors {
+		c.printf("error: %s", err)
+		messages = append(messages, err.Error())
+	}
+	if len(messages) > 0 {
+		return api.Errorf(api.Config, "errors in the configuration: %d: %s", len(messages), strings.Join(messages, "; "))
+	}
+	if !c.json {
+		c.printf("the configuration can be used by user %s", report.User)
+	}
+	return nil
+}

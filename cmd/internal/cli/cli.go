@@ -1,0 +1,111 @@
+// Package cli implements the commands of postraft.
+//
+// Each command is a struct that holds its flags, with a constructor that describes it to cobra and
+// a run method. Results go to standard output, as text or with --json as one JSON document; both
+// are stable interfaces for scripts. Warnings and errors go to standard error, one line each.
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+// Config is the environment in which a command runs.
+type Config struct {
+	Stdin   io.Reader
+	Stdout  io.Writer
+	Stderr  io.Writer
+	Environ []string // as from os.Environ
+
+	Version string
+	Commit  string
+
+	// WatchPoll overrides the intervals of periodic checks. Only tests set it.
+	WatchPoll time.Duration
+}
+
+// Run runs one command line and returns its exit code. When ctx ends, long-running commands shut
+// down gracefully and the others stop waiting.
+func Run(ctx context.Context, args []string, config Config) int {
+	root := NewRootCommand(config)
+	root.SetArgs(args)
+	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return ExitOK
+	}
+	message, code := describeError(cmd, err)
+	if message != "" {
+		fmt.Fprintln(config.Stderr, oneLine(message))
+	}
+	return code
+}
+
+// An app is the state that all commands share during one call of Run.
+type app struct {
+	config Config
+	stdout *stickyWriter
+
+	// These are the global flags.
+	runDir       string
+	apiURL       string
+	tokenFile    string
+	fingerprint  string
+	timeout      time.Duration
+	timeoutGiven bool
+	json         bool
+
+	// These are flags that several commands have.
+	local   bool
+	waitAll bool
+
+	token string // the content of tokenFile
+
+	// agentWarning limits the agent's warnings to one, although a command may send many requests.
+	agentWarning sync.Once
+}
+
+// getenv returns the value of an environment variable, or "" if it is not set.
+func (a *app) getenv(name string) string {
+	for _, entry := range a.config.Environ {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// client returns a new client for the agent that the global flags select.
+func (a *app) client() *client.Client {
+	var agent *client.Client
+	if a.apiURL != "" {
+		agent = client.NewRemote(a.apiURL, a.token, a.fingerprint, a.timeout)
+	} else {
+		agent = client.New(filepath.Join(a.runDir, api.AdminSocket), a.timeout)
+	}
+	agent.Local = a.local
+	agent.Warn = func(text string) {
+		a.agentWarning.Do(func() { a.warnf("%s", text) })
+	}
+	return agent
+}
+
+// bulkClient returns a client for a request that transfers about size bytes.
+func (a *app) bulkClient(size int64) *client.Client {
+	return a.client().WithTimeout(a.bulkTimeout(size))
+}
+
+// bulkTimeout adds one second per MiB to the default timeout. An explicit --timeout is not extended.
+func (a *app) bulkTimeout(size int64) time.Duration {
+	if a.timeoutGiven {
+		return a.timeout
+	}
+	return a.timeout + time.Duration(size>>20)*time.Second
+}

@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// diffCommand implements "postraft table diff".
+type diffCommand struct {
+	*app
+	textOptions dict.SourceOptions
+	textType    string
+}
+
+func newDiffCommand(a *app) *cobra.Command {
+	c := &diffCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "diff NAME FILE|-",
+		Short: "Show what an import would change",
+		Long: `Prints what an import of FILE would change, in key order. "-" marks an entry that would be deleted, and "+" one that would
+be added. A changed value has both lines. Exits 1 if there are differences. A table that does not exist counts as empty.`,
+		Args:              exactArgs(2),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	a.addLocalFlag(cmd)
+	addTextFlags(cmd, &c.textOptions)
+	cmd.Flags().StringVar(&c.textType, "type", "", "`type` of the text (default: that of the table)"+aliasesTypeHelp)
+	return cmd
+}
+
+func (c *diffCommand) run(ctx context.Context, args []string) error {
+	name, file := args[0], args[1]
+	if err := dict.CheckTableName(name); err != nil {
+		return err
+	}
+	table, err := c.tableOrEmpty(ctx, name)
+	if err != nil {
+		return err
+	}
+	textType, textOptions := c.textOptions.ForType(c.textType)
+	if textType != "" && textType != table.Type {
+		return fmt.Errorf("%w: --type: table %s is of type %s", dict.ErrBadSource, table.Name, table.Type)
+	}
+	textOptions.NoUTF8 = textOptions.NoUTF8 || table.Settings.NoUTF8
+	content, err := c.loadText(file, table.Type, textOptions)
+	if err != nil {
+		return err
+	}
+
+	diff := c.diffEntries
+	if dict.IsPattern(table.Type) {
+		diff = c.diffRules
+	}
+	differences, err := diff(ctx, name, content)
+	if err != nil {
+		return err
+	}
+	if differences > 0 {
+		return errDifferent
+	}
+	return nil
+}
+
+// diffEntries prints the differences from a hash table, and returns their number.
+func (c *diffCommand) diffEntries(ctx context.Context, name string, content dict.Content) (int, error) {
+	printer := newListPrinter(c.app, writeEntryDifference)
+	err := c.bulkClient(content.Bytes()).Diff(ctx, name, content.All(), func(change fsm.Change) error {
+		return printer.print(newEntryDifference(change))
+	})
+	return printer.count, printer.finish(err)
+}
+
+// diffRules prints the lines that differ from a pattern table, and returns their number.
+func (c *diffCommand) diffRules(ctx context.Context, name string, content dict.Content) (int, error) {
+	var oldLines, newLines []string
+	err := c.client().Entries(ctx, name, nil, func(_, line []byte) error {
+		oldLines = append(oldLines, string(line))
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	for _, line := range content.All() {
+		newLines = append(newLines, string(line))
+	}
+
+	printer := newListPrinter(c.app, writeRuleDifference)
+	for _, change := range diffLines(oldLines, newLines) {
+		if err := printer.print(newRuleDifference(change)); err != nil {
+			return 0, err
+		}
+	}
+	return printer.count, printer.finish(nil)
+}
+
+// A difference is one element of the JSON result. Old or New is null if there is no entry. Text
+// that is not UTF-8 is repeated in base64.
+type difference struct {
+	Key       string  `json:"key"`
+	Old       *string `json:"old"`
+	New       *string `json:"new"`
+	KeyBase64 string  `json:"key_base64,omitempty"`
+	OldBase64 string  `json:"old_base64,omitempty"`
+	NewBase64 string  `json:"new_base64,omitempty"`
+
+	line int // the line number, for a rule
+}
+
+func newEntryDifference(change fsm.Change) difference {
+	return difference{
+		Key:       string(change.Key),
+		Old:       optionalString(change.Old),
+		New:       optionalString(change.New),
+		KeyBase64: fsm.Base64IfBinary(change.Key),
+		OldBase64: fsm.Base64IfBinary(change.Old),
+		NewBase64: fsm.Base64IfBinary(change.New),
+	}
+}
+
+// newRuleDifference uses the line number as the key, as a pattern table does.
+func newRuleDifference(change lineChange) difference {
+	d := difference{Key: fmt.Sprintf("%08d", change.number), line: change.number}
+	if change.added {
+		d.New = &change.text
+	} else {
+		d.Old = &change.text
+	}
+	return d
+}
+
+func optionalString(value []byte) *string {
+	if value == nil {
+		return nil
+	}
+	return new(string(value))
+}
+
+func writeEntryDifference(out *bufio.Writer, d difference) {
+	if d.Old != nil {
+		out.WriteByte('-')
+		writeKeyValue(out, []byte(d.Key), []byte(*d.Old))
+	}
+	if d.New != nil {
+		out.WriteByte('+')
+		writeKeyValue(out, []byte(d.Key), []byte(*d.New))
+	}
+}
+
+func writeRuleDifference(out *bufio.Writer, d difference) {
+	if d.Old != nil {
+		fmt.Fprintf(out, "-%d\t%s\n", d.line, *d.Old)
+	} else {
+		fmt.Fprintf(out, "+%d\t%s\n", d.line, *d.New)
+	}
+}

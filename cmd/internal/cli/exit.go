@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/api"
+)
+
+// The exit codes. Those from 64 on are defined in sysexits.h.
+const (
+	ExitOK       = 0
+	ExitNotFound = 1 // also if a command has found differences
+	ExitUsage    = 64
+	ExitData     = 65
+	ExitNoAgent  = 69
+	ExitSoftware = 70
+	ExitTempFail = 75
+	ExitNoPerm   = 77
+	ExitConfig   = 78
+)
+
+// A silentExit is an error that only sets the exit code. The command has already printed its result.
+type silentExit int
+
+// The outcomes that need no error message.
+const (
+	errNotFound  silentExit = ExitNotFound
+	errDifferent silentExit = ExitNotFound
+	errUndecided silentExit = ExitTempFail
+)
+
+func (e silentExit) Error() string {
+	return fmt.Sprintf("exit code %d", int(e))
+}
+
+func isSilent(err error) bool {
+	_, ok := errors.AsType[silentExit](err)
+	return ok
+}
+
+// A commandError is the failure of a command that has started to run. Any other error that cobra
+// returns is about the command line.
+type commandError struct {
+	subject string // the name of the command and its first argument
+	err     error
+}
+
+func (e *commandError) Error() string {
+	return e.subject + ": " + e.err.Error()
+}
+
+func (e *commandError) Unwrap() error {
+	return e.err
+}
+
+// describeError returns the message and the exit code for an error of cmd. The message may be empty.
+func describeError(cmd *cobra.Command, err error) (message string, code int) {
+	if exit, ok := errors.AsType[silentExit](err); ok {
+		return "", int(exit)
+	}
+	failure, ok := errors.AsType[*commandError](err)
+	if !ok {
+		return describeUsageError(cmd, err), ExitUsage
+	}
+
+	described := *api.ForOperator(failure.err)
+	if described.Kind == api.UnknownOutcome {
+		described.Text += "; the change may or may not have happened"
+	}
+	if described.Next == "" {
+		described.Next = defaultAdvice(described.Kind)
+	}
+	return fmt.Sprintf("postraft: %s: %v", failure.subject, &described), exitCode(described.Kind)
+}
+
+func describeUsageError(cmd *cobra.Command, err error) string {
+	prefix := "postraft"
+	if cmd.HasParent() {
+		prefix += ": " + commandName(cmd)
+	}
+	return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath())
+}
+
+// defaultAdvice returns the advice for an error that has none of its own.
+func defaultAdvice(kind api.Kind) string {
+	switch kind {
+	case api.UnknownOutcome:
+		return "check before you repeat it"
+	case api.Internal:
+		return "this is a bug; the agent's log may have details"
+	default:
+		return ""
+	}
+}
+
+func exitCode(kind api.Kind) int {
+	switch kind {
+	case api.NotFound, api.Changed:
+		return ExitNotFound
+	case api.Usage, api.Refused:
+		return ExitUsage
+	case api.BadData, api.Exists:
+		return ExitData
+	case api.NoTable:
+		// A script must not mistake a missing table for a missing key.
+		return ExitData
+	case api.NoAgent:
+		return ExitNoAgent
+	case api.Retry, api.Full, api.UnknownOutcome:
+		return ExitTempFail
+	case api.Denied, api.NoToken:
+		return ExitNoPerm
+	case api.Config:
+		return ExitConfig
+	default:
+		return ExitSoftware
+	}
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"postraft/dict"
+	"postraft/ops/client"
+)
+
+// This file defines the flags that several commands have.
+
+// These are fragments of the help for --type.
+const (
+	tableTypesHelp  = dict.TypeHash + ", " + dict.TypeCIDR + ", " + dict.TypeRegexp + " or " + dict.TypePCRE
+	aliasesTypeHelp = "; " + dict.TypeAliases + " parses the text as postalias(1) does"
+)
+
+// addLocalFlag adds --local to a command that reads tables.
+func (a *app) addLocalFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&a.local, "local", false,
+		"read this node's copy without contacting the leader; it may lack recent changes")
+}
+
+// addWaitAllFlag adds --wait-all to a command that changes tables. The command must call waitAllIfRequested.
+func (a *app) addWaitAllFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&a.waitAll, "wait-all", false,
+		"wait until every live member has applied the change; after --timeout, list the others and exit 75")
+}
+
+// addNoFoldFlag adds --no-fold to a command that takes a key.
+func addNoFoldFlag(cmd *cobra.Command, noFold *bool) {
+	cmd.Flags().BoolVar(noFold, "no-fold", false, "use the key as given, instead of folding it to lower case as Postfix does")
+}
+
+// addOverrideSourceFlag adds --force to a command that changes a table without limits of its own.
+func addOverrideSourceFlag(cmd *cobra.Command, force *bool) {
+	cmd.Flags().BoolVar(force, "force", false, "change a table that is synchronized from a source; the next sync reverts it")
+}
+
+func addDryRunFlag(cmd *cobra.Command, dryRun *bool) {
+	cmd.Flags().BoolVar(dryRun, "dry-run", false, "report what would change, without changing anything")
+}
+
+func addYesFlag(cmd *cobra.Command, yes *bool) {
+	cmd.Flags().BoolVar(yes, "yes", false, "do not ask for confirmation")
+}
+
+func addConfigDirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "config-dir", "", "configuration `directory` of the Postfix instance (default: that of postconf)")
+}
+
+// addTextFlags adds the flags that control how source text is parsed.
+func addTextFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
+	cmd.Flags().BoolVar(&opts.Lenient, "lenient", false,
+		"behave like postmap: skip invalid lines and keep the first of duplicate keys, with warnings")
+	cmd.Flags().BoolVar(&opts.NoFold, "no-fold", false,
+		"do not fold keys to lower case (postmap -f)")
+	cmd.Flags().BoolVar(&opts.NoUTF8, "no-utf8", false,
+		"for smtputf8_enable = no: accept any bytes and fold only A-Z; an import stores this in the table")
+}
+
+// addMaxChangeFlag adds the hidden flag --max-change of releases before 1.0.
+func addMaxChangeFlag(cmd *cobra.Command, percent *float64) {
+	cmd.Flags().Func("max-change", "", func(text string) error {
+		parsed, err := client.ParsePercent(text)
+		if err != nil {
+			return err
+		}
+		*percent = parsed
+		return nil
+	})
+	cmd.Flags().MarkHidden("max-change")
+}

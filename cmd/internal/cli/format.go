@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"postraft/fsm"
+)
+
+// dash is printed in place of a missing value.
+const dash = "-"
+
+// formatField returns a key or value for a line of output. Text with control characters is quoted,
+// so that it cannot be mistaken for the end of the field or line.
+func formatField(text []byte) string {
+	if bytes.ContainsFunc(text, unicode.IsControl) {
+		return strconv.Quote(string(text))
+	}
+	return string(text)
+}
+
+// formatLastField is formatField for the last field of a line, where a tab needs no quotes. Tabs
+// are common in values that were continued on another line of the source text.
+func formatLastField(text []byte) string {
+	needsQuotes := func(r rune) bool { return r != '\t' && unicode.IsControl(r) }
+	if bytes.ContainsFunc(text, needsQuotes) {
+		return strconv.Quote(string(text))
+	}
+	return string(text)
+}
+
+// oneLine replaces each run of ASCII control characters with a space, and drops those at the ends.
+func oneLine(text string) string {
+	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
+	return strings.Join(strings.FieldsFunc(text, isControl), " ")
+}
+
+func textOrDash(text string) string {
+	if text == "" {
+		return dash
+	}
+	return text
+}
+
+// valueOrDash formats a value, which is nil if there is no entry.
+func valueOrDash(value []byte) string {
+	if value == nil {
+		return dash
+	}
+	return formatField(value)
+}
+
+func timeOrDash(t time.Time) string {
+	if t.IsZero() {
+		return dash
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+func indexOrDash(index uint64) string {
+	if index == 0 {
+		return dash
+	}
+	return strconv.FormatUint(index, 10)
+}
+
+// formatAuthor names the node on which a change was made, and the token if one was used.
+func formatAuthor(node, token string) string {
+	if token != "" {
+		return fmt.Sprintf("%s (%s)", node, token)
+	}
+	return textOrDash(node)
+}
+
+func formatEntryCount(n int) string {
+	if n == 1 {
+		return "1 entry"
+	}
+	return fmt.Sprintf("%d entries", n)
+}
+
+// tablesGrid lists tables with their sizes and digests.
+func tablesGrid(tables []fsm.TableInfo) *grid {
+	g := newGrid("TABLE", "TYPE", "ENTRIES", "BYTES", "VERSION", "DIGEST")
+	for _, table := range tables {
+		g.add(table.Name, table.Type, table.Entries, table.Bytes, table.Version, table.Digest)
+	}
+	return g
+}

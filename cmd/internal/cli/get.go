@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict"
+	"postraft/ops/tables"
+)
+
+// getCommand implements "postraft get".
+type getCommand struct {
+	*app
+	noFold     bool
+	consistent bool
+	explain    bool
+}
+
+func newGetCommand(a *app) *cobra.Command {
+	c := &getCommand{app: a}
+	cmd := &cobra.Command{
+		Use:               "get TABLE KEY",
+		Short:             "Print the value of a key; exit 1 if it is not found",
+		Args:              exactArgs(2),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	a.addLocalFlag(cmd)
+	addNoFoldFlag(cmd, &c.noFold)
+	cmd.Flags().BoolVar(&c.consistent, "consistent", false, "fail if there is no leader, instead of reading this node's copy")
+	cmd.Flags().BoolVar(&c.explain, "explain", false, "also show the folded key, the matching rule, and the age of the data")
+	cmd.MarkFlagsMutuallyExclusive("consistent", "explain")
+	cmd.MarkFlagsMutuallyExclusive("consistent", "local")
+	return cmd
+}
+
+func (c *getCommand) run(ctx context.Context, args []string) error {
+	table, key := args[0], args[1]
+	lookup, err := c.client().Get(ctx, table, []byte(key), c.noFold, c.consistent)
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case c.json:
+		if err := c.printJSON(lookup); err != nil {
+			return err
+		}
+	case c.explain:
+		c.printGrid(explanationGrid(lookup))
+	case lookup.Found:
+		c.printf("%s", formatLastField(lookup.ValueBytes()))
+	}
+	if !lookup.Found {
+		return errNotFound
+	}
+	return nil
+}
+
+// explanationGrid describes how a node has arrived at the result of a lookup.
+func explanationGrid(lookup tables.Explanation) *grid {
+	g := &grid{}
+	g.add("table", fmt.Sprintf("%s (%s)", lookup.Table, lookup.Type))
+	g.add("looked for", describeLookupKey(lookup))
+	switch {
+	case lookup.Found:
+		g.add("found", formatField([]byte(lookup.Value)))
+		g.add("by", describeMatch(lookup))
+	case dict.IsPattern(lookup.Type):
+		g.add("found", "no: no rule matches")
+	default:
+		g.add("found", "no: there is no such key")
+	}
+	g.add("table changed", fmt.Sprintf("at index %d", lookup.Version))
+	g.add("node", lookup.Node)
+	g.add("age", describeAge(lookup))
+	g.add("leader", textOrDash(lookup.Leader))
+	return g
+}
+
+func describeLookupKey(lookup tables.Explanation) string {
+	key := formatField([]byte(lookup.Asked))
+	switch {
+	case dict.IsPattern(lookup.Type):
+		return key + " (as it is: rules see to the case)"
+	case lookup.Asked != lookup.Key:
+		return key + " (folded)"
+	default:
+		return key
+	}
+}
+
+func describeMatch(lookup tables.Explanation) string {
+	if lookup.Line > 0 {
+		return fmt.Sprintf("line %d: %s", lookup.Line, strings.TrimSpace(lookup.Rule))
+	}
+	return "the entry of this key"
+}
+
+func describeAge(lookup tables.Explanation) string {
+	switch lookup.Leader {
+	case "":
+		return fmt.Sprintf("as of index %d, and no leader is known", lookup.Index)
+	case lookup.Node:
+		return fmt.Sprintf("as of index %d, on the leader", lookup.Index)
+	default:
+		return fmt.Sprintf("as of index %d, heard of the leader %d ms ago", lookup.Index, lookup.AgeMS)
+	}
+}

@@ -1,0 +1,208 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/tables"
+)
+
+const (
+	// importRetryInterval is the pause between two attempts of an import.
+	importRetryInterval = 250 * time.Millisecond
+
+	// minAttemptTimeout gives the last attempt of an import a chance to complete.
+	minAttemptTimeout = time.Second
+
+	// progressStep is the number of entries between two updates of the progress bar.
+	progressStep = 1024
+)
+
+// importCommand implements "postraft table import".
+type importCommand struct {
+	*app
+	flags       *pflag.FlagSet
+	textOptions dict.SourceOptions
+	options     tables.ImportOptions
+	maxChange   float64
+}
+
+func newImportCommand(a *app) *cobra.Command {
+	c := &importCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "import NAME FILE|-",
+		Short: "Replace the content of a table with postmap source text or rules",
+		Long: `Atomically replaces the content of a table with the postmap source text in FILE, and creates the table if necessary.
+Keys are folded to lower case, as by postmap(1). The whole import is refused if a line is invalid, or if a key appears twice
+with different values. A cidr, regexp or pcre table stores its rules as written, and the import is refused if Postfix would
+skip or warn about any of them.
+
+These imports are refused without --force:
+  - one that would delete all entries, or more than half of a table with at least 20 (see "postraft table set --max-removal");
+  - one into a hash table if most lines look like rules (use --type for those);
+  - one that would create a table from a text with neither entries nor comments, since whatever wrote it may have failed.
+
+The import is retried if the leader or this host's agent restarts. After --timeout it exits 75. The table then has either its
+old or its new content, and it is safe to import again.`,
+		Example:           "  postraft table import virtual_alias /etc/postfix/virtual",
+		Args:              exactArgs(2),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	a.addWaitAllFlag(cmd)
+	addTextFlags(cmd, &c.textOptions)
+	addDryRunFlag(cmd, &c.options.DryRun)
+	addMaxChangeFlag(cmd, &c.maxChange)
+	c.flags = cmd.Flags()
+	c.flags.StringVar(&c.options.Type, "type", dict.TypeHash, "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
+	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
+	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
+	c.flags.BoolVar(&c.options.Force, "force", false,
+		"import despite --max-removal, empty values, keys that look like rules, or a source that will revert it")
+	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
+	return cmd
+}
+
+func (c *importCommand) run(ctx context.Context, args []string) error {
+	name, file := args[0], args[1]
+	if err := dict.CheckTableName(name); err != nil {
+		return err
+	}
+	current, err := c.currentTable(ctx, name)
+	if err != nil {
+		return err
+	}
+	c.adaptOptions(current)
+	content, err := c.loadText(file, c.options.Type, c.textOptions)
+	if err != nil {
+		return err
+	}
+
+	c.options.MayBeEmpty = !content.IsBlank()
+	// With the digest, the agent can skip an import that changes nothing. Computing it takes time,
+	// which is wasted if the sizes already differ.
+	sameSize := current.Entries == content.Len() && current.Bytes == content.Bytes()
+	if sameSize || dict.IsPattern(c.options.Type) {
+		c.options.Digest = packed.DigestOf(content.All()).String()
+	}
+
+	result, err := c.importWithRetries(ctx, name, content)
+	if err != nil {
+		return err
+	}
+	if err := c.printImportResult(result); err != nil {
+		return err
+	}
+	return c.waitAllIfRequested(ctx, result.Index)
+}
+
+// currentTable describes the table to import into. Rules of a given --type can be parsed without
+// asking the agent, so the description is then zero.
+func (c *importCommand) currentTable(ctx context.Context, name string) (fsm.TableInfo, error) {
+	if dict.IsPattern(c.options.Type) {
+		return fsm.TableInfo{}, nil
+	}
+	return c.tableOrEmpty(ctx, name)
+}
+
+// adaptOptions takes the type and the key folding from the current table, unless flags set them.
+func (c *importCommand) adaptOptions(current fsm.TableInfo) {
+	if !c.flags.Changed("type") {
+		c.options.Type = current.Type
+	}
+	c.options.Type, c.textOptions = c.textOptions.ForType(c.options.Type)
+	c.options.NoUTF8 = c.textOptions.NoUTF8
+	c.textOptions.NoUTF8 = c.options.TakesBytes(current.Settings.Settings)
+}
+
+// importWithRetries repeats an import across restarts and failovers until the timeout. That is safe
+// because an import is idempotent. If no attempt succeeds, it returns the error of the first.
+func (c *importCommand) importWithRetries(ctx context.Context, name string, content dict.Content) (tables.ImportResult, error) {
+	deadline := time.Now().Add(c.bulkTimeout(content.Bytes()))
+	var firstErr *api.Error
+	for {
+		result, err := c.importOnce(ctx, name, content, max(time.Until(deadline), minAttemptTimeout))
+		failure, isAPIError := errors.AsType[*api.Error](err)
+		if !isAPIError || ctx.Err() != nil || !isRetryable(failure.Kind, firstErr != nil) {
+			return result, err
+		}
+
+		if firstErr == nil {
+			firstErr = failure
+			if failure.Kind == api.UnknownOutcome {
+				firstErr = failure.Advise("import it again: that either completes it, or finds nothing left to do")
+			}
+		}
+		if !time.Now().Before(deadline) || !sleep(ctx, importRetryInterval) {
+			return result, firstErr
+		}
+	}
+}
+
+// isRetryable reports whether another attempt may succeed. An unreachable agent is only waited for
+// if it has answered before, since it is then probably restarting.
+func isRetryable(kind api.Kind, agentHasAnswered bool) bool {
+	switch kind {
+	case api.Retry, api.UnknownOutcome:
+		return true
+	case api.NoAgent:
+		return agentHasAnswered
+	default:
+		return false
+	}
+}
+
+func (c *importCommand) importOnce(ctx context.Context, name string, content dict.Content,
+	timeout time.Duration) (tables.ImportResult, error) {
+	bar := c.startProgress("sending", int64(content.Len()), countItems)
+	defer bar.finish()
+	importer := client.ChangeLimit{
+		Importer: c.client().WithTimeout(timeout),
+		Percent:  c.maxChange,
+	}
+	return importer.Import(ctx, name, c.options, withProgress(content.All(), bar))
+}
+
+// withProgress advances a progress bar while entries are read.
+func withProgress(entries iter.Seq2[[]byte, []byte], bar *progress) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		count := 0
+		for key, value := range entries {
+			if !yield(key, value) {
+				return
+			}
+			count++
+			if count%progressStep == 0 {
+				bar.add(progressStep)
+			}
+		}
+		bar.describe("committing")
+	}
+}
+
+// printImportResult prints the result of an import, a sync or a restore.
+func (a *app) printImportResult(result tables.ImportResult) error {
+	if result.Refused != "" {
+		a.warnf("without --dry-run this would be refused: %s", result.Refused)
+	}
+	suffix := ""
+	if result.DryRun {
+		suffix = " (dry run: nothing was changed)"
+	}
+	return a.printResult(result, "%s: %s%s", result.Table, formatCounts(result), suffix)
+}
+
+func formatCounts(result tables.ImportResult) string {
+	return fmt.Sprintf("%d added, %d changed, %d removed, %d unchanged", result.Added, result.Changed, result.Removed, result.Unchanged)
+}

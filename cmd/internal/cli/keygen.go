@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cluster/trust"
+	"postraft/ops/keyring"
+)
+
+// keygenCommand implements "postraft keygen".
+type keygenCommand struct {
+	*app
+	secretFile string // the file to add the secret to; empty to print it
+}
+
+// A keygenResult is the JSON result of "postraft keygen". Exactly one field is set.
+type keygenResult struct {
+	Secret      string `json:"secret,omitempty"`
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+func newKeygenCommand(a *app) *cobra.Command {
+	c := &keygenCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "keygen [--add FILE]",
+		Short: "Generate a cluster secret",
+		Long: `Prints a new cluster secret. All nodes of a cluster need the same one, in a file that only the agent can read:
+
+  install -d /etc/postraft
+  install -m 640 -g postraft /dev/null /etc/postraft/secret
+  postraft keygen > /etc/postraft/secret
+
+With --add, it appends the secret to an existing secret file and prints its fingerprint instead. This is the first step of
+rotating the secret of a running cluster. See: postraft keyring --help`,
+		Args: exactArgs(0),
+		RunE: a.runE(c.run),
+	}
+	cmd.Flags().StringVar(&c.secretFile, "add", "", "append the secret to this secret `file` and print its fingerprint")
+	return cmd
+}
+
+func (c *keygenCommand) run(context.Context, []string) error {
+	if c.secretFile == "" {
+		secret := trust.NewSecret()
+		return c.printResult(keygenResult{Secret: secret}, "%s", secret)
+	}
+	fingerprint, err := keyring.AddToFile(c.secretFile)
+	if err != nil {
+		return err
+	}
+	return c.printResult(keygenResult{Fingerprint: fingerprint}, "%s", fingerprint)
+}

@@ -1,0 +1,177 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/keyring"
+)
+
+// keyringCommand implements the subcommands of "postraft keyring".
+type keyringCommand struct {
+	*app
+	operation string // keyring.List, Reload, Use or Remove
+	force     bool
+}
+
+func newKeyringCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "keyring",
+		Short: "Rotate the secret of a running cluster",
+		Long: `Rotates the secret of a running cluster. Keys are identified by their fingerprints; a secret is never shown or sent.
+Each host's secret file is authoritative: its agent uses what the file says at the next start.
+
+  postraft keygen --add /etc/postraft/secret   on one host; then copy the file to all others
+  postraft keyring reload                      every agent reloads its file
+  postraft keyring list                        check that all members accept the new key
+  postraft keyring use NEW                     all members switch to it
+  postraft keyring remove OLD                  all members stop accepting the old key
+
+If an agent cannot write its secret file, use and remove say what to edit by hand. reload, use and remove exit 1 if the
+members do not agree afterwards.`,
+	}
+	cmd.AddCommand(
+		newKeyringSubcommand(a, keyring.List, "list", "Show which keys each member uses and accepts"),
+		newKeyringSubcommand(a, keyring.Reload, "reload", "Make every member reload its secret file and certificates"),
+		newKeyringSubcommand(a, keyring.Use, "use FINGERPRINT", "Make every member use a key that all members accept"),
+		newKeyringSubcommand(a, keyring.Remove, "remove FINGERPRINT", "Make every member drop a key that no member uses"),
+	)
+	return cmd
+}
+
+func newKeyringSubcommand(a *app, operation, use, short string) *cobra.Command {
+	c := &keyringCommand{app: a, operation: operation}
+	cmd := &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  exactArgs(0),
+		RunE:  a.runE(c.run),
+	}
+	if c.takesKey() {
+		cmd.Args = exactArgs(1)
+		cmd.Flags().BoolVar(&c.force, "force", false, "proceed even if a member is unreachable or would be cut off")
+	}
+	return cmd
+}
+
+func (c *keyringCommand) takesKey() bool {
+	return c.operation == keyring.Use || c.operation == keyring.Remove
+}
+
+func (c *keyringCommand) run(ctx context.Context, args []string) error {
+	agent := c.client()
+	var fingerprint string
+	if c.takesKey() {
+		fingerprint = args[0]
+		if err := c.checkSafe(ctx, agent, fingerprint); err != nil {
+			return err
+		}
+	}
+	members, err := agent.Keyring(ctx, c.operation, fingerprint)
+	if err != nil {
+		return err
+	}
+
+	failed := failedMembers(members)
+	disagreements := keyDisagreements(members)
+	if c.json {
+		if err := c.printJSON(members); err != nil {
+			return err
+		}
+	} else {
+		c.printText(members, failed, disagreements)
+	}
+
+	if len(failed) > 0 {
+		return api.Errorf(api.Retry, "failed or unconfirmed on %s", strings.Join(failed, ", ")).Advise("fix that and repeat the command")
+	}
+	if len(disagreements) > 0 && c.operation != keyring.List {
+		return errDifferent
+	}
+	return nil
+}
+
+// checkSafe returns an error if the operation could cut a member off from the cluster.
+func (c *keyringCommand) checkSafe(ctx context.Context, agent *client.Client, fingerprint string) error {
+	self, err := agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	members, err := agent.Keyring(ctx, keyring.List, "")
+	if err != nil {
+		return err
+	}
+	return keyring.Check(self.ID, members, c.operation, fingerprint, c.force)
+}
+
+// printText prints the keys of each member, a verdict, and the notes about individual members.
+func (c *keyringCommand) printText(members []keyring.Member, failed, disagreements []string) {
+	keys := newGrid("MEMBER", "USES", "ACCEPTS", "FILE")
+	notes := &grid{}
+	for _, member := range members {
+		fileState, fileNote := keyring.CompareFile(member)
+		keys.add(member.Name, member.Uses, strings.Join(member.Accepts, " "), fileState)
+		for _, note := range []string{member.Silent, member.Refused, member.Warning, fileNote} {
+			if note != "" {
+				notes.add(member.Name+":", note)
+			}
+		}
+	}
+
+	c.printGrid(keys)
+	if len(disagreements) > 0 {
+		c.printf("the members do not agree: %s", strings.Join(disagreements, "; "))
+	} else if len(failed) == 0 {
+		c.printf("all members agree")
+	}
+	c.printGrid(notes)
+}
+
+// failedMembers returns the names of the members that were unreachable or refused the operation.
+func failedMembers(members []keyring.Member) []string {
+	var names []string
+	for _, member := range members {
+		if member.Silent != "" || member.Refused != "" {
+			names = append(names, member.Name)
+		}
+	}
+	return names
+}
+
+// keyDisagreements describes each key that only some of the reachable members use or accept.
+func keyDisagreements(members []keyring.Member) []string {
+	var reachable []keyring.Member
+	var keys []string
+	for _, member := range members {
+		if member.Silent == "" {
+			reachable = append(reachable, member)
+			keys = append(keys, member.Accepts...)
+		}
+	}
+	slices.Sort(keys)
+
+	var disagreements []string
+	for _, key := range slices.Compact(keys) {
+		var using, rejecting []string
+		for _, member := range reachable {
+			if member.Uses == key {
+				using = append(using, member.Name)
+			}
+			if !slices.Contains(member.Accepts, key) {
+				rejecting = append(rejecting, member.Name)
+			}
+		}
+		if len(using) > 0 && len(using) < len(reachable) {
+			disagreements = append(disagreements, key+" is used by "+strings.Join(using, ", ")+" only")
+		}
+		if len(rejecting) > 0 {
+			disagreements = append(disagreements, key+" is not accepted by "+strings.Join(rejecting, ", "))
+		}
+	}
+	return disagreements
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cluster"
+	"postraft/fsm"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+)
+
+// recoverCommand implements "postraft recover".
+type recoverCommand struct {
+	*app
+	dataDir string
+	name    string
+	yes     bool
+}
+
+// A recoverResult is the JSON result of "postraft recover".
+type recoverResult struct {
+	Name      string          `json:"name"`
+	ID        string          `json:"id"`
+	Servers   []string        `json:"servers"` // of the previous cluster
+	Last      uint64          `json:"last_log_index"`
+	Applied   uint64          `json:"applied_index"`
+	Snapshot  uint64          `json:"snapshot_index"`
+	Recovered bool            `json:"recovered"`
+	Tables    []fsm.TableInfo `json:"tables,omitempty"`
+}
+
+func newRecoverCommand(a *app) *cobra.Command {
+	c := &recoverCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "recover",
+		Short: "Turn this node's data into a new cluster after quorum is permanently lost",
+		Long: `Turns the data directory of a stopped agent into a cluster of one node. It shows what it has found, and asks before it
+changes anything. Use it only if a majority of the voters will never return.
+
+Run it on exactly one surviving node, the one with the highest last entry, and then start its agent. All log entries are
+kept, including those after the applied index, which may never have been acknowledged. Start every other node with an empty
+data directory and --join, because their data belongs to the previous cluster. If run as root, the command switches to the
+owner of the data directory.`,
+		Args: exactArgs(0),
+		RunE: a.runE(c.run),
+	}
+	defaults := agent.NewSettings().Node
+	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data directory of the stopped agent")
+	cmd.Flags().StringVar(&c.name, "name", defaults.Name, "node name of the stopped agent")
+	addYesFlag(cmd, &c.yes)
+	return cmd
+}
+
+func (c *recoverCommand) run(context.Context, []string) error {
+	if err := agent.BecomeOwner(c.dataDir); err != nil {
+		return err
+	}
+	if err := agent.RefuseFormat0(c.dataDir); err != nil {
+		return err
+	}
+	recovery, err := cluster.OpenRecovery(c.dataDir, c.name)
+	if err != nil {
+		return c.explainOpenError(err)
+	}
+	err = c.confirmAndRecover(recovery)
+	return errors.Join(err, recovery.Close())
+}
+
+func (c *recoverCommand) explainOpenError(err error) error {
+	switch {
+	case errors.Is(err, cluster.ErrNoState):
+		return api.Errorf(api.BadData, "%v", err).Advise("choose another with --data-dir")
+	case errors.Is(err, cluster.ErrRefused):
+		return api.Errorf(api.Refused, "%v", err)
+	case errors.Is(err, fs.ErrPermission):
+		return api.Errorf(api.Denied, "%v", err).Advise("everything in %s must belong to one user; run it as that user, or as root", c.dataDir)
+	default:
+		return api.Errorf(api.BadData, "%v", err).Advise("is the agent stopped?")
+	}
+}
+
+func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
+	result := recoverResult{
+		Name:     c.name,
+		ID:       recovery.ID,
+		Servers:  recovery.Servers,
+		Last:     recovery.Last,
+		Applied:  recovery.Applied,
+		Snapshot: recovery.SnapshotLast,
+	}
+	if !c.json {
+		c.printf("%s is server %s of the cluster of %s", c.dataDir, result.ID, strings.Join(result.Servers, ", "))
+		c.printf("last entry %d, applied %d, snapshot up to %d", result.Last, result.Applied, result.Snapshot)
+	}
+	if err := c.requireConsent(); err != nil {
+		return err
+	}
+
+	tables, err := recovery.Run()
+	if err != nil {
+		return api.Errorf(api.BadData, "%v", err)
+	}
+	result.Recovered = true
+	result.Tables = tables
+	if c.json {
+		return c.printJSON(result)
+	}
+	c.printf("%s is a cluster of its own now; start its agent", c.name)
+	c.printGrid(tablesGrid(tables))
+	return nil
+}
+
+// requireConsent returns an error unless --yes was given or the user confirms. A question would
+// corrupt JSON output, so --json needs --yes.
+func (c *recoverCommand) requireConsent() error {
+	switch {
+	case c.yes:
+		return nil
+	case c.json:
+		return notConfirmedError()
+	default:
+		return c.confirm("Make it a cluster of its own? The other nodes must not come back with their data.")
+	}
+}

@@ -1,0 +1,199 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"postraft/dict/private"
+	"postraft/ops/api"
+)
+
+const (
+	defaultTimeout = 10 * time.Second
+
+	// completionTimeout is short, because the user's shell hangs meanwhile.
+	completionTimeout = time.Second
+)
+
+// NewRootCommand returns the command "postraft" with all its subcommands.
+func NewRootCommand(config Config) *cobra.Command {
+	a := &app{
+		config: config,
+		stdout: &stickyWriter{w: config.Stdout},
+	}
+	root := &cobra.Command{
+		Use:   "postraft",
+		Short: "Replicated lookup tables for Postfix",
+		Long: `postraft keeps Postfix lookup tables in the memory of every mail host, replicated with Raft.
+"postraft agent" runs on each host. The other commands talk to the agent on this host.
+
+Exit codes: 0 success; 1 not found, or differences found; 64 usage error; 65 invalid input;
+69 agent unreachable; 70 internal error; 75 temporary failure; 77 permission denied; 78 configuration error.`,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		Args:              exactArgs(0),
+		PersistentPreRunE: a.checkGlobalFlags,
+		RunE:              showHelp,
+	}
+	root.SetIn(config.Stdin)
+	root.SetOut(config.Stdout)
+	root.SetErr(config.Stderr)
+	a.addGlobalFlags(root.PersistentFlags())
+
+	addGroup(root, "cluster", "Node and cluster:",
+		newStatusCommand(a), newMembersCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a),
+		newTransferLeaderCommand(a), newTokenCommand(a))
+	addGroup(root, "table", "Tables:",
+		newTableCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a),
+		newWatchCommand(a), newHistoryCommand(a), newUndoCommand(a), newFindCommand(a), newReplaceCommand(a),
+		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a))
+	addGroup(root, "run", "Operation:",
+		newAgentCommand(a), newDevCommand(a), newKeygenCommand(a), newKeyringCommand(a), newRecoverCommand(a),
+		newVersionCommand(a))
+	addBuiltinCommands(root, "run")
+	return root
+}
+
+func (a *app) addGlobalFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&a.runDir, "run-dir", cmp.Or(a.getenv("POSTRAFT_RUN_DIR"), api.DefaultRunDir),
+		"`directory` of the agent's admin.sock")
+	// The variable is not POSTRAFT_API, because that is a setting of the agent.
+	flags.StringVar(&a.apiURL, "api", a.getenv("POSTRAFT_API_URL"),
+		"`URL` of an agent on another host, such as https://mx1.example.com:7953")
+	flags.StringVar(&a.tokenFile, "token-file", a.getenv("POSTRAFT_TOKEN_FILE"),
+		"`file` with the token for --api")
+	flags.StringVar(&a.fingerprint, "api-fingerprint", a.getenv("POSTRAFT_API_FINGERPRINT"),
+		"`SHA256` fingerprint of the certificate of --api, as shown by status there (default: trust this host's CAs)")
+	flags.DurationVar(&a.timeout, "timeout", defaultTimeout,
+		"how long to wait; by default, large imports and restores get more time")
+	flags.BoolVar(&a.json, "json", false,
+		"print the result as one JSON document")
+}
+
+// checkGlobalFlags validates the global flags, and reads the token if one is needed.
+func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
+	a.timeoutGiven = cmd.Flags().Changed("timeout")
+	if a.timeout <= 0 {
+		return fmt.Errorf("--timeout %v: want more than 0", a.timeout)
+	}
+	if a.apiURL == "" {
+		return nil
+	}
+	// Without TLS, the token would be sent in the clear.
+	if !strings.HasPrefix(a.apiURL, "https://") {
+		return fmt.Errorf("--api %s: want https://HOST:PORT", a.apiURL)
+	}
+	text, err := private.ReadText(a.tokenFile)
+	if err != nil {
+		return fmt.Errorf("--token-file: %w", err)
+	}
+	a.token = strings.TrimSpace(string(text))
+	if a.token == "" {
+		return fmt.Errorf("--token-file: %s is empty", a.tokenFile)
+	}
+	return nil
+}
+
+// addGroup adds commands under one heading of the help.
+func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: id, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = id
+		root.AddCommand(cmd)
+	}
+}
+
+// addBuiltinCommands adds cobra's "help" and "completion". By default, both would print a general
+// help text and succeed if their argument is unknown.
+func addBuiltinCommands(root *cobra.Command, groupID string) {
+	root.SetHelpCommandGroupID(groupID)
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Args = func(_ *cobra.Command, args []string) error {
+		cmd, rest, err := root.Find(args)
+		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
+			return unknownCommandError(strings.Join(args, " "))
+		}
+		return nil
+	}
+
+	root.SetCompletionCommandGroupID(groupID)
+	root.InitDefaultCompletionCmd()
+	completion, _, _ := root.Find([]string{"completion"})
+	completion.RunE = showHelp // cobra checks the arguments only of a runnable command
+}
+
+func showHelp(cmd *cobra.Command, _ []string) error {
+	return cmd.Help()
+}
+
+// runE adapts the run method of a command to cobra. It marks the errors as commandErrors, and
+// reports a failure to write the result.
+func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		err := run(cmd.Context(), args)
+		if a.stdout.err != nil && (err == nil || isSilent(err)) {
+			err = a.stdout.err
+		}
+		if err == nil {
+			return nil
+		}
+		subject := commandName(cmd)
+		if len(args) > 0 {
+			subject += " " + args[0]
+		}
+		return &commandError{subject: subject, err: err}
+	}
+}
+
+// commandName returns the words that select a command, such as "table import".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimSpace(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()))
+}
+
+// exactArgs requires n arguments.
+func exactArgs(n int) cobra.PositionalArgs {
+	return rangeArgs(n, n)
+}
+
+// rangeArgs requires between minimum and maximum arguments. Unlike cobra's own check, its error
+// shows the usage of the command.
+func rangeArgs(minimum, maximum int) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && cmd.HasSubCommands() {
+			return unknownCommandError(args[0])
+		}
+		if len(args) < minimum || len(args) > maximum {
+			return fmt.Errorf("%d arguments, want: %s", len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+		}
+		return nil
+	}
+}
+
+func unknownCommandError(name string) error {
+	return fmt.Errorf("there is no command %q", name)
+}
+
+// completeTable completes the first argument of a command with the names of the tables.
+func (a *app) completeTable(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	agent := a.client().WithTimeout(completionTimeout)
+	agent.Local = true
+	tables, err := agent.Tables(cmd.Context())
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	var names []string
+	for _, table := range tables {
+		names = append(names, table.Name)
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// findCommand implements "postraft find".
+type findCommand struct {
+	*app
+	tables []string
+}
+
+func newFindCommand(a *app) *cobra.Command {
+	c := &findCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "find TEXT",
+		Short: "Print all entries whose key or value contains TEXT, ignoring case; exit 1 if there are none",
+		Args:  exactArgs(1),
+		RunE:  a.runE(c.run),
+	}
+	a.addLocalFlag(cmd)
+	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "search only the table with this `name` (repeatable)")
+	return cmd
+}
+
+func (c *findCommand) run(ctx context.Context, args []string) error {
+	printer := newListPrinter(c.app, writeHit)
+	err := c.client().Find(ctx, args[0], c.tables, printer.print)
+	if err := printer.finish(err); err != nil {
+		return err
+	}
+	if printer.count == 0 {
+		return errNotFound
+	}
+	return nil
+}
+
+// writeHit writes the line TABLE<tab>KEY<tab>VALUE.
+func writeHit(out *bufio.Writer, hit tables.Hit) {
+	out.WriteString(hit.Table + "\t")
+	writeEntry(out, hit.Entry)
+}
+
+// replaceCommand implements "postraft replace".
+type replaceCommand struct {
+	*app
+	request tables.Replacement
+}
+
+func newReplaceCommand(a *app) *cobra.Command {
+	c := &replaceCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "replace OLD NEW|--remove",
+		Short: "Atomically replace or remove a recipient in the values of all hash tables",
+		Args:  c.checkArgs,
+		RunE:  a.runE(c.run),
+	}
+	a.addWaitAllFlag(cmd)
+	addDryRunFlag(cmd, &c.request.DryRun)
+	cmd.Flags().BoolVar(&c.request.Remove, "remove", false, "remove the recipient OLD instead of replacing it")
+	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
+	cmd.Flags().BoolVar(&c.request.Force, "force", false, "delete aliases that would have no recipient left")
+	return cmd
+}
+
+func (c *replaceCommand) checkArgs(_ *cobra.Command, args []string) error {
+	wanted := 2
+	if c.request.Remove {
+		wanted = 1
+	}
+	if len(args) != wanted {
+		return errors.New("want OLD NEW, or OLD --remove")
+	}
+	return nil
+}
+
+func (c *replaceCommand) run(ctx context.Context, args []string) error {
+	c.request.Old = args[0]
+	if !c.request.Remove {
+		c.request.New = args[1]
+	}
+	result, err := c.client().Replace(ctx, c.request)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		if err := c.printJSON(result); err != nil {
+			return err
+		}
+	} else {
+		c.printText(result)
+	}
+
+	if result.Refused != "" {
+		// A dry run fails in the same way as the real run would.
+		return &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused}
+	}
+	if len(result.Changes) == 0 {
+		return api.Errorf(api.NotFound, "there is no entry to change").Advise("search for the address with: postraft find")
+	}
+	return c.waitAllIfRequested(ctx, result.Index)
+}
+
+// printText prints each change, the tables that were skipped, and a summary.
+func (c *replaceCommand) printText(result tables.Replaced) {
+	for _, change := range result.Changes {
+		after := formatLastField([]byte(change.Value))
+		if after == "" {
+			after = "(deleted)"
+		}
+		c.printf("%s\t%s\t%s -> %s", change.Table, formatField([]byte(change.Key)), formatLastField([]byte(change.Old)), after)
+	}
+	for _, skipped := range result.Skipped {
+		c.printf("skipped %s of table %s: %s", formatEntryCount(skipped.Entries), skipped.Table, skipped.Why)
+	}
+
+	if result.Refused != "" || len(result.Changes) == 0 {
+		return
+	}
+	count := formatEntryCount(len(result.Changes))
+	if result.DryRun {
+		c.printf("%s would change", count)
+	} else {
+		c.printf("%s changed; take it back with: postraft undo --index %d", count, result.Index)
+	}
+}

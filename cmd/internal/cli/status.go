@@ -1,0 +1,301 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+)
+
+// statusCommand implements "postraft status".
+type statusCommand struct {
+	*app
+	flags     *pflag.FlagSet
+	waitIndex uint64
+	all       bool
+	ready     bool
+}
+
+func newStatusCommand(a *app) *cobra.Command {
+	c := &statusCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the status of this node, or wait until a change is applied",
+		Long: `Shows the status of the node on this host, starting with its warnings. In the list of tables, EARLIEST is the earliest
+version that "postraft table restore" can restore.
+
+With --wait-index, it first waits until this node has applied that raft index, and with --all until every live member has.
+After --timeout it lists the members that lag and exits 75. Commands that change tables print the index with --json.
+--all alone shows how far each member is behind.`,
+		Example: `  I=$(postraft --json put virtual_alias info@example.com alice@example.com | jq .index)
+  postraft status --wait-index $I --all`,
+		Args: exactArgs(0),
+		RunE: a.runE(c.run),
+	}
+	c.flags = cmd.Flags()
+	c.flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
+	c.flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
+	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
+	cmd.MarkFlagsMutuallyExclusive("ready", "all")
+	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
+	return cmd
+}
+
+func (c *statusCommand) run(ctx context.Context, _ []string) error {
+	wait := c.flags.Changed("wait-index")
+	switch {
+	case c.ready:
+		return c.checkReady(ctx)
+	case c.all && wait:
+		return c.waitForMembers(ctx)
+	case c.all:
+		return c.showLag(ctx)
+	case wait:
+		if err := c.waitForNode(ctx); err != nil {
+			return err
+		}
+	}
+	return c.showStatus(ctx)
+}
+
+// checkReady returns an error unless the node serves lookups. Unlike /readyz it does not require a
+// leader, because mail flows without one.
+func (c *statusCommand) checkReady(ctx context.Context) error {
+	status, err := c.client().Status(ctx)
+	if err != nil {
+		return err
+	}
+	if !status.Ready {
+		return api.Errorf(api.Retry, "this node does not answer lookups").Advise("for the reason, run: postraft status")
+	}
+	return nil
+}
+
+func (c *statusCommand) showStatus(ctx context.Context) error {
+	agent := c.client()
+	status, err := agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+
+	// Listing the members probes them, so it notices a dead process seconds before gossip does.
+	members, err := agent.Members(ctx)
+	if err != nil {
+		return err
+	}
+	status.Alive = []string{}
+	status.Failed = []string{}
+	for _, member := range members {
+		if member.Alive == cluster.Alive {
+			status.Alive = append(status.Alive, member.Name)
+		} else {
+			status.Failed = append(status.Failed, member.Name)
+		}
+	}
+
+	if c.json {
+		return c.printJSON(status)
+	}
+	c.printText(status)
+	return nil
+}
+
+func (c *statusCommand) printText(status api.Status) {
+	c.printWarnings(status)
+	c.printNode(status)
+	c.printAliases(status)
+	c.printMirrors(status)
+	c.printTables(status)
+}
+
+func (c *statusCommand) printWarnings(status api.Status) {
+	for _, warning := range status.Warnings {
+		c.printf("WARNING: %s", warning)
+	}
+	if len(status.Warnings) > 0 {
+		c.printBlankLine()
+	}
+}
+
+func (c *statusCommand) printNode(status api.Status) {
+	role := status.State
+	if status.Role != "" {
+		role = status.Role + ", " + status.State
+	}
+	lookups := "answered"
+	if !status.Ready {
+		lookups = "not answered: " + status.NotReady
+	}
+	members := fmt.Sprintf("%d alive", len(status.Alive))
+	if len(status.Failed) > 0 {
+		members += fmt.Sprintf(", %d failed: %s", len(status.Failed), strings.Join(status.Failed, " "))
+	}
+
+	g := &grid{}
+	g.add("node", fmt.Sprintf("%s (%s), postraft %s", status.Name, status.ID, status.Version))
+	g.add("role", fmt.Sprintf("%s, term %d", role, status.Term))
+	g.add("leader", describeLeader(status))
+	g.add("lookups", lookups)
+	g.add("behind", fmt.Sprintf("%d entries (tables show %d, committed %d, in the log %d)",
+		status.Behind, status.AppliedIndex, status.CommitIndex, status.LastLogIndex))
+	g.add("voters", strings.Join(status.Voters, " "))
+	g.add("members", members)
+	g.add("address", status.Address+", gossip "+status.Gossip)
+	addCertificateRows(g, status)
+	c.printGrid(g)
+}
+
+func describeLeader(status api.Status) string {
+	lastContact := time.Duration(status.LastContactMS) * time.Millisecond
+	switch {
+	case status.Leader == "":
+		return fmt.Sprintf("none for %v", lastContact)
+	case status.State == "leader":
+		return status.Leader
+	default:
+		return fmt.Sprintf("%s, heard of %v ago", status.Leader, lastContact)
+	}
+}
+
+// addCertificateRows describes the certificate of the HTTPS API, if the agent serves it.
+func addCertificateRows(g *grid, status api.Status) {
+	if status.APIFingerprint != "" {
+		g.add("API", "certificate "+status.APIFingerprint)
+	}
+	selfSigned := status.APICertificate
+	if selfSigned == nil {
+		return
+	}
+	g.add("", "for "+strings.Join(selfSigned.Names, " ")+", until "+selfSigned.Expires.Format(time.DateOnly))
+	if selfSigned.Fingerprint != status.APIFingerprint {
+		g.add("", "browsers and curl see the renewed "+selfSigned.Fingerprint)
+	}
+	g.add("", "fetch it: "+selfSigned.Fetch)
+	if selfSigned.Renew != "" {
+		g.add("", "get one for all names of this host: "+selfSigned.Renew)
+	}
+}
+
+func (c *statusCommand) printAliases(status api.Status) {
+	if len(status.Aliases) == 0 {
+		return
+	}
+	g := newGrid("ALIAS", "TABLE")
+	for _, alias := range status.Aliases {
+		g.add(alias.Name, alias.Table)
+	}
+	c.printBlankLine()
+	c.printGrid(g)
+}
+
+func (c *statusCommand) printMirrors(status api.Status) {
+	if len(status.Mirrors) == 0 {
+		return
+	}
+	g := newGrid("MIRROR", "TABLE", "VERSION", "STATE")
+	for _, mirror := range status.Mirrors {
+		state := "current"
+		if mirror.Error != "" {
+			state = "failed" // the warnings give the reason
+		} else if !mirror.Current {
+			state = "being written"
+		}
+		g.add(mirror.Target, mirror.Table, mirror.Version, state)
+	}
+	c.printBlankLine()
+	c.printGrid(g)
+}
+
+func (c *statusCommand) printTables(status api.Status) {
+	if len(status.Tables) == 0 {
+		return
+	}
+	g := newGrid("TABLE", "TYPE", "ENTRIES", "BYTES", "VERSION", "EARLIEST")
+	for _, table := range status.Tables {
+		g.add(table.Name, table.Type, table.Entries, table.Bytes, table.Version, table.Earliest)
+	}
+	c.printBlankLine()
+	c.printGrid(g)
+}
+
+// A memberLag is one element of the JSON result of "status --all".
+type memberLag struct {
+	cluster.Member
+	Behind *uint64 `json:"behind"` // null if the member did not answer
+}
+
+// showLag prints by how many log entries each member trails the most advanced one.
+func (c *statusCommand) showLag(ctx context.Context) error {
+	members, err := c.client().Members(ctx)
+	if err != nil {
+		return err
+	}
+	var newest uint64
+	for _, member := range members {
+		newest = max(newest, member.AppliedIndex)
+	}
+	lags := []memberLag{}
+	for _, member := range members {
+		lag := memberLag{Member: member}
+		if member.AppliedIndex > 0 {
+			lag.Behind = new(newest - member.AppliedIndex)
+		}
+		lags = append(lags, lag)
+	}
+
+	if c.json {
+		return c.printJSON(lags)
+	}
+	g := newGrid("NAME", "ROLE", "LEADER", "ALIVE", "APPLIED", "BEHIND")
+	for _, lag := range lags {
+		behind := "no answer"
+		if lag.Behind != nil {
+			behind = strconv.FormatUint(*lag.Behind, 10)
+		}
+		g.add(lag.Name, lag.Role, leaderCell(lag.Member), lag.Alive, indexOrDash(lag.AppliedIndex), behind)
+	}
+	c.printGrid(g)
+	return nil
+}
+
+// waitForNode waits until this node has applied --wait-index.
+func (c *statusCommand) waitForNode(ctx context.Context) error {
+	progress, err := c.waitApplied(ctx, c.waitIndex, thisNode)
+	if err != nil {
+		return err
+	}
+	if !progress.Reached {
+		return progress.lagError(c.timeout)
+	}
+	return nil
+}
+
+// waitForMembers waits until all live members have applied --wait-index, and prints their progress.
+func (c *statusCommand) waitForMembers(ctx context.Context) error {
+	progress, err := c.waitApplied(ctx, c.waitIndex, allMembers)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		if err := c.printJSON(progress); err != nil {
+			return err
+		}
+	} else {
+		g := newGrid("NAME", "ALIVE", "APPLIED", fmt.Sprintf("INDEX %d", progress.Index))
+		for _, member := range progress.Members {
+			g.add(member.Name, member.Alive, indexOrDash(member.AppliedIndex), progress.describe(member))
+		}
+		c.printGrid(g)
+	}
+	if !progress.Reached {
+		return progress.lagError(c.timeout)
+	}
+	return nil
+}

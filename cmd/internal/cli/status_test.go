@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"postraft/cluster"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// TestStatus_ForAPerson ensures that warnings come first, and that what is not there is not printed.
+func TestStatus_ForAPerson(t *testing.T) {
+	var out bytes.Buffer
+	c := &statusCommand{app: &app{stdout: &stickyWriter{w: &out}}}
+	s := api.Status{LastContactMS: 35, Status: cluster.Status{
+		Name: "n2", ID: "n2/1", Version: "1.2", State: "follower", Role: "voter", Leader: "n1", Term: 3, CommitIndex: 12,
+		LastLogIndex: 13, AppliedIndex: 10, Behind: 2,
+		Ready: true, Voters: []string{"n1", "n2"}, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},
+		Address: "a:1", Gossip: "a:2",
+		Warnings: []string{"members that do not answer: n3"},
+		Tables:   []fsm.TableInfo{{Name: "virtual", Type: "hash", Entries: 4, Bytes: 144, Version: 9, Earliest: 3}},
+	}}
+	c.printText(s)
+	want := `WARNING: members that do not answer: n3
+
+node     n2 (n2/1), postraft 1.2
+role     voter, follower, term 3
+leader   n1, heard of 35ms ago
+lookups  answered
+behind   2 entries (tables show 10, committed 12, in the log 13)
+voters   n1 n2
+members  2 alive, 1 failed: n3
+address  a:1, gossip a:2
+
+TABLE    TYPE  ENTRIES  BYTES  VERSION  EARLIEST
+virtual  hash  4        144    9        3
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", out.String(), want)
+	}
+	out.Reset()
+	s.Warnings, s.Tables, s.Leader, s.State, s.Role, s.Ready, s.NotReady = nil, nil, "", "candidate", "", false, "why"
+	c.printText(s)
+	for _, want := range []string{"role     candidate, term 3\n", "leader   none for 35ms\n", "lookups  not answered: why\n"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("there is no %q in\n%s", want, out.String())
+		}
+	}
+}
+
+// TestMembers_Fault ensures that the list of members ends with what is wrong with them.
+func TestMembers_Fault(t *testing.T) {
+	var out bytes.Buffer
+	a := &app{stdout: &stickyWriter{w: &out}}
+	a.printMembers([]cluster.Member{
+		{Name: "n1", ID: "n1/1", Address: "a:1", Role: "voter", Leader: true, Alive: "alive", Version: "1.2", AppliedIndex: 7},
+		{Name: "n2", ID: "n2/1", Address: "b:1", Role: "voter", Alive: "alive", Version: "1.2", Fault: "n2 gets no entries: why"},
+	})
+	want := `NAME  ROLE   LEADER  ALIVE  APPLIED  ADDRESS  VERSION  ID
+n1    voter  leader  alive  7        a:1      1.2      n1/1
+n2    voter          alive  0        b:1      1.2      n2/1
+WARNING: n2 gets no entries: why
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", out.String(), want)
+	}
+}

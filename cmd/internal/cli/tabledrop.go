@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+// inUseHelp describes confirmUnused.
+const inUseHelp = `If Postfix has looked up the table on any relay within the last day, the command names those relays, and on a terminal
+asks for confirmation. An agent only knows of lookups since it started.`
+
+// retireCommand implements "postraft table drop" and "postraft table rename". After either, lookups
+// under the table's name fail.
+type retireCommand struct {
+	*app
+	yes bool
+}
+
+func newTableDropCommand(a *app) *cobra.Command {
+	c := &retireCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "drop NAME",
+		Short: "Delete a table and all its entries",
+		Long: `Deletes a table and all its entries. Lookups in it then return a temporary error, so Postfix defers mail.
+
+` + inUseHelp,
+		Args:              exactArgs(1),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.runDrop),
+	}
+	addYesFlag(cmd, &c.yes)
+	return cmd
+}
+
+func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
+	name := args[0]
+	agent := c.client()
+	if err := c.confirmUnused(ctx, agent, name); err != nil {
+		return err
+	}
+	if err := agent.ChangeTable(ctx, &fsm.Drop{Table: name}); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(indexResult{Index: agent.Index()})
+	}
+
+	// The version to restore must come from the history. The index of the reply may already include
+	// later changes, at which the table no longer existed.
+	history, err := agent.History(ctx, name, nil)
+	if err != nil || len(history.Versions) == 0 {
+		c.printf("%s: dropped", name)
+		return nil
+	}
+	c.printDropped(name, history.Versions[len(history.Versions)-1].Version)
+	return nil
+}
+
+// printDropped reports a dropped table, with the command that restores it.
+func (a *app) printDropped(name string, version uint64) {
+	a.printf("%s: dropped; to bring it back: postraft table restore %[1]s --at-version %d", name, version)
+}
+
+func newTableRenameCommand(a *app) *cobra.Command {
+	c := &retireCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "rename OLD NEW",
+		Short: "Rename a table",
+		Long: `Renames a table atomically on all nodes, keeping its entries, settings and history. The new name must be unused.
+Lookups under the old name then return a temporary error, so Postfix defers mail until main.cf and postraft.cf are updated.
+
+` + inUseHelp,
+		Args:              exactArgs(2),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.runRename),
+	}
+	addYesFlag(cmd, &c.yes)
+	return cmd
+}
+
+func (c *retireCommand) runRename(ctx context.Context, args []string) error {
+	oldName, newName := args[0], args[1]
+	if err := dict.CheckTableName(newName); err != nil {
+		return err
+	}
+	agent := c.client()
+	if err := c.confirmUnused(ctx, agent, oldName); err != nil {
+		return err
+	}
+	if err := agent.ChangeTable(ctx, &fsm.Rename{Table: oldName, To: newName}); err != nil {
+		return err
+	}
+	return c.printResult(indexResult{Index: agent.Index()}, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
+}
+
+// confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
+func (c *retireCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
+	uses, err := agent.TableUses(ctx, table)
+	if api.HasKind(err, api.Usage) {
+		// The agent is too old to know this request.
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	warning := describeUses(table, uses)
+	if len(uses.Uses) > 0 && !c.yes && c.isInteractive() {
+		return c.confirm(warning + ". Continue?")
+	}
+	if warning != "" {
+		c.warnf("%s", warning)
+	}
+	return nil
+}
+
+// describeUses names the relays that use a table or might. It returns "" if there are none.
+func describeUses(table string, uses api.TableUses) string {
+	var clauses []string
+	if len(uses.Uses) > 0 {
+		var relays []string
+		for _, use := range uses.Uses {
+			relays = append(relays, fmt.Sprintf("%s (%s, %v ago)", use.Node, use.Service, time.Duration(use.Ago)*time.Second))
+		}
+		clauses = append(clauses, fmt.Sprintf("Postfix looks up table %s on %s, and defers mail without it", table, strings.Join(relays, ", ")))
+	}
+	if len(uses.Silent) > 0 {
+		clauses = append(clauses, fmt.Sprintf("%s did not report whether Postfix looks up table %s there", strings.Join(uses.Silent, ", "), table))
+	}
+	return strings.Join(clauses, "; ")
+}

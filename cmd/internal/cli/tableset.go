@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// tableSetCommand implements "postraft table set".
+type tableSetCommand struct {
+	*app
+	settings settingFlags
+}
+
+func newTableSetCommand(a *app) *cobra.Command {
+	c := &tableSetCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "set NAME",
+		Short: "Change the settings of a table",
+		Long: `Changes the given settings of a table on all nodes. The value "off" clears a setting. When --expire-after is set, existing
+entries count as written at that moment. "postraft table info" shows the current settings.`,
+		Args:              exactArgs(1),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	c.settings.addTo(cmd.Flags())
+	return cmd
+}
+
+func (c *tableSetCommand) run(ctx context.Context, args []string) error {
+	name := args[0]
+	if c.settings.change == (dict.SettingsChange{}) {
+		return api.Errorf(api.Usage, "nothing to set").Advise("see: postraft table set --help")
+	}
+	agent := c.client()
+	if err := agent.ChangeTable(ctx, &fsm.Set{Table: name, Change: c.settings.change}); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(indexResult{Index: agent.Index()})
+	}
+
+	table, err := agent.Table(ctx, name)
+	if err != nil {
+		return err
+	}
+	g := &grid{}
+	g.add("table", table.Name)
+	addSettingRows(g, table)
+	c.printGrid(g)
+	return nil
+}
+
+// addSettingRows adds a row for each setting of a table that is in effect.
+func addSettingRows(g *grid, table fsm.TableInfo) {
+	settings := table.Settings
+	if settings.MaxEntries > 0 {
+		g.add("max entries", settings.MaxEntries)
+	}
+	if settings.ExpireAfter > 0 {
+		g.add("expire after", dict.FormatDuration(settings.ExpireAfter))
+	}
+	if settings.IsCache() {
+		g.add("expired", table.Expired)
+		g.add("evicted", table.Evicted)
+	}
+	if settings.WriteDeadline > 0 {
+		g.add("write deadline", dict.FormatDuration(settings.WriteDeadline))
+	} else if settings.IsCache() {
+		g.add("write deadline", dict.FormatDuration(settings.WriteWithin())+" (not set)")
+	}
+	if settings.MaxStaleness > 0 {
+		g.add("max staleness", dict.FormatDuration(settings.MaxStaleness))
+	}
+	if settings.MaxRemoval > 0 {
+		g.add("max removal", fmt.Sprintf("%d%%", settings.MaxRemoval))
+	}
+	if settings.NoUTF8 {
+		g.add("utf8", "no")
+	}
+}
+
+// settingFlags are the flags for the settings of a table.
+type settingFlags struct {
+	change dict.SettingsChange // has the fields of the flags that were given
+}
+
+func (f *settingFlags) addTo(flags *pflag.FlagSet) {
+	flags.Func("max-entries",
+		"keep at most `N` entries, evicting the least recently written (\"off\": no limit)",
+		f.setMaxEntries)
+	flags.Func("expire-after",
+		"delete entries that were not written for this `duration`, such as 12h or 7d (\"off\": never)",
+		durationSetter(&f.change.ExpireAfter))
+	flags.Func("write-deadline",
+		"answer Postfix's updates and deletes within this `duration` (\"off\": 100ms with --max-entries or --expire-after, else 5s)",
+		durationSetter(&f.change.WriteDeadline))
+	flags.Func("max-staleness",
+		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter (\"off\": never)",
+		durationSetter(&f.change.MaxStaleness))
+	flags.Func("max-removal",
+		"refuse an import without --force that would delete more than this `percentage` of the entries (default 50%)",
+		f.setMaxRemoval)
+}
+
+func (f *settingFlags) setMaxEntries(text string) error {
+	if text == "off" {
+		text = "0"
+	}
+	limit, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || limit < 0 {
+		return errors.New("want a number of entries, or off")
+	}
+	f.change.MaxEntries = &limit
+	return nil
+}
+
+func (f *settingFlags) setMaxRemoval(text string) error {
+	percent, err := strconv.Atoi(strings.TrimSuffix(text, "%"))
+	if err != nil || percent < 1 || percent > 100 {
+		return errors.New("want a percentage from 1% to 100%")
+	}
+	f.change.MaxRemoval = &percent
+	return nil
+}
+
+// durationSetter returns a flag function that parses a duration into an optional field.
+func durationSetter(field **time.Duration) func(text string) error {
+	return func(text string) error {
+		duration, err := dict.ParseDuration(text)
+		if err != nil {
+			return errors.New("want a duration such as 100ms, 90s, 12h or 7d, or off")
+		}
+		*field = &duration
+		return nil
+	}
+}

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// The JSON results of "token create" and "token revoke".
+type (
+	tokenCreateResult struct {
+		Name  string `json:"name"`
+		Token string `json:"token"`
+	}
+	tokenRevokeResult struct {
+		Revoked string `json:"revoked"`
+	}
+)
+
+func newTokenCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "token",
+		Short: "Manage tokens for the API and the console",
+		Long: `Creates, lists and revokes tokens. A token gives people and scripts on other hosts access to the API and the console,
+within its rights. It is valid on all relays at once. The setting "api" in postraft.cf opens the port.`,
+		Args: exactArgs(0),
+		RunE: showHelp,
+	}
+	cmd.AddCommand(newTokenCreateCommand(a), newTokenListCommand(a), newTokenRevokeCommand(a))
+	return cmd
+}
+
+// tokenCreateCommand implements "postraft token create".
+type tokenCreateCommand struct {
+	*app
+	rights   api.Token
+	lifetime string
+}
+
+func newTokenCreateCommand(a *app) *cobra.Command {
+	c := &tokenCreateCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a token and print it; it cannot be shown again",
+		Example: `  postraft token create help-desk --table virtual_alias --write --expires 90d
+  postraft token create anna --domain example.com --write --admin`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
+	}
+	flags := cmd.Flags()
+	flags.StringArrayVar(&c.rights.Tables, "table", nil, "restrict the token to the table with this `name` (repeatable)")
+	flags.StringArrayVar(&c.rights.Domains, "domain", nil, "restrict the token to keys of this `domain`, excluding subdomains (repeatable)")
+	flags.BoolVar(&c.rights.Write, "write", false, "allow changing tables")
+	flags.BoolVar(&c.rights.Admin, "admin", false, "allow listing, creating and revoking tokens with the same or fewer rights")
+	flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration`, such as 90d or 12h")
+	return cmd
+}
+
+func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
+	token := c.rights
+	token.Name = args[0]
+	if c.lifetime != "" {
+		lifetime, err := dict.ParseDuration(c.lifetime)
+		if err != nil || lifetime == 0 {
+			return api.Errorf(api.Usage, "--expires %s: want a duration such as 90d or 12h", c.lifetime)
+		}
+		token.Expires = time.Now().Add(lifetime).UTC().Truncate(time.Second)
+	}
+	secret, err := c.client().CreateToken(ctx, token)
+	if err != nil {
+		return err
+	}
+	return c.printResult(tokenCreateResult{Name: token.Name, Token: secret}, "%s", secret)
+}
+
+func newTokenListCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "List the tokens and their rights",
+		Args:  exactArgs(0),
+		RunE:  a.runE(a.runTokenList),
+	}
+}
+
+func (a *app) runTokenList(ctx context.Context, _ []string) error {
+	tokens, err := a.client().Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(tokens)
+	}
+	g := newGrid("TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY")
+	for _, token := range tokens {
+		g.add(token.Name, describeAccess(token), describeScope(token.Tables),
+			timeOrDash(token.Created), timeOrDash(token.Expires), describeScope(token.Domains), textOrDash(token.By))
+	}
+	a.printGrid(g)
+	return nil
+}
+
+func describeAccess(token api.Token) string {
+	access := "read"
+	if token.Write {
+		access = "write"
+	}
+	if token.Admin {
+		access += ",admin"
+	}
+	return access
+}
+
+// describeScope lists the tables or domains of a token. A token that names none has all.
+func describeScope(names []string) string {
+	if len(names) == 0 {
+		return "all"
+	}
+	return strings.Join(names, " ")
+}
+
+func newTokenRevokeCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "Revoke a token immediately on all relays",
+		Args:  exactArgs(1),
+		RunE:  a.runE(a.runTokenRevoke),
+	}
+}
+
+func (a *app) runTokenRevoke(ctx context.Context, args []string) error {
+	name := args[0]
+	if err := a.client().RevokeToken(ctx, name); err != nil {
+		return err
+	}
+	return a.printResult(tokenRevokeResult{Revoked: name}, "%s: revoked", name)
+}

@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/tables"
+)
+
+// undoChangeTimeout replaces the default timeout for the undo of a whole change, which may have
+// been the import of a million entries.
+const undoChangeTimeout = time.Minute
+
+// undoCommand implements "postraft undo".
+type undoCommand struct {
+	*app
+	index  uint64
+	noFold bool
+	force  bool
+}
+
+// An undoEntryResult is the JSON result of "postraft undo TABLE KEY".
+type undoEntryResult struct {
+	Index  uint64       `json:"index"`
+	Undone tables.Event `json:"undone"`
+}
+
+func newUndoCommand(a *app) *cobra.Command {
+	c := &undoCommand{app: a}
+	cmd := &cobra.Command{
+		Use:               "undo [TABLE KEY]",
+		Short:             "Revert a change, for one key or as a whole; exit 1 if an entry has changed since",
+		Args:              c.checkArgs,
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	a.addWaitAllFlag(cmd)
+	addNoFoldFlag(cmd, &c.noFold)
+	addOverrideSourceFlag(cmd, &c.force)
+	cmd.Flags().Uint64Var(&c.index, "index", 0, "`index` of the change, as shown by history (default: the newest change of the key)")
+	return cmd
+}
+
+func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
+	if len(args) == 2 || len(args) == 0 && c.index != 0 {
+		return nil
+	}
+	return errors.New("want TABLE KEY, or --index N, or both")
+}
+
+func (c *undoCommand) run(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		return c.undoChange(ctx)
+	}
+	return c.undoEntry(ctx, args[0], args[1])
+}
+
+// undoEntry reverts one change of one key.
+func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) error {
+	key, err := c.foldKey(ctx, table, typedKey, c.noFold)
+	if err != nil {
+		return err
+	}
+	agent := c.client()
+	event, err := agent.Undo(ctx, table, key, c.index, c.force)
+	if err != nil {
+		return err
+	}
+
+	state := "has no entry"
+	if event.Old != nil {
+		state = "is " + formatField(event.Old)
+	}
+	result := undoEntryResult{Index: agent.Index(), Undone: event}
+	err = c.printResult(result, "%s: undid change %d of %s: %s %s again",
+		table, event.Index, formatAuthor(event.Node, event.Token), formatField(key), state)
+	if err != nil {
+		return err
+	}
+	return c.waitAllIfRequested(ctx, result.Index)
+}
+
+// undoChange reverts everything that was changed at --index.
+func (c *undoCommand) undoChange(ctx context.Context) error {
+	if !c.timeoutGiven {
+		c.timeout = undoChangeTimeout
+	}
+	undone, err := c.client().UndoStep(ctx, c.index, c.force)
+	if err != nil {
+		return err
+	}
+	err = c.printResult(undone, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index, formatEntryCount(undone.Entries))
+	if err != nil {
+		return err
+	}
+	return c.waitAllIfRequested(ctx, undone.Index)
+}
+
+// tableRestoreCommand implements "postraft table restore".
+type tableRestoreCommand struct {
+	*app
+	version uint64
+	dryRun  bool
+	force   bool
+}
+
+func newTableRestoreCommand(a *app) *cobra.Command {
+	c := &tableRestoreCommand{app: a}
+	cmd := &cobra.Command{
+		Use:               "restore NAME --at-version V",
+		Short:             "Restore a previous version of a table from this node's history",
+		Args:              exactArgs(1),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(c.run),
+	}
+	addDryRunFlag(cmd, &c.dryRun)
+	addOverrideSourceFlag(cmd, &c.force)
+	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by table list, watch and history")
+	cmd.MarkFlagRequired("at-version")
+	return cmd
+}
+
+func (c *tableRestoreCommand) run(ctx context.Context, args []string) error {
+	result, err := c.client().RestoreVersion(ctx, args[0], c.version, c.dryRun, c.force)
+	if err != nil {
+		return err
+	}
+	if c.json || c.dryRun {
+		return c.printImportResult(result)
+	}
+
+	var replaced string
+	switch result.Was {
+	case 0:
+		replaced = "in place of no table"
+	case result.Version:
+		replaced = "as it was already"
+	default:
+		replaced = fmt.Sprintf("in place of version %d", result.Was)
+	}
+	c.printf("%s: as at index %d, %s: %s", result.Table, c.version, replaced, formatCounts(result))
+	return nil
+}

@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+const (
+	// pollInterval is the pause between two requests of a command that waits for a condition.
+	pollInterval = 50 * time.Millisecond
+
+	// memberProbeTime is longer than the agent waits for the members when it lists them.
+	memberProbeTime = 2 * time.Second
+)
+
+// An applyProgress says which members have applied a raft index. It is the JSON result of
+// "status --wait-index --all".
+type applyProgress struct {
+	Index   uint64           `json:"index"`
+	Reached bool             `json:"reached"` // by all live members
+	Members []memberProgress `json:"members"`
+}
+
+// A memberProgress is one member of an applyProgress.
+type memberProgress struct {
+	cluster.Member
+	Reached bool `json:"reached"`
+}
+
+func newApplyProgress(index uint64, members []cluster.Member) applyProgress {
+	progress := applyProgress{Index: index, Reached: true}
+	for _, member := range members {
+		reached := member.AppliedIndex >= index
+		progress.Members = append(progress.Members, memberProgress{Member: member, Reached: reached})
+		if !reached && member.Alive == cluster.Alive {
+			progress.Reached = false
+		}
+	}
+	return progress
+}
+
+// describe says in a few words how far a member is.
+func (p applyProgress) describe(member memberProgress) string {
+	switch {
+	case member.Reached:
+		return "shown"
+	case member.Alive != cluster.Alive:
+		return "not waited for"
+	case member.AppliedIndex == 0:
+		return "no answer"
+	default:
+		return fmt.Sprintf("%d behind", p.Index-member.AppliedIndex)
+	}
+}
+
+// lagError names the live members that have not applied the index within the timeout.
+func (p applyProgress) lagError(timeout time.Duration) *api.Error {
+	var lagging []string
+	alive := 0
+	for _, member := range p.Members {
+		if member.Alive != cluster.Alive {
+			continue
+		}
+		alive++
+		if !member.Reached {
+			lagging = append(lagging, fmt.Sprintf("%s (%s)", member.Name, p.describe(member)))
+		}
+	}
+	err := api.Errorf(api.Retry, "index %d is not applied after %v by %d of %d members: %s",
+		p.Index, timeout, len(lagging), alive, strings.Join(lagging, ", "))
+	return err.Advise("wait longer with --timeout, or see: postraft status --all")
+}
+
+// A memberSource returns the members to wait for, with their applied indexes.
+type memberSource func(ctx context.Context, agent *client.Client) ([]cluster.Member, error)
+
+func allMembers(ctx context.Context, agent *client.Client) ([]cluster.Member, error) {
+	return agent.Members(ctx)
+}
+
+func thisNode(ctx context.Context, agent *client.Client) ([]cluster.Member, error) {
+	status, err := agent.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return []cluster.Member{{Name: status.Name, Alive: cluster.Alive, AppliedIndex: status.AppliedIndex}}, nil
+}
+
+// waitApplied waits until the members have applied a raft index, and returns their progress. An
+// expired --timeout is not an error.
+func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberSource) (applyProgress, error) {
+	agent := a.client().WithTimeout(a.timeout + memberProbeTime)
+	deadline := time.Now().Add(a.timeout)
+	for {
+		// Once ctx has ended, this request fails and ends the loop.
+		members, err := listMembers(ctx, agent)
+		if err != nil {
+			return applyProgress{}, err
+		}
+		progress := newApplyProgress(index, members)
+		if progress.Reached || time.Now().After(deadline) {
+			return progress, nil
+		}
+		sleep(ctx, pollInterval)
+	}
+}
+
+// waitAllIfRequested implements --wait-all for the change at a raft index. Index 0 means that
+// nothing was changed.
+func (a *app) waitAllIfRequested(ctx context.Context, index uint64) error {
+	if !a.waitAll || index == 0 {
+		return nil
+	}
+	progress, err := a.waitApplied(ctx, index, allMembers)
+	var problem string
+	switch {
+	case err != nil:
+		problem = "the members cannot be queried: " + api.Classify(err).Text
+	case !progress.Reached:
+		problem = progress.lagError(a.timeout).Text
+	default:
+		return nil
+	}
+	return api.Errorf(api.Retry, "the change is committed, but %s", problem).
+		Advise("keep waiting with: postraft status --all --wait-index %d", index)
+}
+
+// waitForStatus polls the status until isDone accepts it. After --timeout, it returns the last
+// status without an error.
+func (a *app) waitForStatus(ctx context.Context, agent *client.Client, isDone func(api.Status) bool) (api.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	for {
+		// The last request must succeed too, so that the caller can report the state.
+		status, err := agent.Status(context.WithoutCancel(ctx))
+		if err != nil || isDone(status) {
+			return status, err
+		}
+		if !sleep(ctx, pollInterval) {
+			return status, nil
+		}
+	}
+}
+
+// sleep waits for the duration. It returns false if ctx has ended first.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

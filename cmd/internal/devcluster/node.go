@@ -1,0 +1,190 @@
+package devcluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+const (
+	// stopTimeout is how long an agent may take to stop before it is killed. It is longer than
+	// the agent's own limit for a graceful shutdown.
+	stopTimeout = 6 * time.Second
+
+	statusTimeout = time.Second
+)
+
+// A Node is one agent of a Cluster.
+type Node struct {
+	Name        string
+	RunDir      string
+	HTTPAddress string // of the metrics and the status page
+	LogFile     string
+
+	program string
+	args    []string
+	environ []string
+
+	cmd    *exec.Cmd     // nil until the process has started
+	doneCh chan struct{} // closed when the process has exited
+}
+
+// newNode returns the node with the given index, which counts from 0.
+func newNode(program, clusterDir string, ports portRange, index int) *Node {
+	name := "n" + strconv.Itoa(index+1)
+	dir := filepath.Join(clusterDir, name)
+	n := &Node{
+		Name:        name,
+		RunDir:      filepath.Join(dir, "run"),
+		HTTPAddress: ports.httpAddress(index),
+		LogFile:     filepath.Join(dir, "agent.log"),
+		program:     program,
+		doneCh:      make(chan struct{}),
+	}
+	n.args = []string{
+		"agent",
+		"--name", name,
+		"--data-dir", filepath.Join(dir, "data"),
+		"--run-dir", n.RunDir,
+		"--bind", ports.raftAddress(index),
+		"--gossip", ports.gossipAddress(index),
+		"--secret-file", secretFile(clusterDir),
+		"--http", n.HTTPAddress,
+		"--bootstrap-expect", strconv.Itoa(ports.nodes),
+		"--approve-all-raft",
+		// These flags take lists, so a path with white space or commas needs braces.
+		"--proxymap-socket", "{" + filepath.Join(n.RunDir, "proxymap") + "}",
+		"--proxywrite-socket", "{" + filepath.Join(n.RunDir, "proxywrite") + "}",
+	}
+	for other := range ports.nodes {
+		if other != index {
+			n.args = append(n.args, "--join", ports.gossipAddress(other))
+		}
+	}
+	return n
+}
+
+// start starts the agent. The node is sent to exitedCh when the process exits.
+func (n *Node) start(exitedCh chan<- *Node) error {
+	logFile, err := os.OpenFile(n.LogFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	defer logFile.Close() // the child has its own descriptor
+
+	cmd := exec.Command(n.program, n.args...)
+	cmd.Stdout = logFile
+	cmd.Stderr = logFile
+	cmd.Env = n.environ
+	cmd.SysProcAttr = childAttributes()
+
+	startedCh := make(chan error)
+	go func() {
+		// Pdeathsig fires when the thread that started the child exits, so that thread must be kept.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := cmd.Start()
+		startedCh <- err
+		if err != nil {
+			return
+		}
+		cmd.Wait() // ExitStatus reports the result
+		close(n.doneCh)
+		exitedCh <- n
+	}()
+	if err := <-startedCh; err != nil {
+		return err
+	}
+	n.cmd = cmd
+	return nil
+}
+
+func (n *Node) client(timeout time.Duration) *client.Client {
+	return client.New(filepath.Join(n.RunDir, api.AdminSocket), timeout)
+}
+
+// checkReady returns nil if the node serves lookups and knows a leader, and otherwise the reason.
+func (n *Node) checkReady(ctx context.Context) error {
+	status, err := n.client(statusTimeout).Status(ctx)
+	switch {
+	case err != nil:
+		return err
+	case !status.Ready:
+		return errors.New(status.NotReady)
+	case status.Leader == "":
+		return errors.New("no leader yet")
+	default:
+		return nil
+	}
+}
+
+// PID returns the process ID of a node that has been started.
+func (n *Node) PID() int {
+	return n.cmd.Process.Pid
+}
+
+// ExitStatus waits for the process to exit, and describes how it did, such as "exit status 1".
+func (n *Node) ExitStatus() string {
+	<-n.doneCh
+	return n.cmd.ProcessState.String()
+}
+
+// AgentCommand returns the shell command that starts the agent.
+func (n *Node) AgentCommand() string {
+	return n.shellCommand(n.args...)
+}
+
+// ClientCommand returns the start of a shell command that talks to the agent.
+func (n *Node) ClientCommand() string {
+	return n.shellCommand("--run-dir", n.RunDir)
+}
+
+func (n *Node) shellCommand(args ...string) string {
+	words := []string{adopt.Quote(n.program)}
+	for _, arg := range args {
+		words = append(words, adopt.Quote(arg))
+	}
+	return strings.Join(words, " ")
+}
+
+// lastLogLine returns the last line of the log, which after a failed start is the error.
+func (n *Node) lastLogLine() string {
+	log, err := os.ReadFile(n.LogFile)
+	if err != nil {
+		return err.Error()
+	}
+	log = bytes.TrimSpace(log)
+	return string(log[bytes.LastIndexByte(log, '\n')+1:])
+}
+
+// terminate asks the agent to stop, if it is running.
+func (n *Node) terminate() {
+	if n.cmd != nil {
+		n.cmd.Process.Signal(syscall.SIGTERM)
+	}
+}
+
+// wait waits for the process to exit, and kills it after stopTimeout.
+func (n *Node) wait() {
+	if n.cmd == nil {
+		return
+	}
+	select {
+	case <-n.doneCh:
+	case <-time.After(stopTimeout):
+		n.cmd.Process.Kill()
+		<-n.doneCh
+	}
+}

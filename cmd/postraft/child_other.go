@@ -1,9 +1,0 @@
-//go:build !linux && !freebsd
-
-package main
-
-import "syscall"
-
-// childAttributes returns the attributes of child processes. A child has a process group of its own, so Ctrl-C in the
-// terminal does not reach it. On this system a child goes on if this process is killed.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
