@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/client"
 	"postraft/cluster/trust"
+	"postraft/ops/client"
 )
 
 // An agent is a node of a cluster.

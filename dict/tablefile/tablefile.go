@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -41,6 +42,8 @@ func OptionNames() []string {
 func (o *Options) Set(name, value string) error {
 	var err error
 	switch {
+	case !slices.Contains(OptionNames(), name):
+		err = fmt.Errorf("want one of the options %s", strings.Join(OptionNames(), ", "))
 	case name != "format":
 		err = o.CSV.Set(name, value)
 	case Format(value) == Text || Format(value) == CSV:

@@ -6,8 +6,9 @@
 //   - Plan.Load reads the content of the tables: from the source text if the database agrees with it, otherwise from the
 //     database with postmap -s.
 //   - Plan.Compare compares them with the existing raft tables, and Plan.Import creates the raft tables.
-//   - Plan.Verify looks up keys in the Postfix table and in the raft table: all keys, keys in another case, and keys that
-//     are in neither table.
+//   - Plan.Verify looks up keys in the Postfix table and in the raft table: all keys, keys that were derived independently
+//     of postraft's reading, keys in another case, and keys that are in neither table.
+//   - Plan.RecordFiles lets the agent warn when a migrated file changes later.
 //   - Plan.Steps lists the commands that change the configuration of Postfix, and those that change it back. The package
 //     itself never changes it.
 //

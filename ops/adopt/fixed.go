@@ -40,7 +40,7 @@ func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 
 	}
 	listed.note = fmt.Sprintf("%s is not what the database was made of; the raft table gets the entries of the database, "+
 		"which Postfix uses; to import the text instead, run first: %s %s", name.Map, maker, name)
-	listed.textKeys = text.textKeys
+	listed.extraKeys = text.extraKeys
 	return listed, nil
 }
 
@@ -69,7 +69,7 @@ func readText(path string, opts dict.SourceOptions) (*Source, error) {
 	}
 	for line := range strings.Lines(string(text)) {
 		if key, _ := cutKey(line, ends); key != "" && key[0] != '#' {
-			s.textKeys = append(s.textKeys, key)
+			s.extraKeys = append(s.extraKeys, key)
 		}
 	}
 	return s, nil

@@ -14,33 +14,48 @@ import (
 	"postraft/proxy"
 )
 
-// Load reads the content of the tables. A table stays as it is if its content cannot be read, or is private.
+// Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
 func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 	for _, t := range p.Tables {
 		if t.Cache || t.StaysBecause != "" {
 			continue
 		}
-		var err error
-		t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8())
+		source, err := load(ctx, postfix, t.Name, p.Settings.UTF8())
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err != nil && canFollow(t.Name):
+		case err != nil && isServerTable(t.Name):
 			t.exclude(onServer, helpPassthrough)
 			t.Notes = append(t.Notes, err.Error())
 		case err != nil:
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
-		case p.gainsRules(t):
-			t.exclude("Postfix skips its rules with $number here, and would use them behind proxy:",
-				"remove these rules, or write proxy: before the table if they shall route mail")
-		case t.Source.Private && !t.chosenByName:
-			t.exclude(fmt.Sprintf("private: others may not read %s", t.Source.File),
-				fmt.Sprintf("every Postfix process can ask for a raft table; --only %s shares it all the same", t.Name))
-		case t.Source.note != "":
-			t.Notes = append(t.Notes, t.Source.note)
+		default:
+			t.Source = source
+			p.decideByContent(t)
 		}
 	}
 	return nil
+}
+
+// decideByContent excludes a loaded table that must not become a raft table.
+func (p *Plan) decideByContent(t *Table) {
+	whyPrivate := p.whyPrivate(t)
+	t.Source.Private = whyPrivate != ""
+	switch {
+	case p.gainsRules(t):
+		t.exclude("Postfix skips its rules with $number here, and would use them behind proxy:",
+			"remove these rules, or write proxy: before the table if they shall route mail")
+	case t.Source.Private && !t.chosenByName:
+		t.exclude("private: "+whyPrivate,
+			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
+	case t.Source.Kind == SourceServer && t.Source.Entries == 0:
+		t.exclude("the server returns no entries, so there is nothing to verify",
+			fmt.Sprintf("to see whether Postfix finds any, run: postraft source check %s", t.Name))
+	case t.Source.Kind == SourceServer:
+		t.Notes = append(t.Notes, t.Source.notices...)
+	case t.Source.note != "":
+		t.Notes = append(t.Notes, t.Source.note)
+	}
 }
 
 // TotalBytes returns the size of the content of all shared tables.

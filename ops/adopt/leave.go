@@ -122,7 +122,7 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 			Advise("choose another table for one of them with --name")
 	}
 	t.Raft = raft
-	if t.Cache = p.policy(place.Param).cache || canFollow(name); t.Cache {
+	if t.Cache = p.policy(place.Param).cache || isServerTable(name); t.Cache {
 		return nil
 	}
 	return mirror.CheckTarget(name)

@@ -83,11 +83,12 @@ type Use struct {
 	Inside       string `json:"inside,omitempty"`        // the pipemap or unionmap that contains it
 	StaysBecause string `json:"stays_because,omitempty"` // why the table has to stay in this place; empty if it can be replaced
 
-	help     string          // see policy
-	cache    bool            // see policy
-	note     string          // see policy
-	noRegSub bool            // see refusesSubstitution
-	mention  *maincf.Mention // where the value has it; nil if only the expanded value does
+	help         string          // see policy
+	cache        bool            // see policy
+	note         string          // see policy
+	hasPasswords bool            // see policy
+	noRegSub     bool            // see refusesSubstitution
+	mention      *maincf.Mention // where the value has it; nil if only the expanded value does
 }
 
 // NewPlan finds the tables and decides which can become raft tables. It knows only the configuration, not the content of
@@ -174,6 +175,7 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 	}
 	own := p.policy(place.Param)
 	u.cache, u.note, u.noRegSub = own.cache, own.note, refusesSubstitution(place.Param)
+	u.hasPasswords = own.hasPasswords
 	if u.StaysBecause == "" {
 		u.StaysBecause, u.help = own.staysBecause, own.help
 	}
@@ -184,6 +186,7 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 		u.noRegSub = u.noRegSub || refusesSubstitution(referrer.Param)
 		other := p.policy(referrer.Param)
 		u.cache = u.cache || other.cache
+		u.hasPasswords = u.hasPasswords || other.hasPasswords
 		u.note = cmp.Or(u.note, other.note)
 		if u.StaysBecause == "" && other.staysBecause != "" {
 			u.StaysBecause, u.help = fmt.Sprintf("%s uses it: %s", referrer, other.staysBecause), other.help
@@ -197,7 +200,7 @@ func (p *Plan) decide() {
 		stays, help := whyStays(t.Name)
 		share := slices.IndexFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
 		switch {
-		case stays != "" && (share < 0 || !canFollow(t.Name)):
+		case stays != "" && (share < 0 || !isServerTable(t.Name)):
 			t.exclude(stays, help)
 			for _, u := range t.Uses {
 				if t.Name.Type == dict.RaftType && u.StaysBecause != "" && u.mention != nil && u.Place.Service == "" {

@@ -43,6 +43,7 @@ type policy struct {
 	help         string // what the operator can do about that
 	cache        bool   // a cache that Postfix daemons write; its raft table starts empty
 	note         string // advice for tables that can become raft tables
+	hasPasswords bool   // the values are secret, whatever the permissions of the file
 }
 
 const (
@@ -77,6 +78,9 @@ var policies = map[string]policy{
 	"postscreen_cache_map":      {cache: true, note: "old entries expire: set postscreen_cache_cleanup_interval = 0"},
 	"smtp_sasl_auth_cache_name": {cache: true},
 	"lmtp_sasl_auth_cache_name": {cache: true},
+
+	"smtp_sasl_password_maps": {hasPasswords: true},
+	"lmtp_sasl_password_maps": {hasPasswords: true},
 
 	"body_checks":      {note: eachLine},
 	"smtp_body_checks": {note: eachLine},

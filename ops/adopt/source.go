@@ -32,16 +32,19 @@ type Source struct {
 	Entries  int            `json:"entries"` // number of entries, or of rules in a pattern table
 	Bytes    int64          `json:"bytes"`
 	Warnings []dict.Problem `json:"warnings"`          // about lines that Postfix ignores
-	Private  bool           `json:"private"`           // the file is not readable by all users
+	Private  bool           `json:"private"`           // it has passwords, or not all users can read it
 	Aliases  bool           `json:"aliases,omitempty"` // postalias(1) has made the database
 
 	note string // for the operator
 	copy string // text of File, which does not exist yet; only for SourceServer
 
 	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
-	textKeys []string // the first word of each line of the text, also of the lines that gave no entry
 	notices  []string // see source.Reading
-	skipKeys int      // a comparison leaves out this many keys after each that it asks for
+	skipKeys int      // a comparison leaves out this many keys after each that it looks up
+
+	// extraKeys are test keys that do not depend on how postraft has read the table: the first word of each line of a text, or the
+	// keys of a source.Probe.
+	extraKeys []string
 
 	all   iter.Seq2[[]byte, []byte] // entries of the raft table
 	text  []byte                    // of a pattern table; nil for other tables
@@ -67,23 +70,14 @@ func load(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool)
 	if !filepath.IsAbs(name.Map) {
 		return nil, errors.New("its name is relative, and the directory depends on the program; write it with the whole path")
 	}
-	if canFollow(name) {
+	switch {
+	case isServerTable(name):
 		return loadServer(ctx, postfix, name)
+	case dict.IsPattern(name.Type):
+		return loadPatterns(ctx, postfix, name)
+	default:
+		return loadFixed(ctx, postfix, name, utf8)
 	}
-	var s *Source
-	var err error
-	if dict.IsPattern(name.Type) {
-		s, err = loadPatterns(ctx, postfix, name)
-	} else {
-		s, err = loadFixed(ctx, postfix, name, utf8)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if info, err := os.Stat(s.File); err == nil && info.Mode().Perm()&0o004 == 0 {
-		s.Private = true
-	}
-	return s, nil
 }
 
 // loadPatterns reads a pattern table. Postfix and postraft both skip bad lines with a warning. If they do not skip the

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"postraft/dict"
@@ -13,34 +12,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/proxy"
-)
-
-// A Check is the result of looking up the same keys in a Postfix table and in its replacement.
-type Check struct {
-	Keys        int          `json:"keys"`        // number of keys
-	Found       int          `json:"found"`       // keys that the Postfix table has
-	Absent      int          `json:"absent"`      // keys that were made up to be in neither table
-	Differ      int          `json:"differ"`      // keys with different answers
-	Differences []Difference `json:"differences"` // the first of them
-
-	Error string `json:"error,omitempty"` // why the Postfix table could not be asked
-}
-
-// maxDifferences limits Check.Differences.
-const maxDifferences = 1000
-
-// A Difference is a key for which the two tables have different answers.
-type Difference struct {
-	Key     string `json:"key"`
-	Postfix Answer `json:"postfix"`
-	Raft    Answer `json:"raft"`
-}
-
-// Number of test keys beside those of the table.
-const (
-	absentKeys = 1000
-	caseKeys   = 1000
-	otherKeys  = 3000 // from each other table, to test pattern tables
 )
 
 // Verify looks up the same keys in each shared Postfix table and its raft table, if that has the entries by now. A kept
@@ -141,102 +112,4 @@ func VerifyPairs(ctx context.Context, postfix proxy.Postfix, pairs []*Pair, utf8
 // Verified returns the shared tables without a known difference.
 func (p *Plan) Verified() []*Table {
 	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() || p.isUnsettled(t) })
-}
-
-// Equal reports whether all answers were equal. Nil, which means no check, is equal.
-func (c *Check) Equal() bool { return c == nil || c.Differ == 0 && c.Error == "" }
-
-// Failure says why a check is not Equal.
-func (c *Check) Failure() string {
-	if c.Error != "" {
-		return c.Error
-	}
-	return fmt.Sprintf("%d of %d answers differ, the first for %q", c.Differ, c.Keys, c.Differences[0].Key)
-}
-
-// compare looks up the same keys in two tables, of which one has the content of source.
-func compare(source *Source, all []*Source, askOld, askNew func(keys []string) ([]Answer, error)) (*Check, error) {
-	keys, absent := verifyKeys(source, all)
-	old, err := askOld(keys)
-	if err != nil {
-		return nil, err
-	}
-	answers, err := askNew(keys)
-	if err != nil {
-		return nil, err
-	}
-	if source.Kind == SourceServer {
-		sortValues(old)
-		sortValues(answers)
-	}
-	c := &Check{Keys: len(keys), Absent: absent, Differences: []Difference{}}
-	for i, key := range keys {
-		if old[i].Found {
-			c.Found++
-		}
-		if old[i] == answers[i] || source.Aliases && isStoredAs(answers[i].Value, old[i].Value) {
-			continue
-		}
-		if c.Differ++; c.Differ <= maxDifferences {
-			c.Differences = append(c.Differences, Difference{key, old[i], answers[i]})
-		}
-	}
-	return c, nil
-}
-
-// verifyKeys returns the keys for testing a table with the content of source. These are:
-//
-//   - its keys but for skipKeys, also without blanks at the end, or keys that may match the rules of a pattern table
-//   - the keys of its text as they are written there, also those that gave no entry
-//   - for a pattern table, keys from all sources
-//   - some of these in another case
-//   - similar keys that the source does not have
-func verifyKeys(source *Source, all []*Source) (keys []string, absent int) {
-	seen, held := map[string]bool{}, map[string]bool{}
-	add := func(key string) bool {
-		if seen[key] || key == "" || strings.ContainsAny(key, "\n\x00") {
-			return false
-		}
-		seen[key] = true
-		keys = append(keys, key)
-		return true
-	}
-	for key := range source.keys() {
-		skip := len(held)%(source.skipKeys+1) != 0
-		if held[key] = source.text == nil; skip {
-			continue
-		}
-		add(key)
-		add(strings.TrimRight(key, " ")) // a server may fill its keys with blanks, which Postfix does not ask for
-	}
-	for _, key := range source.textKeys {
-		add(key)
-	}
-	if source.text != nil {
-		for _, s := range all {
-			n := 0
-			for key := range s.keys() {
-				if n++; n > otherKeys {
-					break
-				}
-				add(key)
-			}
-		}
-	}
-	basis := append(slices.Clone(keys), "postmaster@example.com")
-	for _, key := range basis[:min(len(basis), caseKeys)] {
-		add(strings.ToUpper(key))
-	}
-	for round := 0; absent < absentKeys && round < 10*absentKeys; round++ {
-		if key := variant(basis[round%len(basis)], round); !held[string(dict.Fold([]byte(key)))] && add(key) {
-			absent++
-		}
-	}
-	return keys, absent
-}
-
-// variant returns a key that is similar to key. Each round gives another one.
-func variant(key string, round int) string {
-	at := strings.LastIndexByte(key, '@') + round%2 // before or behind the @
-	return key[:max(at, 0)] + strconv.Itoa(round) + key[max(at, 0):]
 }

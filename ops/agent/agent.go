@@ -20,6 +20,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/mirror"
@@ -68,6 +69,7 @@ type agent struct {
 	// These are set by open. After a failed open, some are still zero.
 	node        tables.Node
 	address     nodeAddress
+	adopted     *adopted.Tracker
 	service     *service.Service
 	apiServer   *server.Server
 	certificate apicert.Certificate // of the HTTPS API

@@ -39,6 +39,7 @@ type Settings struct {
 	mailVersion       string
 
 	watchFiles      []watchedFile
+	watchOptions    []watchOption
 	watchMaxChange  float64 // percent; 0 means no limit
 	mirrors         []mirrorSetting
 	sources         []sourcesync.Table
@@ -174,6 +175,8 @@ func (s *Settings) addTableFlags() {
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
 	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
 		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default hash; repeatable)")
+	s.Flags.Var(list(&s.watchOptions, "TABLE:OPTION=VALUE", parseWatchOption), "watch-option",
+		"how to read the watched file of TABLE: format, or columns, value, separator, header or encoding of CSV (repeatable)")
 	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:WHAT", parseSource), "source",
 		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",

@@ -2,17 +2,11 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
-	"postraft/dict/private"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/client"
-	"postraft/ops/filewatch"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/fsutil"
@@ -54,12 +48,14 @@ func (a *agent) open(ctx context.Context) error {
 	if err := a.openNode(ctx); err != nil {
 		return err
 	}
+	a.adopted = a.openAdoptedFiles()
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,
 		Logger:  a.log,
 		Status:  a.Status,
 		Postfix: &a.postfix,
+		Adopted: a.adopted,
 	})
 	close(a.serviceReadyCh)
 
@@ -73,6 +69,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
+	a.jobs = append(a.jobs, a.checkAdoptedFiles)
 	for _, setting := range a.settings.mirrors {
 		m := &mirror.Mirror{
 			Table:     setting.table,
@@ -99,30 +96,6 @@ func (a *agent) createJobs() {
 			Warnings: a.warnings,
 		}
 		a.jobs = append(a.jobs, a.autosave.Run)
-	}
-}
-
-// newFileWatcher returns the watcher for one watch_file. It keeps the digest of its last import in
-// the data directory.
-func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
-	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
-	digest, err := os.ReadFile(digestFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
-	}
-	return &filewatch.Watcher{
-		Table: file.table,
-		Path:  file.path,
-		Type:  file.typ,
-		To: client.ChangeLimit{
-			Importer: a.service.Session(service.Job()),
-			Percent:  a.settings.watchMaxChange,
-		},
-		Poll:           a.options.WatchPoll,
-		Logger:         a.log,
-		Warnings:       a.warnings,
-		ImportedDigest: string(digest),
-		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/sourcesync"
@@ -16,7 +17,7 @@ import (
 )
 
 // This file parses the settings that connect raft tables to something else: alias, mirror,
-// watch_file, source and source_interval.
+// watch_file, watch_option, source and source_interval.
 
 const defaultSourceInterval = time.Minute
 
@@ -110,6 +111,40 @@ func parseWatchFile(word string) (watchedFile, error) {
 	return file, errors.Join(typeErr, dict.CheckTableName(file.table))
 }
 
+// A watchOption says how to read a watched file, like the flag of that name for "table import".
+type watchOption struct {
+	table string
+	name  string
+	value string
+}
+
+// parseWatchOption parses TABLE:OPTION=VALUE.
+func parseWatchOption(word string) (watchOption, error) {
+	qualified, value := splitPair(word, strings.Index)
+	table, name, hasTable := strings.Cut(qualified, ":")
+	if !hasTable || value == "" {
+		return watchOption{}, errors.New("want TABLE:OPTION=VALUE, in braces if it has commas or white space")
+	}
+	if err := new(tablefile.Options).Set(name, value); err != nil {
+		return watchOption{}, err
+	}
+	return watchOption{table: table, name: name, value: value}, nil
+}
+
+// watchFormat returns the options for the watched file of a table.
+func (s *Settings) watchFormat(table string) (tablefile.Options, error) {
+	var format tablefile.Options
+	for _, option := range s.watchOptions {
+		if option.table != table {
+			continue
+		}
+		if err := format.Set(option.name, option.value); err != nil {
+			return tablefile.Options{}, err
+		}
+	}
+	return format, nil
+}
+
 // parseSource parses [TYPE:]TABLE=KIND:WHAT, which is a watch_file with a source instead of a path.
 func parseSource(word string) (sourcesync.Table, error) {
 	parsed, err := parseWatchFile(word)
@@ -186,6 +221,14 @@ func (s *Settings) checkTableSettings() error {
 				file.path).Advise("give the mirror another path")
 		}
 		imported[file.table] = true
+	}
+	for _, option := range s.watchOptions {
+		if !imported[option.table] {
+			return configError("watch_option: table %s has no watch_file", option.table)
+		}
+		if _, err := s.watchFormat(option.table); err != nil {
+			return configError("watch_option: table %s: %v", option.table, err)
+		}
 	}
 	for _, synced := range s.sources {
 		if imported[synced.Table] {

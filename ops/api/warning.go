@@ -30,6 +30,7 @@ const (
 	WarnTables       // about the memory or the freshness of the tables
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
+	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
 
 	WarnStale       // the reply may lack recent changes
 	WarnWatchedFile // a watched file will overwrite a change of Table
@@ -50,7 +51,7 @@ type Warning struct {
 	RenamedTo string
 	Version   uint64
 
-	// For WarnTask: the setting in postraft.cf that configures the task, if the task cannot run at
+	// For WarnTask and WarnAdoptedFile: the setting in postraft.cf that configures the task, if the task cannot run at
 	// all, and since when and why it fails. Cause may contain keys and values of any table.
 	Setting string
 	Since   time.Time

@@ -97,3 +97,13 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 		effect: changesTables,
 	})
 }
+
+// RecordAdoptedFiles makes the agent warn when one of the files changes. For each file that the agent
+// cannot see, it returns the reason under the name of the table.
+func (c *Client) RecordAdoptedFiles(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
+	req := request{method: http.MethodPost, path: apiPath("adopted")}
+	if err := req.setJSON(files); err != nil {
+		return nil, err
+	}
+	return call[map[string]string](ctx, c, req)
+}

@@ -294,10 +294,11 @@ func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error 
 	if err := c.verifyPlan(ctx, m.plan, agent); err != nil {
 		return err
 	}
-	if m.copied {
-		return m.plan.WriteCopies(c.runDir)
+	if !m.copied {
+		return nil
 	}
-	return nil
+	m.plan.RecordFiles(ctx, agent)
+	return m.plan.WriteCopies(c.runDir)
 }
 
 // verifyPlan records in the plan whether each table answers like its raft table.

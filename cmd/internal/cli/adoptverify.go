@@ -64,6 +64,11 @@ func (c *adoptCommand) checkAliasExists(ctx context.Context, pair *adopt.Pair) e
 
 // printComparison prints whether a table answers like the original, with up to limit differences.
 func (a *app) printComparison(name, original string, check *adopt.Check, limit int) {
+	if check.Equal() && check.Found == 0 {
+		a.printf("%s: %d keys asked of both, none returned a value: nothing to compare, so it rests on the content of the file",
+			name, check.Keys)
+		return
+	}
 	if check.Equal() {
 		a.printf("%s: %d keys asked of both, %d of them made to be absent: all answers are equal, %d of them a value",
 			name, check.Keys, check.Absent, check.Found)
@@ -81,5 +86,8 @@ func (a *app) printComparison(name, original string, check *adopt.Check, limit i
 	}
 	if check.Differ > len(shown) {
 		a.printf("    and %d more", check.Differ-len(shown))
+	}
+	if check.Hint != "" {
+		a.printf("    %s", check.Hint)
 	}
 }

@@ -8,13 +8,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 // diffCommand implements "postraft table diff".
 type diffCommand struct {
 	*app
 	textOptions dict.SourceOptions
+	format      tablefile.Options
 	textType    string
 }
 
@@ -31,6 +34,7 @@ be added. A changed value has both lines. Exits 1 if there are differences. A ta
 	}
 	a.addLocalFlag(cmd)
 	addTextFlags(cmd, &c.textOptions)
+	addFormatFlags(cmd, &c.format)
 	cmd.Flags().StringVar(&c.textType, "type", "", "`type` of the text (default: that of the table)"+aliasesTypeHelp)
 	return cmd
 }
@@ -49,7 +53,7 @@ func (c *diffCommand) run(ctx context.Context, args []string) error {
 		return fmt.Errorf("%w: --type: table %s is of type %s", dict.ErrBadSource, table.Name, table.Type)
 	}
 	textOptions.NoUTF8 = textOptions.NoUTF8 || table.Settings.NoUTF8
-	content, err := c.loadText(file, table.Type, textOptions)
+	content, err := c.loadFile(file, table.Type, textOptions, c.format)
 	if err != nil {
 		return err
 	}
@@ -100,46 +104,26 @@ func (c *diffCommand) diffRules(ctx context.Context, name string, content dict.C
 	return printer.count, printer.finish(nil)
 }
 
-// A difference is one element of the JSON result. Old or New is null if there is no entry. Text
-// that is not UTF-8 is repeated in base64.
+// A difference is one element of the result.
 type difference struct {
-	Key       string  `json:"key"`
-	Old       *string `json:"old"`
-	New       *string `json:"new"`
-	KeyBase64 string  `json:"key_base64,omitempty"`
-	OldBase64 string  `json:"old_base64,omitempty"`
-	NewBase64 string  `json:"new_base64,omitempty"`
-
+	api.EntryChange
 	line int // the line number, for a rule
 }
 
 func newEntryDifference(change fsm.Change) difference {
-	return difference{
-		Key:       string(change.Key),
-		Old:       optionalString(change.Old),
-		New:       optionalString(change.New),
-		KeyBase64: fsm.Base64IfBinary(change.Key),
-		OldBase64: fsm.Base64IfBinary(change.Old),
-		NewBase64: fsm.Base64IfBinary(change.New),
-	}
+	return difference{EntryChange: api.NewEntryChange(change)}
 }
 
 // newRuleDifference uses the line number as the key, as a pattern table does.
 func newRuleDifference(change lineChange) difference {
-	d := difference{Key: fmt.Sprintf("%08d", change.number), line: change.number}
+	d := difference{line: change.number}
+	d.Key = fmt.Sprintf("%08d", change.number)
 	if change.added {
 		d.New = &change.text
 	} else {
 		d.Old = &change.text
 	}
 	return d
-}
-
-func optionalString(value []byte) *string {
-	if value == nil {
-		return nil
-	}
-	return new(string(value))
 }
 
 func writeEntryDifference(out *bufio.Writer, d difference) {

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/client"
 )
 
@@ -57,6 +58,20 @@ func addTextFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
 		"do not fold keys to lower case (postmap -f)")
 	cmd.Flags().BoolVar(&opts.NoUTF8, "no-utf8", false,
 		"for smtputf8_enable = no: accept any bytes and fold only A-Z; an import stores this in the table")
+}
+
+// addFormatFlags adds the flags that select between source text and CSV, and describe a CSV file.
+func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
+	addFormatFlag(cmd, format, "format", "`text or csv` (default: csv for a file named *.csv or *.tsv, else text)")
+	addFormatFlag(cmd, format, "columns", "CSV: the columns `KEY[,VALUE[,NOTE[,EXPIRES]]]`, by header name or number")
+	addFormatFlag(cmd, format, "value", "CSV: the `value` of every key (default with one column: OK)")
+	addFormatFlag(cmd, format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: detected)")
+	addFormatFlag(cmd, format, "header", "CSV: the `line` of the header row, or none (default: detected)")
+	addFormatFlag(cmd, format, "encoding", "CSV: the `name` of an encoding other than Unicode, such as windows-1252")
+}
+
+func addFormatFlag(cmd *cobra.Command, format *tablefile.Options, name, usage string) {
+	cmd.Flags().Func(name, usage, func(value string) error { return format.Set(name, value) })
 }
 
 // addMaxChangeFlag adds the hidden flag --max-change of releases before 1.0.

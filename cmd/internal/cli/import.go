@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
@@ -34,6 +35,7 @@ type importCommand struct {
 	*app
 	flags       *pflag.FlagSet
 	textOptions dict.SourceOptions
+	format      tablefile.Options
 	options     tables.ImportOptions
 	maxChange   float64
 }
@@ -42,11 +44,15 @@ func newImportCommand(a *app) *cobra.Command {
 	c := &importCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "import NAME FILE|-",
-		Short: "Replace the content of a table with postmap source text or rules",
+		Short: "Replace the content of a table with postmap source text, rules or CSV",
 		Long: `Atomically replaces the content of a table with the postmap source text in FILE, and creates the table if necessary.
 Keys are folded to lower case, as by postmap(1). The whole import is refused if a line is invalid, or if a key appears twice
 with different values. A cidr, regexp or pcre table stores its rules as written, and the import is refused if Postfix would
 skip or warn about any of them.
+
+A file named *.csv or *.tsv is read as CSV, as is any file with --format csv or another CSV flag. Its columns are key and
+value, unless the header or --columns says otherwise. The columns that were used and the lines that were skipped are printed on
+standard error. The columns note and expires are ignored. Source text that looks like CSV is refused without --format text.
 
 These imports are refused without --force:
   - one that would delete all entries, or more than half of a table with at least 20 (see "postraft table set --max-removal");
@@ -55,13 +61,15 @@ These imports are refused without --force:
 
 The import is retried if the leader or this host's agent restarts. After --timeout it exits 75. The table then has either its
 old or its new content, and it is safe to import again.`,
-		Example:           "  postraft table import virtual_alias /etc/postfix/virtual",
+		Example: `  postraft table import virtual_alias /etc/postfix/virtual
+  postraft table import relay_recipients mailboxes.csv --columns PrimarySmtpAddress`,
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
 	}
 	a.addWaitAllFlag(cmd)
 	addTextFlags(cmd, &c.textOptions)
+	addFormatFlags(cmd, &c.format)
 	addDryRunFlag(cmd, &c.options.DryRun)
 	addMaxChangeFlag(cmd, &c.maxChange)
 	c.flags = cmd.Flags()
@@ -84,7 +92,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	c.adaptOptions(current)
-	content, err := c.loadText(file, c.options.Type, c.textOptions)
+	content, err := c.loadFile(file, c.options.Type, c.textOptions, c.format)
 	if err != nil {
 		return err
 	}
@@ -101,7 +109,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.printImportResult(result); err != nil {
+	if err := c.printImportReply(api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
 	}
 	return c.waitAllIfRequested(ctx, result.Index)
@@ -191,8 +199,13 @@ func withProgress(entries iter.Seq2[[]byte, []byte], bar *progress) iter.Seq2[[]
 	}
 }
 
-// printImportResult prints the result of an import, a sync or a restore.
+// printImportResult prints the result of a sync or a restore.
 func (a *app) printImportResult(result tables.ImportResult) error {
+	return a.printImportReply(api.ImportReply{ImportResult: result})
+}
+
+func (a *app) printImportReply(reply api.ImportReply) error {
+	result := reply.ImportResult
 	if result.Refused != "" {
 		a.warnf("without --dry-run this would be refused: %s", result.Refused)
 	}
@@ -200,7 +213,7 @@ func (a *app) printImportResult(result tables.ImportResult) error {
 	if result.DryRun {
 		suffix = " (dry run: nothing was changed)"
 	}
-	return a.printResult(result, "%s: %s%s", result.Table, formatCounts(result), suffix)
+	return a.printResult(reply, "%s: %s%s", result.Table, formatCounts(result), suffix)
 }
 
 func formatCounts(result tables.ImportResult) string {

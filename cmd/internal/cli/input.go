@@ -2,11 +2,12 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -48,31 +49,39 @@ func describeInput(name string) string {
 	return name
 }
 
-// loadText parses the source text or rules in a file, and prints the parser's warnings.
-func (a *app) loadText(name, tableType string, opts dict.SourceOptions) (dict.Content, error) {
+// loadFile parses the source text, rules or CSV in a file, and prints what the parser has to say.
+func (a *app) loadFile(name, tableType string, text dict.SourceOptions, format tablefile.Options) (tablefile.File, error) {
 	in, err := a.openInput(name)
 	if err != nil {
-		return nil, err
+		return tablefile.File{}, err
 	}
 	defer in.Close()
 
 	bar := a.startProgress("reading "+describeInput(name), in.size, countBytes)
-	content, warnings, err := pattern.Load(io.TeeReader(in, bar), tableType, opts)
+	file, err := tablefile.Load(io.TeeReader(in, bar), name, tableType, text, format)
 	bar.finish()
-	for _, warning := range warnings {
+
+	reading := api.ReadingOf(file)
+	for _, line := range reading.Summary {
+		fmt.Fprintln(a.config.Stderr, oneLine(fmt.Sprintf("postraft: %s: %s", describeInput(name), line)))
+	}
+	for _, warning := range reading.Warnings {
 		a.warnf("%s: %s", describeInput(name), warning)
 	}
 	if err != nil {
-		return nil, invalidTextError(name, err)
+		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
 	}
-	return content, nil
+	return file, nil
 }
 
 // invalidTextError adds the name of the file, and the flag that might help, to a parse error.
-func invalidTextError(name string, err error) error {
+func invalidTextError(name string, err error, isCSV bool) error {
 	invalid := api.Errorf(api.BadData, "%s: %v", describeInput(name), err)
 	if _, looksLikeRules := errors.AsType[*dict.RulesError](err); looksLikeRules {
 		return invalid.Advise("%s", api.ForOperator(err).Next)
+	}
+	if formatErr, ok := errors.AsType[*dict.FormatError](err); ok && len(formatErr.Remedies) > 0 {
+		return invalid.Advise("nothing was changed; %s", formatErr.Advice(tablefile.Flag))
 	}
 	badLines, ok := errors.AsType[*dict.SourceError](err)
 	switch {
@@ -80,6 +89,8 @@ func invalidTextError(name string, err error) error {
 		return invalid
 	case badLines.IsAliasFile():
 		return invalid.Advise("nothing was changed; to read it as postalias(1) does, run: postraft table import NAME %s --type aliases", name)
+	case badLines.Skippable && isCSV:
+		return invalid.Advise("nothing was changed; correct these CSV rows, select other --columns, or use --lenient to skip them")
 	case badLines.Skippable:
 		return invalid.Advise("nothing was changed; correct the text, or use --lenient to accept what Postfix accepts")
 	default:

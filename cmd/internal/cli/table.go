@@ -168,22 +168,3 @@ func (a *app) runTableInfo(ctx context.Context, args []string) error {
 	a.printGrid(g)
 	return nil
 }
-
-func newExportCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "export NAME",
-		Short: "Print a table as postmap source text",
-		Long: `Prints a table as postmap source text. Importing that text gives the same table. Entries that source text cannot express,
-such as keys with capital letters, are written as comments that postmap(1) ignores and "postraft table import" reads.
-For a pattern table, it prints the text that was imported.`,
-		Args:              exactArgs(1),
-		ValidArgsFunction: a.completeTable,
-		RunE:              a.runE(a.runExport),
-	}
-	a.addLocalFlag(cmd)
-	return cmd
-}
-
-func (a *app) runExport(ctx context.Context, args []string) error {
-	return a.client().Export(ctx, args[0], a.stdout)
-}

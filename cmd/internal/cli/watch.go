@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
@@ -75,6 +76,7 @@ func (c *watchCommand) printEvent(event tables.Event) error {
 type watchFileCommand struct {
 	*app
 	textOptions dict.SourceOptions
+	format      tablefile.Options
 	tableType   string
 	maxChange   float64
 	force       bool
@@ -93,6 +95,7 @@ to standard error. The command runs in the foreground. To make the agent do this
 		RunE:              a.runE(c.run),
 	}
 	addTextFlags(cmd, &c.textOptions)
+	addFormatFlags(cmd, &c.format)
 	cmd.Flags().StringVar(&c.tableType, "type", "", "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
 
 	// These flags are from releases before 1.0.
@@ -114,10 +117,12 @@ func (c *watchFileCommand) run(ctx context.Context, args []string) error {
 	}
 
 	watcher := &filewatch.Watcher{
-		Table:   table,
-		Path:    path,
-		Type:    c.tableType,
-		Options: c.textOptions,
+		Table:     table,
+		Path:      path,
+		Type:      c.tableType,
+		Options:   c.textOptions,
+		Format:    c.format,
+		IsCommand: true,
 		To: client.ChangeLimit{
 			Importer: c.client().WithTimeout(watchedImportTimeout),
 			Percent:  c.maxChange,

@@ -55,6 +55,9 @@ type Config struct {
 
 	// Postfix finds this relay's Postfix. Nil uses the default instance.
 	Postfix *postfix.Host
+
+	// Adopted tracks the files from which tables were migrated. Nil tracks none.
+	Adopted AdoptedFiles
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
@@ -64,6 +67,7 @@ type Service struct {
 	logger  *slog.Logger
 	status  func() api.Status
 	postfix *postfix.Host
+	adopted AdoptedFiles
 	guards  []guard
 	started time.Time
 }
@@ -76,6 +80,7 @@ func New(config Config) *Service {
 		logger:  config.Logger,
 		status:  config.Status,
 		postfix: config.Postfix,
+		adopted: config.Adopted,
 		guards:  standardGuards(),
 		started: time.Now(),
 	}

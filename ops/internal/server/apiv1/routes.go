@@ -81,6 +81,7 @@ func endpoints() map[string]endpoint {
 		"POST /v1/keyring":            {operator, withResult(operateKeyring)},
 		"GET /v1/sources":             {operator, withResult(listSources)},
 		"POST /v1/sources/{table}":    {operatorFresh, syncSource},
+		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
 		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
 		"PUT /v1/snapshot":            {operatorUpload, withResult(restoreSnapshot)},
 	}

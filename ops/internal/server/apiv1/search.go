@@ -44,6 +44,7 @@ func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
 
 // traceRoute reports what this relay's Postfix would do with a message.
 func traceRoute(r *gate.Request) (route.Result, error) {
+	r.SetWarnings(r.Session.AdoptedFileWarnings())
 	return r.Session.Route(r.Context(), route.Mail{
 		To:     r.Query("address"),
 		From:   r.Query("from"),

@@ -223,6 +223,15 @@ func getTableUses(r *gate.Request) (api.TableUses, error) {
 	return r.Session.TableUses(r.Context(), r.Table)
 }
 
+// recordAdoptedFiles makes the agent warn when one of the files in the body changes.
+func recordAdoptedFiles(r *gate.Request) (map[string]string, error) {
+	files, err := gate.DecodeJSON[[]api.AdoptedFile](r)
+	if err != nil {
+		return nil, err
+	}
+	return r.Session.RecordAdoptedFiles(files)
+}
+
 // saveSnapshot streams a snapshot of all tables.
 func saveSnapshot(r *gate.Request) error {
 	return r.Session.SaveSnapshot(r.Context(), r.Writer)

@@ -117,11 +117,16 @@ func (r *Request) freshness() service.Freshness {
 	}
 }
 
-// SetWarnings puts warnings into the header of the reply. It has no effect once the reply has started.
+// SetWarnings adds warnings to those in the header of the reply. It has no effect once the reply has started.
 func (r *Request) SetWarnings(warnings []api.Warning) {
-	if len(warnings) > 0 {
-		r.Writer.Header().Set(api.WarningHeader, api.JoinWarnings(warnings))
+	if len(warnings) == 0 {
+		return
 	}
+	text := api.JoinWarnings(warnings)
+	if earlier := r.Writer.Header().Get(api.WarningHeader); earlier != "" {
+		text = earlier + "; " + text
+	}
+	r.Writer.Header().Set(api.WarningHeader, text)
 }
 
 // TextMediaType returns the Content-Type for the source text of a table.

@@ -1,0 +1,90 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"postraft/dict/private"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+)
+
+// This file wires the jobs that look at the files of tables.
+
+// adoptedCheckInterval is how often the agent looks for changes in adopted files.
+const adoptedCheckInterval = 2 * time.Second
+
+// newFileWatcher returns the watcher for one watch_file. It keeps the digest of its last import in
+// the data directory.
+func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
+	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
+	digest, err := os.ReadFile(digestFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
+	}
+	format, _ := a.settings.watchFormat(file.table) // validated by Load
+	return &filewatch.Watcher{
+		Table:  file.table,
+		Path:   file.path,
+		Type:   file.typ,
+		Format: format,
+		To: client.ChangeLimit{
+			Importer: a.service.Session(service.Job()),
+			Percent:  a.settings.watchMaxChange,
+		},
+		Poll:     a.options.WatchPoll,
+		Logger:   a.log,
+		Warnings: a.warnings,
+
+		// The migration counts as an import, so a change since then is not mistaken for an outdated copy.
+		ImportedDigest: cmp.Or(string(digest), a.adopted.Digest(file.table, file.path)),
+		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
+	}
+}
+
+func (a *agent) openAdoptedFiles() *adopted.Tracker {
+	return adopted.Open(adopted.Config{
+		StateFile:   filepath.Join(a.settings.Node.DataDir, "adopted.json"),
+		Logger:      a.log,
+		TableDigest: a.tableDigest,
+		IsManaged:   a.settings.managesFile,
+	})
+}
+
+func (a *agent) checkAdoptedFiles(ctx context.Context) {
+	task.Every(ctx, cmp.Or(a.options.WatchPoll, adoptedCheckInterval), func() { a.adopted.Check(ctx) })
+}
+
+// tableDigest returns the digest of a table, or "" if it is missing or the node is still catching up.
+func (a *agent) tableDigest(name string) string {
+	state, err := a.node.State()
+	if err != nil {
+		return ""
+	}
+	table, exists := state.Table(name)
+	if !exists {
+		return ""
+	}
+	return table.Digest().String()
+}
+
+// managesFile reports whether the agent imports an adopted file, or writes it as a mirror.
+func (s *Settings) managesFile(file api.AdoptedFile) bool {
+	isWatched := slices.ContainsFunc(s.watchFiles, func(watched watchedFile) bool {
+		return watched.table == file.Table && filepath.Clean(watched.path) == filepath.Clean(file.Path)
+	})
+	isMirror := slices.ContainsFunc(s.mirrors, func(m mirrorSetting) bool {
+		return m.target.Map == filepath.Clean(file.Path) || m.target.String() == file.Database
+	})
+	return isWatched || isMirror
+}

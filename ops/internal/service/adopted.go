@@ -1,0 +1,52 @@
+package service
+
+import (
+	"path/filepath"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// AdoptedFiles tracks the files from which tables were migrated. Its methods are called concurrently.
+type AdoptedFiles interface {
+	// Record starts to track files. For each one that it cannot track, it returns the reason under
+	// the name of the table.
+	Record(files []api.AdoptedFile) (failures map[string]string, err error)
+
+	// Warnings describes the files that have changed while their tables have not.
+	Warnings() []api.Warning
+}
+
+// RecordAdoptedFiles makes the agent warn when one of the files changes; see AdoptedFiles.Record.
+func (s *Session) RecordAdoptedFiles(files []api.AdoptedFile) (map[string]string, error) {
+	if err := s.Require(OperatorOnly, ""); err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		if err := dict.CheckTableName(file.Table); err != nil {
+			return nil, err
+		}
+		if !filepath.IsAbs(file.Path) {
+			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)
+		}
+	}
+	if s.service.adopted == nil {
+		return map[string]string{}, nil
+	}
+	return s.service.adopted.Record(files)
+}
+
+// AdoptedFileWarnings returns the warnings about changed files of the tables that the caller may see.
+// They explain why a trace may lack an entry that somebody has just added.
+func (s *Session) AdoptedFileWarnings() []api.Warning {
+	if s.service.adopted == nil {
+		return nil
+	}
+	var visible []api.Warning
+	for _, warning := range s.service.adopted.Warnings() {
+		if s.canSeeTable(warning.Table) {
+			visible = append(visible, warning)
+		}
+	}
+	return visible
+}
