@@ -19,7 +19,8 @@ type csvTally struct {
 	declaredText bool // the text has a TextDirective
 	lines        int  // logical lines, without comments
 	tabbedLines  int  // of those, the ones with a tab after the key
-	valueLines   int  // and the ones with a value
+	valueLines   int  // the ones with a value
+	spacedLines  int  // the ones that are quoted or prefixed, and have a space before the value
 
 	preamble  csvSign // "sep=;" or "#TYPE"
 	header    csvSign
@@ -80,6 +81,7 @@ func (t *csvTally) addEntry(line int, text []byte) {
 		t.valueLines++
 	}
 
+	oddLines := t.quoted.count + t.prefixed.count
 	switch {
 	// A key that ends with a tab is meant as it is, because an export writes it so.
 	case !isTabbed && (hasSeparator(key) || len(value) > 0 && hasSeparator(value[:1])):
@@ -92,6 +94,9 @@ func (t *csvTally) addEntry(line int, text []byte) {
 		t.prefixed.add(line)
 	case len(value) == 0 && bytes.ContainsAny(key, "@."):
 		t.bare.add(line)
+	}
+	if t.quoted.count+t.prefixed.count > oddLines && len(value) > 0 && !isTabbed {
+		t.spacedLines++
 	}
 }
 
@@ -182,7 +187,7 @@ func (t *csvTally) check(found *Diagnostics) error {
 		found.Note(finding.line, "the line looks like CSV: "+finding.text)
 		return nil
 	}
-	return &FormatError{
+	err := &FormatError{
 		Line:  finding.line,
 		Cause: "the text looks like CSV: " + finding.text,
 		Remedies: []Remedy{
@@ -190,4 +195,10 @@ func (t *csvTally) check(found *Diagnostics) error {
 			{Option: "format", Value: "text", Purpose: "to read it as postmap does"},
 		},
 	}
+	if 2*t.spacedLines > t.lines {
+		// A space separates no columns, so the CSV reader would refuse the text too.
+		err.Cause += "; remove that"
+		err.Remedies = err.Remedies[1:]
+	}
+	return err
 }

@@ -12,8 +12,24 @@ import (
 const byteOrderMark = "\ufeff"
 
 // Clean returns the text of r without what editors add: byte order marks at the start of a line, and carriage returns as
-// line ends. Reading a text in UTF-16 or UTF-32 fails with an ErrBadSource.
+// line ends. Reading a text in UTF-16 or UTF-32 fails with an *EncodingError.
 func Clean(r io.Reader) io.Reader { return &cleaner{in: bufio.NewReaderSize(r, 64<<10)} }
+
+// An EncodingError says that a text is in UTF-16 or UTF-32. It is an ErrBadSource.
+type EncodingError struct {
+	Encoding string // as iconv(1) names it
+}
+
+// Error implements error.
+func (e *EncodingError) Error() string {
+	return fmt.Sprintf("the text is %s, as PowerShell and other Windows programs write it; save it as UTF-8, or "+
+		"convert it with: iconv -f %[1]s -t UTF-8", e.Encoding)
+}
+
+// Is makes the error an ErrBadSource.
+func (e *EncodingError) Is(target error) bool {
+	return target == ErrBadSource
+}
 
 type cleaner struct {
 	in      *bufio.Reader
@@ -48,8 +64,7 @@ func (c *cleaner) start() {
 		c.err = err
 	}
 	if name := WideEncoding(head); name != "" {
-		c.err = fmt.Errorf("%w: the text is %s, as PowerShell and other Windows programs write it; save it as UTF-8, or "+
-			"convert it with: iconv -f %[2]s -t UTF-8", ErrBadSource, name)
+		c.err = &EncodingError{Encoding: name}
 	}
 	c.lineEnd = '\n'
 	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {

@@ -27,6 +27,7 @@ var scenarios = []scenario{
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
+	{"csv", "time to import a million rows of CSV into one agent, beside the same list as postmap source text", importCSV},
 	{"scaling", "CPU time to import ten million lines into one agent, beside one million", scaling},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},

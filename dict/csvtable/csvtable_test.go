@@ -187,8 +187,8 @@ func TestLoad_Refusals(t *testing.T) {
 		{"Alias,Target\na@x,\n", "lenient", "no row of the CSV file is usable"},
 
 		{"a@x,b@y,c@y\n", "", "line 1: the third cell is an address"},
-		{"Alias,Target\na@x,b@y,c@y\n", "", "line 2: the row has more than 2 cells"},
-		{strings.Repeat("a@x\n", 300) + "b@x,REJECT\n", "", "line 301: the row has more than 1 cell"},
+		{"Alias,Target\na@x,b@y,c@y\n", "", "line 2: the row has a cell after column 2"},
+		{strings.Repeat("a@x\n", 300) + "b@x,REJECT\n", "", "line 301: the row has a cell after column 1"},
 		{"a@x,1\nb@x\n", "", "line 2: the value is empty"},
 		{"a@x,1\n,2\n", "", "line 2: the key is empty"},
 		{"a@x,1\nb@x,1\nc@x;1\n", "", "line 3: the key has the separator ';'"},

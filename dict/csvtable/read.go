@@ -197,7 +197,7 @@ func (r *rowReader) checkShape(rec record) error {
 	}
 	const advice = "put a value that contains the separator in quotes, or select the columns"
 	if width := r.layout.width; width > 0 && len(rec.cells) > width && len(bytes.Join(rec.cells[width:], nil)) > 0 {
-		return fmt.Errorf("the row has more than %d cells: %s", width, advice)
+		return fmt.Errorf("the row has a cell after column %d: %s", width, advice)
 	}
 
 	isPositional := r.layout.header.line == 0 && r.opts.Columns == nil

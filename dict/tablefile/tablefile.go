@@ -87,8 +87,9 @@ func (o Options) IsCSV(name string) bool {
 	if o.Format != Auto {
 		return o.Format == CSV
 	}
-	extension := strings.ToLower(filepath.Ext(name))
-	return extension == ".csv" || extension == ".tsv" || o.CSV.IsCustomized()
+	// The CSV reader cannot read a workbook either, but says how to convert it.
+	extensions := []string{".csv", ".tsv", ".xlsx", ".xls", ".ods"}
+	return slices.Contains(extensions, strings.ToLower(filepath.Ext(name))) || o.CSV.IsCustomized()
 }
 
 // A File is the content of a file, and what the reader has to say about it.
@@ -106,6 +107,12 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	if !opts.IsCSV(name) {
 		text.IsText = text.IsText || opts.Format == Text
 		content, problems, err := pattern.Load(r, typ, text)
+		if _, isWide := errors.AsType[*dict.EncodingError](err); isWide && !text.IsText && !dict.IsPattern(typ) {
+			err = &dict.FormatError{
+				Cause:    err.Error(),
+				Remedies: []dict.Remedy{{Option: "format", Value: string(CSV), Purpose: "if it is CSV, which may be in UTF-16"}},
+			}
+		}
 		return File{Content: content, Problems: problems}, err
 	}
 	if dict.IsPattern(typ) {

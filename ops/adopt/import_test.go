@@ -15,7 +15,8 @@ func TestPlan_ImportWithOldNode(t *testing.T) {
 	agent := clientOf(t, clustertest.New(t, 1, func(c *cluster.Config) { c.CommandLevel = 1 }).Nodes[0].Node)
 	g := newGenuine(t, "smtputf8_enable = no")
 	for name, text := range map[string]string{"ascii": "Info@x a@x\n", "upper": "Äb@x a@x\n", "latin": "a@x \xe4@x\n"} {
-		p := plan(t, Options{}, "smtputf8_enable = no", "virtual_alias_maps = texthash:"+g.write(name, text))
+		p := plan(t, Options{}, "config_directory = "+g.dir, "smtputf8_enable = no",
+			"virtual_alias_maps = texthash:"+g.write(name, text))
 		if err := p.Load(t.Context(), g.postfix); err != nil {
 			t.Fatal(err)
 		}

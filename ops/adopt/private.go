@@ -39,8 +39,8 @@ func (p *Plan) whyPrivate(t *Table) string {
 
 // whyUnreadable returns why other users cannot read an existing file, or "" if they can.
 //
-// The directories above configDir are disregarded. If one of them is closed, it hides the whole instance, and says nothing about a
-// particular table.
+// The directories on the way to main.cf are disregarded. If one of them is closed, it hides the whole instance, and says nothing
+// about a particular table.
 func whyUnreadable(path, configDir string) string {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -54,8 +54,8 @@ func whyUnreadable(path, configDir string) string {
 	for _, path := range []string{path, resolveLinks(path)} {
 		for dir := filepath.Dir(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 			info, err := os.Stat(dir)
-			isAboveConfig := strings.HasPrefix(resolveLinks(configDir), resolveLinks(dir)+"/")
-			if err == nil && info.Mode()&othersMaySearch == 0 && !isAboveConfig {
+			holdsMainCF := strings.HasPrefix(resolveLinks(configDir)+"/", resolveLinks(dir)+"/")
+			if err == nil && info.Mode()&othersMaySearch == 0 && !holdsMainCF {
 				return fmt.Sprintf("others may not enter %s", dir)
 			}
 		}

@@ -23,14 +23,12 @@ func TestLoad_Genuine(t *testing.T) {
 	stale := g.write("stale", "a 1\nb 2\nc 3\n")
 	gone := g.write("gone", "a 1\n")
 	never := g.write("never", "a 1\n")
-	private := g.write("private", "a b\n")
 	empty := g.write("empty", "# nothing\n")
-	for _, table := range []string{"hash:" + same, "lmdb:" + stale, "btree:" + gone, "hash:" + private, "hash:" + empty} {
+	for _, table := range []string{"hash:" + same, "lmdb:" + stale, "btree:" + gone, "hash:" + empty} {
 		g.postmap("postmap", table)
 	}
 	g.write("stale", "a 1\nb changed\nd 4\n")
 	os.Remove(gone)
-	os.Chmod(private, 0o600)
 	text := g.write("text", "a 1\nb 2\n")
 	nets := g.write("nets", "10.0.0.0/8 OK\n1.2.3.4/33 no\n")
 	odd := g.write("odd", "/a(*COMMIT)/ b\n")
@@ -39,7 +37,6 @@ func TestLoad_Genuine(t *testing.T) {
 		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; the raft table gets the entries of the database"},
 		{"btree:" + gone, "database 1 entries, 2 bytes, 0 warnings"},
 		{"hash:" + never, "error: open database " + never + ".db: No such file"},
-		{"hash:" + private, "text 1 entries, 2 bytes, 0 warnings, private"},
 		{"hash:" + empty, "text 0 entries, 0 bytes, 0 warnings"},
 		{"texthash:" + text, "text 2 entries, 4 bytes, 0 warnings"},
 		{"texthash:/nowhere", "error: open /nowhere: no such file"},
@@ -54,9 +51,6 @@ func TestLoad_Genuine(t *testing.T) {
 			got = "error: " + err.Error()
 		} else {
 			got = fmt.Sprintf("%s %d entries, %d bytes, %d warnings", s.Kind, s.Entries, s.Bytes, len(s.Warnings))
-			if s.Private {
-				got += ", private"
-			}
 			if _, n, ok := strings.Cut(s.note, "made of;"); ok {
 				got += ";" + n
 			}

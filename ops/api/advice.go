@@ -71,7 +71,9 @@ func errorAdvice(reason Reason, subject Subject) string {
 	case ReasonRemovalLimit:
 		return "nothing was changed; import with --force if this is intended, or raise the limit: " + RaiseRemovalLimit(subject)
 	case ReasonFileFormat:
-		return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)
+		if subject.Format != nil {
+			return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)
+		}
 	}
 	return fixedAdvice[reason]
 }

@@ -144,6 +144,9 @@ func TestClient_EveryRequest(t *testing.T) {
 	_, err = c.SyncSource(ctx, "t", tables.ImportOptions{}, func(int64) {})
 	refused("a table without a source", err, api.NotFound)
 
+	_, err = c.RecordAdoptedFiles(ctx, []api.AdoptedFile{{Table: "t", Path: "relative"}})
+	refused("an adopted file with a relative path", err, api.BadData)
+
 	text, err := c.CreateToken(ctx, api.Token{Name: "n"})
 	check("create a token", strings.HasPrefix(text, "n."), true, err)
 	tokens, err := c.Tokens(ctx)

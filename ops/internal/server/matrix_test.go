@@ -111,6 +111,7 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/keyring":            {"/v1/keyring?do=list", "", apiOperator},
 	"GET /v1/sources":             {"/v1/sources", "", apiOperator},
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
+	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
 	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 	"PUT /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 

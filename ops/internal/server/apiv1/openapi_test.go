@@ -75,7 +75,7 @@ func loadDocument(t *testing.T) (document, map[string]operation) {
 // TestOpenAPI_Endpoints ensures that openapi.json describes exactly the endpoints that a token can use.
 func TestOpenAPI_Endpoints(t *testing.T) {
 	_, operations := loadDocument(t)
-	onlyForTheClient := []string{"POST /v1/tables/{table}/diff", "POST /v1/tables/{table}/entries"}
+	onlyForTheClient := []string{"POST /v1/tables/{table}/entries"}
 	var served []string
 	for _, pattern := range Patterns() {
 		if endpoints()[pattern].policy.Needs != service.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
@@ -94,7 +94,8 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/members":                            {reply: []cluster.Member{}},
 		"GET /v1/tables":                             {reply: []fsm.TableInfo{}},
 		"GET /v1/tables/{table}":                     {reply: fsm.TableInfo{}},
-		"PUT /v1/tables/{table}":                     {reply: tables.ImportResult{}},
+		"PUT /v1/tables/{table}":                     {reply: api.ImportReply{}},
+		"POST /v1/tables/{table}/diff":               {reply: diffReply{}},
 		"POST /v1/tables/{table}/restore":            {reply: tables.ImportResult{}},
 		"GET /v1/tables/{table}/watch":               {reply: api.WatchLine{}},
 		"GET /v1/tables/{table}/steps":               {},
