@@ -103,9 +103,10 @@ unit: build
 installation: build
 	@sh .ci/installation
 
-# What this version leaves for later ones to read: see TestUpgrade and TestUpgrade_Surface. Run it once more before a release.
+# What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
-	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/postraft
+	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/e2e/upgrade
+	$(GO) run .ci/exports/main.go '$(GO)' cmd/e2e/upgrade/testdata/$(VERSION)/exports
 
 # The end-to-end tests need a Postfix to talk to.
 postfix:

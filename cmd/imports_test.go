@@ -1,4 +1,4 @@
-// Package cmd holds the programs. Its only test ensures that imports between the packages go one way.
+// Package cmd holds the programs. Its tests enforce the structure of the module.
 package cmd
 
 import (

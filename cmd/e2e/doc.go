@@ -1,4 +1,3 @@
-// Package e2e tests the programs with a genuine Postfix: three agents on loopback and a private Postfix
-// instance in a directory of its own, whose master.cf runs postraft_proxymap. It needs root and the Postfix
-// of the system; without them the tests are left out loudly, or fail where CI=true.
+// Package e2e has the tests that run postraft's programs as processes, with one package for each subject. "make test" runs
+// them, and "make quick" does not.
 package e2e

@@ -144,7 +144,7 @@ func everyTenth(i int) string {
 
 // patient returns a context for large imports: without a deadline each of their writes has 10 s, and a busy machine needs more.
 func patient(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.LongPatience)
 	t.Cleanup(cancel)
 	return ctx
 }

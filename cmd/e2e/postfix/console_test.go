@@ -100,7 +100,7 @@ func (d desk) putBack() {
 
 func (d desk) newAlias() {
 	d.press("New alias").keys("Address", "Team@alias.test").keys("Recipients", "a@c.test\rb@c.test\rc@c")
-	d.press("Save").wants("“c@c” is no mail address").add("Recipients", ".test").press("Save").wants("Saved. You added")
+	d.press("Save").wants("“c@c” is not a mail address").add("Recipients", ".test").press("Save").wants("Saved. You added")
 	d.postfixGets("team", "a@c.test, b@c.test, c@c.test")
 }
 

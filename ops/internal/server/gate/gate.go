@@ -116,7 +116,8 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 		if err != nil {
 			return err
 		}
-		r.SetWarnings(warnings)
+		// Replies to reads have this header even if it is empty.
+		r.Writer.Header().Set(api.WarningHeader, api.JoinWarnings(warnings))
 	}
 	return handle()
 }

@@ -1,0 +1,171 @@
+package agent
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+
+	"golang.org/x/sys/unix"
+
+	"postraft/dict/testkit"
+)
+
+// missingWarning matches the warning about a table that Postfix asks for in vain. Its groups are the table and the command that
+// helps.
+var missingWarning = regexp.MustCompile(`(?m)^WARNING: Postfix looks up table (\S+), which does not exist.*: postraft (.*)$`)
+
+// TestMissingTable_IsTold ensures that the status, /readyz and the metrics name each table that Postfix asks for in vain, until
+// the command that they tell has brought it back. The node stays ready: a misspelt name must not take all relays out of service.
+func TestMissingTable_IsTold(t *testing.T) {
+	t.Parallel()
+	dir, address := clitest.ShortDir(t), testkit.FreePort(t)
+	socket := filepath.Join(dir, "proxymap")
+	n := clitest.StartAgent(t, "--http", address, "--proxymap-socket", socket, "--mail-version", "3.7",
+		"--proxy-read-maps", "proxy:raft:dropped proxy:raft:renamed proxy:raft:misspelt")
+	postfix := clitest.DialProxymap(t, socket)
+	for _, table := range []string{"dropped", "renamed"} {
+		if r := n.RunIn("a 1\n", "table", "import", table, "-"); r.Code != 0 {
+			t.Fatal(r.Err)
+		}
+	}
+	n.OK("table", "drop", "dropped")
+	n.OK("table", "rename", "renamed", "first")
+	n.OK("table", "rename", "first", "second")
+	for table, command := range map[string]string{
+		"dropped":  `table restore dropped --at-version \d+`,
+		"renamed":  `table rename second renamed`,
+		"misspelt": `table import misspelt FILE`,
+		"denied":   "",
+	} {
+		postfix.Ask("request", "lookup", "table", "raft:"+table, "flags", "0", "key", "a")
+		said := missingWarning.FindStringSubmatch(n.OK("status"))
+		ready, metrics := clitest.Fetch(t, "http://"+address+"/readyz"), clitest.Fetch(t, "http://"+address+"/metrics")
+		if command == "" {
+			if said != nil || ready != "ready\n" || strings.Contains(metrics, "postraft_table_missing") {
+				t.Errorf("a table that is not approved is told: %q %s", said, ready)
+			}
+			continue
+		}
+		if said == nil || said[1] != table || !regexp.MustCompile("^"+command+"$").MatchString(said[2]) {
+			t.Errorf("status does not tell of table %s: %q", table, said)
+			continue
+		}
+		if !strings.HasPrefix(ready, "ready\nwarning: Postfix looks up table "+table) {
+			t.Errorf("/readyz says %q", ready)
+		}
+		if metric := fmt.Sprintf("\npostraft_table_missing{table=%q} 1\n", table); !strings.Contains(metrics, metric) {
+			t.Errorf("there is no metric %s", metric)
+		}
+		if r := n.RunIn("a 1\n", strings.Fields(strings.Replace(said[2], "FILE", "-", 1))...); r.Code != 0 {
+			t.Errorf("the command for table %s fails: %s", table, r.Err)
+		}
+		if got := postfix.Lookup("raft:"+table, "a"); got != "status=0 value=1" {
+			t.Errorf("lookup in table %s after that: %s", table, got)
+		}
+		if ready := clitest.Fetch(t, "http://"+address+"/readyz"); ready != "ready\n" {
+			t.Errorf("/readyz after that: %s", ready)
+		}
+	}
+}
+
+// terminal returns the two ends of a new terminal: that of its user, and that of a program.
+func terminal(t *testing.T) (user, program *os.File) {
+	t.Helper()
+	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { user.Close() })
+	number, err := unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN)
+	if err == nil {
+		err = unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { program.Close() })
+	return user, program
+}
+
+// TestTableDrop_Used ensures that a table that Postfix asks any relay for is not dropped or renamed unnoticed: a script is
+// warned, and a person at a terminal is asked.
+func TestTableDrop_Used(t *testing.T) {
+	t.Parallel()
+	relays := clitest.NewRelays(t, 2, "secret")
+	socket := filepath.Join(clitest.ShortDir(t), "proxymap")
+	relays[1].Args = append(relays[1].Args, "--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
+	for _, r := range relays {
+		r.Start()
+	}
+	for _, r := range relays {
+		r.WaitFor(r.Name+" is ready", func(s map[string]any) bool { return s["ready"] == true && s["leader"] != "" })
+	}
+	n := relays[0]
+	for _, table := range []string{"unused", "a", "b", "c"} {
+		n.OK("table", "create", table)
+	}
+	postfix := clitest.DialProxymap(t, socket)
+	for _, table := range []string{"a", "b", "c"} {
+		postfix.Lookup("raft:"+table, "k")
+	}
+	for _, args := range [][]string{{"table", "rename", "unused", "other"}, {"table", "drop", "other"}} {
+		n.OK(args...) // no warning
+	}
+	for _, args := range [][]string{{"table", "rename", "a", "a2"}, {"table", "drop", "b"}} {
+		want := regexp.MustCompile(`^postraft: warning: Postfix looks up table ` + args[2] + ` on n2 \(proxymap, \d+s ago\)[^\n]*\n$`)
+		if r := n.Run(args...); r.Code != 0 || !want.MatchString(r.Err) {
+			t.Errorf("%v: %+v, want %s", args, r, want)
+		}
+	}
+	user, program := terminal(t)
+	if err := user.SetReadDeadline(time.Now().Add(testkit.Patience)); err != nil {
+		t.Fatal(err)
+	}
+	in := bufio.NewReader(user)
+	ask := func(answer string, args ...string) clitest.Result {
+		t.Helper()
+		var said clitest.Output
+		config := cli.Config{Stdin: program, Stdout: program, Stderr: &said, Environ: []string{"POSTRAFT_RUN_DIR=" + n.RunDir}}
+		if answer != "" {
+			if _, err := io.WriteString(user, answer+"\n"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		code := cli.Run(t.Context(), args, config)
+		fmt.Fprintln(program, "end")
+		var out strings.Builder
+		for !strings.HasSuffix(out.String(), "end\r\n") {
+			line, err := in.ReadString('\n')
+			if err != nil {
+				t.Fatal(err)
+			}
+			out.WriteString(line)
+		}
+		return clitest.Result{Code: code, Out: out.String(), Err: said.String()}
+	}
+	if r := ask("no", "table", "drop", "c"); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "nothing was changed") ||
+		!strings.Contains(r.Out, "on n2 (proxymap, ") {
+		t.Errorf("a person who says no: %+v", r)
+	}
+	n.OK("table", "info", "c")
+	if r := ask("yes", "table", "rename", "c", "d"); r.Code != 0 || !strings.Contains(r.Out, "c: renamed") {
+		t.Errorf("a person who says yes: %+v", r)
+	}
+	if r := ask("", "table", "rename", "d", "c", "--yes"); r.Code != 0 || strings.Contains(r.Out, "Type yes") {
+		t.Errorf("--yes: %+v", r)
+	}
+}

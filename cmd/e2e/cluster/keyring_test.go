@@ -1,0 +1,172 @@
+package cluster
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+
+	"postraft/cluster/trust"
+	"postraft/dict/testkit"
+	"postraft/ops/keyring"
+)
+
+// TestKeyring replaces the secret of an agent as an operator does, and ensures that no output tells a secret.
+func TestKeyring(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	file := filepath.Join(n.Dir, "secret")
+	before, err := keyring.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	oldKey := before.Fingerprints()[0]
+	newKey := strings.TrimSpace(n.OK("keygen", "--add", file))
+	if out := n.OK("keyring", "list"); !strings.Contains(out, "differs") || !strings.Contains(out, newKey) ||
+		!strings.Contains(out, "all members agree") {
+		t.Errorf("before the reload: %s", out)
+	}
+	n.Cmd.Process.Signal(syscall.SIGHUP)
+	uses := func(want ...string) error {
+		var members []struct {
+			Name, Uses string
+			Accepts    []string
+		}
+		if err := json.Unmarshal([]byte(n.OK("keyring", "list", "--json")), &members); err != nil {
+			return err
+		}
+		if len(members) != 1 || members[0].Name != "n1" || fmt.Sprint(members[0].Accepts) != fmt.Sprint(want) ||
+			members[0].Uses != want[0] {
+			return fmt.Errorf("%+v, want %v", members, want)
+		}
+		return nil
+	}
+	testkit.Eventually(t, "SIGHUP takes the new key over", func() error { return uses(oldKey, newKey) })
+	n.Failed(n.Run("keyring", "remove", oldKey), cli.ExitUsage, []string{"it is in use", "keyring use"})
+	n.Failed(n.Run("keyring", "use", "0123456789abcdef"), cli.ExitUsage, []string{"no key 0123456789abcdef", "keyring list"})
+	n.Failed(n.Run("keyring", "use"), cli.ExitUsage, []string{"keyring use FINGERPRINT"})
+	out := n.OK("keyring", "use", newKey)
+	out += n.OK("keyring", "reload")
+	out += n.OK("keyring", "remove", oldKey)
+	if err := uses(newKey); err != nil {
+		t.Error(err)
+	}
+	after, err := keyring.ReadFile(file)
+	if err != nil || len(after) != 1 || after.Fingerprints()[0] != newKey {
+		t.Fatalf("file: %v %v", after, err)
+	}
+	n.OK("table", "create", "a")
+	n.Failed(n.Run("keygen", "--add", file+".none"), cli.ExitData, []string{"no such file"})
+	if code, _ := n.End(syscall.SIGTERM); code != 0 {
+		t.Errorf("exit %d", code)
+	}
+	for _, secret := range []string{before[0], after[0]} {
+		if strings.Contains(out, secret) || strings.Contains(n.Child.Out.String(), secret) {
+			t.Error("a secret was told")
+		}
+	}
+}
+
+// TestKeyring_OfThreeRelays replaces the secret of a cluster as the manual says, with agents that may write their secret files
+// and with some that may not. It ensures that the output names those that disagree, and that it never advises what would undo
+// the last step.
+func TestKeyring_OfThreeRelays(t *testing.T) {
+	t.Parallel()
+	for name, file := range map[string]string{
+		"files that the agent may write": "secret",
+		"files that it may not write":    strings.Repeat("s", 250), // too long for a temporary file beside it
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			byHand := file != "secret"
+			relays := clitest.StartRelaysWith(t, 3, file)
+			n1 := relays[0]
+			write := func(content string, relays ...*clitest.Relay) {
+				t.Helper()
+				for _, r := range relays {
+					if err := os.WriteFile(r.Secret, []byte(content), 0o600); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			says := func(out string, times int, words ...string) {
+				t.Helper()
+				for _, w := range words {
+					if strings.Count(out, w) != times {
+						t.Errorf("not %d times %q in:\n%s", times, w, out)
+					}
+				}
+			}
+			next := trust.NewSecret()
+			before, err := os.ReadFile(n1.Secret)
+			if err != nil {
+				t.Fatal(err)
+			}
+			oldKey, newKey := trust.Fingerprint(strings.TrimSpace(string(before))), trust.Fingerprint(next)
+			both, swapped := string(before)+next+"\n", next+"\n"+string(before)
+
+			write(both, relays[:2]...)
+			says(n1.OK("keyring", "list"), 2, "keyring reload loads", "line 1 ("+oldKey+"), line 2 ("+newKey+")")
+			r := n1.Run("keyring", "reload")
+			if r.Code != cli.ExitNotFound || r.Err != "" {
+				t.Errorf("reload while one lacks the key: %+v", r)
+			}
+			says(r.Out, 1, "the members do not agree: "+newKey+" is not accepted by n3\n")
+			n1.Fails(cli.ExitUsage, []string{"it is not accepted by n3"}, "keyring", "use", newKey)
+			write(both, relays[2])
+			says(n1.OK("keyring", "reload"), 1, "all members agree")
+
+			used := n1.OK("keyring", "use", newKey)
+			says(used, 1, "all members agree")
+			if byHand {
+				for _, out := range []string{used, relays[1].OK("keyring", "list")} {
+					says(out, 3, " move line 2 ("+newKey+") to the top: the agent could not, ")
+					says(out, 0, "keyring reload")
+				}
+				n1.Fails(cli.ExitUsage, []string{"it would be used again, as the first in the secret file, by n1, n2, n3"}, "keyring",
+					"remove", oldKey)
+				write(swapped, relays...)
+			}
+			says(n1.OK("keyring", "list"), 3, " same\n")
+			removed := n1.OK("keyring", "remove", oldKey)
+			says(removed, 1, "all members agree")
+			if byHand {
+				for _, out := range []string{removed, relays[1].OK("keyring", "list")} {
+					says(out, 3, " delete line 2 ("+oldKey+"): the agent could not, ")
+					says(out, 0, "keyring reload")
+				}
+				write(next+"\n", relays...)
+			}
+			out := n1.OK("keyring", "list")
+			says(out, 3, newKey+"  same\n")
+			says(out, 0, oldKey)
+			n1.OK("table", "create", "t")
+		})
+	}
+}
+
+// TestAgent_Certificates ensures that an agent runs with the operator's certificates, and takes a renewed one over on SIGHUP.
+func TestAgent_Certificates(t *testing.T) {
+	t.Parallel()
+	ca := testkit.NewCA(t)
+	soon := func(c *x509.Certificate) { c.NotAfter = time.Now().Add(100 * time.Hour) }
+	f := ca.Issue("n1", soon)
+	flags := []string{"--tls-cert", f.Cert, "--tls-key", f.Key, "--tls-ca", f.CA}
+	n := clitest.StartAgent(t, flags...)
+	warned := func(want bool) func(map[string]any) bool {
+		return func(s map[string]any) bool { return strings.Contains(fmt.Sprint(s["warnings"]), "expires on") == want }
+	}
+	n.WaitFor("the status warns", warned(true))
+	ca.Issue("n1", nil)
+	n.Cmd.Process.Signal(syscall.SIGHUP)
+	n.WaitFor("the status warns no more", warned(false))
+}

@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"fmt"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+
+	"postraft/dict/testkit"
+)
+
+// TestImport_FirstStart ensures that an import waits for the cluster to form, for as long as it may take.
+func TestImport_FirstStart(t *testing.T) {
+	t.Parallel()
+	relays := clitest.NewRelays(t, 2, "secret")
+	relays[0].Start()
+	relays[0].WaitFor("the agent answers", func(map[string]any) bool { return true })
+	imported := make(chan clitest.Result, 1)
+	go func() { imported <- relays[0].RunIn("k v\n", "table", "import", "t", "-", "--timeout", "50s") }()
+	select {
+	case r := <-imported:
+		t.Fatalf("it did not wait: %+v", r)
+	case <-time.After(9 * time.Second): // longer than a command waits for an agent that restarts, or for an election
+	}
+	relays[1].Start()
+	if r := <-imported; r.Code != cli.ExitOK {
+		t.Errorf("%+v", r)
+	}
+}
+
+// TestCommands_WhileTheAgentRestarts ensures that no command fails because the agent is restarted at that moment.
+func TestCommands_WhileTheAgentRestarts(t *testing.T) {
+	t.Parallel()
+	relays := clitest.StartRelays(t, 3)
+	r := relays[0]
+	r.OK("table", "create", "t")
+	stop := make(chan struct{})
+	var commands sync.WaitGroup
+	for worker := range 3 {
+		commands.Go(func() {
+			for i := 0; ; i++ {
+				select {
+				case <-stop:
+					return
+				case <-time.After(testkit.Size(20*time.Millisecond, 0)):
+				}
+				key, value := fmt.Sprint("k", worker), fmt.Sprint(i)
+				if put := r.Run("put", "t", key, value, "--timeout", "50s"); put.Code != cli.ExitOK {
+					t.Errorf("put %d: %+v", i, put)
+				}
+				if get := r.Run("get", "t", key, "--timeout", "50s"); get.Code != cli.ExitOK || get.Out != value+"\n" {
+					t.Errorf("get %d: %+v", i, get)
+				}
+			}
+		})
+	}
+	for range testkit.Size(3, 5) {
+		if code, _ := r.End(syscall.SIGTERM); code != 0 {
+			t.Errorf("the agent ended with %d", code)
+		}
+		r.Start()
+		r.WaitFor("the agent is back", func(s map[string]any) bool { return s["ready"] == true && s["leader"] != "" })
+	}
+	close(stop)
+	commands.Wait()
+}

@@ -1,0 +1,136 @@
+package clitest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"postraft/cmd/internal/cli"
+	"postraft/dict/testkit"
+)
+
+// A Result is what a command left behind.
+type Result struct {
+	Code     int
+	Out, Err string
+}
+
+// A CLI runs commands against the agent of a run directory, in this process.
+type CLI struct {
+	t      *testing.T
+	RunDir string
+}
+
+// NewCLI returns a CLI for the agent with the given run directory.
+func NewCLI(t *testing.T, runDir string) CLI {
+	return CLI{t: t, RunDir: runDir}
+}
+
+func (c CLI) RunIn(stdin string, args ...string) Result {
+	c.t.Helper()
+	var out, err Output
+	code := cli.Run(context.Background(), args, cli.Config{
+		Stdin:   strings.NewReader(stdin),
+		Stdout:  &out,
+		Stderr:  &err,
+		Environ: []string{"POSTRAFT_RUN_DIR=" + c.RunDir},
+		Version: "unknown",
+		Commit:  "unknown",
+	})
+	r := Result{code, out.String(), err.String()}
+	if args[0] == "agent" { // it logs there as well
+		var lines []string
+		for line := range strings.Lines(r.Err) {
+			if strings.HasPrefix(line, "postraft: ") {
+				lines = append(lines, line)
+			}
+		}
+		r.Err = strings.Join(lines, "")
+	}
+	if code >= 64 && (strings.Count(r.Err, "\n") != 1 || !strings.HasPrefix(r.Err, "postraft: ")) {
+		c.t.Errorf("%v: the error is not one line of the form postraft: what: why:\n%s", args, r.Err)
+	}
+	return r
+}
+
+func (c CLI) Run(args ...string) Result { c.t.Helper(); return c.RunIn("", args...) }
+
+// OK runs a command that must succeed and say nothing on standard error, and returns its output.
+func (c CLI) OK(args ...string) string {
+	c.t.Helper()
+	r := c.Run(args...)
+	if r.Code != cli.ExitOK || r.Err != "" {
+		c.t.Fatalf("postraft %v: exit %d: %s", args, r.Code, r.Err)
+	}
+	return r.Out
+}
+
+// Fails runs a command that must end with this code and with an error line that has all of the words.
+func (c CLI) Fails(code int, words []string, args ...string) {
+	c.t.Helper()
+	c.Failed(c.Run(args...), code, words, args...)
+}
+
+func (c CLI) Failed(r Result, code int, words []string, args ...string) {
+	c.t.Helper()
+	if r.Code != code {
+		c.t.Errorf("postraft %v: exit %d, want %d: %s", args, r.Code, code, r.Err)
+	}
+	for _, w := range words {
+		if !strings.Contains(r.Err, w) {
+			c.t.Errorf("postraft %v: error does not say %q: %s", args, w, r.Err)
+		}
+	}
+}
+
+// Object runs a command with --json and returns its document.
+func (c CLI) Object(args ...string) map[string]any {
+	c.t.Helper()
+	var v map[string]any
+	c.Document(&v, args...)
+	return v
+}
+
+func (c CLI) Document(into any, args ...string) {
+	c.t.Helper()
+	out := c.OK(append([]string{"--json"}, args...)...)
+	if err := json.Unmarshal([]byte(out), into); err != nil {
+		c.t.Fatalf("postraft --json %v: %v in %s", args, err, out)
+	}
+}
+
+// WaitFor waits until the status of the node is as wanted.
+func (c CLI) WaitFor(what string, wanted func(status map[string]any) bool) {
+	c.t.Helper()
+	testkit.Eventually(c.t, what, func() error {
+		var out, errOut bytes.Buffer
+		config := cli.Config{Stdout: &out, Stderr: &errOut}
+		if code := cli.Run(context.Background(), []string{"--json", "--run-dir", c.RunDir, "status"}, config); code != 0 {
+			return fmt.Errorf("status: exit %d: %s", code, errOut.String())
+		}
+		var s map[string]any
+		if err := json.Unmarshal(out.Bytes(), &s); err != nil {
+			return err
+		}
+		if !wanted(s) {
+			return fmt.Errorf("status is %s", out.String())
+		}
+		return nil
+	})
+}
+
+func (c CLI) In(t *testing.T) CLI { return CLI{t, c.RunDir} }
+
+// Everything returns all tables, as source text.
+func (c CLI) Everything() string {
+	var tables []struct{ Name string }
+	c.Document(&tables, "table", "list")
+	var all strings.Builder
+	for _, table := range tables {
+		all.WriteString("== " + table.Name + "\n" + c.OK("table", "export", table.Name))
+	}
+	return all.String()
+}

@@ -1,0 +1,150 @@
+package clitest
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cluster/trust"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// A Node is an agent in a child process, and a CLI for it.
+type Node struct {
+	CLI
+	*Child
+	Dir    string
+	Gossip string
+}
+
+// StartAgent starts an agent that forms a cluster alone, and waits until it is ready.
+func StartAgent(t *testing.T, args ...string) *Node {
+	t.Helper()
+	dir := ShortDir(t)
+	secret := filepath.Join(dir, "secret")
+	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return StartAgentIn(t, dir, append([]string{"--bootstrap-expect", "1"}, args...)...)
+}
+
+// JoinAgent starts another agent of the same cluster.
+func JoinAgent(t *testing.T, member *Node, args ...string) *Node {
+	t.Helper()
+	secret, err := os.ReadFile(filepath.Join(member.Dir, "secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := ShortDir(t)
+	if err := os.WriteFile(filepath.Join(dir, "secret"), secret, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return StartAgentIn(t, dir, append([]string{"--join", member.Gossip}, args...)...)
+}
+
+// StartAgentIn starts an agent on a directory that has a secret.
+func StartAgentIn(t *testing.T, dir string, args ...string) *Node {
+	t.Helper()
+	runDir := filepath.Join(dir, "run")
+	n := &Node{CLI: CLI{t, runDir}, Dir: dir, Gossip: testkit.FreePort(t)}
+	n.Child = StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append([]string{
+		"agent", "--name", "n1", "--data-dir", filepath.Join(dir, "data"), "--run-dir", runDir, "--secret-file",
+		filepath.Join(dir, "secret"),
+		"--bind", testkit.FreePort(t), "--gossip", n.Gossip, "--heartbeat-timeout", "200ms", "--http", "",
+	}, args...)...)
+	n.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true && s["leader"] != "" })
+	return n
+}
+
+// Request sends a request to admin.sock. With a timeout it looks like the command of commit 77ef1c0, without like a script.
+func (n *Node) Request(method, path, body, timeout string) *http.Response {
+	n.CLI.t.Helper()
+	t := n.CLI.t
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://agent"+path, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Postraft-Timeout", timeout)
+	return n.Send(req)
+}
+
+// Send sends any request to admin.sock. The body of the reply is closed when the test ends.
+func (n *Node) Send(req *http.Request) *http.Response {
+	t := n.CLI.t
+	t.Helper()
+	socket := http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", filepath.Join(n.RunDir, api.AdminSocket))
+	}}
+	resp, err := socket.RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { resp.Body.Close() })
+	return resp
+}
+
+// WarnsOfFile waits until the status has a warning of a watched file with this text, or no such warning if text is empty.
+func (n *Node) WarnsOfFile(text string) {
+	n.CLI.t.Helper()
+	testkit.Eventually(n.CLI.t, "the warning of the file: "+text, func() error {
+		out := n.OK("status")
+		if strings.Contains(out, "WARNING: watch_file: ") != (text != "") || !strings.Contains(out, text) {
+			return fmt.Errorf("%s", out)
+		}
+		return nil
+	})
+}
+
+// Finds waits until a key has a value; "" means none.
+func (n *Node) Finds(table, key, value string) {
+	n.CLI.t.Helper()
+	testkit.Eventually(n.CLI.t, table+" has "+key+" = "+value, func() error {
+		if r := n.Run("get", table, key); r.Out != value && r.Out != value+"\n" {
+			return fmt.Errorf("%q %s", r.Out, r.Err)
+		}
+		return nil
+	})
+}
+
+// Warns waits until the status has a warning with all of the words, or none of "source" if there are no words.
+func (n *Node) Warns(words ...string) {
+	n.CLI.t.Helper()
+	testkit.Eventually(n.CLI.t, fmt.Sprintf("a warning with %q", words), func() error {
+		out := n.OK("status")
+		if strings.Contains(out, ServerPassword) || strings.Contains(n.Child.Out.String(), ServerPassword) {
+			n.CLI.t.Fatalf("the password is shown: %s", out)
+		}
+		for line := range strings.Lines(out) {
+			if !strings.HasPrefix(line, "WARNING: source: ") {
+				continue
+			}
+			missing := len(words) == 0
+			for _, w := range words {
+				missing = missing || !strings.Contains(line, w)
+			}
+			if !missing {
+				return nil
+			}
+		}
+		if len(words) == 0 && !strings.Contains(out, "WARNING: source: ") {
+			return nil
+		}
+		return fmt.Errorf("%s", out)
+	})
+}
+
+// StartNonvoter starts an agent n2 that joins the cluster of n.
+func (n *Node) StartNonvoter(args ...string) *Node {
+	n.CLI.t.Helper()
+	dir := ShortDir(n.CLI.t)
+	if err := os.Link(filepath.Join(n.Dir, "secret"), filepath.Join(dir, "secret")); err != nil {
+		n.CLI.t.Fatal(err)
+	}
+	return StartAgentIn(n.CLI.t, dir, append([]string{"--name", "n2", "--join", n.Gossip, "--nonvoter"}, args...)...)
+}

@@ -1,0 +1,12 @@
+// Package packaging tests what is shipped beside the programs: the container image, service files, dashboards and alerts.
+package packaging
+
+import (
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+)
+
+func TestMain(m *testing.M) {
+	clitest.Main(m)
+}

@@ -1,0 +1,85 @@
+package packaging
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+
+	"postraft/dict/testkit"
+)
+
+// unitSetting returns the words of a setting in postraft.service.
+func unitSetting(t *testing.T, name string) []string {
+	t.Helper()
+	unit, err := os.ReadFile("../../../ops/dist/postraft.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, value, _ := strings.Cut(string(unit), "\n"+name+"=")
+	value, _, _ = strings.Cut(value, "\n")
+	return strings.Fields(value)
+}
+
+// supervise returns a command that runs a program as the FreeBSD script does.
+func supervise(t *testing.T, program ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, "sh", append([]string{"../../../ops/dist/package/supervise"}, program...)...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	return cmd
+}
+
+// TestUnit ensures that the agent starts before Debian's Postfix, and that commands of sources may compile while they run.
+func TestUnit(t *testing.T) {
+	before, deny := unitSetting(t, "Before"), unitSetting(t, "MemoryDenyWriteExecute")
+	if !slices.Contains(before, "postfix@-.service") || len(deny) > 0 {
+		t.Errorf("Before=%v, MemoryDenyWriteExecute=%v", before, deny)
+	}
+}
+
+// TestSupervised_Left ensures that a node that has left is not started again and again.
+func TestSupervised_Left(t *testing.T) {
+	t.Parallel()
+	n := clitest.JoinAgent(t, clitest.StartAgent(t), "--name", "n2", "--nonvoter")
+	n.OK("leave")
+	n.Exit()
+	if code := clitest.StartChild(t, n.Cmd.Env, n.Cmd.Args[1:]...).Exit(); code != cli.ExitConfig {
+		t.Errorf("a start by hand exits %d", code)
+	}
+	cmd := supervise(t, slices.Concat(n.Cmd.Args, unitSetting(t, "ExecStart")[2:])...)
+	cmd.Env = n.Cmd.Env
+	out, _ := cmd.CombinedOutput()
+	code, final := fmt.Sprint(cmd.ProcessState.ExitCode()), unitSetting(t, "RestartPreventExitStatus")
+	if !slices.Equal(final, []string{code}) || strings.Count(string(out), "--reset") != 1 {
+		t.Errorf("exit %s, and systemd gives up at %v: %s", code, final, out)
+	}
+}
+
+// TestSupervised_Signals ensures that the FreeBSD script starts a failed agent again, and passes reload and stop on.
+func TestSupervised_Signals(t *testing.T) {
+	t.Parallel()
+	c := &clitest.Child{Cmd: supervise(t, "sh", "-c", `if mkdir "$0"; then exit 78; fi
+		trap 'echo reloads' HUP; trap 'echo stops; exit 0' TERM; echo runs; while :; do sleep 0.05; done`,
+		filepath.Join(t.TempDir(), "failed"))}
+	c.Cmd.Stdout = &c.Out
+	if err := c.Cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "it runs", func() error { return c.Said("runs") })
+	c.Cmd.Process.Signal(syscall.SIGHUP)
+	testkit.Eventually(t, "it reloads", func() error { return c.Said("reloads") })
+	c.Cmd.Process.Signal(syscall.SIGTERM)
+	if err := c.Cmd.Wait(); err != nil || c.Out.String() != "runs\nreloads\nstops\n" {
+		t.Errorf("%v: %q", err, c.Out.String())
+	}
+}

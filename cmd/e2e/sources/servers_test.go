@@ -1,0 +1,277 @@
+package sources
+
+import (
+	"crypto/x509"
+	"database/sql"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"github.com/go-ldap/ldap/v3"
+	_ "github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
+
+	"postraft/dict/testkit"
+)
+
+// A server is a genuine SQL or LDAP server of the test's own, which runs as an unprivileged user.
+type server struct {
+	t       *testing.T
+	dir     string
+	address string
+	attr    *syscall.SysProcAttr
+	cmd     *exec.Cmd
+	args    []string
+	answers func() error // nil once the server answers
+}
+
+// newServer leaves the test out where the program is missing.
+func newServer(t *testing.T, pattern string) *server {
+	t.Helper()
+	found, _ := filepath.Glob(pattern)
+	if len(found) == 0 {
+		if os.Getenv("CI") == "true" {
+			t.Fatalf("there is no %s", pattern)
+		}
+		t.Skipf("NOT RUN: there is no %s", pattern)
+	}
+	s := &server{t: t, dir: clitest.ShortDir(t), address: testkit.FreePort(t), args: []string{found[len(found)-1]}}
+	if os.Geteuid() == 0 {
+		nobody, err := user.Lookup("nobody")
+		if err != nil {
+			t.Fatal(err)
+		}
+		uid, _ := strconv.Atoi(nobody.Uid)
+		gid, _ := strconv.Atoi(nobody.Gid)
+		s.attr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+		if err := os.Chown(s.dir, uid, gid); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Cleanup(s.kill)
+	return s
+}
+
+func (s *server) port() string { _, port, _ := net.SplitHostPort(s.address); return port }
+
+// run runs a program as the server's user.
+func (s *server) run(stdin io.Reader, args ...string) {
+	s.t.Helper()
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.SysProcAttr, cmd.Stdin = s.dir, s.attr, stdin
+	if out, err := cmd.CombinedOutput(); err != nil {
+		s.t.Fatalf("%v: %v\n%s", args, err, out)
+	}
+}
+
+func (s *server) start() {
+	s.t.Helper()
+	s.cmd = exec.Command(s.args[0], s.args[1:]...)
+	s.cmd.Dir, s.cmd.SysProcAttr = s.dir, s.attr
+	var said clitest.Output
+	s.cmd.Stdout, s.cmd.Stderr = &said, &said
+	if err := s.cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	testkit.Eventually(s.t, s.args[0]+" answers", func() error {
+		if err := s.answers(); err != nil {
+			return fmt.Errorf("%w: %s", err, said.String())
+		}
+		return nil
+	})
+}
+
+func (s *server) kill() {
+	if s.cmd != nil {
+		s.cmd.Process.Kill()
+		s.cmd.Wait()
+		s.cmd = nil
+	}
+}
+
+// write makes a file that only the server's user and root may read.
+func (s *server) write(name, text string) string {
+	s.t.Helper()
+	path := filepath.Join(s.dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	if s.attr != nil {
+		if err := os.Chown(path, int(s.attr.Credential.Uid), int(s.attr.Credential.Gid)); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	return path
+}
+
+// certificate makes a certificate for the server, and returns the paths of it and its key.
+func (s *server) certificate(ca *testkit.CA) (cert, key string) {
+	s.t.Helper()
+	files := ca.Issue("server", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
+	own := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		return s.write(filepath.Base(path), string(text))
+	}
+	return own(files.Cert), own(files.Key)
+}
+
+// An sqlServer has a database mail.
+type sqlServer struct {
+	*server
+	do func(statement string) error
+}
+
+func (s *sqlServer) exec(statements ...string) {
+	s.t.Helper()
+	for _, statement := range statements {
+		if err := s.do(statement); err != nil {
+			s.t.Fatalf("%s: %v", statement, err)
+		}
+	}
+}
+
+func (s *sqlServer) startWith(do func(statement string) error) {
+	s.t.Helper()
+	s.do, s.answers = do, func() error { return do("SELECT 1") }
+	s.start()
+}
+
+func startMariaDB(t *testing.T) *sqlServer {
+	t.Helper()
+	s := &sqlServer{server: newServer(t, "/usr/sbin/mariadbd")}
+	text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
+	for _, name := range []string{"mysql_system_tables.sql", "mysql_system_tables_data.sql"} {
+		part, err := os.ReadFile("/usr/share/mysql/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text += string(part)
+	}
+	s.args = append(s.args, "--no-defaults", "--datadir="+s.dir, "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=1")
+	s.args = append(s.args, "--tmpdir="+s.dir) // a server that starts deletes the temporary tables that it finds
+	s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
+	init := filepath.Join(s.dir, "init.sql")
+	if err := os.WriteFile(init, []byte("CREATE DATABASE mail;\nGRANT ALL ON mail.* TO 'mail'@'%' IDENTIFIED BY '"+
+		strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(clitest.ServerPassword)+"';\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	s.args = append(s.args, "--socket="+filepath.Join(s.dir, "sock"), "--bind-address=127.0.0.1",
+		"--port="+s.port(), "--init-file="+init)
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+s.address+")/mail")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	s.startWith(func(statement string) error {
+		_, err := db.Exec(statement)
+		return err
+	})
+	return s
+}
+
+func startPostgreSQL(t *testing.T) *sqlServer {
+	t.Helper()
+	s := &sqlServer{server: newServer(t, "/usr/lib/postgresql/*/bin/postgres")}
+	data, password := filepath.Join(s.dir, "data"), filepath.Join(s.dir, "password")
+	if err := os.WriteFile(password, []byte(clitest.ServerPassword+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
+		password, "--locale=C", "-E", "UTF8", "-U", "mail")
+	s.args = append(s.args, "-D", data, "-k", s.dir, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port(), "-c", "fsync=off",
+		"-c", "dynamic_shared_memory_type=mmap") // else a killed server leaves files in /dev/shm
+	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: "postgres"}
+	s.startWith(func(statement string) error {
+		conn, err := pgx.Connect(t.Context(), address.String())
+		if err != nil {
+			return err
+		}
+		defer conn.Close(t.Context())
+		_, err = conn.Exec(t.Context(), statement)
+		return err
+	})
+	return s
+}
+
+// startOpenLDAP starts a server with the entries of an LDIF. Like Active Directory, it has its schema and returns at most 1000
+// entries at a time.
+func startOpenLDAP(t *testing.T, ldif string) *server {
+	t.Helper()
+	s := newServer(t, "/usr/sbin/slapd")
+	config := filepath.Join(s.dir, "slapd.conf")
+	if err := os.WriteFile(config, []byte("include /etc/ldap/schema/core.schema\ninclude /etc/ldap/schema/cosine.schema\n"+
+		"include /etc/ldap/schema/inetorgperson.schema\ninclude /etc/ldap/schema/nis.schema\n"+
+		"include /etc/ldap/schema/msuser.schema\nmodulepath /usr/lib/ldap\nmoduleload back_mdb\n"+
+		"sizelimit size=1000 size.prtotal=unlimited\n"+
+		"database mdb\nmaxsize 33554432\nsuffix dc=example,dc=com\nrootdn cn=admin,dc=example,dc=com\ndirectory "+s.dir+"\ndbnosync\n"+
+		"access to attrs=userPassword by anonymous auth\naccess to * by users read\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	s.run(strings.NewReader(ldif), "/usr/sbin/slapadd", "-q", "-f", config)
+	s.args = append(s.args, "-f", config, "-h", "ldap://"+s.address, "-d", "0")
+	s.answers = func() error {
+		conn, err := ldap.DialURL("ldap://" + s.address)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		return conn.Bind("cn=reader,dc=example,dc=com", clitest.ServerPassword)
+	}
+	s.start()
+	return s
+}
+
+// A cutter passes connections on to a server. Once after is set, it ends each after so many bytes of the server.
+type cutter struct {
+	address string
+	after   atomic.Int64
+}
+
+func startCutter(t *testing.T, to string) *cutter {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	c := &cutter{address: ln.Addr().String()}
+	go func() { // ends with ln
+		for {
+			client, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			server, err := net.Dial("tcp", to)
+			if err != nil {
+				client.Close()
+				continue
+			}
+			go func() { io.Copy(server, client); server.Close() }()
+			go func() {
+				defer client.Close()
+				if limit := c.after.Load(); limit > 0 {
+					io.CopyN(client, server, limit)
+					server.Close()
+				} else {
+					io.Copy(client, server)
+				}
+			}()
+		}
+	}()
+	return c
+}

@@ -1,0 +1,100 @@
+package sources
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+
+	"postraft/dict/testkit"
+	"postraft/proxy"
+)
+
+// TestSource_Blanks ensures that a raft table has the answers of Postfix's own SQL table if keys on the server end in blanks. It
+// depends on the column whether the server ignores these.
+func TestSource_Blanks(t *testing.T) {
+	t.Parallel()
+	site := newSite(t)
+	types, err := exec.Command(proxy.PostfixCommand("postconf"), "-m").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range []string{"mysql", "pgsql", "ldap"} {
+		if slices.Contains(strings.Fields(string(types)), kind) {
+			continue
+		}
+		if os.Getenv("CI") == "true" {
+			t.Fatalf("Postfix has no tables of type %s", kind)
+		}
+		t.Skipf("NOT RUN: Postfix has no tables of type %s", kind)
+	}
+	maria, pg := startMariaDB(t), startPostgreSQL(t)
+	maria.exec("CREATE PROCEDURE dump() SELECT address, goto FROM t1")
+	var sources string
+	files := map[string]string{} // names of Postfix tables, by raft table
+	for i, c := range []struct {
+		kind   string
+		server *sqlServer
+		column string
+		dump   string // TABLE stands for the table; empty for a simple query
+	}{
+		{"mysql", maria, "CHAR(20)", ""},
+		{"mysql", maria, "VARCHAR(20)", "CALL dump()"},
+		{"mysql", maria, "TEXT", "SELECT address, goto FROM TABLE UNION SELECT 'other', 'x' ORDER BY 2;"},
+		{"mysql", maria, "VARCHAR(20) COLLATE utf8mb4_bin", "WITH a AS (SELECT * FROM TABLE) SELECT address, goto FROM a -- all"},
+		{"mysql", maria, "VARCHAR(20) COLLATE utf8mb4_nopad_bin", ""},
+		{"mysql", maria, "VARCHAR(20) COLLATE latin1_swedish_nopad_ci", ""},
+		{"mysql", maria, "VARBINARY(20)", ""},
+		{"pgsql", pg, "char(20)", ""},
+		{"pgsql", pg, "varchar(20)", ""},
+		{"pgsql", pg, "text", ""},
+	} {
+		table := fmt.Sprintf("t%d", i)
+		c.server.exec("CREATE TABLE "+table+" (address "+c.column+", goto "+c.column+")",
+			"INSERT INTO "+table+" VALUES ('plain@x', 'a'), ('only@x  ', 'b '), ('both@x', 'c'), ('both@x ', 'd'), ('  ', 'e')")
+		if c.dump == "" {
+			c.dump = "SELECT address, goto FROM TABLE"
+		}
+		database := map[string]string{"mysql": "mail", "pgsql": "postgres"}[c.kind]
+		files[table] = c.kind + ":" + c.server.write(table+".cf", "hosts = "+c.server.address+"\nuser = mail\n"+
+			"password = "+clitest.ServerPassword+"\ndbname = "+database+"\n"+
+			"query = SELECT goto FROM "+table+" WHERE address = '%s' ORDER BY goto\n"+
+			"dump_query = "+strings.ReplaceAll(c.dump, "TABLE", table)+"\n")
+		sources += " " + table + "=" + files[table]
+	}
+	ldif := readerLDIF
+	for i, entry := range [][2]string{{"plain@x", "a"}, {"only@x  ", "b "}, {"both@x", "c"}, {"both@x ", "d"}, {`"in  ner"@x`, "e"},
+		{"Case@X", "f"}} {
+		ldif += fmt.Sprintf("dn: cn=%d,dc=example,dc=com\nobjectClass: inetOrgPerson\ncn: %[1]d\nmail:: %s\nsn:: %s\n\n", i,
+			base64.StdEncoding.EncodeToString([]byte(entry[0])), base64.StdEncoding.EncodeToString([]byte(entry[1])))
+	}
+	directory := startOpenLDAP(t, ldif)
+	files["directory"] = "ldap:" + directory.write("ldap.cf", "server_host = ldap://"+directory.address+"\nversion = 3\n"+
+		"search_base = dc=example,dc=com\nbind = yes\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = "+clitest.ServerPassword+"\n"+
+		"query_filter = (mail=%s)\nresult_attribute = sn\nresult_format = %s for %S\n"+
+		"dump_filter = (mail=*)\nkey_attribute = mail\n")
+
+	n := clitest.StartAgent(t, "--source", sources+" directory="+files["directory"])
+	for table, genuine := range files {
+		testkit.Eventually(t, table+" is there", func() error {
+			if r := n.Run("table", "info", table); r.Code != cli.ExitOK {
+				return errors.New(r.Err)
+			}
+			return nil
+		})
+		for _, key := range []string{"plain@x", "only@x", "both@x", `"in ner"@x`, "case@x", "none@x"} {
+			want, _ := exec.Command(proxy.PostfixCommand("postmap"), "-c", site, "-q", key, genuine).Output()
+			if got := n.Run("get", table, key); got.Out != string(want) {
+				t.Errorf("%s: %s is %q %s, and %q in Postfix", table, key, got.Out, got.Err, want)
+			}
+		}
+	}
+}

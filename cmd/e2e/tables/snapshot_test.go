@@ -1,0 +1,128 @@
+package tables
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+
+	"postraft/cmd/internal/cli"
+)
+
+// TestSnapshot_Commands ensures that a saved file is whole, can be inspected and restored, in all and in part,
+// and that a damaged one changes nothing.
+func TestSnapshot_Commands(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "all.snap")
+	n.RunIn("k 1\n", "table", "import", "a", "-")
+	n.RunIn("k 2\n", "table", "import", "b", "-")
+	if out := n.OK("snapshot", "save", file); !strings.Contains(out, file+": sound; log index") || !strings.Contains(out, "\na ") {
+		t.Errorf("save: %q", out)
+	}
+	left, err := os.ReadDir(dir)
+	if err != nil || len(left) != 1 {
+		t.Errorf("save left %v, %v", left, err)
+	}
+	info := n.Object("snapshot", "inspect", file)
+	if clitest.Fields(info) != "created file index node tables term version" || info["node"] != "n1" || len(info["tables"].([]any)) != 2 {
+		t.Errorf("inspect --json: %v", info)
+	}
+	whole, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := n.Run("snapshot", "save", "-"); r.Code != 0 || !strings.HasPrefix(r.Out, "postraft snapshot\n") {
+		t.Errorf("save to standard output: exit %d, %s", r.Code, r.Err)
+	}
+
+	away := clitest.NewCLI(t, "/nonexistent")
+	away.Fails(cli.ExitNoAgent, []string{"snapshot save"}, "snapshot", "save", file)
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
+		t.Errorf("a save that failed left %v, %v", left, err)
+	}
+	if now, err := os.ReadFile(file); err != nil || string(now) != string(whole) {
+		t.Errorf("a save that failed changed the old file: %v", err)
+	}
+
+	n.OK("put", "a", "k", "new")
+	n.OK("put", "b", "k", "new")
+	n.OK("table", "create", "c")
+	for name, bad := range map[string][]byte{
+		"cut": whole[:len(whole)-3],
+		"changed": append(append([]byte{}, whole[:len(whole)/2]...),
+			append([]byte{whole[len(whole)/2] ^ 1}, whole[len(whole)/2+1:]...)...),
+		"foreign": []byte("#!/bin/sh\n"),
+	} {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, bad, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		n.Fails(cli.ExitData, []string{"snapshot inspect " + path, "bad snapshot"}, "snapshot", "inspect", path)
+		n.Fails(cli.ExitData, []string{"snapshot restore " + path, "bad snapshot", "nothing was changed"}, "snapshot", "restore", path)
+	}
+	n.Fails(cli.ExitData, []string{"nosuch"}, "snapshot", "restore", file, "--table", "nosuch")
+	for _, args := range [][]string{{"table", "import", "a", dir}, {"table", "diff", "a", dir}, {"snapshot", "inspect", dir}} {
+		n.Fails(cli.ExitData, []string{dir + " is a directory\n"}, args...)
+	}
+	n.Fails(cli.ExitData, []string{"/nonexistent"}, "snapshot", "inspect", "/nonexistent")
+	n.Fails(cli.ExitData, []string{"/nonexistent"}, "snapshot", "save", "/nonexistent/file")
+	if out := n.OK("get", "a", "k"); out != "new\n" {
+		t.Errorf("a refused restore changed the table: %q", out)
+	}
+
+	if out := n.OK("snapshot", "restore", file, "--table", "a"); out != "a: restored\n" {
+		t.Errorf("restore --table: %q", out)
+	}
+	if a, b := n.OK("get", "a", "k"), n.OK("get", "b", "k"); a != "1\n" || b != "new\n" {
+		t.Errorf("after restore --table a: a is %q, b is %q", a, b)
+	}
+	if got := n.Object("snapshot", "restore", file); len(got["tables"].([]any)) != 2 {
+		t.Errorf("restore --json: %v", got)
+	}
+	if b := n.OK("get", "b", "k"); b != "2\n" {
+		t.Errorf("after restore: b is %q", b)
+	}
+	n.Fails(cli.ExitNotFound, []string{"there is no table c"}, "table", "info", "c")
+}
+
+// TestSnapshot_RestoresAll ensures that a restored table is what the snapshot has, whatever became of it meanwhile.
+func TestSnapshot_RestoresAll(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	file := filepath.Join(t.TempDir(), "all.snap")
+	var source strings.Builder
+	for i := range 50 {
+		fmt.Fprintf(&source, "k%d v\n", i)
+	}
+	n.RunIn(source.String(), "table", "import", "limited", "-")
+	n.RunIn("k v\n", "table", "import", "other", "-")
+	n.OK("table", "set", "other", "--max-entries", "7")
+	tables := func() string {
+		var rows []map[string]any
+		n.Document(&rows, "table", "list")
+		text := ""
+		for _, row := range rows {
+			text += fmt.Sprint(row["name"], " ", row["type"], " ", row["entries"], " ", row["settings"], "\n")
+		}
+		return text
+	}
+	want := tables()
+	n.OK("snapshot", "save", file)
+	for _, args := range [][]string{nil, {"--table", "limited", "--table", "other"}} {
+		n.OK("table", "set", "limited", "--max-entries", "10")
+		n.OK("table", "drop", "other")
+		n.OK("table", "create", "other", "--type", "cidr")
+		if tables() == want {
+			t.Fatal("the tables are as before")
+		}
+		r := n.Run(append([]string{"snapshot", "restore", file}, args...)...)
+		if got := tables(); r.Code != cli.ExitOK || got != want {
+			t.Errorf("restored with %q: exit %d: %s\n%swant\n%s", args, r.Code, r.Err, got, want)
+		}
+	}
+}

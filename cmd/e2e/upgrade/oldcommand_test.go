@@ -1,0 +1,118 @@
+package upgrade
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// An exchange is a request of an earlier release's command, with the reply of the agent of that release.
+type exchange struct {
+	Command string // the command line that has sent the request
+	Method  string
+	Target  string
+	Request message
+	Status  int
+	Reply   message
+}
+
+// A message has a body that is either text or bytes.
+type message struct {
+	Header map[string]string
+	Text   string
+	Bytes  []byte
+}
+
+func (m message) body() []byte {
+	return append([]byte(m.Text), m.Bytes...)
+}
+
+// varyingInExchanges are the fields whose values differ from run to run, and the sentences for people.
+var varyingInExchanges = slices.Concat(varying,
+	strings.Fields("earliest from until created age_ms uses accepts in_file file detail refused"))
+
+// TestUpgrade_OldCommand ensures that the command of commit a3851cf works with this agent. It replays the requests of about 90
+// command lines, in order, and compares the replies with those of the agent of that commit.
+func TestUpgrade_OldCommand(t *testing.T) {
+	t.Parallel()
+	node := clitest.StartAgent(t)
+	indexes := map[string]string{} // the raft indexes of this run, by those of the recorded one
+	for line := range bytes.Lines(clitest.ReadFile(t, "testdata/a3851cf/requests.jsonl")) {
+		var e exchange
+		if err := json.Unmarshal(line, &e); err != nil {
+			t.Fatal(err)
+		}
+		request, err := http.NewRequest(e.Method, "http://agent"+translateIndex(e.Target, indexes), bytes.NewReader(e.Request.body()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, value := range e.Request.Header {
+			request.Header.Set(name, value)
+		}
+
+		reply := node.Send(request)
+		body, err := io.ReadAll(reply.Body)
+		if err != nil || reply.StatusCode != e.Status || !sameBody(e, body) {
+			t.Fatalf("%s: %s %s: %v\n got %d %q\nwant %d %q", e.Command, e.Method, e.Target, err, reply.StatusCode, body, e.Status, e.Reply.body())
+		}
+		for name, want := range e.Reply.Header {
+			got := reply.Header.Values(name)
+			if len(got) != 1 || got[0] != want && name != api.IndexHeader {
+				t.Errorf("%s: %s %s: header %s is %q, want %q", e.Command, e.Method, e.Target, name, got, want)
+			}
+		}
+		indexes[e.Reply.Header[api.IndexHeader]] = reply.Header.Get(api.IndexHeader)
+	}
+}
+
+// translateIndex replaces a recorded raft index in the query of a request.
+func translateIndex(target string, indexes map[string]string) string {
+	path, rawQuery, _ := strings.Cut(target, "?")
+	query, _ := url.ParseQuery(rawQuery)
+	recorded := query.Get("index")
+	if recorded == "" || indexes[recorded] == "" {
+		return target
+	}
+	query.Set("index", indexes[recorded])
+	return path + "?" + query.Encode()
+}
+
+// sameBody reports whether the body of a reply would serve the old command as well as the recorded one did.
+func sameBody(e exchange, body []byte) bool {
+	switch {
+	case e.Method == http.MethodPost && strings.HasPrefix(e.Target, "/v1/tokens") && e.Status == http.StatusOK:
+		// The reply is the new token, which is random after the name.
+		name, _, _ := strings.Cut(e.Reply.Text, ".")
+		return len(body) == len(e.Reply.Text) && strings.HasPrefix(string(body), name+".")
+	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json"):
+		var got, want any
+		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&
+			includesJSON(got, want, varyingInExchanges)
+	case strings.HasPrefix(e.Target, "/v1/snapshot"):
+		return slices.Equal(snapshotDigests(body), snapshotDigests(e.Reply.body()))
+	default:
+		return bytes.Equal(body, e.Reply.body())
+	}
+}
+
+// snapshotDigests returns the names and digests of the tables in a snapshot file, or nil if it is invalid.
+func snapshotDigests(file []byte) []string {
+	snapshot, err := fsm.ReadSnapshot(bytes.NewReader(file))
+	if err != nil {
+		return nil
+	}
+	var digests []string
+	for _, table := range snapshot.State.Tables() {
+		digests = append(digests, table.Name+" "+table.Digest)
+	}
+	return digests
+}

@@ -1,0 +1,215 @@
+package cmd
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// A layerRule restricts the direct imports of a package below ops. It does not apply to tests.
+type layerRule struct {
+	ops       []string // the only packages below ops that it may import, relative to ops
+	forbidden []string // other packages that it must not import, with all below them
+}
+
+var (
+	web      = []string{"net/http", "html"}
+	flags    = []string{"flag", "github.com/spf13"}
+	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
+
+	// The front ends reach tables only through service. They import tables for the types of its requests and results.
+	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role"}
+)
+
+// layers has a rule for each package below ops, except the deprecated ones.
+var layers = map[string]layerRule{
+	"api":    {ops: []string{"tables"}, forbidden: flags},
+	"client": {ops: []string{"api", "tables", "route", "keyring"}, forbidden: flags},
+	"tables": {forbidden: slices.Concat(web, flags)},
+	"route":  {forbidden: slices.Concat(web, flags, clusters)},
+
+	"internal/service": {
+		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role"},
+		forbidden: slices.Concat(web, flags),
+	},
+	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
+		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
+	"internal/server/gate":    {ops: []string{"api", "internal/service"}},
+	"internal/server/apiv0":   {ops: frontEnd},
+	"internal/server/apiv1":   {ops: frontEnd},
+	"internal/server/console": {ops: frontEnd},
+
+	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/service", "internal/task"}, forbidden: web},
+	"filewatch":         {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
+	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
+	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
+
+	"internal/postfix": {ops: []string{"api", "route"}, forbidden: slices.Concat(web, clusters)},
+	"internal/role":    {ops: []string{"route"}, forbidden: slices.Concat(web, clusters)},
+	"internal/monitor": {ops: []string{"api"}},
+	"internal/apicert": {ops: []string{"api"}},
+	"internal/task":    {ops: []string{"api"}},
+	"internal/fsutil":  {ops: []string{"api"}},
+	"internal/opstest": {ops: []string{"api", "client", "tables", "sourcesync", "internal/server", "internal/service", "internal/task"}},
+
+	"keyring": {ops: []string{"api"}},
+	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync"}},
+	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
+		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
+		"internal/task", "internal/fsutil"}},
+}
+
+// deprecatedPackages exist only for programs that were written against earlier releases.
+var deprecatedPackages = []string{"postraft/ops", "postraft/ops/watch"}
+
+// A sourceFile is a parsed Go file of the module.
+type sourceFile struct {
+	*ast.File
+	path    string
+	pkg     string // its import path
+	isTest  bool
+	lines   int
+	imports []string
+}
+
+// parseSources returns the Go files below the given top-level directories, without test data.
+func parseSources(t *testing.T, dirs ...string) []sourceFile {
+	t.Helper()
+	var files []sourceFile
+	module := os.DirFS("..")
+	visit := func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if entry.Name() == "testdata" {
+			return fs.SkipDir
+		}
+		if !strings.HasSuffix(path, ".go") {
+			return nil
+		}
+		text, err := fs.ReadFile(module, path)
+		if err != nil {
+			return err
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), path, text, parser.ParseComments|parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		file := sourceFile{
+			File:   parsed,
+			path:   path,
+			pkg:    "postraft/" + filepath.Dir(path),
+			isTest: strings.HasSuffix(path, "_test.go"),
+			lines:  bytes.Count(text, []byte("\n")),
+		}
+		for _, spec := range parsed.Imports {
+			name, _ := strconv.Unquote(spec.Path.Value)
+			file.imports = append(file.imports, name)
+		}
+		files = append(files, file)
+		return nil
+	}
+	for _, dir := range dirs {
+		if err := fs.WalkDir(module, dir, visit); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return files
+}
+
+// TestImports_Layers ensures that each package below ops has a rule in layers, and follows it.
+func TestImports_Layers(t *testing.T) {
+	for _, file := range parseSources(t, "ops") {
+		if file.isTest || slices.Contains(deprecatedPackages, file.pkg) {
+			continue
+		}
+		rule, hasRule := layers[strings.TrimPrefix(file.pkg, "postraft/ops/")]
+		if !hasRule {
+			t.Errorf("%s: the package has no rule in this test", file.path)
+			continue
+		}
+		for _, name := range file.imports {
+			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
+			if isOps && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
+				t.Errorf("%s imports %s, which its package must not know", file.path, name)
+			}
+		}
+	}
+}
+
+// TestImports_Deprecated ensures that the project does not use the deprecated packages itself.
+func TestImports_Deprecated(t *testing.T) {
+	for _, file := range parseSources(t, "cmd", "ops") {
+		for _, name := range file.imports {
+			if slices.Contains(deprecatedPackages, name) && !slices.Contains(deprecatedPackages, file.pkg) {
+				t.Errorf("%s imports the deprecated package %s", file.path, name)
+			}
+		}
+	}
+}
+
+// TestWritePath_NoShortcuts ensures that the server cannot reach a node or its state machine, and that the only caller of
+// tables.Node.Execute is service.Session.Submit. So every change passes authorization and the guards.
+func TestWritePath_NoShortcuts(t *testing.T) {
+	for _, file := range parseSources(t, "ops") {
+		if file.isTest || file.pkg == "postraft/ops/tables" || slices.Contains(deprecatedPackages, file.pkg) {
+			continue
+		}
+		isServer := under(file.pkg, "postraft/ops/internal/server")
+		ast.Inspect(file.File, func(node ast.Node) bool {
+			call, isCall := node.(*ast.CallExpr)
+			if isCall && writesDirectly(call) && file.path != "ops/internal/service/submit.go" {
+				t.Errorf("%s changes tables without service.Session.Submit", file.path)
+			}
+			if isCall && isServer && slices.Contains([]string{"Node", "FSM"}, methodName(call)) {
+				t.Errorf("%s calls %s, instead of package service", file.path, methodName(call))
+			}
+			return true
+		})
+	}
+}
+
+// writesDirectly reports whether a call looks like cluster.Node.Apply or tables.Node.Execute.
+func writesDirectly(call *ast.CallExpr) bool {
+	return methodName(call) == "Apply" && len(call.Args) == 2 || methodName(call) == "Execute" && len(call.Args) == 3
+}
+
+func methodName(call *ast.CallExpr) string {
+	selector, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok {
+		return ""
+	}
+	return selector.Sel.Name
+}
+
+// TestLayout ensures that files and packages stay small enough to read, and that each package says what it is for.
+func TestLayout(t *testing.T) {
+	const maxLines, maxFiles = 400, 26
+	sourceFiles := map[string]int{}
+	documented := map[string]bool{}
+	for _, file := range parseSources(t, "ops", "cmd/internal", "cmd/e2e", "cmd/postraft") {
+		if file.lines > maxLines {
+			t.Errorf("%s has %d lines, want at most %d", file.path, file.lines, maxLines)
+		}
+		if !file.isTest {
+			sourceFiles[file.pkg]++
+		}
+		documented[file.pkg] = documented[file.pkg] || file.Doc != nil
+	}
+	for pkg, hasComment := range documented {
+		if !hasComment {
+			t.Errorf("%s has no package comment", pkg)
+		}
+		if under(pkg, "postraft/ops") && sourceFiles[pkg] > maxFiles {
+			t.Errorf("%s has %d source files, want at most %d", pkg, sourceFiles[pkg], maxFiles)
+		}
+	}
+}
