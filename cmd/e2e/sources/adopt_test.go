@@ -252,7 +252,7 @@ func TestAdopt_Server(t *testing.T) {
 		"relocated_maps = proxy:raft:alias proxy:raft:parts")
 
 	follower := clitest.StartAgent(t, "--source", "alias=pgsql:"+whole+".postraft")
-	follower.Finds("alias", "two@example.com", "a@x,b@x")
+	follower.Finds("alias", "two@example.com", "b@x,a@x")
 }
 
 // TestAdopt_ServerBlanks ensures that the answers are compared for keys as Postfix asks for them: without the blanks with which

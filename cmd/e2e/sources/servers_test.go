@@ -166,8 +166,10 @@ func startMariaDB(t *testing.T) *sqlServer {
 	s.args = append(s.args, "--tmpdir="+s.dir) // a server that starts deletes the temporary tables that it finds
 	s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
 	init := filepath.Join(s.dir, "init.sql")
-	if err := os.WriteFile(init, []byte("CREATE DATABASE mail;\nGRANT ALL ON mail.* TO 'mail'@'%' IDENTIFIED BY '"+
-		strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(clitest.ServerPassword)+"';\n"), 0o644); err != nil {
+	password := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(clitest.ServerPassword)
+	statements := fmt.Sprintf("CREATE DATABASE mail;\nGRANT ALL ON mail.* TO 'mail'@'%%' IDENTIFIED BY '%s';\n"+
+		"GRANT ALL ON mail.* TO 'strict'@'%%' IDENTIFIED BY '%[1]s' REQUIRE SSL;\n", password)
+	if err := os.WriteFile(init, []byte(statements), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	s.args = append(s.args, "--socket="+filepath.Join(s.dir, "sock"), "--bind-address=127.0.0.1",

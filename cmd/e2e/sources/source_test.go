@@ -43,7 +43,7 @@ func TestSource_MariaDB(t *testing.T) {
 	file := server.write("mysql.cf", settings)
 	n := clitest.StartAgent(t, "--source", "virtual=mysql:"+file, "--source-interval", "9s virtual=1s")
 	n.Finds("virtual", lastKey, lastValue)
-	n.Finds("virtual", "two@example.com", "a@example.org,b@example.org")
+	n.Finds("virtual", "two@example.com", "b@example.org,a@example.org")
 	n.Finds("virtual", "off@example.com", "")
 
 	type state struct {
@@ -79,7 +79,7 @@ func TestSource_MariaDB(t *testing.T) {
 	n.Fails(cli.ExitUsage, []string{"virtual is synchronized from mysql:" + file, "--force"}, "put", "virtual", "k", "v")
 	n.Fails(cli.ExitUsage, []string{"virtual is synchronized from mysql:" + file, "--force"}, "delete", "virtual", "two@example.com")
 	n.OK("delete", "virtual", "two@example.com", "--force")
-	n.Finds("virtual", "two@example.com", "a@example.org,b@example.org")
+	n.Finds("virtual", "two@example.com", "b@example.org,a@example.org")
 
 	unharmed := func(entries int) {
 		t.Helper()

@@ -31,7 +31,7 @@ func TestSource_Check(t *testing.T) {
 		}
 		return append([]string{"source", "check", "--config-dir", site, "pgsql:" + file}, args...)
 	}
-	clitest.Has(t, n.OK(check("")...), "20000 entries", "7000 keys asked", "all answers are equal")
+	clitest.Has(t, n.OK(check("")...), "20000 entries", "7001 keys asked", "all answers are equal")
 	r := n.Run(check("dump_query = SELECT address, replace(goto, '3', '4') FROM alias WHERE length(address) = 4", "u10@x")...)
 	clitest.Has(t, r.Out, "9 entries", `"u7@x": Postfix says nothing, the source says "box7"`,
 		`"u3@x": Postfix says "box3", the source says "box4"`, `"u10@x": Postfix says "box10", the source says nothing`)

@@ -136,6 +136,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 		{lines: "option_file = " + f.dir + "/none", refused: "option_file"},
 		{lines: "tls_ciphers = HIGH", notice: "tls_ciphers"}, // the server has no TLS yet
 		{lines: "tls_verify_cert = yes", refused: "TLS"},
+		{lines: "user = strict", refused: "requires TLS, since the server does not offer it"},
 	}...)
 
 	ca := testkit.NewCA(t)
@@ -157,7 +158,14 @@ func TestSource_MySQLParameters(t *testing.T) {
 	}
 	cas := caPath(ca)
 	encrypted := both("(SELECT variable_value <> '' FROM information_schema.session_status WHERE variable_name = 'ssl_cipher')")
+	plainText := "\noption_file = " + f.write("plain", "[client]\nskip-ssl\n")
+	const whetherEncrypted = "\ndump_query = SELECT 'tls', variable_value <> '' FROM information_schema.session_status " +
+		"WHERE variable_name = 'ssl_cipher'"
 	f.compare(t, []sqlCase{
+		{lines: whetherEncrypted, want: "tls\t1"},
+		{lines: "user = strict" + whetherEncrypted, want: "tls\t1"},
+		{lines: plainText + whetherEncrypted, want: "tls\t0"},
+		{lines: "user = strict" + plainText, refused: "requires TLS, since my.cnf turns it off"},
 		{lines: "tls_ciphers = HIGH" + encrypted, notice: "tls_ciphers"},
 		{lines: "tls_CApath = " + cas + encrypted},
 		{lines: "tls_CAfile = " + cas + "/ca.pem" + encrypted},

@@ -19,28 +19,28 @@ func TestAPI_CSV(t *testing.T) {
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
 	const list = "Alias;Target;Expires\n@a.example;ann@x, bob@x;7d\nj\xf6rg@b.example;j@x;\n"
 
-	r.wants(400, "the query parameter format=csv", "PUT", "/v1/tables/t", list, "Content-Type", "text/plain")
-	r.wants(400, "encoding=windows-1252", "PUT", "/v1/tables/t", list, "Content-Type", "text/csv; charset=utf-8")
-	r.wants(400, "want text or csv", "PUT", "/v1/tables/t?format=xlsx", list)
-	r.wants(200, `"skipped line 1 (header)"],"warnings":["the expires column is ignored`, "PUT", "/v1/tables/t", list,
+	r.wants(422, "the query parameter format=csv", "PUT", "/v1/tables/list", list, "Content-Type", "text/plain")
+	r.wants(422, "encoding=windows-1252", "PUT", "/v1/tables/list", list, "Content-Type", "text/csv; charset=utf-8")
+	r.wants(400, "want text or csv", "PUT", "/v1/tables/list?format=xlsx", list)
+	r.wants(200, `"skipped line 1 (header)"],"warnings":["the expires column is ignored`, "PUT", "/v1/tables/list", list,
 		"Content-Type", "text/csv; charset=windows-1252")
 	r.wants(200, `"added":1`, "PUT", "/v1/tables/odd?format=text", "a,b c\n")
-	r.wants(400, "fixed keys", "PUT", "/v1/tables/nets?format=csv", "192.0.2.0/24,OK\n")
+	r.wants(422, "fixed keys", "PUT", "/v1/tables/nets?format=csv", "192.0.2.0/24,OK\n")
 	r.wants(400, "fixed keys", "GET", "/v1/tables/nets?format=csv", "")
 
-	_, exported, header := r.do("GET", "/v1/tables/t", "", "Accept", "text/csv")
+	_, exported, header := r.do("GET", "/v1/tables/list", "", "Accept", "text/csv")
 	if exported != "\ufeffkey,value\n'@a.example,\"ann@x, bob@x\"\njörg@b.example,j@x\n" ||
 		!strings.HasPrefix(header.Get("Content-Type"), "text/csv") {
 		t.Errorf("export: %q, %v", exported, header)
 	}
-	r.wants(200, `"unchanged":2`, "PUT", "/v1/tables/t?format=csv", exported)
+	r.wants(200, `"unchanged":2`, "PUT", "/v1/tables/list?format=csv", exported)
 
-	r.token = token(t, local, api.Token{Name: "reader", Domains: []string{"a.example"}, Tables: []string{"t"}})
-	r.wants(403, "may only read", "PUT", "/v1/tables/t?format=csv", exported)
+	r.token = token(t, local, api.Token{Name: "reader", Domains: []string{"a.example"}, Tables: []string{"list"}})
+	r.wants(403, "may only read", "PUT", "/v1/tables/list?format=csv", exported)
 	r.wants(403, "not for table odd", "POST", "/v1/tables/odd/diff?format=csv", exported)
-	r.wants(200, `{"changes":[{"key":"@a.example","old":"ann@x, bob@x","new":"OK"}]`, "POST", "/v1/tables/t/diff?columns=2",
+	r.wants(200, `{"changes":[{"key":"@a.example","old":"ann@x, bob@x","new":"OK"}]`, "POST", "/v1/tables/list/diff?columns=2",
 		"Catch-all,@a.example\n", "Content-Type", "text/csv")
-	if _, part, _ := r.do("GET", "/v1/tables/t?format=csv&separator=tab", ""); part != "key\tvalue\n'@a.example\t\"ann@x, bob@x\"\n" {
+	if _, part, _ := r.do("GET", "/v1/tables/list?format=csv&separator=tab", ""); part != "key\tvalue\n'@a.example\t\"ann@x, bob@x\"\n" {
 		t.Errorf("export for one domain: %q", part)
 	}
 }

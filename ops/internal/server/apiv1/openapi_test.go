@@ -285,7 +285,7 @@ func parametersIn(code ast.Node, functions map[string]*ast.FuncDecl, visited map
 				names = append(names, stringLiterals(node.Index)...)
 			}
 		case *ast.CallExpr:
-			if slices.Contains([]string{"Query", "Flag", "requiredNumber", "optionalNumber"}, calledName(node)) {
+			if slices.Contains([]string{"Query", "Flag", "requiredNumber", "optionalNumber", "queryFormat"}, calledName(node)) {
 				names = append(names, stringLiterals(node.Args...)...)
 			}
 		}

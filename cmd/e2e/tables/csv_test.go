@@ -1,0 +1,55 @@
+package tables
+
+import (
+	"path/filepath"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+)
+
+// TestTable_CSV ensures that the commands and a watched file read CSV, say what they have skipped and ignored, and name the flag
+// that resolves a refusal.
+func TestTable_CSV(t *testing.T) {
+	t.Parallel()
+	dir := clitest.ShortDir(t)
+	file := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		clitest.WriteFile(t, path, []byte(text))
+		return path
+	}
+	exchange := file("exchange.csv", "#TYPE Selected.Recipient\n\"DisplayName\",\"PrimarySmtpAddress\"\n\"Ann Example\",\"Ann@x\"\n")
+	n := clitest.StartAgent(t, "--watch-file", "staff="+exchange,
+		"--watch-option", "staff:columns=PrimarySmtpAddress {staff:value=250 known, thanks}")
+
+	const list = "Alias;Target;Note;Expires\r\n@x;ann@x, bob@x;catch-all;\r\n;;;\r\nfair@x;ann@x;;7d\r\n"
+	r := n.Run("table", "import", "t", file("list.csv", list))
+	clitest.Has(t, r.Out, "2 added")
+	clitest.Has(t, r.Err, "skipped line 1 (header), line 3 (empty)", "note column is ignored (1 row)", "will not expire")
+	if got := n.OK("table", "export", "t", "--format", "csv"); got != "key,value\n'@x,\"ann@x, bob@x\"\nfair@x,ann@x\n" {
+		t.Errorf("export: %q", got)
+	}
+	exported := n.OK("table", "export", "t", "--separator", "tab")
+	if r := n.RunIn(exported, "table", "diff", "t", "-", "--format", "csv"); r.Code != cli.ExitOK {
+		t.Errorf("diff with the export: exit %d, %s%s", r.Code, r.Out, r.Err)
+	}
+
+	for _, c := range []struct {
+		path, flag string
+		words      []string
+	}{
+		{file("list.txt", list), "--lenient", []string{"looks like CSV", "--format csv", "--format text"}},
+		{file("wide.txt", "\xff\xfea\x00@\x00x\x00"), "--lenient", []string{"UTF-16", "--format csv"}},
+		{file("prefixed.txt", "SMTP:ann@x OK\n"), "--lenient", []string{`"smtp:"`, "remove that; nothing was changed; use --format text"}},
+		{file("text.csv", "ann@x OK\n"), "--lenient", []string{"--format text"}},
+		{file("list.xlsx", "PK\x03\x04"), "--lenient", []string{"workbook"}},
+		{exchange, "--lenient", []string{"--columns PrimarySmtpAddress"}},
+		{file("rules.csv", "192.0.2.0/24,OK\n"), "--type=cidr", []string{"fixed keys"}},
+	} {
+		n.Fails(cli.ExitData, c.words, "table", "import", "refused", c.path, c.flag)
+	}
+	n.Fails(cli.ExitUsage, []string{"format text"}, "table", "import", "refused", exchange, "--format", "text", "--columns", "1")
+	n.OK("table", "import", "odd", file("odd.csv", "a,b c\n"), "--format", "text")
+	n.Finds("odd", "a,b", "c")
+	n.Finds("staff", "ann@x", "250 known, thanks")
+}
