@@ -60,7 +60,8 @@ func CheckSource(ctx context.Context, postfix proxy.Postfix, table string, moreK
 	}
 	if err != nil {
 		return nil, api.Errorf(api.Config, "%v", err).
-			Advise("Postfix needs its driver for %s, and the query for one key in the file", kind)
+			Advise("the source has read %d entries, but Postfix also needs its driver for %s, the query for one key in the file, "+
+				"and TLS settings there if the server requires TLS", read.Entries, kind)
 	}
 
 	result := &SourceCheck{

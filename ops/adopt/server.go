@@ -61,17 +61,17 @@ func readServer(ctx context.Context, postfix proxy.Postfix, from, original sourc
 	}
 
 	_, file, _ := strings.Cut(from.String(), ":")
-	notices := slices.Concat(reading.Notices, reading.Remarks, probe.Remarks)
+	deviations := slices.Concat(reading.Notices, reading.Remarks)
 	return &Source{
 		Kind:      SourceServer,
 		File:      file,
 		Type:      dict.TypeHash,
 		Entries:   reading.Len(),
 		Bytes:     reading.Bytes(),
-		note:      strings.Join(notices, "; "),
+		note:      strings.Join(deviations, "; "),
 		copy:      from.Text,
 		extraKeys: probe.Keys,
-		notices:   notices,
+		notices:   slices.Concat(deviations, probe.Remarks),
 		all:       reading.All(),
 	}, nil
 }
