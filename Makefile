@@ -33,13 +33,14 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image cross run test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
+	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
 	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
 	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
@@ -82,6 +83,10 @@ test:
 	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
 	@nice -n 19 $(MAKE) --no-print-directory vet cross lint & \
 	  $(MAKE) --no-print-directory -o build unit installation; status=$$?; wait $$! && exit $$status
+
+# With -short, the tests that need several nodes are skipped. Most of the others wait rather than compute.
+quick:
+	$(GO) test -short -vet=off -p 4 -parallel 8 -timeout 2m ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
 	@LONG=1 sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...

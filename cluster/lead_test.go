@@ -18,6 +18,7 @@ import (
 // TestNode_LeadsOnceItCanWrite ensures that a leader whose disk was full when it was elected does a leader's work
 // when there is room again, though it was never deposed: it answers consistent reads and takes nodes in.
 func TestNode_LeadsOnceItCanWrite(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	disk := &testkit.Disk{}
 	c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })

@@ -233,6 +233,7 @@ func TestNode_KilledWhileForming(t *testing.T) {
 
 // TestNode_LargeLog ensures that a log of few but large entries is cut, as a start reads all of it.
 func TestNode_LargeLog(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n := clustertest.New(t, 1).Nodes[0]
 	n.Create("t")

@@ -77,6 +77,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 // long as that lasts, and that it ends by itself when there is room. The first node makes the snapshot itself, the second one gets it
 // from the first.
 func TestSnapshot_NoRoom(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const mb, longLog = 1 << 20, 40 << 20 // a node makes a snapshot to shorten such a log
 	tables := testkit.Size(6*mb, longLog)

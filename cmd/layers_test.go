@@ -26,7 +26,7 @@ var (
 	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
 
 	// The front ends reach tables only through service. They import tables for the types of its requests and results.
-	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role"}
+	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role", "internal/task"}
 )
 
 // layers has a rule for each package below ops, except the deprecated ones.
@@ -37,7 +37,7 @@ var layers = map[string]layerRule{
 	"route":  {forbidden: slices.Concat(web, flags, clusters)},
 
 	"internal/service": {
-		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role"},
+		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
@@ -48,20 +48,20 @@ var layers = map[string]layerRule{
 	"internal/server/console": {ops: frontEnd},
 
 	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/service", "internal/task"}, forbidden: web},
-	"filewatch":         {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
+	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
 	"internal/postfix": {ops: []string{"api", "route"}, forbidden: slices.Concat(web, clusters)},
-	"internal/role":    {ops: []string{"route"}, forbidden: slices.Concat(web, clusters)},
+	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
 	"internal/monitor": {ops: []string{"api"}},
 	"internal/apicert": {ops: []string{"api"}},
 	"internal/task":    {ops: []string{"api"}},
 	"internal/fsutil":  {ops: []string{"api"}},
-	"internal/opstest": {ops: []string{"api", "client", "tables", "sourcesync", "internal/server", "internal/service", "internal/task"}},
+	"internal/opstest": {ops: []string{"tables"}},
 
 	"keyring": {ops: []string{"api"}},
-	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync"}},
+	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror"}},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
 		"internal/task", "internal/fsutil"}},
@@ -160,7 +160,7 @@ func TestImports_Deprecated(t *testing.T) {
 // tables.Node.Execute is service.Session.Submit. So every change passes authorization and the guards.
 func TestWritePath_NoShortcuts(t *testing.T) {
 	for _, file := range parseSources(t, "ops") {
-		if file.isTest || file.pkg == "postraft/ops/tables" || slices.Contains(deprecatedPackages, file.pkg) {
+		if file.isTest || under(file.pkg, "postraft/ops/tables", "postraft/ops/internal/opstest") {
 			continue
 		}
 		isServer := under(file.pkg, "postraft/ops/internal/server")
@@ -192,7 +192,7 @@ func methodName(call *ast.CallExpr) string {
 
 // TestLayout ensures that files and packages stay small enough to read, and that each package says what it is for.
 func TestLayout(t *testing.T) {
-	const maxLines, maxFiles = 400, 26
+	const maxLines, maxFiles = 400, 25
 	sourceFiles := map[string]int{}
 	documented := map[string]bool{}
 	for _, file := range parseSources(t, "ops", "cmd/internal", "cmd/e2e", "cmd/postraft") {

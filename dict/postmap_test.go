@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"postraft/dict/testkit"
 )
 
 // A postmap is the genuine postmap(1) with a configuration of its own.
@@ -115,6 +117,7 @@ var (
 // values as the lenient reader, whatever the type of the table, and warns of the same lines. Left out of the
 // comparison of warnings: lines with a NUL byte and lines that continue nothing, of which postmap says less.
 func TestLoadSource_Postmap(t *testing.T) {
+	testkit.Slow(t)
 	p := newPostmap(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	pieces := []string{
@@ -167,6 +170,7 @@ func TestLoadSource_Postmap(t *testing.T) {
 
 // TestFold_Postmap ensures that every character is folded as the genuine postmap folds it.
 func TestFold_Postmap(t *testing.T) {
+	testkit.Slow(t)
 	p := newPostmap(t)
 	// So few that the text is below lmdb_map_size: when it grows, postmap 3.7 stores keys unfolded.
 	const portion = 1 << 16

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"postraft/proxy"
+
+	"postraft/dict/testkit"
 )
 
 // TestParseApproval ensures that the lists of main.cf are read as proxymap(8) reads them.
@@ -65,6 +67,7 @@ func TestAtLeast(t *testing.T) {
 
 // TestAskPostfix ensures that an instance is asked with its parameters expanded and overrides applied.
 func TestAskPostfix(t *testing.T) {
+	testkit.Slow(t)
 	postconf, err := exec.LookPath("postconf")
 	if err != nil {
 		if os.Getenv("CI") == "true" {

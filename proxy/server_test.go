@@ -18,6 +18,8 @@ import (
 	"postraft/dict"
 	"postraft/proxy"
 	"postraft/proxy/master"
+
+	"postraft/dict/testkit"
 )
 
 const lookupA = "request|lookup|table|raft:t|flags|0|key|a||"
@@ -275,6 +277,7 @@ func TestServer_Garbage(t *testing.T) {
 // TestServer_MostClients ensures that a client finds a place when there are too many, in that of the one that has been idle
 // for longest, and not in that of one that waits for its answer.
 func TestServer_MostClients(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	h := serve(t, proxy.Config{MaxClients: 10, WriteTimeout: 5 * time.Second}, nil) // longer than 20 requests take
 	blocked := make(chan struct{}, 1)

@@ -70,9 +70,13 @@ func Growing(cfg *cluster.Config) {
 	cfg.HeartbeatTimeout = heartbeat
 }
 
-// Add starts one more node, which joins the first ones.
+// Add starts one more node, which joins the first ones. With -short it skips the test instead of starting a second node,
+// because elections and failure detection take seconds.
 func (c *Cluster) Add(edits ...Edit) *Node {
 	c.t.Helper()
+	if testing.Short() && len(c.Nodes) > 0 {
+		c.t.Skip("the test needs several nodes")
+	}
 	level := slog.LevelError + 1
 	if os.Getenv("POSTRAFT_TEST_LOG") != "" {
 		level = slog.LevelDebug

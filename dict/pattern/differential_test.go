@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"postraft/dict"
+
+	"postraft/dict/testkit"
 )
 
 // genuine asks the installed postmap(1) for keys in a table of this text. It returns the value of each key
@@ -101,6 +103,7 @@ func pick[T any](g *generator, list ...T) T { return list[g.IntN(len(list))] }
 // TestDifferential ensures that tables answer every key as the genuine postmap does, and warn about the same
 // lines. POSTRAFT_PATTERN_ROUNDS and POSTRAFT_PATTERN_SEED choose more than the default.
 func TestDifferential(t *testing.T) {
+	testkit.Slow(t)
 	dir := postfixDir(t)
 	seed := uint64(1)
 	if s := os.Getenv("POSTRAFT_PATTERN_SEED"); s != "" {

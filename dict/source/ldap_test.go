@@ -168,6 +168,7 @@ func (c ldapCase) compare(t *testing.T, fill *strings.Replacer, keys ...string) 
 
 // TestLDAP_Parameters ensures that with each parameter of ldap_table(5) a source has the answers of Postfix, or says why not.
 func TestLDAP_Parameters(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ldif, _ := slapdEntries()
 	fill := startSlapd(t, ldif, "never", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
@@ -244,6 +245,7 @@ func TestLDAP_Certificates(t *testing.T) {
 
 // TestLDAP_ServerLimit ensures that a source has all entries of a server with a size limit, or an error with advice.
 func TestLDAP_ServerLimit(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	ldif, keys := slapdEntries()
 	fill := startSlapd(t, ldif, "never", nil)

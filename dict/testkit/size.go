@@ -1,6 +1,9 @@
 package testkit
 
-import "os"
+import (
+	"os"
+	"testing"
+)
 
 // Size chooses how much a test does: quick for "make test", or long for "make long", which sets LONG=1.
 func Size[T any](quick, long T) T {
@@ -8,4 +11,12 @@ func Size[T any](quick, long T) T {
 		return long
 	}
 	return quick
+}
+
+// Slow skips a test under -short, which "make quick" uses. It is for tests that take seconds, or that run Postfix's commands.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("the test is slow")
+	}
 }

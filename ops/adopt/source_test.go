@@ -13,11 +13,14 @@ import (
 	"postraft/fsm"
 	"postraft/ops/tables"
 	"postraft/proxy"
+
+	"postraft/dict/testkit"
 )
 
 // TestLoad_Genuine ensures that what a genuine Postfix would answer is what is taken: the text only where the database
 // was made of it, and rules only where both skip the same lines.
 func TestLoad_Genuine(t *testing.T) {
+	testkit.Slow(t)
 	g := newGenuine(t)
 	same := g.write("same", "A@b.c one\n\"q t\"@x  y\tz\na@b.c two\nnoval\nlong value\n  goes on\n")
 	stale := g.write("stale", "a 1\nb 2\nc 3\n")
@@ -106,6 +109,7 @@ func TestLoad_Listing(t *testing.T) {
 // TestPlan_WholeWay ensures that import and verification work, that they find what differs, and that a raft table
 // with something else in it is kept.
 func TestPlan_WholeWay(t *testing.T) {
+	testkit.Slow(t)
 	g := newGenuine(t, "virtual_alias_maps = hash:$config_directory/virtual",
 		"smtpd_client_restrictions = check_client_access cidr:$config_directory/nets",
 		"header_checks = pcre:$config_directory/headers", "smtp_sasl_password_maps = hash:$config_directory/secret")

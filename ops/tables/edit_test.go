@@ -59,6 +59,7 @@ func TestReplace_Concurrent(t *testing.T) {
 
 // TestReplace_Many ensures that a replacement that is larger than a log entry is one step, and is undone as one.
 func TestReplace_Many(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newCluster(t, testkit.Size(1, 3))
 	n, count := on(c.Nodes[len(c.Nodes)-1]), testkit.Size(10, 10_000)

@@ -15,6 +15,8 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables"
+
+	"postraft/dict/testkit"
 )
 
 // ascending yields the entries of m in order.
@@ -31,6 +33,7 @@ func ascending(m map[string]string) iter.Seq2[[]byte, []byte] {
 // TestNode_ImportOver ensures that an import over a table makes it what it is to be and counts rightly, wherever in the
 // table it is that so much has changed that all is sent, and where it is never so much.
 func TestNode_ImportOver(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	count := 8000 / stretch // half a megabyte, so that half of it does not fit into one entry of the log
 	c := newCluster(t, 1)

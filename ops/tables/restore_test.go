@@ -48,6 +48,7 @@ func put(table, key, value string) fsm.Op {
 
 // TestNode_RestoreManyTables ensures that a snapshot of thousands of small tables is restored with few log entries.
 func TestNode_RestoreManyTables(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const count = 5000
 	n := newCluster(t, 1).Nodes[0]
@@ -72,6 +73,7 @@ func TestNode_RestoreManyTables(t *testing.T) {
 
 // TestNode_RestoreSlowly ensures that a restore may take longer than a load may stand still.
 func TestNode_RestoreSlowly(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	const timeout = 3 * time.Second
 	disk := &testkit.Disk{}

@@ -14,6 +14,8 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables"
+
+	"postraft/dict/testkit"
 )
 
 // largeLists returns count entries of 200 KB. The values of the first changed ones begin with tag.
@@ -55,6 +57,7 @@ func digests(n tables.Node) []string {
 // TestUndoStep_LargeValues ensures that an import of few entries can be undone although their values exceed the history's limit
 // for changes, and that it evicts no other change.
 func TestUndoStep_LargeValues(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	node := newCluster(t, 1).Leader()
 	n := on(node)
@@ -76,6 +79,7 @@ func TestUndoStep_LargeValues(t *testing.T) {
 // TestUndo_AfterHeavyWriter ensures that the changes of others can be undone after one token has filled the history, and that
 // nothing is answered from the gap that its evicted changes leave.
 func TestUndo_AfterHeavyWriter(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	node := newCluster(t, 1).Leader()
 	n := on(node)
@@ -162,6 +166,7 @@ func TestUndoStep_SeveralWholeTables(t *testing.T) {
 
 // TestStatus_HistoryLoss ensures that the status names a table whose history was discarded, and the reason.
 func TestStatus_HistoryLoss(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 10 << 20 }).Leader()
 	n := on(node)

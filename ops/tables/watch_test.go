@@ -152,6 +152,7 @@ func TestNode_WatchRename(t *testing.T) {
 
 // TestNode_WatchBusy ensures that no watch misses a change of a table that changes all the time.
 func TestNode_WatchBusy(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n := newCluster(t, 1).Nodes[0]
 	n.Create("t")
@@ -236,6 +237,7 @@ func TestNode_RestoreVersion(t *testing.T) {
 
 // TestNode_HistoryForgets ensures that a history is bounded and says where it begins.
 func TestNode_HistoryForgets(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	n := c.Nodes[0]

@@ -178,6 +178,7 @@ func TestAPI_Tables(t *testing.T) {
 // TestConsole_LargeImport ensures that the second form of an import has the whole text, and that a text that is too large is an
 // error. Taken for an empty one, it would remove all entries.
 func TestConsole_LargeImport(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
@@ -239,6 +240,7 @@ func TestAPI_WatchedFile(t *testing.T) {
 
 // TestAPI_LargestEntry ensures that an entry of the largest size can be written and read, whatever its bytes are.
 func TestAPI_LargestEntry(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	c := serveLocal(t, opstest.NewNode(t, nil), nil)
 	for _, b := range []string{"x", "\xff", "<", "\x01"} {

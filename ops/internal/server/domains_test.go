@@ -52,6 +52,7 @@ func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
 
 // TestDomains_EveryEndpoint ensures that no endpoint and no page shows or changes a key of another domain, or a rule.
 func TestDomains_EveryEndpoint(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n, _, r := twoDomains(t)
 	for index := range n.FSM().State().Index + 1 {

@@ -16,6 +16,8 @@ import (
 	"postraft/ops/route"
 	"postraft/ops/tables"
 	"postraft/proxy"
+
+	"postraft/dict/testkit"
 )
 
 // relayCF is the main.cf of Debian with the tables of a relay.
@@ -65,6 +67,7 @@ func newRelay(t *testing.T) (n tables.Node, edit func(*serverOptions), write fun
 
 // TestRoute_NeverGuesses ensures that an ordinary relay gets a definite outcome, and that what is not known is said.
 func TestRoute_NeverGuesses(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n, edit, write := newRelay(t)
 	c := serveLocal(t, n, edit)
@@ -128,6 +131,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 
 // TestRoute_OtherTables ensures that a table that hangs is named in time, and that secrets in other tables stay there.
 func TestRoute_OtherTables(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n, edit, write := newRelay(t)
 	local, remote := serveRemote(t, n, edit)

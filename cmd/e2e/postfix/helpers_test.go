@@ -1,0 +1,53 @@
+package postfix
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+)
+
+// within waits for a condition; the last error says what was missing. limit is for a machine that does nothing else.
+func within(t *testing.T, limit time.Duration, what string, ok func() error) {
+	t.Helper()
+	deadline := time.Now().Add(testkit.Busy * limit)
+	for {
+		err := ok()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: not within %v: %v", what, limit, err)
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// command runs a program and returns what it printed and its exit status.
+func command(t *testing.T, stdin string, name string, args ...string) (out string, status int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	var both bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &both, &both
+	// A daemon that the command leaves behind may hold its output open.
+	cmd.WaitDelay = time.Second
+	err := cmd.Run()
+	var exit *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		t.Fatalf("%s %s: no end within 30 s\n%s", name, strings.Join(args, " "), both.String())
+	case errors.As(err, &exit):
+		return both.String(), exit.ExitCode()
+	case err != nil && !errors.Is(err, exec.ErrWaitDelay):
+		t.Fatalf("%s: %v", name, err)
+	}
+	return both.String(), 0
+}
