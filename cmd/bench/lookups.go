@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // lookups compares the agent, which answers from memory, with the stock proxymap(8). master(8) lends the agent the socket of
@@ -33,8 +34,8 @@ func lookups(b *bench) error {
 	return b.compare([]int{1, 8, 64}, servers)
 }
 
-// startPostfix makes the database of a table and starts a private Postfix instance with nothing but the stock proxymap(8).
-func (b *bench) startPostfix(table string) (socket string, err error) {
+// startPostfix makes the databases of the lmdb tables and starts a private Postfix instance with nothing but the stock proxymap(8).
+func (b *bench) startPostfix(tables ...string) (socket string, err error) {
 	config := b.path("postfix")
 	for _, dir := range []string{config, b.path("queue"), b.path("state")} {
 		if err := os.Mkdir(dir, 0o755); err != nil {
@@ -45,15 +46,20 @@ func (b *bench) startPostfix(table string) (socket string, err error) {
 		return "", err
 	}
 	mainCF := fmt.Sprintf("compatibility_level = 3.6\nqueue_directory = %s\ndata_directory = %s\nproxy_read_maps = proxy:%s\n",
-		b.path("queue"), b.path("state"), table)
+		b.path("queue"), b.path("state"), strings.Join(tables, " proxy:"))
 	if err := os.WriteFile(filepath.Join(config, "main.cf"), []byte(mainCF), 0o644); err != nil {
 		return "", err
 	}
 	if err := os.WriteFile(filepath.Join(config, "master.cf"), []byte("proxymap unix - - n - - proxymap\n"), 0o644); err != nil {
 		return "", err
 	}
-	if err := b.command("postmap", "-c", config, table); err != nil {
-		return "", err
+	for _, table := range tables {
+		if !strings.HasPrefix(table, "lmdb:") {
+			continue
+		}
+		if err := b.command("postmap", "-c", config, table); err != nil {
+			return "", err
+		}
 	}
 	if err := b.command("postfix", "-c", config, "start"); err != nil {
 		return "", err

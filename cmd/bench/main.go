@@ -24,6 +24,7 @@ type scenario struct {
 
 var scenarios = []scenario{
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
+	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
 	{"memory", "memory of an agent whose table has a million entries", memory},
