@@ -2,61 +2,62 @@ package pattern
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"strings"
 	"testing"
 
 	"postraft/dict"
 )
 
-// manyRules makes a table of n rules and keys of which about half match one.
-func manyRules(typ string, n int) (text string, keys [][]byte) {
-	g := &generator{rand.New(rand.NewPCG(3, 9)), typ}
-	var b strings.Builder
-	for i := range n {
-		switch typ {
-		case dict.TypeCIDR:
-			a := g.v4() &^ 0xff
-			fmt.Fprintf(&b, "%d.%d.%d.0/24 rule %d\n", a>>24, a>>16&255, a>>8&255, i)
-			keys = append(keys, fmt.Appendf(nil, "%d.%d.%d.77", a>>24, a>>16&255, a>>8&255), fmt.Appendf(nil, "203.%d.113.9", i%256))
-		default:
-			fmt.Fprintf(&b, "/^(.*)@host%d\\.example\\.(com|net)$/ user-$1@relay%d\n", i, i)
-			keys = append(keys, fmt.Appendf(nil, "some.body@host%d.example.net", i), fmt.Appendf(nil, "some.body@mail%d.example.org", i))
+// largeTables are made by numberedRules. The first key of each matches a rule, the second does not.
+var largeTables = []struct {
+	name   string
+	typ    string
+	format string
+	count  int
+	keys   [2]string
+}{
+	{"cidr", dict.TypeCIDR, "2001:db8:#::/64 REJECT network #", 9999, [2]string{"2001:db8:777::1", "2001:db8:777:1::"}},
+	{"addresses", dict.TypeRegexp, `/^(.*)@host#\.example\.(com|net)$/ user-$1@relay#`, 2000,
+		[2]string{"some.body@host777.example.net", "some.body@mail777.example.org"}},
+	{"headers", dict.TypePCRE, `/^Received:.*\.sender#\.example\.net/ REJECT`, 10_000,
+		[2]string{"Received: from out.sender777.example.net by mx.example.com", "Subject: minutes"}},
+	{"no-literals", dict.TypePCRE, `/^[a-z]+[0-9]{#}$/ REJECT`, 1000, [2]string{"host1234567890", "mail.example.com"}},
+}
+
+// BenchmarkLookup measures one lookup in a large table.
+func BenchmarkLookup(b *testing.B) {
+	for _, table := range largeTables {
+		rules, err := Compile(table.typ, []byte(numberedRules(table.format, table.count)))
+		if err != nil {
+			b.Fatal(err)
+		}
+		for i, outcome := range []string{"hit", "miss"} {
+			b.Run(fmt.Sprintf("%s-%d-%s", table.name, table.count, outcome), func(b *testing.B) {
+				b.ReportAllocs()
+				key := []byte(table.keys[i])
+				for b.Loop() {
+					if m, err := rules.Match(key, 0); err != nil || m.Found != (outcome == "hit") {
+						b.Fatal(m, err)
+					}
+				}
+			})
 		}
 	}
-	return b.String(), keys
 }
 
-// BenchmarkLookup is what one lookup costs in a large table of each type.
-func BenchmarkLookup(b *testing.B) {
-	for typ, n := range map[string]int{dict.TypeCIDR: 5000, dict.TypeRegexp: 2000, dict.TypePCRE: 2000} {
-		b.Run(fmt.Sprintf("%s-%d", typ, n), func(b *testing.B) {
-			text, keys := manyRules(typ, n)
-			r, err := Compile(typ, []byte(text))
-			if err != nil {
-				b.Fatal(err)
-			}
-			i := 0
-			for b.Loop() {
-				if _, err := r.Match(keys[i%len(keys)], 0); err != nil {
-					b.Fatal(err)
-				}
-				i++
-			}
-		})
-	}
-}
-
-// BenchmarkCompile is what a large table costs when its text is new.
+// BenchmarkCompile measures the time and the memory that each node spends on a new version of a large table.
 func BenchmarkCompile(b *testing.B) {
-	for typ, n := range map[string]int{dict.TypeCIDR: 5000, dict.TypeRegexp: 2000, dict.TypePCRE: 2000} {
-		b.Run(fmt.Sprintf("%s-%d", typ, n), func(b *testing.B) {
-			text, _ := manyRules(typ, n)
+	for _, table := range largeTables {
+		b.Run(fmt.Sprintf("%s-%d", table.name, table.count), func(b *testing.B) {
+			text := []byte(numberedRules(table.format, table.count))
+			var size int64
 			for b.Loop() {
-				if _, err := Compile(typ, []byte(text)); err != nil {
+				rules, err := Compile(table.typ, text)
+				if err != nil {
 					b.Fatal(err)
 				}
+				size = rules.Bytes()
 			}
+			b.ReportMetric(float64(size)/float64(table.count), "B/rule")
 		})
 	}
 }

@@ -1,89 +1,76 @@
 package pattern
 
 import (
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/pattern/internal/memsize"
 )
 
-// A cidrRule is a rule or an IF of a cidr table.
-type cidrRule struct {
-	network address
-	mask    address // the bits of an address that count
-	match   bool    // false for !network: the rule matches the other addresses of the same family
-	endif   int     // of an IF: index of the rule after its ENDIF
-	isIf    bool
-	result  Match
+// A cidrTable is a compiled cidr table.
+type cidrTable struct {
+	ipv4   addressRanges
+	ipv6   addressRanges
+	values [][]byte // by entry
 }
 
-// An address is an IP address as a number of 128 bits. netip would take four times as long to compare it with a network.
-type address struct {
-	high, low uint64
-	is4       bool
-}
-
-func newAddress(a netip.Addr) address {
-	b := a.As16()
-	return address{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint64(b[8:]), a.Is4()}
-}
-
-func (r *cidrRule) matches(a address) bool {
-	inside := a.high&r.mask.high == r.network.high && a.low&r.mask.low == r.network.low
-	return inside == r.match && a.is4 == r.network.is4
-}
-
-// matchAddress returns the first rule for an address. A key that is not an address has no match.
-func matchAddress(rules []cidrRule, key []byte) Match {
+// match implements table. A key that is not an address has no match. A binary search fits into any budget.
+func (t *cidrTable) match(key []byte, _ dict.Flags, _ int) (int32, []byte, error) {
 	parsed, ok := parseAddress(string(key))
 	if !ok {
-		return Match{}
+		return noEntry, nil, nil
 	}
-	a := newAddress(parsed)
-	for i := 0; i < len(rules); {
-		r := &rules[i]
-		i++
-		switch matches := r.matches(a); {
-		case r.isIf && !matches:
-			i = r.endif
-		case !r.isIf && matches:
-			return r.result
-		}
+	ranges := &t.ipv6
+	if parsed.Is4() {
+		ranges = &t.ipv4
 	}
-	return Match{}
+	index := ranges.find(newAddress(parsed))
+	if index == noEntry {
+		return noEntry, nil, nil
+	}
+	return index, t.values[index], nil
 }
 
-// A cidrBuilder compiles the rules of a table.
-type cidrBuilder struct {
+func (t *cidrTable) bytes() int64 {
+	size := memsize.Of[cidrTable]() + t.ipv4.bytes() + t.ipv6.bytes() + memsize.Slice(t.values)
+	for _, value := range t.values {
+		size += memsize.Slice(value)
+	}
+	return size
+}
+
+// A cidrCondition is the pattern of a rule or an IF.
+type cidrCondition struct {
+	network netip.Prefix
+	negated bool // the pattern matches the other addresses of the same family
+}
+
+// A cidrParser reads the text of cidr_table(5).
+type cidrParser struct {
 	diagnostics *dict.Diagnostics
-	rules       []cidrRule
-	openIfs     []int // indexes of the IFs without their ENDIF so far
-	count       int   // number of rules, without IFs
+	outline     *outlineBuilder
+	conditions  []cidrCondition // by entry
+	values      [][]byte        // by entry
 }
 
-// rule compiles one line.
-func (b *cidrBuilder) rule(line int, text string) error {
-	if err := b.read(line, text); err != nil {
-		b.diagnostics.Warn(line, "%v", err)
+func (p *cidrParser) parse(line int, text string) error {
+	if err := p.parseEntry(line, text); err != nil {
+		p.diagnostics.Warn(line, "%v", err)
 	}
 	return nil
 }
 
-func (b *cidrBuilder) read(line int, text string) error {
+func (p *cidrParser) parseEntry(line int, text string) error {
 	if rest, ok := cutKeyword(text, "ENDIF"); ok {
 		if strings.Trim(rest, dict.Blanks) != "" {
-			return fmt.Errorf("garbage after ENDIF")
+			return errors.New("garbage after ENDIF")
 		}
-		last := len(b.openIfs) - 1
-		if last < 0 {
-			return fmt.Errorf("ENDIF without IF")
-		}
-		b.rules[b.openIfs[last]].endif = len(b.rules)
-		b.openIfs = b.openIfs[:last]
-		return nil
+		return p.outline.endIf()
 	}
 	rest, isIf := cutKeyword(text, "IF")
 	pat, match := cutNegations(rest)
@@ -92,34 +79,27 @@ func (b *cidrBuilder) read(line int, text string) error {
 		pat, value = pat[:end], strings.Trim(pat[end:], dict.Blanks)
 	}
 	if pat == "" {
-		return fmt.Errorf("no address pattern")
+		return errors.New("no address pattern")
 	}
 	network, err := parseNetwork(pat)
 	if err != nil {
 		return err
 	}
 	if value == "" && !isIf {
-		return fmt.Errorf("no lookup result")
+		return errors.New("no lookup result")
 	}
-	r := cidrRule{network: newAddress(network.Addr()), match: match, isIf: isIf, result: Match{true, []byte(value), line, text}}
-	bits := 128 - network.Addr().BitLen() + network.Bits()
-	r.mask = address{high: ^uint64(0) << (64 - min(bits, 64)), low: ^uint64(0) << (128 - max(bits, 64))}
-	if isIf {
-		b.openIfs = append(b.openIfs, len(b.rules))
-	} else {
-		b.count++
-	}
-	b.rules = append(b.rules, r)
+	p.outline.add(line, text, isIf)
+	p.conditions = append(p.conditions, cidrCondition{network: network, negated: !match})
+	p.values = append(p.values, []byte(value))
 	return nil
 }
 
-// finish returns the rules and IFs, and the number of the rules alone.
-func (b *cidrBuilder) finish() ([]cidrRule, int) {
-	for _, i := range b.openIfs {
-		b.diagnostics.Warn(b.rules[i].result.Line, "IF has no matching ENDIF")
-		b.rules[i].endif = len(b.rules)
+func (p *cidrParser) build(entries []entry) table {
+	return &cidrTable{
+		ipv4:   newAddressRanges(entries, p.conditions, true),
+		ipv6:   newAddressRanges(entries, p.conditions, false),
+		values: slices.Clone(p.values),
 	}
-	return b.rules, b.count
 }
 
 // parseAddress parses an address as inet_pton(3) does.

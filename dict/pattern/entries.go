@@ -54,23 +54,32 @@ func Count(entries iter.Seq2[[]byte, []byte]) int {
 // CheckText returns an ErrBadSource that lists the bad lines, unless a raft table of this type can hold the text. If
 // lenient, the rules that Postfix skips are only warnings.
 func CheckText(typ string, text []byte, lenient bool) (warnings []dict.Problem, err error) {
-	if lenient {
-		_, warnings, err = CompileLenient(typ, text)
-	} else {
-		_, err = Compile(typ, text)
+	_, warnings, err = parse(typ, text, lenient)
+	if !lenient {
+		warnings = nil
 	}
-	if err == nil {
-		err = CheckEntries(typ, Entries(text))
+	if err != nil {
+		return warnings, err
 	}
-	return warnings, err
+	return warnings, checkLines(typ, Entries(text))
 }
 
 // CheckEntries returns an ErrBadSource unless entries are the lines 1, 2, 3 and so on of a text that a raft table of
 // this type can hold.
 func CheckEntries(typ string, entries iter.Seq2[[]byte, []byte]) error {
+	if err := checkLines(typ, entries); err != nil {
+		return err
+	}
+	_, _, err := parse(typ, Text(entries), true)
+	return err
+}
+
+// checkLines is CheckEntries without a look at the rules.
+func checkLines(typ string, entries iter.Seq2[[]byte, []byte]) error {
 	n := 0
 	for key, value := range entries {
-		if n++; n > maxLines || !bytes.Equal(key, lineKey(n)) {
+		n++
+		if n > maxLines || !bytes.Equal(key, lineKey(n)) {
 			return fmt.Errorf("%w: entry %d of a %s table has the key %q: want the number of the line, %q", dict.ErrBadSource, n,
 				typ, key, lineKey(n))
 		}
@@ -78,8 +87,7 @@ func CheckEntries(typ string, entries iter.Seq2[[]byte, []byte]) error {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
 	}
-	_, _, err := CompileLenient(typ, Text(entries))
-	return err
+	return nil
 }
 
 // rules is the text of a pattern table.
@@ -138,7 +146,7 @@ func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
 			if _, isIf := cutKeyword(rule, "if"); isIf {
 				rule += "\nendif"
 			}
-			if _, err := Compile(typ, []byte(rule)); err == nil {
+			if _, _, err := parse(typ, []byte(rule), false); err == nil {
 				if typ == dict.TypeCIDR {
 					found.Note(line.Line, why)
 				}

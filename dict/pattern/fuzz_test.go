@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"postraft/dict"
@@ -22,13 +23,17 @@ func fuzz(f *testing.F, typ string, seeds ...string) {
 		if (strict == nil) != (len(warnings) == 0) {
 			t.Fatalf("strict: %v, lenient: %v", strict, warnings)
 		}
-		m, err := r.Match([]byte(key), 0)
+		m, err := r.MatchWithin([]byte(key), 0, 1_000_000)
 		switch {
 		case err != nil && !errors.Is(err, dict.ErrRetry) && !errors.Is(err, dict.ErrConfig):
 			t.Fatal(err)
 		case err != nil:
 		case m.Found != (m.Line > 0):
 			t.Fatalf("%+v", m)
+		case !strings.Contains(key, "\x00"):
+			if want, err := newScanner(t, typ, text).line(key, 0); err == nil && m.Line != want {
+				t.Fatalf("line %d, but a plain scan finds line %d", m.Line, want)
+			}
 		}
 	})
 }

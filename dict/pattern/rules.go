@@ -3,24 +3,37 @@ package pattern
 import (
 	"bytes"
 	"fmt"
-	"slices"
-	"sync"
-	"time"
 
 	"postraft/dict"
+	"postraft/dict/pattern/internal/memsize"
 )
-
-// MaxTime is the time limit for matching one key. It is measured as elapsed time, so a busy machine gets less done in
-// it.
-const MaxTime = 25 * time.Millisecond
 
 // Rules are the compiled rules of a table.
 type Rules struct {
-	typ   string
-	rules int // number of rules, without IF and ENDIF
-	cidr  []cidrRule
-	expr  *exprTable
-	pool  sync.Pool // of *scratch
+	outline
+	typ         string
+	table       table
+	substitutes bool
+	size        int64
+}
+
+// A table is the part of Rules that depends on their type.
+type table interface {
+	// match returns the first entry that matches key, or noEntry, and its result. Any goroutine may call it. It fails with
+	// ErrOverBudget if it needs more than budget steps and budget is below maxSteps.
+	match(key []byte, flags dict.Flags, budget int) (index int32, value []byte, err error)
+
+	// bytes returns the memory that the table occupies, without the outline.
+	bytes() int64
+}
+
+// A parser reads the lines of one type of table.
+type parser interface {
+	// parse adds one logical line to the outline, or reports to the diagnostics why it cannot. An error ends the reading.
+	parse(line int, text string) error
+
+	// build returns the table of all lines. entries are those of the finished outline.
+	build(entries []entry) table
 }
 
 // A Match is the result of a lookup.
@@ -46,52 +59,84 @@ func CompileLenient(typ string, text []byte) (r *Rules, warnings []dict.Problem,
 }
 
 func compile(typ string, text []byte, lenient bool) (*Rules, []dict.Problem, error) {
-	found := &dict.Diagnostics{Lenient: lenient}
-	r := &Rules{typ: typ}
-	var err error
-	switch typ {
-	case dict.TypeCIDR:
-		b := &cidrBuilder{diagnostics: found}
-		if err = eachRule(text, found, b.rule); err == nil {
-			r.cidr, r.rules = b.finish()
-		}
-	case dict.TypeRegexp, dict.TypePCRE:
-		b := &exprBuilder{diagnostics: found, pcre: typ == dict.TypePCRE}
-		if err = eachRule(text, found, b.rule); err == nil {
-			r.expr, r.rules = b.finish()
-		}
-		r.pool.New = func() any { return &scratch{} }
-	default:
-		err = fmt.Errorf("%w: %q is not a type of pattern table", dict.ErrBadSource, typ)
-	}
-	warnings, bad := found.Result()
-	if bad != nil {
-		err = bad
-	}
+	parsed, warnings, err := parse(typ, text, lenient)
 	if err != nil {
 		return nil, warnings, err
 	}
+	r := &Rules{
+		outline: parsed.outline,
+		typ:     typ,
+		table:   parsed.parser.build(parsed.outline.entries),
+	}
+	if expr, ok := r.table.(*exprTable); ok {
+		r.substitutes = expr.highestGroup > 0
+	}
+	r.size = memsize.Of[Rules]() + r.outline.bytes() + r.table.bytes()
 	return r, warnings, nil
+}
+
+// A parsedText is a valid table that has no index yet.
+type parsedText struct {
+	outline outline
+	parser  parser
+}
+
+// parse finds all problems of a text. Building the index cannot fail, so callers that only validate stop here.
+func parse(typ string, text []byte, lenient bool) (parsedText, []dict.Problem, error) {
+	diagnostics := &dict.Diagnostics{Lenient: lenient}
+	builder := &outlineBuilder{}
+	var parsed parsedText
+	switch typ {
+	case dict.TypeCIDR:
+		parsed.parser = &cidrParser{diagnostics: diagnostics, outline: builder}
+	case dict.TypeRegexp, dict.TypePCRE:
+		parsed.parser = &exprParser{diagnostics: diagnostics, outline: builder, pcre: typ == dict.TypePCRE}
+	default:
+		return parsed, nil, fmt.Errorf("%w: %q is not a type of pattern table", dict.ErrBadSource, typ)
+	}
+	readErr := eachRule(text, diagnostics, parsed.parser.parse)
+	if readErr == nil {
+		parsed.outline = builder.finish(diagnostics)
+	}
+	warnings, err := diagnostics.Result()
+	if err != nil {
+		return parsed, warnings, err
+	}
+	return parsed, warnings, readErr
 }
 
 // Len returns the number of rules, without IF and ENDIF.
 func (r *Rules) Len() int { return r.rules }
 
 // Substitutes reports whether a rule has $number in its result.
-func (r *Rules) Substitutes() bool {
-	return r.expr != nil && slices.ContainsFunc(r.expr.rules, func(rule exprRule) bool { return rule.result.highestGroup > 0 })
-}
+func (r *Rules) Substitutes() bool { return r.substitutes }
+
+// Bytes estimates the heap memory that the compiled rules occupy, to within about a tenth. It leaves out the garbage of the
+// compilation, and the working memory of lookups in progress.
+func (r *Rules) Bytes() int64 { return r.size }
 
 // Match looks up a key. The caller must not modify the value. Of the flags only dict.NoRegSub has an effect: rules with
-// $number in their result are ignored.
+// $number in their result are ignored. If the key takes too much work, the error is a *LimitError.
 func (r *Rules) Match(key []byte, flags dict.Flags) (Match, error) {
+	return r.MatchWithin(key, flags, maxSteps)
+}
+
+// MatchWithin is Match for a caller that must not be delayed. If the lookup needs more than budget steps, it returns
+// ErrOverBudget, and the caller should repeat it with Match. Every other result is the one that Match would return.
+//
+// A step takes a few nanoseconds; see InlineBudget. Giving up allocates no memory.
+func (r *Rules) MatchWithin(key []byte, flags dict.Flags, budget int) (Match, error) {
+	budget = min(budget, maxSteps)
+	if budget < maxSteps && len(key) > budget {
+		return Match{}, ErrOverBudget // A single pass over the key cannot be interrupted.
+	}
 	if bytes.IndexByte(key, 0) >= 0 {
-		return Match{}, nil // the proxymap protocol cannot carry such a key
+		return Match{}, nil // The proxymap protocol cannot carry such a key.
 	}
-	if r.typ == dict.TypeCIDR {
-		return matchAddress(r.cidr, key), nil
+	index, value, err := r.table.match(key, flags, budget)
+	if err != nil || index == noEntry {
+		return Match{}, err
 	}
-	s := r.pool.Get().(*scratch)
-	defer r.pool.Put(s)
-	return r.expr.match(s, key, flags&dict.NoRegSub != 0)
+	rule := &r.entries[index]
+	return Match{Found: true, Value: value, Line: int(rule.line), Rule: rule.text}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/pattern/internal/memsize"
 )
 
 // A template is the result of a rule. It can contain groups of the match.
@@ -65,6 +66,14 @@ func parseTemplate(s string) (t template, err error) {
 	}
 	flush()
 	return t, nil
+}
+
+func (t *template) bytes() int64 {
+	size := memsize.Slice(t.literal) + memsize.Slice(t.parts)
+	for _, p := range t.parts {
+		size += memsize.String(p.text)
+	}
+	return size
 }
 
 // macroName parses the name after a dollar sign: text in parentheses or braces, or a word.

@@ -3,13 +3,14 @@ package regex
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
 )
 
 // Limits of one pattern.
 const (
-	maxProgram = 200_000        // instructions
+	maxProgram = 200_000        // see Regex.Size
 	maxWork    = 4 * maxProgram // nodes that are compiled
 	maxDepth   = 250            // nested groups
 	maxRepeat  = 65535
@@ -19,42 +20,57 @@ const (
 var errTooLarge = fmt.Errorf("pattern too large, so %w", dict.ErrUnsupported)
 
 type compiler struct {
-	re         *Regex
-	setIndexes map[set]int32 // index in re.sets
-	work       int           // number of compiled nodes
-	err        error
+	re          *Regex
+	setIndexes  map[set]int32 // index in re.sets
+	work        int           // number of compiled nodes
+	subprograms int           // number of subprograms around the next instruction
+	err         error
 }
 
-// build compiles a tree.
-func build(root *node, groups int, posix bool) (*Regex, error) {
-	re := &Regex{groups: groups, regs: 3 * (groups + 1), posix: posix}
+// Compile translates the pattern into a program.
+func (s *Syntax) Compile() (*Regex, error) {
+	re := &Regex{
+		groups:      s.groups,
+		regs:        3 * (s.groups + 1),
+		minLen:      minLen(s.root),
+		leading:     -1,
+		posix:       s.posix,
+		anchored:    s.anchored,
+		hasBackrefs: s.root.any(func(n *node) bool { return n.op == opBackref }),
+	}
 	c := &compiler{re: re, setIndexes: map[set]int32{}}
-	re.memoizable = true
-	emptyLoop := false
-	root.any(func(n *node) bool {
-		switch n.op {
-		case opBackref, opLook, opAtomic:
-			re.memoizable = false
-		case opRepeat:
-			re.memoizable = re.memoizable && n.greed != possessive
-			emptyLoop = emptyLoop || n.max != 1 && n.subs[0].nullable()
-		}
-		return false
-	})
-	re.memoizableWithGroups = re.memoizable && (posix || !emptyLoop)
-	c.node(root)
+	c.node(s.root)
 	c.emit(inst{code: iMatch})
 	if c.err != nil {
 		return nil, c.err
 	}
-	re.analyse(root)
+
+	re.first = c.setIndex(re.firstBytes(0))
+	if run, ok := leadingRun(s.root); ok && !re.hasBackrefs {
+		re.leading = c.setIndex(run)
+	}
+	for pc, in := range re.prog {
+		if in.code == iSpan {
+			re.spans[in.x].follow = c.setIndex(re.firstBytes(int32(pc) + 1))
+		}
+	}
+
+	// A table keeps thousands of programs, so the spare capacity that append has left is released.
+	re.prog = slices.Clone(re.prog)
+	re.sets = slices.Clone(re.sets)
 	return re, nil
 }
 
-func (c *compiler) emit(in inst) int32 {
-	if len(c.re.prog) >= maxProgram && c.err == nil {
+// grow adds to the size of the pattern; see Regex.Size.
+func (c *compiler) grow(size int) {
+	c.re.size += size
+	if c.re.size > maxProgram && c.err == nil {
 		c.err = errTooLarge
 	}
+}
+
+func (c *compiler) emit(in inst) int32 {
+	c.grow(1)
 	if c.err != nil {
 		return 0
 	}
@@ -64,13 +80,14 @@ func (c *compiler) emit(in inst) int32 {
 
 func (c *compiler) here() int32 { return int32(len(c.re.prog)) }
 
-// at returns an instruction whose operands are to be set. After an error it returns one that is not part of the
-// program.
-func (c *compiler) at(i int32) *inst {
+// patch makes the next instruction the target of the instructions at these addresses.
+func (c *compiler) patch(addresses ...int32) {
 	if c.err != nil {
-		return &inst{}
+		return
 	}
-	return &c.re.prog[i]
+	for _, pc := range addresses {
+		c.re.prog[pc].x = c.here()
+	}
 }
 
 func (c *compiler) setIndex(s set) int32 {
@@ -83,8 +100,29 @@ func (c *compiler) setIndex(s set) int32 {
 	return i
 }
 
+// newRow returns the memoization row for a new choice. Memoization assumes that a choice which was tried before has failed.
+// That is wrong in a subprogram, which can succeed many times, and with back references, which depend on earlier choices.
+func (c *compiler) newRow() int32 {
+	if c.subprograms > 0 || c.re.hasBackrefs {
+		return noRow
+	}
+	c.re.rows++
+	return int32(c.re.rows - 1)
+}
+
+func (c *compiler) newRegister() int32 {
+	c.re.regs++
+	return int32(c.re.regs - 1)
+}
+
+// split emits a choice whose target is yet to be patched.
+func (c *compiler) split(g greed) int32 {
+	return c.emit(inst{code: iSplit, b: byte(g), y: c.newRow()})
+}
+
 func (c *compiler) node(n *node) {
-	if c.work++; c.work > maxWork && c.err == nil {
+	c.work++
+	if c.work > maxWork && c.err == nil {
 		c.err = errTooLarge
 	}
 	if c.err != nil {
@@ -95,30 +133,11 @@ func (c *compiler) node(n *node) {
 	case opFail:
 		c.emit(inst{code: iFail})
 	case opSet:
-		if n.set.len() == 1 {
-			c.emit(inst{code: iByte, b: n.set.first()})
-			return
-		}
-		c.emit(inst{code: iSet, x: c.setIndex(n.set)})
+		c.oneOf(n.set)
 	case opCat:
-		for _, sub := range n.subs {
-			c.node(sub)
-		}
+		c.sequence(n.subs)
 	case opAlt:
-		var ends []int32
-		for i, sub := range n.subs {
-			if i == len(n.subs)-1 {
-				c.node(sub)
-				break
-			}
-			split := c.emit(inst{code: iSplit, x: c.here() + 1})
-			c.node(sub)
-			ends = append(ends, c.emit(inst{code: iJump}))
-			c.at(split).y = c.here()
-		}
-		for _, end := range ends {
-			c.at(end).x = c.here()
-		}
+		c.alternation(n)
 	case opRepeat:
 		c.repeat(n)
 	case opCapture:
@@ -135,18 +154,39 @@ func (c *compiler) node(n *node) {
 		}
 		c.emit(inst{code: iBackref, x: int32(n.n), y: fold})
 	case opAtomic:
-		c.subprogram(inst{code: iAtomic}, n.subs[0])
+		c.subprogram(inst{code: iAtomic}, func() { c.node(n.subs[0]) })
 	case opLook:
 		c.look(n)
 	}
 }
 
-// subprogram compiles body as a subprogram of in, which is an iLook or iAtomic.
-func (c *compiler) subprogram(in inst, body *node) {
+func (c *compiler) sequence(nodes []*node) {
+	for _, n := range nodes {
+		c.node(n)
+	}
+}
+
+// oneOf emits the instruction that matches one byte of s.
+func (c *compiler) oneOf(s set) {
+	b, ok := s.literal()
+	switch {
+	case !ok:
+		c.emit(inst{code: iSet, x: c.setIndex(s)})
+	case s.len() == 1:
+		c.emit(inst{code: iByte, b: s.first()})
+	default:
+		c.emit(inst{code: iByte, b: b, caseBit: caseDistance})
+	}
+}
+
+// subprogram emits in, which is an iLook or iAtomic, followed by the instructions that body emits.
+func (c *compiler) subprogram(in inst, body func()) {
 	start := c.emit(in)
-	c.node(body)
+	c.subprograms++
+	body()
+	c.subprograms--
 	c.emit(inst{code: iEnd})
-	c.at(start).x = c.here()
+	c.patch(start)
 }
 
 // look compiles a look-around assertion. The branches of a look-behind are n.subs. Each has its own fixed length.
@@ -155,117 +195,21 @@ func (c *compiler) look(n *node) {
 	if n.neg {
 		in.b = lookAgainst
 	}
-	if !n.behind {
-		c.subprogram(in, n.subs[0])
+	c.subprogram(in, func() {
+		if n.behind {
+			c.choice(len(n.subs), func(i int) { c.behind(n.subs[i]) })
+		} else {
+			c.node(n.subs[0])
+		}
+	})
+}
+
+func (c *compiler) behind(branch *node) {
+	width, ok := branch.width()
+	if !ok {
+		c.err = errors.New("lookbehind assertion is not fixed length")
 		return
 	}
-	start := c.emit(in)
-	var ends []int32
-	for i, b := range n.subs {
-		w, ok := b.width()
-		if !ok {
-			c.err = errors.New("lookbehind assertion is not fixed length")
-			return
-		}
-		split := int32(-1)
-		if i < len(n.subs)-1 {
-			split = c.emit(inst{code: iSplit, x: c.here() + 1})
-		}
-		c.emit(inst{code: iBack, x: int32(w)})
-		c.node(b)
-		if split >= 0 {
-			ends = append(ends, c.emit(inst{code: iJump}))
-			c.at(split).y = c.here()
-		}
-	}
-	for _, end := range ends {
-		c.at(end).x = c.here()
-	}
-	c.emit(inst{code: iEnd})
-	c.at(start).x = c.here()
-}
-
-func (c *compiler) repeat(n *node) {
-	body := n.subs[0]
-	if n.max == 0 {
-		return
-	}
-	if n.greed == possessive && (body.op != opSet || n.max >= 0) {
-		plain := *n
-		plain.greed = greedy
-		c.subprogram(inst{code: iAtomic}, &plain)
-		return
-	}
-	rounds := n.min
-	if n.min > 1 && n.max != n.min && c.re.posix && c.re.memoizable && body.nullable() {
-		// The other rounds can be empty. In an open repetition, glibc undoes the groups that an empty round has set.
-		rounds = 1
-	}
-	for range rounds {
-		c.node(body)
-		if c.err != nil {
-			return
-		}
-	}
-	switch {
-	case n.max < 0 && body.op == opSet:
-		c.emit(inst{code: iStar, b: byte(n.greed), x: c.setIndex(body.set)})
-	case n.max < 0:
-		c.star(n)
-	default:
-		var splits []int32
-		for range n.max - rounds {
-			splits = append(splits, c.emit(inst{code: iSplit}))
-			if c.re.posix && c.re.memoizable && body.nullable() {
-				c.nonEmpty(body)
-			} else {
-				c.node(body)
-			}
-			if c.err != nil {
-				return
-			}
-		}
-		for _, s := range splits {
-			c.branch(s, n.greed, s+1, c.here())
-		}
-	}
-}
-
-// branch sets the operands of a split, which continues at round for one more round, or at end after the repetition.
-func (c *compiler) branch(split int32, g greed, round, end int32) {
-	in := c.at(split)
-	if g == lazy {
-		round, end = end, round
-	}
-	in.x, in.y = round, end
-}
-
-func (c *compiler) star(n *node) {
-	body := n.subs[0]
-	split := c.emit(inst{code: iSplit})
-	switch {
-	case body.nullable() && c.re.posix && c.re.memoizable:
-		c.nonEmpty(body)
-		c.emit(inst{code: iJump, x: split})
-	case body.nullable():
-		reg := int32(c.re.regs)
-		c.re.regs++
-		c.emit(inst{code: iMark, x: reg})
-		c.node(body)
-		c.emit(inst{code: iLoop, x: split, y: reg})
-	default:
-		c.node(body)
-		c.emit(inst{code: iJump, x: split})
-	}
-	c.branch(split, n.greed, split+1, c.here())
-}
-
-// nonEmpty compiles one round of a repetition, which fails if it matches no byte. So groups keep their text from the
-// round before, as in glibc. Without back references, it makes no difference whether a group is unset or empty.
-func (c *compiler) nonEmpty(body *node) {
-	reg := int32(c.re.regs)
-	c.re.regs++
-	c.emit(inst{code: iMark, x: reg})
-	c.node(body)
-	c.emit(inst{code: iProgress, y: reg})
+	c.emit(inst{code: iBack, x: int32(width)})
+	c.node(branch)
 }

@@ -1,16 +1,16 @@
 // Package regex implements the two kinds of regular expressions in Postfix tables, on bytes: POSIX ones as in glibc's
 // regcomp(3) with the C locale, and those of PCRE2 without UTF mode.
 //
-// There is a parser for each kind. Both produce the same tree of nodes, which is compiled into a program. A Matcher
-// runs the program by backtracking and tries alternatives in the order of Perl. A POSIX match must be the longest one
-// from its start. If several ways lead to the same end, glibc takes the first one in this order, too.
+// There is a parser for each kind. Both produce a Syntax, which is compiled into a program. A Matcher runs the program by
+// backtracking and tries alternatives in the order of Perl. A POSIX match must be the longest one from its start. If
+// several paths lead to the same end, glibc takes the first one in this order, too.
 //
-// # Limits
+// # Cost
 //
-// All programs that a Matcher runs for one key share a time limit. When matching takes many steps, the Matcher starts
-// again and remembers which instruction it has tried at which position (memoization). Then the time grows at most with
-// the length of the program times the length of the key. This does not work for patterns with back references,
-// look-around, atomic groups, or repeated parts that can be empty. These end with ErrLimit when the time is over.
+// A Matcher counts its work in steps and never reads the clock, so its answers do not depend on the load. When a search
+// takes more than a few steps per byte, the Matcher remembers which choice it has tried at which position (memoization).
+// From then on the work grows linearly with the length of the key. Memoization does not apply to patterns with back
+// references, nor inside look-around and atomic groups. A search that exceeds its limit ends with ErrLimit.
 //
 // # Unsupported parts of PCRE2
 //

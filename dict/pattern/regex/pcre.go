@@ -22,18 +22,14 @@ const (
 	Basic                           // flag x of regexp: basic expressions, without REG_EXTENDED
 )
 
-// CompilePCRE compiles a pattern of PCRE2.
-func CompilePCRE(pattern string, flags Flags) (*Regex, error) {
+// ParsePCRE parses a pattern of PCRE2.
+func ParsePCRE(pattern string, flags Flags) (*Syntax, error) {
 	p := &pcre{src: pattern, flags: flags, names: map[string]int{}}
 	root, err := p.parse()
 	if err != nil {
 		return nil, err
 	}
-	re, err := build(root, p.groups, false)
-	if err == nil && flags&Anchored != 0 {
-		re.anchored = true
-	}
-	return re, err
+	return &Syntax{root: root, groups: p.groups, anchored: flags&Anchored != 0 || anchored(root)}, nil
 }
 
 // A pcre is the parser for one pattern of PCRE2.
@@ -245,7 +241,7 @@ func (p *pcre) item() (piece, error) {
 
 func (p *pcre) dot() *node {
 	if p.has(DotAll) {
-		return setNode(set{}.not())
+		return setNode(anyByte())
 	}
 	return setNode(newlineSet().not())
 }
@@ -290,11 +286,11 @@ func (p *pcre) newGroup(name string) (int, error) {
 	if name == "" {
 		return p.groups, nil
 	}
+	if number, used := p.names[name]; used && number != p.groups {
+		return 0, p.errorf("two named subpatterns have the same name %q", name)
+	}
 	for other, number := range p.names {
-		switch {
-		case other == name && number != p.groups:
-			return 0, p.errorf("two named subpatterns have the same name %q", name)
-		case other != name && number == p.groups: // in (?|...)
+		if other != name && number == p.groups { // in (?|...)
 			return 0, p.errorf("different names for subpatterns of the same number are not allowed")
 		}
 	}

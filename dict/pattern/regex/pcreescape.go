@@ -29,7 +29,7 @@ func (p *pcre) escape() (piece, error) {
 	case 'K':
 		return piece{}, p.unsupported("\\K")
 	case 'C':
-		return piece{n: setNode(set{}.not())}, nil
+		return piece{n: setNode(anyByte())}, nil
 	case 'N':
 		if p.lookingAt("{") {
 			if _, _, _, quantifier := bounds(p.src[p.pos:]); !quantifier {
@@ -43,7 +43,7 @@ func (p *pcre) escape() (piece, error) {
 		return piece{n: &node{op: opAtomic, subs: []*node{alt(crlf, setNode(ends))}}}, nil
 	case 'X':
 		crlf := cat(byteNode('\r', false), byteNode('\n', false))
-		return piece{n: &node{op: opAtomic, subs: []*node{alt(crlf, setNode(set{}.not()))}}}, nil
+		return piece{n: &node{op: opAtomic, subs: []*node{alt(crlf, setNode(anyByte()))}}}, nil
 	case 'g':
 		return p.escapeG()
 	case 'k':

@@ -21,15 +21,15 @@ var (
 	errTooBig     = errors.New("regular expression too big")
 )
 
-// CompilePOSIX compiles a POSIX pattern: an extended one, or a basic one with the flag Basic. Both kinds have the
+// ParsePOSIX parses a POSIX pattern: an extended one, or a basic one with the flag Basic. Both kinds have the
 // additions of glibc: back references and \< \> \b \B \w \W \s \S \` \'
-func CompilePOSIX(pattern string, flags Flags) (*Regex, error) {
+func ParsePOSIX(pattern string, flags Flags) (*Syntax, error) {
 	p := &posix{src: pattern, flags: flags, atStart: true}
 	root, err := p.alternatives(0)
 	if err != nil {
 		return nil, err
 	}
-	return build(root, p.groups, true)
+	return &Syntax{root: root, groups: p.groups, posix: true, anchored: anchored(root)}, nil
 }
 
 // A posix is the parser for one POSIX pattern. It follows posix/regcomp.c of glibc.

@@ -6,6 +6,7 @@ import "math/bits"
 type set [4]uint64
 
 func (s *set) add(b byte)      { s[b>>6] |= 1 << (b & 63) }
+func (s *set) remove(b byte)   { s[b>>6] &^= 1 << (b & 63) }
 func (s *set) has(b byte) bool { return s[b>>6]&(1<<(b&63)) != 0 }
 
 func (s *set) addRange(from, to byte) {
@@ -45,16 +46,36 @@ func (s *set) first() byte {
 	return 0
 }
 
-// fold adds the other case of each letter.
-func (s set) fold() set {
-	for b := byte('a'); b <= 'z'; b++ {
-		if s.has(b) || s.has(b-'a'+'A') {
-			s.add(b)
-			s.add(b - 'a' + 'A')
-		}
-	}
+// The letters of both cases lie in word 1 of a set, caseDistance bits apart.
+const (
+	upperCaseBits = (1<<26 - 1) << ('A' - 64)
+	caseDistance  = 'a' - 'A'
+)
+
+// lower replaces each upper case letter by its lower case.
+func (s set) lower() set {
+	s[1] = s[1]&^upperCaseBits | (s[1]&upperCaseBits)<<caseDistance
 	return s
 }
+
+// fold adds the other case of each letter.
+func (s set) fold() set {
+	s = s.lower()
+	s[1] |= (s[1] >> caseDistance) & upperCaseBits
+	return s
+}
+
+// literal returns the only byte of s, in lower case. ok is false unless s holds one byte or both cases of one letter.
+func (s set) literal() (b byte, ok bool) {
+	s = s.lower()
+	return s.first(), s.len() == 1
+}
+
+func (s *set) intersects(o set) bool {
+	return s[0]&o[0]|s[1]&o[1]|s[2]&o[2]|s[3]&o[3] != 0
+}
+
+func anyByte() set { return set{}.not() }
 
 func setOf(test func(b byte) bool) (s set) {
 	for b := 0; b < 256; b++ {
