@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -14,6 +15,7 @@ import (
 // this must not influence the replicated state.
 type compiled struct {
 	once  sync.Once
+	ready atomic.Bool // rules and err are set
 	rules *pattern.Rules
 	err   error
 }
@@ -36,6 +38,7 @@ func (t *Table) Rules() (*pattern.Rules, error) {
 		if c.err != nil {
 			c.err = fmt.Errorf("rules of the %s table do not compile: %v: %w", t.Type, c.err, dict.ErrRetry)
 		}
+		c.ready.Store(true)
 	})
 	return c.rules, c.err
 }
@@ -51,4 +54,30 @@ func (t *Table) Match(key []byte, flags dict.Flags) (pattern.Match, error) {
 		return pattern.Match{}, err
 	}
 	return rules.Match(key, flags)
+}
+
+// MatchWithin is Match for a caller that must not be delayed. It returns pattern.ErrOverBudget if the lookup needs more than
+// budget steps, or if the rules are not compiled yet. The caller then repeats the lookup with Match.
+func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
+	if t.compiled == nil {
+		return t.Match(key, flags)
+	}
+	if !t.compiled.ready.Load() {
+		return pattern.Match{}, pattern.ErrOverBudget
+	}
+	rules, err := t.Rules()
+	if err != nil {
+		return pattern.Match{}, err
+	}
+	return rules.MatchWithin(key, flags, budget)
+}
+
+// LookupWithin is LookupFlags with the budget of Table.MatchWithin.
+func (s *State) LookupWithin(table string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
+	t, err := s.tableForLookup(table, key)
+	if err != nil {
+		return nil, false, err
+	}
+	m, err := t.MatchWithin(key, flags, budget)
+	return m.Value, m.Found, err
 }

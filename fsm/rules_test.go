@@ -5,12 +5,14 @@ import (
 	"errors"
 	"io"
 	"runtime"
+	"strings"
 	"testing"
 	"weak"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 )
 
 // loadRules puts the lines of a text in place as a table of this type.
@@ -116,5 +118,27 @@ func TestFSM_RulesForgotten(t *testing.T) {
 	}
 	if match, err := was.Match([]byte("10.0.0.1"), 0); err != nil || string(match.Value) != "old" {
 		t.Errorf("the former version answers %+v, %v", match, err)
+	}
+}
+
+// TestState_LookupWithin ensures that a lookup with a budget neither compiles rules nor takes an expensive key for a miss.
+func TestState_LookupWithin(t *testing.T) {
+	m := newMachine(t)
+	m.loadRules(ID{1}, "headers", dict.TypePCRE, map[string]string{"00000001": "/spam/ REJECT"})
+	state := m.f.State()
+	lookup := func(key string) (string, error) {
+		value, _, err := state.LookupWithin("headers", []byte(key), 0, pattern.InlineBudget)
+		return string(value), err
+	}
+	if _, err := lookup("spam"); !errors.Is(err, pattern.ErrOverBudget) {
+		t.Errorf("before the rules are compiled: %v", err)
+	}
+	long := strings.Repeat("x", pattern.InlineBudget) + "spam"
+	m.want("headers", long, "REJECT")
+	if value, err := lookup("spam"); err != nil || value != "REJECT" {
+		t.Errorf("a short key: %q, %v", value, err)
+	}
+	if _, err := lookup(long); !errors.Is(err, pattern.ErrOverBudget) {
+		t.Errorf("a long key: %v", err)
 	}
 }

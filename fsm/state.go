@@ -108,19 +108,28 @@ func (s *State) Lookup(table string, key []byte) (value []byte, found bool, err 
 // LookupFlags is Lookup with the flags of a proxymap request. Only dict.NoRegSub has an effect, and only on pattern
 // tables.
 func (s *State) LookupFlags(table string, key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	if s.tail != nil && s.tail.mayChangeKey(table, key) {
-		return nil, false, errUncommittedTail
+	t, err := s.tableForLookup(table, key)
+	if err != nil {
+		return nil, false, err
 	}
-	t, ok := s.tables[table]
-	switch {
-	case !ok:
-		return nil, false, dict.ErrNoTable
-	case t.compiled != nil:
+	if t.compiled != nil {
 		m, err := t.Match(key, flags)
 		return m.Value, m.Found, err
 	}
 	value, found = t.Get(key)
 	return value, found, nil
+}
+
+// tableForLookup returns a table if it can answer for key.
+func (s *State) tableForLookup(table string, key []byte) (*Table, error) {
+	if s.tail != nil && s.tail.mayChangeKey(table, key) {
+		return nil, errUncommittedTail
+	}
+	t, ok := s.tables[table]
+	if !ok {
+		return nil, dict.ErrNoTable
+	}
+	return t, nil
 }
 
 // Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as
