@@ -237,3 +237,20 @@ func TestCompile_Deterministic(t *testing.T) {
 		}
 	}
 }
+
+// TestRules_Excerpt ensures that an excerpt with the matching rule and any others answers as the whole table does.
+func TestRules_Excerpt(t *testing.T) {
+	g := &generator{Rand: rand.New(rand.NewPCG(5, 5)), typ: dict.TypeCIDR}
+	for range 20 {
+		text := g.overlappingTable()
+		rules := compileOK(t, g.typ, text)
+		for _, key := range g.overlappingKeys(text, 0)[:2] {
+			want, _ := rules.Match([]byte(key), 0)
+			excerpt := string(rules.Excerpt([]int{g.IntN(80), want.Line, g.IntN(80), g.IntN(80)}))
+			part := compileOK(t, g.typ, excerpt)
+			if got, _ := part.Match([]byte(key), 0); got.Rule != want.Rule || part.Len() > 4 {
+				t.Fatalf("key %s: rule %q, want %q\n%s\nfrom\n%s", key, got.Rule, want.Rule, excerpt, text)
+			}
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package pattern
 
 import (
+	"iter"
 	"net/netip"
 	"regexp"
 	"regexp/syntax"
@@ -17,18 +18,37 @@ func SampleKeys(typ string, text []byte) (keys []string) {
 		if err != nil || line.Comment || line.Orphan {
 			continue
 		}
-		rule := strings.TrimSpace(string(line.Text))
-		if len(rule) > 2 && strings.EqualFold(rule[:2], "if") {
-			rule = rule[2:]
-		}
-		rule = strings.TrimLeft(rule, "! \t\r\v\f")
-		if typ == dict.TypeCIDR {
-			keys = append(keys, cidrKeys(rule)...)
-		} else if s := sampleOf(rule); s != "" {
-			keys = append(keys, s, "x"+s, s+"x", strings.ToUpper(s), s[1:], s[:len(s)-1])
-		}
+		keys = append(keys, ruleSamples(typ, string(line.Text))...)
 	}
 	return keys
+}
+
+// Samples yields the line of each rule and IF with its SampleKeys.
+func (r *Rules) Samples() iter.Seq2[int, []string] {
+	return func(yield func(line int, keys []string) bool) {
+		for _, e := range r.entries {
+			if !yield(int(e.line), ruleSamples(r.typ, e.text)) {
+				return
+			}
+		}
+	}
+}
+
+// ruleSamples returns the keys for one logical line.
+func ruleSamples(typ, rule string) []string {
+	rule = strings.TrimSpace(rule)
+	if len(rule) > 2 && strings.EqualFold(rule[:2], "if") {
+		rule = rule[2:]
+	}
+	rule = strings.TrimLeft(rule, "! \t\r\v\f")
+	if typ == dict.TypeCIDR {
+		return cidrKeys(rule)
+	}
+	s := sampleOf(rule)
+	if s == "" {
+		return nil
+	}
+	return []string{s, "x" + s, s + "x", strings.ToUpper(s), s[1:], s[:len(s)-1]}
 }
 
 // cidrKeys returns the first and last addresses of a network, and the addresses next to them.

@@ -57,7 +57,7 @@ func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, client *ops.Cl
 		}
 		var err, raftErr error
 		t.Check, err = compare(t.Source, all,
-			func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, t.Name.String(), keys) },
+			func(keys []string) ([]Answer, error) { return t.Source.lookupOriginal(ctx, postfix, t.Name.String(), keys) },
 			func(keys []string) (answers []Answer, _ error) {
 				if t.IsKept() {
 					return t.Source.lookup(keys, p.Settings.UTF8())
@@ -128,7 +128,7 @@ func VerifyPairs(ctx context.Context, postfix proxy.Postfix, pairs []*Pair, utf8
 	for i, pair := range pairs {
 		var err error
 		pair.Check, err = compare(all[i], all,
-			func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, pair.Old, keys) },
+			func(keys []string) ([]Answer, error) { return all[i].lookupOriginal(ctx, postfix, pair.Old, keys) },
 			func(keys []string) ([]Answer, error) { return lookupPostfix(ctx, postfix, pair.New, keys) })
 		if err != nil {
 			return err
