@@ -57,7 +57,9 @@ func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, client *ops.Cl
 		}
 		var err, raftErr error
 		t.Check, err = compare(t.Source, all,
-			func(keys []string) ([]Answer, error) { return t.Source.lookupOriginal(ctx, postfix, t.Name.String(), keys) },
+			func(keys []string) ([]Answer, error) {
+				return t.Source.lookupOriginal(ctx, postfix, t.Name.String(), keys)
+			},
 			func(keys []string) (answers []Answer, _ error) {
 				if t.IsKept() {
 					return t.Source.lookup(keys, p.Settings.UTF8())
