@@ -18,8 +18,8 @@ import (
 )
 
 // genuine asks the installed postmap(1) for keys in a table of this text. It returns the value of each key
-// found and the lines that it warns about.
-func genuine(t *testing.T, dir, typ, text string, keys []string) (values map[string]string, lines []int) {
+// found and the lines that it warns about. gaveUp says that PCRE2 has reached its match limit for some key.
+func genuine(t *testing.T, dir, typ, text string, keys []string) (values map[string]string, lines []int, gaveUp bool) {
 	t.Helper()
 	path := filepath.Join(dir, "table")
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -42,14 +42,15 @@ func genuine(t *testing.T, dir, typ, text string, keys []string) (values map[str
 	for _, m := range warned.FindAllStringSubmatch(stderr.String(), -1) {
 		n, _ := strconv.Atoi(m[1])
 		if strings.Contains(m[2], "limit exceeded") {
-			continue // of a lookup
+			gaveUp = true
+			continue
 		}
 		if !slices.Contains(lines, n) {
 			lines = append(lines, n)
 		}
 	}
 	slices.Sort(lines)
-	return values, lines
+	return values, lines, gaveUp
 }
 
 var warned = regexp.MustCompile(`map \S+, line (\d+): (.*)`)
@@ -146,7 +147,7 @@ type comparison struct {
 // round compares one table. It tells the first difference.
 func (c *comparison) round(t *testing.T, round int) {
 	text, keys := c.table(), c.keys()
-	values, lines := genuine(t, c.dir, c.typ, text, keys)
+	values, lines, _ := genuine(t, c.dir, c.typ, text, keys)
 	r, notes, err := CompileLenient(c.typ, []byte(text))
 	if errors.Is(err, dict.ErrUnsupported) {
 		return // pieces that make no sense together can look like a condition or a verb

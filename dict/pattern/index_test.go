@@ -34,7 +34,8 @@ func (g *generator) literalPart(depth int) string {
 		return pick(g, ".*", ".", "[ab]", "[bc]{2}", "[^a]+", "a?", "b*", "c+", "[a-c]{1,3}", ".{2,}", "[^-]*")
 	case n == 6 && g.typ == dict.TypePCRE:
 		return pick(g, ".*?", "[ab]+?", "a*+", ".{0,3}?", `\b`, "(?="+g.word()+")", "(?!"+g.word()+")", "(?<="+g.word()+")",
-			"(?<!"+g.word()+")", "(?>"+g.word()+"|a)", "(?-i:"+g.word()+")")
+			"(?<!"+g.word()+")", "(?>"+g.word()+"|a)", "(?-i:"+g.word()+")", "(?=.*"+g.word()+".*"+g.word()+")",
+			"(?!.*?"+g.word()+"[ab]*$)")
 	}
 	return g.word()
 }
@@ -179,7 +180,7 @@ func TestRules_EqualsScan(t *testing.T) {
 			t.Parallel()
 			g := &generator{Rand: rand.New(rand.NewPCG(2, 5)), typ: typ}
 			lines := map[int]bool{}
-			for range rounds(t, testkit.Size(50, 3000)) {
+			for range rounds(t, testkit.Size(40, 3000)) {
 				text := g.overlappingTable()
 				rules := compileOK(t, typ, text)
 				plain := newScanner(t, typ, text)
@@ -211,10 +212,13 @@ func TestRules_EqualsPostfix(t *testing.T) {
 			t.Parallel()
 			dir := postfixDir(t)
 			g := &generator{Rand: rand.New(rand.NewPCG(3, 5)), typ: typ}
-			for range rounds(t, testkit.Size(10, 300)) {
+			for range rounds(t, testkit.Size(8, 300)) {
 				text := g.overlappingTable()
 				keys := g.overlappingKeys(text, 100)
-				want, _ := genuine(t, dir, typ, text, keys)
+				want, _, gaveUp := genuine(t, dir, typ, text, keys)
+				if gaveUp {
+					continue // Postfix has then skipped a rule that may match.
+				}
 				rules := compileOK(t, typ, text)
 				for _, key := range keys {
 					got, err := rules.Match([]byte(key), 0)

@@ -58,6 +58,7 @@ func TestRules_LinearWork(t *testing.T) {
 		{dict.TypePCRE, `/(?<!x)\w+@.*@.*\.top(?!>)/ x`, addresses, 10},
 		{dict.TypePCRE, `/^((?!\.xyz).)*\.top$/ x`, addresses, 15},
 		{dict.TypeRegexp, `/(` + words + `top)[0-9]{9}/ x`, addresses, 10},
+		{dict.TypePCRE, `/^(?!.*\.xyz)(?=.*@.*@.*\.top)/ x`, addresses, 10},
 		{dict.TypePCRE, `/[a-z]+[0-9]/ x`, letters, 2},
 		{dict.TypePCRE, `/!(a+)+$/ x`, letters, 20},
 		{dict.TypePCRE, `/!(a|aa)+$/ x`, letters, 20},

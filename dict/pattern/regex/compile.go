@@ -20,11 +20,12 @@ const (
 var errTooLarge = fmt.Errorf("pattern too large, so %w", dict.ErrUnsupported)
 
 type compiler struct {
-	re          *Regex
-	setIndexes  map[set]int32 // index in re.sets
-	work        int           // number of compiled nodes
-	subprograms int           // number of subprograms around the next instruction
-	err         error
+	re         *Regex
+	setIndexes map[set]int32 // index in re.sets
+	work       int           // number of compiled nodes
+	revisited  bool          // a search can reach the next instruction more than once
+	noMemo     bool          // the next instruction cannot be memoized
+	err        error
 }
 
 // Compile translates the pattern into a program.
@@ -38,7 +39,12 @@ func (s *Syntax) Compile() (*Regex, error) {
 		anchored:    s.anchored,
 		hasBackrefs: s.root.any(func(n *node) bool { return n.op == opBackref }),
 	}
-	c := &compiler{re: re, setIndexes: map[set]int32{}}
+	c := &compiler{
+		re:         re,
+		setIndexes: map[set]int32{},
+		revisited:  !re.anchored,
+		noMemo:     re.hasBackrefs, // What they match depends on earlier choices, not only on the position.
+	}
 	c.node(s.root)
 	c.emit(inst{code: iMatch})
 	if c.err != nil {
@@ -100,10 +106,10 @@ func (c *compiler) setIndex(s set) int32 {
 	return i
 }
 
-// newRow returns the memoization row for a new choice. Memoization assumes that a choice which was tried before has failed.
-// That is wrong in a subprogram, which can succeed many times, and with back references, which depend on earlier choices.
+// newRow returns the memoization row for a new choice.
 func (c *compiler) newRow() int32 {
-	if c.subprograms > 0 || c.re.hasBackrefs {
+	c.revisited = true
+	if c.noMemo {
 		return noRow
 	}
 	c.re.rows++
@@ -182,9 +188,13 @@ func (c *compiler) oneOf(s set) {
 // subprogram emits in, which is an iLook or iAtomic, followed by the instructions that body emits.
 func (c *compiler) subprogram(in inst, body func()) {
 	start := c.emit(in)
-	c.subprograms++
+	revisited, noMemo := c.revisited, c.noMemo
+
+	// Memoization assumes that a choice which was tried before has failed, but a subprogram can succeed many times. The
+	// exception is an assertion that runs only once, as in ^(?!.*text).
+	c.noMemo = noMemo || revisited || in.code != iLook
 	body()
-	c.subprograms--
+	c.revisited, c.noMemo = revisited, noMemo
 	c.emit(inst{code: iEnd})
 	c.patch(start)
 }

@@ -10,7 +10,8 @@
 // A Matcher counts its work in steps and never reads the clock, so its answers do not depend on the load. When a search
 // takes more than a few steps per byte, the Matcher remembers which choice it has tried at which position (memoization).
 // From then on the work grows linearly with the length of the key. Memoization does not apply to patterns with back
-// references, nor inside look-around and atomic groups. A search that exceeds its limit ends with ErrLimit.
+// references, inside atomic groups, or inside look-around that can run at more than one position. A search that exceeds its
+// limit ends with ErrLimit.
 //
 // # Unsupported parts of PCRE2
 //
