@@ -47,6 +47,9 @@ type Status struct {
 	// Faults are what the leader has found wrong with members, by server id.
 	Faults map[string]string `json:"-"`
 
+	// LimitedRules are the pattern rules that have exceeded the work limit on this node.
+	LimitedRules []fsm.LimitedRule `json:"-"`
+
 	Started   time.Time         `json:"-"`
 	Discarded string            `json:"-"` // why the node discarded its data at the start; empty if it did not
 	Rejoins   bool              `json:"-"` // the node has discarded its data, and waits for its old cluster
@@ -70,7 +73,7 @@ func (n *Node) Status() Status {
 		Tables: state.Tables(), TableMemory: n.tableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
-		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: n.warnings(),
+		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
 	err := n.CheckServing("")

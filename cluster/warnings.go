@@ -5,12 +5,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"postraft/dict"
 )
 
 // warnings returns what this node has found wrong with the cluster and with its own configuration.
 func (n *Node) warnings() []string {
 	return slices.Concat(
 		n.lagWarnings(),
+		n.ruleWarnings(),
 		n.survey.warnings(),
 		n.nameWarnings(),
 		n.zoneWarnings(),
@@ -24,6 +28,20 @@ func (n *Node) lagWarnings() []string {
 		return nil // A node that follows a leader catches up in a moment, or the leader reports why it does not.
 	}
 	return []string{"other members have newer tables than this node, so it defers lookups until it has caught up"}
+}
+
+// ruleWarnings reports the pattern rules that have deferred a lookup within the last day. A sender retries a deferred message
+// more often than that.
+func (n *Node) ruleWarnings() []string {
+	var warnings []string
+	for _, rule := range n.fsm.State().LimitedRules() {
+		if time.Since(rule.Last) < dict.Day {
+			warnings = append(warnings, fmt.Sprintf("table %s, line %d: the rule has exceeded the work limit, so mail is deferred "+
+				"(failed lookups: %d, the last at %s): rewrite it so that it backtracks less; see PATTERN TABLES in postraft(1)",
+				rule.Table, rule.Line, rule.Lookups, rule.Last.Format(time.DateTime)))
+		}
+	}
+	return warnings
 }
 
 // nameWarnings reports servers that share a name.

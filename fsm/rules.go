@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +20,8 @@ type compiled struct {
 	ready atomic.Bool // rules and err are set
 	rules *pattern.Rules
 	err   error
+
+	limited limitedRules
 }
 
 // newTable returns a table without the order of its entries, see continueOrder.
@@ -49,11 +53,7 @@ func (t *Table) Match(key []byte, flags dict.Flags) (pattern.Match, error) {
 		value, found := t.Get(key)
 		return pattern.Match{Found: found, Value: value}, nil
 	}
-	rules, err := t.Rules()
-	if err != nil {
-		return pattern.Match{}, err
-	}
-	return rules.Match(key, flags)
+	return t.matchRules(key, flags, math.MaxInt)
 }
 
 // MatchWithin is Match for a caller that must not be delayed. It returns pattern.ErrOverBudget if the lookup needs more than
@@ -65,11 +65,20 @@ func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.M
 	if !t.compiled.ready.Load() {
 		return pattern.Match{}, pattern.ErrOverBudget
 	}
+	return t.matchRules(key, flags, budget)
+}
+
+// matchRules looks up a key in a pattern table, and records a rule that exceeds the work limit.
+func (t *Table) matchRules(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
 	rules, err := t.Rules()
 	if err != nil {
 		return pattern.Match{}, err
 	}
-	return rules.MatchWithin(key, flags, budget)
+	m, err := rules.MatchWithin(key, flags, budget)
+	if limit, ok := errors.AsType[*pattern.LimitError](err); ok {
+		t.compiled.limited.record(limit.Line)
+	}
+	return m, err
 }
 
 // LookupWithin is LookupFlags with the budget of Table.MatchWithin.

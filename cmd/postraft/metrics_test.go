@@ -125,7 +125,7 @@ func eventsOf(body string) map[string]bool {
 }
 
 // everyMetric returns the names and the scrape of an agent that has certificates, snapshots, a source, a table and a client that also
-// asks for a table that does not exist.
+// asks for a table that does not exist, and for a key that exceeds the work limit.
 func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	t.Helper()
 	dir := shortDir(t)
@@ -145,6 +145,8 @@ func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	client := dialProxymap(t, socket)
 	client.lookup("raft:t", "k")
 	client.lookup("raft:missing", "k")
+	n.ok("table", "import", "rules", rulesFile(t, runawayRules), "--type", "pcre")
+	client.lookup("raft:rules", runawayKey())
 	testkit.Eventually(t, "a snapshot was saved", func() error {
 		body = fetch(t, "http://"+address+"/metrics")
 		if !strings.Contains(body, "\npostraft_snapshot_current_timestamp_seconds ") {

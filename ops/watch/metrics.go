@@ -2,6 +2,7 @@ package watch
 
 import (
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 
@@ -153,6 +154,10 @@ func (o output) tables(s *ops.Status) {
 	o.gauge("max_table_bytes", "Memory that they may take: the smallest limit of all voters.", float64(s.TableMemory.Limit))
 	for _, name := range s.Missing {
 		o.gauge("table_missing", "1 for a missing table that Postfix has asked for within the last hour.", 1, "table", name)
+	}
+	for _, rule := range s.LimitedRules {
+		o.counter("table_rule_limit_exceeded_total", "Lookups that exceeded the work limit at a rule of a pattern table.",
+			rule.Lookups, "table", rule.Table, "line", strconv.Itoa(rule.Line))
 	}
 	for _, t := range s.Tables {
 		o.gauge("table_entries", "Entries of a table.", float64(t.Entries), "table", t.Name)
