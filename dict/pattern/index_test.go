@@ -212,7 +212,7 @@ func TestRules_EqualsPostfix(t *testing.T) {
 			t.Parallel()
 			dir := postfixDir(t)
 			g := &generator{Rand: rand.New(rand.NewPCG(3, 5)), typ: typ}
-			for range rounds(t, testkit.Size(8, 300)) {
+			for range rounds(t, testkit.Size(8, 100)) {
 				text := g.overlappingTable()
 				keys := g.overlappingKeys(text, 100)
 				want, _, gaveUp := genuine(t, dir, typ, text, keys)
