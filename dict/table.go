@@ -73,6 +73,12 @@ type FlagReader interface {
 	LookupFlags(key []byte, flags Flags) (value []byte, found bool, err error)
 }
 
+// A QuickReader is a FlagReader that can bound the work of a lookup.
+type QuickReader interface {
+	// LookupQuickly is LookupFlags, but fails if the lookup would take more than some tens of microseconds.
+	LookupQuickly(key []byte, flags Flags) (value []byte, found bool, err error)
+}
+
 // A Folder is a Reader that knows how its keys are folded. For other Readers, AppendFold folds them.
 type Folder interface {
 	AppendFold(dst, key []byte) []byte

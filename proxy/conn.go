@@ -12,6 +12,10 @@ import (
 const (
 	readSize     = 4096     // initial size of the receive buffer
 	maxKeptReply = 64 << 10 // a larger reply buffer is freed after use
+
+	// headerBufferSize is the next size of the receive buffer. It holds a header of Postfix's default header_size_limit. These
+	// buffers are reused, because allocating one takes longer than matching most headers.
+	headerBufferSize = 128 << 10
 )
 
 // announcement is the attribute list that a server sends first, since Postfix 3.6.
@@ -25,11 +29,12 @@ type conn struct {
 	socket *socket
 	pid    int // process ID of the client; 0 if the system does not tell
 
-	in   []byte // received data that is not answered yet
-	out  []byte // replies that are not sent yet
-	fold []byte // buffer for folded keys
-	list attrList
-	req  request
+	small [readSize]byte // holds in, unless a request needs more
+	in    []byte         // received data that is not answered yet
+	out   []byte         // replies that are not sent yet
+	fold  []byte         // buffer for folded keys
+	list  attrList
+	req   request
 
 	approved *Approval         // tables is valid for this Approval
 	aliases  *Aliases          // and for these Aliases
@@ -46,13 +51,14 @@ type conn struct {
 
 func newConn(s *Server, svc *Service, nc net.Conn) *conn {
 	_, pid, _ := master.Peer(nc)
-	return &conn{
+	c := &conn{
 		s:      s,
 		svc:    svc,
 		socket: newSocket(nc),
 		pid:    pid,
-		in:     make([]byte, 0, readSize),
 	}
+	c.in = c.small[:0]
+	return c
 }
 
 // serve answers requests until the client closes the connection. When ctx ends, it answers the requests that were
@@ -121,7 +127,7 @@ func (c *conn) flush() bool {
 // read waits for data from the client and appends it to c.in. It returns false if the connection must end.
 func (c *conn) read() bool {
 	if len(c.in) == cap(c.in) {
-		c.in = append(make([]byte, 0, 2*cap(c.in)), c.in...)
+		c.growInput()
 	}
 	if !c.reportMemory() {
 		return false
@@ -182,5 +188,25 @@ func (c *conn) consume(size int) {
 	c.in = c.in[:copy(c.in, c.in[size:])]
 }
 
-// freeInput replaces c.in by a small, empty buffer. It clears c.list and c.req, which point into the old one.
-func (c *conn) freeInput() { c.in, c.list, c.req = make([]byte, 0, readSize), attrList{}, request{} }
+// growInput replaces c.in by a larger buffer with the same content.
+func (c *conn) growInput() {
+	if cap(c.in) >= headerBufferSize {
+		c.in = append(make([]byte, 0, 2*cap(c.in)), c.in...)
+		return
+	}
+	buffer, ok := c.s.headerBuffers.Get().(*[headerBufferSize]byte)
+	if !ok {
+		buffer = new([headerBufferSize]byte)
+	}
+	c.in = append(buffer[:0], c.in...)
+}
+
+// freeInput replaces c.in by the small, empty buffer. It clears c.list and c.req, which point into the old one.
+func (c *conn) freeInput() {
+	if cap(c.in) == headerBufferSize {
+		c.s.headerBuffers.Put((*[headerBufferSize]byte)(c.in[:headerBufferSize]))
+	}
+	c.in = c.small[:0]
+	c.list = attrList{}
+	c.req = request{}
+}

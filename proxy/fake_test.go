@@ -102,6 +102,13 @@ func (t *table) Lookup(key []byte) ([]byte, bool, error) {
 	return []byte(v), ok, nil
 }
 
+func (t *table) LookupQuickly(key []byte, _ dict.Flags) ([]byte, bool, error) {
+	if string(key) == "expensive" {
+		return nil, false, dict.ErrRetry
+	}
+	return t.Lookup(key)
+}
+
 func (t *table) Next(after []byte) (key, value []byte, found bool, err error) {
 	t.set.mu.Lock()
 	defer t.set.mu.Unlock()

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"time"
 	"unicode/utf8"
 
@@ -67,8 +68,9 @@ func (c *conn) lookupInline() bool {
 
 // findCheaply is find for lookups that take microseconds. It fails for all others.
 func (c *conn) findCheaply(t *table, key []byte) (value []byte, found bool, err error) {
-	if t.handle.Kind() != dict.Fixed {
-		return nil, false, dict.ErrRetry
+	quick, ok := t.handle.(dict.QuickReader)
+	if !ok {
+		return nil, false, errors.ErrUnsupported
 	}
-	return c.find(t, key)
+	return quick.LookupQuickly(key, c.req.instanceFlags)
 }

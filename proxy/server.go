@@ -20,7 +20,7 @@ type Tables interface {
 	Table(name string) Table
 }
 
-// A Table is the handle of a raft table.
+// A Table is the handle of a raft table. The event loop answers lookups only in a Table that is also a dict.QuickReader.
 type Table interface {
 	dict.Reader
 	dict.Writer
@@ -103,6 +103,8 @@ type Server struct {
 	warnings *throttle.Throttle
 	counters counters
 	loop     sharedLoop
+
+	headerBuffers sync.Pool // of *[headerBufferSize]byte
 }
 
 // New returns a Server.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
@@ -36,6 +37,18 @@ func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found b
 		return nil, false, err
 	}
 	value, found, err = t.node.FSM().State().LookupFlags(t.name, key, flags)
+	if err == nil && !found {
+		err = t.node.CheckComplete()
+	}
+	return value, found, err
+}
+
+// LookupQuickly implements dict.QuickReader.
+func (t *Table) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	if err := t.node.CheckServing(t.name); err != nil {
+		return nil, false, err
+	}
+	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, pattern.InlineBudget)
 	if err == nil && !found {
 		err = t.node.CheckComplete()
 	}

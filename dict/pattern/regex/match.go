@@ -2,6 +2,7 @@ package regex
 
 import (
 	"errors"
+	"runtime"
 	"time"
 )
 
@@ -18,6 +19,10 @@ const (
 	searchStepsPerByte = 4096
 
 	checkInterval = 4096 // steps between two checks of the stack's size
+
+	// yieldInterval is about 100 microseconds of steps. Go would preempt a long search only after 10 ms, and a few of them at once
+	// would keep cheap lookups waiting for a multiple of that.
+	yieldInterval = 25_000
 )
 
 // Limits on the memory of a Matcher.
@@ -30,9 +35,10 @@ const (
 
 // A Matcher runs programs against one key. Only one goroutine may use it at a time. The zero value is ready for Reset.
 type Matcher struct {
-	key    []byte
-	steps  int // since Reset
-	budget int
+	key       []byte
+	steps     int // since Reset
+	budget    int
+	yieldedAt int // value of steps when other goroutines were last given a turn
 
 	// The following fields belong to the current search.
 	re        *Regex
@@ -53,6 +59,7 @@ func (m *Matcher) Reset(key []byte, budget int) {
 	m.key = key
 	m.steps = 0
 	m.budget = budget
+	m.yieldedAt = 0
 }
 
 // Begin is Reset with a budget of about this much processor time.
@@ -80,7 +87,15 @@ func (m *Matcher) Spend(steps int) error {
 	if m.OverBudget() {
 		return ErrLimit
 	}
+	m.yieldIfDue()
 	return nil
+}
+
+func (m *Matcher) yieldIfDue() {
+	if m.steps-m.yieldedAt > yieldInterval {
+		m.yieldedAt = m.steps
+		runtime.Gosched()
+	}
 }
 
 // OverBudget reports whether the budget is exceeded. If it is not, ErrLimit means that a larger budget would not help.
@@ -186,6 +201,7 @@ func (m *Matcher) check() error {
 			return err
 		}
 	}
+	m.yieldIfDue()
 	m.scheduleCheck()
 	return nil
 }
