@@ -9,9 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/proxy"
-
 	"postraft/dict/testkit"
+	"postraft/proxy"
 )
 
 // TestParseApproval ensures that the lists of main.cf are read as proxymap(8) reads them.

@@ -16,10 +16,9 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/proxy"
 	"postraft/proxy/master"
-
-	"postraft/dict/testkit"
 )
 
 const lookupA = "request|lookup|table|raft:t|flags|0|key|a||"

@@ -10,11 +10,10 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 	"postraft/proxy"
-
-	"postraft/dict/testkit"
 )
 
 // TestLoad_Genuine ensures that what a genuine Postfix would answer is what is taken: the text only where the database

@@ -13,10 +13,9 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
-
-	"postraft/dict/testkit"
 )
 
 // ascending yields the entries of m in order.

@@ -12,10 +12,9 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
-
-	"postraft/dict/testkit"
 )
 
 // largeLists returns count entries of 200 KB. The values of the first changed ones begin with tag.

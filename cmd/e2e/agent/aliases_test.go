@@ -8,9 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/testkit"
 )
 

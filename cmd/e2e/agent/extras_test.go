@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/testkit"
 )
 

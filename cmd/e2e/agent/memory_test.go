@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 )
 

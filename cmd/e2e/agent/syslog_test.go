@@ -15,9 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/testkit"
 )
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/dict/testkit"
 )
 

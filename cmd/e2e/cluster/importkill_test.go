@@ -15,9 +15,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
-
 	"postraft/dict/testkit"
 	"postraft/fsm/packed"
 	"postraft/ops/api"

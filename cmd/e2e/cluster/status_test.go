@@ -8,11 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 )
 

@@ -16,11 +16,9 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 	"postraft/ops/agent"
 )

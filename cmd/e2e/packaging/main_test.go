@@ -1,4 +1,4 @@
-// Package packaging tests what is shipped beside the programs: the container image, service files, dashboards and alerts.
+// Package packaging tests what is shipped beside the programs: the container image, service files, metrics, dashboards and alerts.
 package packaging
 
 import (

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/testkit"
 )
 
@@ -127,7 +126,7 @@ func eventsOf(body string) map[string]bool {
 }
 
 // everyMetric returns the names and the scrape of an agent that has certificates, snapshots, a source, a table and a client that also
-// asks for a table that does not exist.
+// asks for a table that does not exist, and for a key that exceeds the work limit.
 func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	t.Helper()
 	dir := clitest.ShortDir(t)
@@ -147,6 +146,8 @@ func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	client := clitest.DialProxymap(t, socket)
 	client.Lookup("raft:t", "k")
 	client.Lookup("raft:missing", "k")
+	n.OK("table", "import", "rules", rulesFile(t, runawayRules), "--type", "pcre")
+	client.Lookup("raft:rules", runawayKey())
 	testkit.Eventually(t, "a snapshot was saved", func() error {
 		body = clitest.Fetch(t, "http://"+address+"/metrics")
 		if !strings.Contains(body, "\npostraft_snapshot_current_timestamp_seconds ") {

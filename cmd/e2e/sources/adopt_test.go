@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
-
 	"postraft/proxy"
 )
 

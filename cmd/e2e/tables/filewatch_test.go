@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/dict/testkit"
 )
 

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 
 	"github.com/spf13/cobra"

@@ -8,12 +8,10 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 )

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"strconv"
 	"time"
 
 	"postraft/ops/api"
@@ -108,6 +109,10 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 	w.gauge("max_table_bytes", "Memory limit for all tables: the smallest limit of all voters.", float64(status.TableMemory.Limit))
 	for _, name := range status.Missing {
 		w.gauge("table_missing", "1 for a missing table that Postfix has looked up within the last hour.", 1, label{"table", name})
+	}
+	for _, rule := range status.LimitedRules {
+		w.counter("table_rule_limit_exceeded_total", "Lookups that exceeded the work limit at a rule of a pattern table.",
+			rule.Lookups, label{"table", rule.Table}, label{"line", strconv.Itoa(rule.Line)})
 	}
 
 	for _, table := range status.Tables {

@@ -10,14 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 	"postraft/proxy"
-
-	"postraft/dict/testkit"
 )
 
 // relayCF is the main.cf of Debian with the tables of a relay.
