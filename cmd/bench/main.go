@@ -25,6 +25,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
+	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
 	{"csv", "time to import a million rows of CSV into one agent, beside the same list as postmap source text", importCSV},

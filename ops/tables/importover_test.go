@@ -13,6 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -31,6 +32,7 @@ func ascending(m map[string]string) iter.Seq2[[]byte, []byte] {
 // TestNode_ImportOver ensures that an import over a table makes it what it is to be and counts rightly, wherever in the
 // table it is that so much has changed that all is sent, and where it is never so much.
 func TestNode_ImportOver(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	count := 8000 / stretch // half a megabyte, so that half of it does not fit into one entry of the log
 	c := newCluster(t, 1)

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 
 	"golang.org/x/sys/unix"

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 
 	"golang.org/x/sys/unix"

@@ -12,9 +12,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
-
 	"postraft/dict/testkit"
 )
 

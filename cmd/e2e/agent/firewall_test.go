@@ -8,11 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 )
 

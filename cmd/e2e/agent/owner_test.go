@@ -9,11 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 )
 

@@ -11,9 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
-
 	"postraft/dict/testkit"
 	"postraft/proxy"
 )

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 )

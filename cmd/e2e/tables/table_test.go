@@ -14,9 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
-
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/client"

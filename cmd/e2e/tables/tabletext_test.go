@@ -9,11 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
-
-	"postraft/cmd/internal/cli"
-
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/keyring"

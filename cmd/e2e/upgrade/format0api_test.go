@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
 	"postraft/ops/keyring"

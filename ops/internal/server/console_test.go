@@ -15,12 +15,11 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
 
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/console"
-
-	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
 

@@ -228,12 +228,14 @@ func TestSubmit_OlderNodes(t *testing.T) {
 		}
 	})
 	session := newService(node.Node).Session(Operator())
+	reset := func() { opstest.Fill(t, node, opstest.Pairs("a", "1", "b", "2", "ba", "3")) }
 	for name := range everyChange(t, node) {
+		reset()
 		if err := everyChange(t, node)[name](session); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		opstest.Fill(t, node, opstest.Pairs("a", "1", "b", "2", "ba", "3"))
 	}
+	reset()
 	limited := ImportRequest{Table: "t", Options: tables.ImportOptions{Merge: true}, MaxChangePercent: 50}
 	if _, err := session.ImportEntries(t.Context(), limited, opstest.Pairs("a", "new")); err != nil {
 		t.Errorf("import with a change limit: %v", err)
