@@ -91,7 +91,7 @@ in this host's postraft.cf.`,
 		RunE:              a.runE(c.run),
 	}
 	addDryRunFlag(cmd, &c.options.DryRun)
-	cmd.Flags().BoolVar(&c.options.Force, "force", false, "synchronize even if that deletes all entries, or more than --max-removal allows")
+	cmd.Flags().BoolVar(&c.options.Force, "force", false, "synchronize even if that deletes more entries than --max-removal allows")
 	return cmd
 }
 
