@@ -153,7 +153,7 @@ func (t *csvTally) finding() csvFinding {
 	switch {
 	case t.preamble.count > 0:
 		return t.preamble.conclusive("Excel or PowerShell has put a line of its own at the top")
-	case isMajority(t.separated):
+	case isMajority(t.separated), t.separated.count > 0 && t.valueLines == 0:
 		return t.separated.conclusive(separated)
 	case isMajority(t.quoted), t.quoted.count > 0 && t.tabbedLines == t.lines:
 		// A spreadsheet quotes only the fields that need it.

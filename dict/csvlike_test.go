@@ -27,6 +27,7 @@ func TestLoadSource_LooksLikeCSV(t *testing.T) {
 		"#TYPE Selected.Recipient\n\"Name\"\n\"Ann\"\n",
 		"sep=;\nAnn Example;1\n",
 		"Email\nann@x\n",
+		"Aliases\ninfo@x,ann@x\n",
 		"ann@x\nbob@x\n",
 	} {
 		for _, isLenient := range []bool{false, true} {

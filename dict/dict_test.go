@@ -270,11 +270,11 @@ func FuzzLoadSource(f *testing.F) {
 		f.Add(seed, false)
 	}
 	f.Fuzz(func(t *testing.T, text string, noFold bool) {
-		strict, warnings, err := read(text, SourceOptions{NoFold: noFold})
+		strict, warnings, err := read(text, SourceOptions{NoFold: noFold, IsText: true})
 		if err != nil && !errors.Is(err, ErrBadSource) {
 			t.Error(err)
 		}
-		lenient, _, _ := read(text, SourceOptions{NoFold: noFold, Lenient: true})
+		lenient, _, _ := read(text, SourceOptions{NoFold: noFold, Lenient: true, IsText: true})
 		if len(warnings) > 0 || len(lenient) < len(strict) || err == nil && len(lenient) != len(strict) {
 			t.Errorf("%d entries, %d leniently, %v, %v", len(strict), len(lenient), warnings, err)
 		}

@@ -78,11 +78,24 @@ func (f *file) hideSecrets(err error) error {
 			text = strings.ReplaceAll(text, secret, "(password)")
 		}
 	}
-	if errors.Is(err, dict.ErrBadSource) {
+	switch {
+	case errors.Is(err, dict.ErrBadSource):
 		return fmt.Errorf("%w: %s", ErrData, text)
+	case errors.Is(err, ErrConfig):
+		return redactedError{text: text, kind: ErrConfig}
+	default:
+		return errors.New(text)
 	}
-	return errors.New(text)
 }
+
+// A redactedError keeps the kind of an error whose text has been replaced.
+type redactedError struct {
+	text string
+	kind error
+}
+
+func (e redactedError) Error() string { return e.text }
+func (e redactedError) Unwrap() error { return e.kind }
 
 // maxMessages limits a messageSet, because a directory may have any number of entries with the same defect.
 const maxMessages = 30

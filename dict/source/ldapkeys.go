@@ -151,13 +151,13 @@ func (k *ldapKeys) checkComplete() error {
 			return err
 		}
 		if len(result.Entries) > 0 {
-			return fmt.Errorf("bind_dn may search for attribute %s, but may not read it: grant read access", attribute)
+			return fmt.Errorf("%w: bind_dn may search for attribute %s, but may not read it: grant read access", ErrConfig, attribute)
 		}
 	}
 
 	if !k.isDerived && k.entries > 0 && k.entriesWithKey == 0 {
-		return fmt.Errorf("dump_filter finds %d entries, but none of them has a key in %s: correct key_attribute or key_prefix",
-			k.entries, strings.Join(k.attributes, " or "))
+		return fmt.Errorf("%w: dump_filter finds %d entries, but none of them has a key in %s: correct key_attribute or key_prefix",
+			ErrConfig, k.entries, strings.Join(k.attributes, " or "))
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // A file that never stays unchanged for pollsUntilStable is sampled instead. It may be a ban list under
-// attack, which is complete after every line. But it may also be written anew by a slow script that
+// attack, which is complete after every line. But it may also be rewritten by a slow script that
 // appends line by line, and importing that would delete the entries that are still to come.
 //
 // A sample that deletes nothing is safe either way. One that deletes entries is held back until later
