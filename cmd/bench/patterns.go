@@ -70,7 +70,7 @@ func (w patternWorkload) server(name, socket, table string) server {
 	for _, q := range w.queries {
 		exchanges = append(exchanges, newExchange(table, q))
 	}
-	connect := func(int) (client, error) {
+	connect := func(int) (requester, error) {
 		conn, err := dialProxymap(socket, table)
 		if err != nil {
 			return nil, err

@@ -203,7 +203,7 @@ func (a *agent) wait(ctx context.Context, hangupCh <-chan os.Signal) error {
 	}
 }
 
-// nodeExitError returns the agent's error for a node that has stopped by itself.
+// nodeExitError returns the agent's error for a node that has stopped on its own.
 func (a *agent) nodeExitError() error {
 	err := a.node.Err()
 	switch {

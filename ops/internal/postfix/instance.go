@@ -25,7 +25,7 @@ type Instance struct {
 	approvals []*proxy.Approval
 }
 
-// useFrontEnd takes over what a connected front end has reported about its instance.
+// useFrontEnd adopts what a connected front end has reported about its instance.
 func (i *Instance) useFrontEnd(front *master.FrontEnd) {
 	// The postconf in PATH may belong to another installation of Postfix.
 	i.version = front.MailVersion

@@ -29,7 +29,7 @@ func (s *Session) Route(ctx context.Context, mail route.Mail) (route.Result, err
 	config.Lookup = func(query route.Query) (route.Answer, error) {
 		answer, err := instance.Lookup(ctx, query, s.lookupForRoute)
 		if ctx.Err() != nil {
-			// The trace goes on with an unknown answer. Its steps tell more than a timeout would.
+			// The trace continues with an unknown answer. Its steps tell more than a timeout would.
 			return route.Answer{}, errors.New("the time ran out before the table answered")
 		}
 		return answer, err
