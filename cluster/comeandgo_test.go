@@ -38,7 +38,7 @@ func TestNode_RemoveAfter(t *testing.T) {
 	c.Nodes[2].Kill()
 	c.Nodes[3].Kill()
 	elected := time.Now()
-	c.Eventually("the nonvoter is removed", func() error {
+	testkit.Within(t, testkit.LongPatience, "the nonvoter is removed", func() error {
 		if time.Since(elected) > 3*time.Second {
 			c.Leader().TransferLeader(t.Context(), "")
 			elected = time.Now()

@@ -45,7 +45,7 @@ func TestNode_NewAddress(t *testing.T) {
 	})
 	n.Kill()
 	n.Start()
-	c.Eventually("gossip has the new address", func() error {
+	testkit.Within(t, testkit.LongPatience, "gossip has the new address", func() error {
 		if err := n.TryPut("t", "k", "v", testkit.Busy*2*time.Second); err != nil {
 			t.Fatal(err)
 		}

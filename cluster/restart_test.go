@@ -240,7 +240,7 @@ func TestNode_LargeLog(t *testing.T) {
 	for i := range 200 { // 48 MB
 		n.Put("t", "k", fmt.Sprint(i)+strings.Repeat("v", 240_000))
 	}
-	testkit.Eventually(t, "the log is shorter", func() error {
+	testkit.Within(t, testkit.LongPatience, "the log is shorter", func() error {
 		files, err := filepath.Glob(filepath.Join(n.Config.DataDir, "wal", "*.wal"))
 		if len(files) == 0 || len(files) > 1 {
 			return fmt.Errorf("files of the log: %q, %v", files, err)

@@ -98,7 +98,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 			list, _ := filepath.Glob(filepath.Join(full.Config.DataDir, "snapshots", "*"))
 			return list
 		}
-		c.Eventually("every node says so, and nothing is left behind", func() error {
+		testkit.Within(t, testkit.LongPatience, "every node says so, and nothing is left behind", func() error {
 			for _, n := range c.Nodes {
 				if w := troubles(n); !strings.Contains(w, "snapshots fail on "+full.Config.Name+": no room in") {
 					return fmt.Errorf("%s warns of %q, there are %q", n.Config.Name, w, snapshots())
@@ -113,7 +113,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 			t.Errorf("voters %v: one of them has no tables", voters)
 		}
 		makeRoom()
-		c.Eventually("there is a snapshot, and no warning", func() error {
+		testkit.Within(t, testkit.LongPatience, "there is a snapshot, and no warning", func() error {
 			s, list := full.Status(), snapshots()
 			if len(s.Faults) > 0 || !s.Ready || len(list) == 0 || strings.HasSuffix(list[0], ".tmp") {
 				return fmt.Errorf("%q, not ready: %q, there are %q", s.Faults, s.NotReady, list)

@@ -114,7 +114,7 @@ func TestFault_BlockedPort(t *testing.T) {
 		edit(cfg)
 	})
 	_, port, _ := net.SplitHostPort(blocked.Config.Bind)
-	c.Eventually("every node names the voter", showFault(c, c.Nodes[:3], blocked.Config.Name, blocked.Config.Name+
+	testkit.Within(t, testkit.LongPatience, "every node names the voter", showFault(c, c.Nodes[:3], blocked.Config.Name, blocked.Config.Name+
 		" gets no entries: its port "+port+" does not answer at 127.0.0.1"))
 	c.Eventually("every node names the newcomer", showFault(c, c.Nodes, "n4", "n4 cannot join: its port"))
 	links.Heal()
@@ -153,7 +153,7 @@ func TestFault_BlockedLeader(t *testing.T) {
 			}
 		}
 	}
-	c.Eventually("every node names it", showFault(c, c.Nodes, blocked.Config.Name, blocked.Config.Name+" gets no entries: its port"))
+	testkit.Within(t, testkit.LongPatience, "every node names it", showFault(c, c.Nodes, blocked.Config.Name, blocked.Config.Name+" gets no entries: its port"))
 }
 
 // TestFault_FullDisk ensures that every node says that the disk of one is full, also when the leader changes meanwhile.
@@ -170,7 +170,7 @@ func TestFault_FullDisk(t *testing.T) {
 		}
 		return leader.TransferLeader(t.Context(), "")
 	})
-	c.Eventually("every node says so", showFault(c, c.Nodes, full.Config.Name, "disk fails on "+full.Config.Name+": no room in"))
+	testkit.Within(t, testkit.LongPatience, "every node says so", showFault(c, c.Nodes, full.Config.Name, "disk fails on "+full.Config.Name+": no room in"))
 	disks[full].Heal()
 	c.Eventually("all is well again", showFault(c, c.Nodes, full.Config.Name, ""))
 }

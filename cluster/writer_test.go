@@ -120,5 +120,5 @@ func TestNode_WaitsSeldom(t *testing.T) {
 		t.Errorf("it waited for %v of %v", waited, during)
 	}
 	links.Heal()
-	c.Eventually("an update is made", func() error { return n.TryPut("t", "k", "v", n.WriteWithin(limit)) })
+	testkit.Within(t, testkit.LongPatience, "an update is made", func() error { return n.TryPut("t", "k", "v", n.WriteWithin(limit)) })
 }

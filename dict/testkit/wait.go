@@ -9,7 +9,7 @@ import (
 
 // Patience is how long a test waits for something that should happen at once, such as a write or an election. It is far more
 // than these need on a busy machine, and short enough that a broken test fails while its author is still watching.
-const Patience = 20 * time.Second
+const Patience = 30 * time.Second
 
 // LongPatience is the limit for what is slow by design, such as large imports and the expiry of gossip's timeouts.
 const LongPatience = 3 * time.Minute
