@@ -55,7 +55,8 @@ func TestPlan_PrivateTables(t *testing.T) {
 			}
 			got := p.Tables[0]
 			wantShared := c.want == "" || only != nil
-			if (got.Raft != "") != wantShared || got.Private != (c.want != "") || !wantShared && !strings.Contains(got.StaysBecause, c.want) {
+			hasReason := wantShared || strings.Contains(got.StaysBecause, c.want)
+			if (got.Raft != "") != wantShared || got.Private != (c.want != "") || !hasReason {
 				t.Errorf("%s = %s, only %v: raft table %q, stays because %q", c.setting, c.table, only, got.Raft, got.StaysBecause)
 			}
 		}

@@ -121,10 +121,12 @@ func newSourceCheckCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check KIND:FILE [KEY...]",
 		Short: "Compare the entries of a source with Postfix's own lookups",
-		Long: `Reads all entries from the SQL or LDAP server that FILE describes, as a sync would. Then postmap(1) looks up on the same server
-as many as 5000 of these keys, as many as 10000 other values of the columns or attributes that Postfix's own query compares,
-similar keys, and each KEY. Exits 1 if an answer differs, even in the order of its values, or if no key returns a value. It needs
-no agent and changes nothing.
+		Long: `Reads all entries from the SQL or LDAP server that FILE describes, as a sync would. Then postmap(1) looks up these keys:
+  - as many as 5000 of the entries, and similar keys;
+  - as many as 10000 other values of the columns or attributes that Postfix's own query compares;
+  - each KEY.
+
+Exits 1 if an answer differs, even in the order of its values, or if no key returns a value. It needs no agent and changes nothing.
 
 With postraft:FILE, it reads the table from each relay of the other cluster, and takes no KEY. Exits 1 if a relay fails.`,
 		Example: "  postraft source check mysql:/etc/postraft/virtual.cf info@example.com",

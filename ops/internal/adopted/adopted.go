@@ -205,7 +205,8 @@ func (t *Tracker) setWarning(r record, hasDiverged bool) {
 		Cause: "it was changed after the migration; " + advice(r.AdoptedFile),
 	}
 	t.warnings[r.Table] = warning
-	t.config.Logger.Warn("adopted file has changed, but its table has not", "file", r.Path, "table", r.Table, "advice", advice(r.AdoptedFile))
+	t.config.Logger.Warn("adopted file has changed, but its table has not",
+		"file", r.Path, "table", r.Table, "advice", advice(r.AdoptedFile))
 }
 
 // advice says how to make a table follow its file.
