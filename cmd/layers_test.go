@@ -49,6 +49,7 @@ var layers = map[string]layerRule{
 
 	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/service", "internal/task"}, forbidden: web},
 	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
+	"internal/adopted":  {ops: []string{"api"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
@@ -64,7 +65,7 @@ var layers = map[string]layerRule{
 	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror"}},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
-		"internal/task", "internal/fsutil"}},
+		"internal/task", "internal/fsutil", "internal/adopted"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.

@@ -63,9 +63,13 @@ func TestImport_Guard(t *testing.T) {
 		t.Errorf("dry run: %+v", r)
 	}
 	imported(numbered(6, 101), "t", "0 added, 0 changed, 5 removed, 95")
-	n.OK("table", "set", "t", "--max-removal", "100%")
+	n.OK("table", "set", "t", "--max-removal", "99%")
 	refused("", "t", "95 of 95 entries")
 	imported(numbered(100, 101), "t", "0 added, 0 changed, 94 removed, 1")
+	n.OK("table", "set", "t", "--max-removal", "100%")
+	imported("", "t", "0 added, 0 changed, 1 removed, 0")
+	imported(numbered(100, 101), "t", "1 added, 0 changed, 0 removed, 0")
+	n.OK("table", "set", "t", "--max-removal", "99%")
 	for _, bad := range []string{"0%", "101%", "half", "-5", "off"} {
 		n.Fails(cli.ExitUsage, []string{"percentage"}, "table", "set", "t", "--max-removal", bad)
 	}
