@@ -52,6 +52,13 @@ func TestNode_AfterSnapshot(t *testing.T) {
 	c := clustertest.New(t, 2)
 	n := c.Followers()[0]
 	c.Leader().Kill()
+	// The election that the leader's end causes raises the term. It must come before the messages of the test.
+	c.Eventually("the node has called an election", func() error {
+		if state := n.Status().State; state != "candidate" {
+			return fmt.Errorf("it is a %s", state)
+		}
+		return nil
+	})
 	receiveTwice := func(snapshot, term uint64) {
 		t.Helper()
 		m := raft.AppendEntriesRequest{Term: term, PrevLogEntry: snapshot, PrevLogTerm: term}
