@@ -4,57 +4,44 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+
+	"postraft/ops/route/internal/mailaddr"
+	"postraft/ops/route/internal/smtp"
 )
 
 // accessMapsFeature is the name of the access tables in parent_domain_matches_subdomains.
 const accessMapsFeature = "smtpd_access_maps"
 
-// checkClientAccess searches an access(5) table for the client's name and its parent domains, and then for its IP
-// address and its networks (check_namadr_access).
-func (c *checker) checkClientAccess(r restriction) verdict {
-	client := c.session.client
-
-	var keys []lookupKey
-	if client.name != "" {
-		keys = keySequence(domainKeys(c.config, client.name, accessMapsFeature))
-	} else if !strings.Contains(r.argument, "cidr:") {
-		// Any table but a cidr table could have an entry for the name.
-		c.skipClientName(r.list.parameter)
-	}
-	keys = append(keys, keySequence(networkKeys(client.addr))...)
-
-	r.subject = c.session.clientSubject()
-	return c.checkAccess(r, keys)
-}
-
 // checkAddressAccess searches an access(5) table for user@domain, then for the domain and its parents, and then for
 // user@ (check_mail_access).
-func (c *checker) checkAddressAccess(r restriction, address string) verdict {
-	localPart, domain := splitAddress(address)
+func (c *checker) checkAddressAccess(r rule, resolved resolvedAddress) verdict {
+	localPart, domain := mailaddr.Split(resolved.address)
 	keys := keySequence(
 		localPartKeys(c.config, localPart, "@"+domain),
 		domainKeys(c.config, domain, accessMapsFeature),
 		localPartKeys(c.config, localPart, "@"),
 	)
-	return c.checkAccess(r, keys)
+	v := c.checkAccess(r, keys)
+
+	// An entry for our domain must not open the relay for user%elsewhere@domain.
+	if v == permit && r.subject.Class == smtp.RecipientClass && c.isUntrustedRoute(resolved) {
+		return dunno
+	}
+	return v
 }
 
 // checkAccess searches the table of a check_*_access restriction, and applies the action of the first matching key.
-func (c *checker) checkAccess(r restriction, keys []lookupKey) verdict {
-	if !isTableName(r.argument) {
-		c.explain(r.scope, "A restriction is missing its table argument.")
-		return serverConfigError()
-	}
-
+func (c *checker) checkAccess(r rule, keys []lookupKey) verdict {
 	m, err := c.searcher.findVisible(search{
-		parameter:   r.list.parameter,
-		tables:      []string{r.argument},
+		parameter:   r.list.Parameter,
+		check:       r.Name,
+		tables:      []string{r.Argument},
 		keys:        keys,
-		matchFormat: "For the %[1]s the table says %[2]q.",
+		matchFormat: "For the %[1]s the access table says %[2]q.",
 		subject:     describeSubject(r.subject),
 	})
 	if err != nil {
-		return c.reject(r.scope, r.subject.rejection(codeLocalError, statusConfigError, "Server configuration error"))
+		return c.accessTableFailed(r)
 	}
 	if !m.found {
 		return dunno
@@ -62,13 +49,18 @@ func (c *checker) checkAccess(r restriction, keys []lookupKey) verdict {
 	return c.applyAction(r.scope, parseAccessAction(m.value))
 }
 
+// accessTableFailed returns the verdict for a failed lookup in the table of a check_*_access restriction.
+func (c *checker) accessTableFailed(r rule) verdict {
+	return c.reject(r.scope, r.subject.Rejection(smtp.CodeLocalError, smtp.StatusConfigError, "Server configuration error"))
+}
+
 // describeSubject returns a phrase such as "sender address ann@example.com" or "client host [192.0.2.1]".
-func describeSubject(subj subject) string {
-	name := cmp.Or(subj.name, nullSender)
+func describeSubject(subj smtp.Subject) string {
+	name := cmp.Or(subj.Name, nullSender)
 	if strings.HasPrefix(name, placeholderClientName+"[") {
 		name = strings.TrimPrefix(name, placeholderClientName)
 	}
-	return strings.ToLower(string(subj.class)) + " " + name
+	return strings.ToLower(string(subj.Class)) + " " + name
 }
 
 // An accessAction is the value of an access(5) entry, such as "REJECT 5.7.1 No thanks".
@@ -101,16 +93,16 @@ func (a accessAction) replyCode() (code int, ok bool) {
 		return 0, false
 	}
 	code, err := strconv.Atoi(a.name)
-	if err != nil || code < minTemporaryCode || code > maxPermanentCode {
+	if err != nil || code < smtp.MinTemporaryCode || code > smtp.MaxPermanentCode {
 		return 0, false
 	}
 	return code, true
 }
 
 // rejection returns the reply for an action that rejects subj. It uses defaultText if the action has no text.
-func (a accessAction) rejection(subj subject, code int, defaultText string) *reply {
-	status, text := splitStatus(a.text, statusNotAuthorized)
-	return subj.rejection(code, status, cmp.Or(text, defaultText))
+func (a accessAction) rejection(subj smtp.Subject, code int, defaultText string) *smtp.Reply {
+	status, text := smtp.SplitStatus(a.text, smtp.StatusNotAuthorized)
+	return subj.Rejection(code, status, cmp.Or(text, defaultText))
 }
 
 // applyAction applies the value of an access(5) entry (check_table_result).
@@ -128,17 +120,16 @@ func (c *checker) applyAction(sc scope, action accessAction) verdict {
 		return c.reject(sc, action.rejection(sc.subject, code, "Access denied"))
 	case "defer_if_permit":
 		code := c.config.number("access_map_defer_code")
-		c.session.requestDeferIfPermit(sc, action.rejection(sc.subject, code, "Service unavailable"))
+		c.session.requestDeferIfPermit(sc, c.refusal(action.rejection(sc.subject, code, "Service unavailable")))
 		return dunno
 	case "defer_if_reject":
 		code := c.config.number("access_map_defer_code")
-		c.session.requestDeferIfReject(action.rejection(sc.subject, code, "Service unavailable"))
+		c.session.requestDeferIfReject(c.refusal(action.rejection(sc.subject, code, "Service unavailable")))
 		return dunno
 	case "discard", "hold", "filter", "redirect", "bcc":
 		return c.applyQueueAction(sc, action)
 	case "hangup":
-		c.recorder.abort(sc.list.parameter, "Postfix hangs up without a reply.")
-		return dunno
+		return verdict{rejection: c.refusal(nil)}
 	default:
 		return c.applyUnnamedAction(sc, action)
 	}
@@ -156,10 +147,11 @@ func (c *checker) applyUnnamedAction(sc scope, action accessAction) verdict {
 	}
 
 	// Postfix opens all tables at startup, so it cannot use one that is named only in a lookup result.
-	if isTableName(action.value) {
-		c.explain(sc, "The value of an access table may not name a table.")
-		return serverConfigError()
+	if strings.Contains(action.value, ":") {
+		c.recorder.explainCause(CauseInvalidAction, sc.list.Parameter, "The value of an access table may not name a table.")
+		return c.serverConfigError()
 	}
+	sc.inTable = true
 	return c.evaluateAll(action.value, sc)
 }
 

@@ -3,6 +3,9 @@ package route
 import (
 	"slices"
 	"strings"
+
+	"postraft/ops/route/internal/smtp"
+	"postraft/ops/route/restriction"
 )
 
 // maxRestrictionDepth limits how deeply restriction classes and access tables may nest restriction lists.
@@ -10,8 +13,8 @@ const maxRestrictionDepth = 100
 
 // A verdict is the result of a restriction. At most one of its fields is set.
 type verdict struct {
-	permitted bool   // the rest of the current top-level list is skipped
-	rejection *reply // the message is rejected or deferred with this reply
+	permitted bool       // the rest of the current top-level list is skipped
+	rejection *rejection // the message is rejected or deferred with this reply
 }
 
 var (
@@ -22,18 +25,6 @@ var (
 	permit = verdict{permitted: true}
 )
 
-// serverConfigError returns the verdict for a restriction that Postfix cannot interpret. Unlike checker.reject, it is
-// not subject to warn_if_reject.
-func serverConfigError() verdict {
-	return verdict{rejection: newReply(codeLocalError, statusConfigError, "Server configuration error")}
-}
-
-// lookupFailed returns the verdict for a table lookup that failed. Unlike checker.reject, it is not subject to
-// warn_if_reject.
-func lookupFailed(subj subject) verdict {
-	return verdict{rejection: subj.lookupFailure()}
-}
-
 // A checker evaluates the restriction lists of one SMTP session. It models smtpd_check.c.
 type checker struct {
 	*services // the recorder, config and other services of the trace
@@ -41,24 +32,28 @@ type checker struct {
 	session *session
 
 	// validated holds the addresses that rejectUnlisted has already checked. Postfix checks each only once.
-	validated map[subject]bool
+	validated map[smtp.Subject]bool
 
 	// mayHavePermitted is true if a skipped check could have ended the current top-level list with a permit.
 	mayHavePermitted bool
+
+	// wantedLogin is true if the current top-level list would have permitted a client that has logged in.
+	wantedLogin bool
 }
 
 func newChecker(svc *services, sess *session) *checker {
 	return &checker{
 		services:  svc,
 		session:   sess,
-		validated: make(map[subject]bool),
+		validated: make(map[smtp.Subject]bool),
 	}
 }
 
-// evaluateList evaluates a top-level list. It returns the reply that rejects the message, or nil.
-func (c *checker) evaluateList(list restrictionList, subj subject) *reply {
+// evaluateList evaluates a top-level list. It returns the rejection of the message, or nil.
+func (c *checker) evaluateList(list restriction.List, subj smtp.Subject) *rejection {
 	c.mayHavePermitted = false
-	v := c.evaluateAll(c.config.value(list.parameter), scope{
+	c.wantedLogin = false
+	v := c.evaluateAll(c.config.value(list.Parameter), scope{
 		list:    list,
 		subject: subj,
 	})
@@ -71,15 +66,11 @@ func (c *checker) evaluateList(list restrictionList, subj subject) *reply {
 }
 
 // evaluateImplicit evaluates a built-in restriction that Postfix applies after a list even though the list does not
-// name it. It returns the reply that rejects the message, or nil.
-func (c *checker) evaluateImplicit(name string, list restrictionList, subj subject) *reply {
-	v := c.evaluate(restriction{
-		scope: scope{
-			list:    list,
-			subject: subj,
-		},
-		name:     name,
-		spelling: name,
+// name it. It returns the rejection of the message, or nil.
+func (c *checker) evaluateImplicit(name string, list restriction.List, subj smtp.Subject) *rejection {
+	v := c.evaluateAll(name, scope{
+		list:    list,
+		subject: subj,
 	})
 	return v.rejection
 }
@@ -88,15 +79,20 @@ func (c *checker) evaluateImplicit(name string, list restrictionList, subj subje
 func (c *checker) evaluateAll(text string, sc scope) verdict {
 	sc.depth++
 	if sc.depth > maxRestrictionDepth {
-		c.explain(sc, "The restrictions form a loop.")
-		return serverConfigError()
+		c.recorder.explainCause(CauseInvalidConfig, sc.list.Parameter, "The restrictions form a loop.")
+		return c.serverConfigError()
 	}
 
-	for _, r := range parseRestrictions(text, sc) {
+	for _, parsed := range sc.list.Parse(text) {
 		// A DISCARD action disables all further restrictions.
 		if c.session.actions.discard {
 			break
 		}
+		r := rule{
+			Restriction: parsed,
+			scope:       sc,
+		}
+		r.warnOnly = sc.warnOnly || parsed.WarnOnly
 		v := c.evaluate(r)
 		if v != dunno {
 			return v
@@ -109,19 +105,26 @@ func (c *checker) evaluateAll(text string, sc scope) verdict {
 }
 
 // evaluate evaluates one restriction.
-func (c *checker) evaluate(r restriction) verdict {
-	switch builtInRestrictions[r.name] {
-	case genericRestriction:
+func (c *checker) evaluate(r rule) verdict {
+	if r.LacksArgument() {
+		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s is not followed by type:name.", r.Name)
+		return c.serverConfigError()
+	}
+
+	switch r.Kind {
+	case restriction.Generic:
 		return c.evaluateGeneric(r)
-	case clientRestriction:
+	case restriction.Client:
 		return c.evaluateClient(r)
-	case heloRestriction:
-		return c.skip(r, "it depends on how the client begins the session")
-	case senderRestriction:
+	case restriction.Login:
+		return c.evaluateLogin(r)
+	case restriction.Helo:
+		return c.evaluateHelo(r)
+	case restriction.Sender:
 		return c.evaluateSender(r)
-	case recipientRestriction:
+	case restriction.Recipient:
 		return c.evaluateRecipient(r)
-	case neutralRestriction:
+	case restriction.Neutral:
 		return dunno
 	default:
 		return c.evaluateClass(r)
@@ -129,28 +132,34 @@ func (c *checker) evaluate(r restriction) verdict {
 }
 
 // evaluateGeneric evaluates a restriction that is valid in any context.
-func (c *checker) evaluateGeneric(r restriction) verdict {
-	switch r.name {
+func (c *checker) evaluateGeneric(r rule) verdict {
+	switch r.Name {
 	case "permit":
 		return permit
 	case "reject":
-		c.explain(r.scope, "The mail reaches the restriction reject.")
+		if c.wantedLogin {
+			c.explain(r.scope, "The client has not logged in, so it reaches reject in %s.", r.list.Parameter)
+		} else {
+			c.explain(r.scope, "The message reaches reject in %s.", r.list.Parameter)
+		}
 		code := c.config.number("reject_code")
-		return c.reject(r.scope, r.subject.rejection(code, statusNotAuthorized, "Access denied"))
+		return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAuthorized, "Access denied"))
 	case "defer":
-		c.explain(r.scope, "The mail reaches the restriction defer.")
+		c.explain(r.scope, "The message reaches defer in %s.", r.list.Parameter)
 		code := c.config.number("defer_code")
-		return c.reject(r.scope, r.subject.rejection(code, statusNotAccepting, "Try again later"))
+		return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAccepting, "Try again later"))
 	case "defer_if_permit":
-		c.explain(r.scope, "The mail reaches the restriction defer_if_permit.")
-		deferral := r.subject.rejection(codeTryAgainLater, statusPolicy, "defer_if_permit requested")
-		c.session.requestDeferIfPermit(r.scope, deferral)
+		c.explain(r.scope, "The message reaches defer_if_permit in %s.", r.list.Parameter)
+		deferral := r.subject.Rejection(smtp.CodeTryAgainLater, smtp.StatusPolicy, "defer_if_permit requested")
+		c.session.requestDeferIfPermit(r.scope, c.refusal(deferral))
 		return dunno
 	case "defer_if_reject":
-		c.explain(r.scope, "The mail reaches the restriction defer_if_reject.")
-		deferral := r.subject.rejection(codeTryAgainLater, statusPolicy, "defer_if_reject requested")
-		c.session.requestDeferIfReject(deferral)
+		c.explain(r.scope, "The message reaches defer_if_reject in %s.", r.list.Parameter)
+		deferral := r.subject.Rejection(smtp.CodeTryAgainLater, smtp.StatusPolicy, "defer_if_reject requested")
+		c.session.requestDeferIfReject(c.refusal(deferral))
 		return dunno
+	case "reject_plaintext_session":
+		return c.skip(r, "it refuses a client that does not use TLS")
 	default: // check_policy_service
 		return c.skipExternal(r)
 	}
@@ -158,95 +167,97 @@ func (c *checker) evaluateGeneric(r restriction) verdict {
 
 // evaluateClass evaluates a name that is not built in, and so should be one of smtpd_restriction_classes. See
 // RESTRICTION_CLASS_README.
-func (c *checker) evaluateClass(r restriction) verdict {
-	if slices.Contains(c.config.words("smtpd_restriction_classes"), r.spelling) {
-		return c.evaluateAll(c.config.value(r.spelling), r.scope)
+func (c *checker) evaluateClass(r rule) verdict {
+	if slices.Contains(c.config.words("smtpd_restriction_classes"), r.Spelling) {
+		r.inTable = false
+		return c.evaluateAll(c.config.value(r.Spelling), r.scope)
 	}
-	if looksBuiltIn(r.name) {
-		c.recorder.abort(r.list.parameter, "postraft does not know the restriction "+r.spelling+".")
-		return dunno
+	if c.service.MayHaveRestriction(r.Name) {
+		c.recorder.markInconclusive()
+		return c.skip(r, "postraft does not know this restriction")
 	}
-	c.explain(r.scope, "%q is neither an action nor a restriction.", r.spelling)
-	return serverConfigError()
+	c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%q is neither an action nor a restriction.", r.Spelling)
+	return c.serverConfigError()
 }
 
-// evaluateClient evaluates a restriction on the client's name or IP address.
-func (c *checker) evaluateClient(r restriction) verdict {
-	switch {
-	case r.name == "permit_mynetworks":
-		return c.permitMynetworks(r)
-	case !c.session.client.specified():
-		return c.skip(r, reasonNoClient)
-	case r.name == "check_client_access":
-		return c.checkClientAccess(r)
-	default: // the checks that need the DNS or the network interfaces
-		return c.skipExternal(r)
+// refusal returns a rejection with a reply. Its reason is the step that has just been recorded.
+func (c *checker) refusal(reply *smtp.Reply) *rejection {
+	return &rejection{
+		reply:   reply,
+		finding: c.recorder.finding,
 	}
-}
-
-// permitMynetworks permits a client that is listed in mynetworks. An unspecified client is assumed not to be.
-func (c *checker) permitMynetworks(r restriction) verdict {
-	client := c.session.client
-	if !client.specified() {
-		return dunno
-	}
-
-	listed, err := c.lists.containsClient("mynetworks", client)
-	if err != nil {
-		return lookupFailed(r.subject)
-	}
-	if listed {
-		c.explain(r.scope, "%s is in mynetworks, so the rest of this list is skipped.", client.addr)
-		return permit
-	}
-
-	c.recorder.explain("mynetworks", "The address %s is not in mynetworks.", client.addr)
-	if client.name == "" && c.lists.canMatchHostname("mynetworks") {
-		c.skipClientName("mynetworks")
-	}
-	return dunno
 }
 
 // reject returns the verdict for a restriction that rejects the message, after warn_if_reject and defer_if_reject have
 // been taken into account (smtpd_check_reject).
-func (c *checker) reject(sc scope, rejection *reply) verdict {
+func (c *checker) reject(sc scope, reply *smtp.Reply) verdict {
 	if sc.warnOnly {
-		c.explain(sc, "Because of warn_if_reject, Postfix only logs %q.", rejection)
+		c.explain(sc, "Because of warn_if_reject, Postfix only logs %q.", reply)
 		return dunno
 	}
-	if rejection.isPermanent() && c.session.deferIfReject != nil {
+	if reply.IsPermanent() && c.session.deferIfReject != nil {
 		return verdict{rejection: c.session.deferIfReject}
 	}
-	return verdict{rejection: rejection}
+	return verdict{rejection: c.refusal(reply)}
+}
+
+// serverConfigError returns the verdict for a restriction that Postfix cannot interpret. Unlike reject, it is not subject
+// to warn_if_reject.
+func (c *checker) serverConfigError() verdict {
+	reply := smtp.NewReply(smtp.CodeLocalError, smtp.StatusConfigError, "Server configuration error")
+	return verdict{rejection: c.refusal(reply)}
+}
+
+// lookupFailed returns the verdict for a table lookup that failed. Unlike reject, it is not subject to warn_if_reject.
+func (c *checker) lookupFailed(subj smtp.Subject) verdict {
+	return verdict{rejection: c.refusal(subj.LookupFailure())}
+}
+
+// skipUnspecified is like skip, for a restriction on something that the caller left open. A table that is out of order
+// fails whatever that is.
+func (c *checker) skipUnspecified(r rule, reason string) verdict {
+	needsNoDNS := r.Name == "check_client_access" || r.Name == "check_reverse_client_hostname_access" ||
+		r.Name == "check_helo_access" || r.Name == "check_sender_access"
+	if needsNoDNS && c.searcher.checkTable(r.list.Parameter, r.Argument) != nil {
+		return c.accessTableFailed(r)
+	}
+	return c.skip(r, reason)
 }
 
 // skip records a restriction that cannot be evaluated, without making the outcome uncertain. It returns dunno.
-func (c *checker) skip(r restriction, reason string) verdict {
+func (c *checker) skip(r rule, reason string) verdict {
 	c.recorder.skip(condition{
-		parameter: r.list.parameter,
-		check:     r.name,
+		parameter: r.list.Parameter,
+		check:     r.Name,
 		reason:    reason,
+		onlyWarns: r.onlyWarns(),
 	})
 	return dunno
 }
 
 // skipExternal records a restriction that needs the DNS or another server, and notes how it could change the outcome.
 // It returns dunno.
-func (c *checker) skipExternal(r restriction) verdict {
+func (c *checker) skipExternal(r rule) verdict {
 	// The address of a policy service is shown. The domain of a DNS list is not, because it may contain an account key.
-	check := r.name
-	if r.name == "check_policy_service" {
-		check += " " + r.argument
+	check := r.Name
+	reason := "it depends on the DNS"
+	switch {
+	case r.Name == "check_policy_service":
+		check += " " + r.Argument
+		reason = "a policy service decides"
+	case strings.HasPrefix(r.Name, "reject_unverified_"):
+		reason = "it asks the server of the address whether that exists"
 	}
 	c.recorder.skip(condition{
-		parameter: r.list.parameter,
+		parameter: r.list.Parameter,
 		check:     check,
-		reason:    "it depends on the network or on another program",
+		reason:    reason,
+		onlyWarns: r.onlyWarns(),
 	})
 
 	// A permit_* restriction can only permit, a reject_* restriction can only reject, and a check_* can do either.
-	canPermit := !strings.HasPrefix(r.name, "reject_")
-	canReject := !strings.HasPrefix(r.name, "permit_") && !r.warnOnly
+	canPermit := !strings.HasPrefix(r.Name, "reject_")
+	canReject := !strings.HasPrefix(r.Name, "permit_") && !r.warnOnly
 	if canPermit {
 		c.mayHavePermitted = true
 	}
@@ -256,16 +267,7 @@ func (c *checker) skipExternal(r restriction) verdict {
 	return dunno
 }
 
-// skipClientName records that a parameter could match the client's name, which the caller did not specify.
-func (c *checker) skipClientName(parameter string) {
-	c.recorder.skip(condition{
-		parameter: parameter,
-		check:     "an entry for the name of the client",
-		reason:    "the client was not given as NAME[IP]",
-	})
-}
-
 // explain records a step for the top-level list of sc.
 func (c *checker) explain(sc scope, format string, args ...any) {
-	c.recorder.explain(sc.list.parameter, format, args...)
+	c.recorder.explain(sc.list.Parameter, format, args...)
 }

@@ -1,61 +1,71 @@
 package route
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/route/internal/mailaddr"
+	"postraft/ops/route/internal/smtp"
+)
 
 // A resolvedAddress is the sender or the recipient with its destination.
 type resolvedAddress struct {
 	destination
-	address string // in standard form, case-folded
+	address string // the resolved address, case-folded
 }
 
 // domain returns the domain of the address.
 func (a resolvedAddress) domain() string {
-	_, domain := splitAddress(a.address)
+	_, domain := mailaddr.Split(a.address)
 	return domain
 }
 
 // resolveSubject resolves the sender or the recipient (smtpd_resolve_addr).
-func (c *checker) resolveSubject(subj subject) (resolvedAddress, error) {
+func (c *checker) resolveSubject(subj smtp.Subject) (resolvedAddress, error) {
 	counterpart := c.session.counterpart(subj)
 	if counterpart != "" {
 		counterpart = c.rewriter.standardize(counterpart)
 	}
 
-	address := c.rewriter.standardize(subj.name)
+	address := c.rewriter.standardize(subj.Name)
 	dest, err := c.resolver.resolve(address, counterpart)
 	return resolvedAddress{
 		destination: dest,
-		address:     c.config.fold(address),
+		address:     c.config.fold(dest.resolved),
 	}, err
 }
 
 // resolveQuietly is like resolveSubject, but records no routine steps. They would mislead the reader, because an alias
 // may later send the message somewhere else.
-func (c *checker) resolveQuietly(subj subject) (resolvedAddress, error) {
+func (c *checker) resolveQuietly(subj smtp.Subject) (resolvedAddress, error) {
 	unmute := c.recorder.mute()
 	defer unmute()
 	return c.resolveSubject(subj)
 }
 
 // evaluateSender evaluates a restriction on the sender address.
-func (c *checker) evaluateSender(r restriction) verdict {
+func (c *checker) evaluateSender(r rule) verdict {
 	if !c.session.sawMailFrom {
 		return dunno
 	}
-	if strings.HasSuffix(r.name, "_login_mismatch") && !c.enforcesSenderLogins() {
+	if strings.HasSuffix(r.Name, "_login_mismatch") && !c.enforcesSenderLogins() {
 		return dunno
 	}
-	if !c.session.hasSender {
-		return c.skip(r, reasonNoSender)
+	if r.Name == "reject_authenticated_sender_login_mismatch" && c.session.login == "" {
+		return dunno
 	}
-
 	r.subject = c.session.senderSubject()
+	if !c.session.hasSender {
+		return c.skipUnspecified(r, reasonNoSender)
+	}
 	if c.session.sender != "" {
 		return c.evaluateAddress(r)
 	}
 
 	// The null sender is exempt from every sender restriction except an access table.
-	if r.name == "check_sender_access" {
+	if r.Name == "check_sender_access" {
 		key := fullKey(c.config.value("smtpd_null_access_lookup_key"))
 		return c.checkAccess(r, []lookupKey{key})
 	}
@@ -63,7 +73,7 @@ func (c *checker) evaluateSender(r restriction) verdict {
 }
 
 // evaluateRecipient evaluates a restriction on the recipient address.
-func (c *checker) evaluateRecipient(r restriction) verdict {
+func (c *checker) evaluateRecipient(r rule) verdict {
 	if !c.session.sawRcptTo {
 		return dunno
 	}
@@ -72,8 +82,8 @@ func (c *checker) evaluateRecipient(r restriction) verdict {
 }
 
 // evaluateAddress evaluates a restriction whose subject is the recipient or a non-null sender.
-func (c *checker) evaluateAddress(r restriction) verdict {
-	switch r.name {
+func (c *checker) evaluateAddress(r rule) verdict {
+	switch r.Name {
 	case "reject_unlisted_sender", "reject_unlisted_recipient", "check_recipient_maps":
 		return c.rejectUnlisted(r)
 	case "reject_non_fqdn_sender", "reject_non_fqdn_recipient":
@@ -83,20 +93,22 @@ func (c *checker) evaluateAddress(r restriction) verdict {
 	// The remaining restrictions examine the address after it has been rewritten and resolved.
 	resolved, err := c.resolveQuietly(r.subject)
 	if err != nil {
-		return lookupFailed(r.subject)
+		return c.lookupFailed(r.subject)
 	}
 
-	switch r.name {
+	switch r.Name {
 	case "check_sender_access", "check_recipient_access":
-		return c.checkAddressAccess(r, resolved.address)
+		return c.checkAddressAccess(r, resolved)
 	case "permit_auth_destination":
 		return c.permitAuthDestination(r, resolved)
 	case "reject_unauth_destination", "defer_unauth_destination":
 		return c.rejectUnauthDestination(r, resolved)
+	case "check_relay_domains":
+		return c.checkRelayDomains(r, resolved)
 	case "reject_unknown_recipient_domain", "reject_unknown_sender_domain", "reject_unknown_address":
 		return c.rejectUnknownDomain(r, resolved)
 	case "reject_sender_login_mismatch", "reject_known_sender_login_mismatch",
-		"reject_unauthenticated_sender_login_mismatch":
+		"reject_unauthenticated_sender_login_mismatch", "reject_authenticated_sender_login_mismatch":
 		return c.rejectLoginMismatch(r, resolved)
 	default: // the DNS checks and address verification
 		return c.skipExternal(r)
@@ -104,20 +116,47 @@ func (c *checker) evaluateAddress(r restriction) verdict {
 }
 
 // rejectNonFQDN rejects an address that the client sent without a fully qualified domain (reject_non_fqdn_address).
-func (c *checker) rejectNonFQDN(r restriction) verdict {
-	_, domain := splitAddress(strings.TrimSuffix(r.subject.name, "."))
-	if isValidHostname(domain) && strings.Contains(domain, ".") {
+func (c *checker) rejectNonFQDN(r rule) verdict {
+	_, domain := mailaddr.Split(strings.TrimSuffix(r.subject.Name, "."))
+	isLiteral := strings.HasPrefix(domain, "[") && strings.HasSuffix(domain, "]")
+	if isLiteral || (mailaddr.IsHostname(domain) && strings.Contains(domain, ".")) {
 		return dunno
 	}
 
-	c.explain(r.scope, "%s has no fully qualified domain, so %s refuses it.", r.subject.name, r.name)
+	c.explain(r.scope, "%s has no fully qualified domain, so %s refuses it.", r.subject.Name, r.Name)
 	code := c.config.number("non_fqdn_reject_code")
-	return c.reject(r.scope, r.subject.rejection(code, statusSyntaxError, "need fully-qualified address"))
+	return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusSyntaxError, "need fully-qualified address"))
 }
 
-// permitAuthDestination permits a recipient in a domain that this host delivers or relays mail for.
-func (c *checker) permitAuthDestination(r restriction, recipient resolvedAddress) verdict {
-	if recipient.class == defaultClass {
+// isUntrustedRoute reports whether the local part of an address names another host, and the client may not do that.
+func (c *checker) isUntrustedRoute(resolved resolvedAddress) bool {
+	localPart, _ := mailaddr.Split(resolved.address)
+	return strings.ContainsAny(localPart, routingOperators) && !c.config.enabled("allow_untrusted_routing")
+}
+
+// isAuthorized reports whether any client may send to a recipient, because this host delivers or relays mail for it.
+func (c *checker) isAuthorized(recipient resolvedAddress) bool {
+	return recipient.class != defaultClass && !c.isUntrustedRoute(recipient)
+}
+
+// checkRelayDomains evaluates an obsolete restriction that permits or rejects every recipient.
+func (c *checker) checkRelayDomains(r rule, recipient resolvedAddress) verdict {
+	name := cmp.Or(c.session.client.name, unknownClientName)
+	trusted, err := c.lists.containsDomainOrParent("relay_domains", name)
+	if err != nil {
+		return c.lookupFailed(r.subject)
+	}
+	if trusted || c.isAuthorized(recipient) {
+		return permit
+	}
+	c.explain(r.scope, "%s does not let this client send mail to %s.", r.Name, recipient.domain())
+	code := c.config.number("relay_domains_reject_code")
+	return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAuthorized, "Relay access denied"))
+}
+
+// permitAuthDestination permits a recipient that any client may send to.
+func (c *checker) permitAuthDestination(r rule, recipient resolvedAddress) verdict {
+	if !c.isAuthorized(recipient) {
 		return dunno
 	}
 	c.explain(r.scope, "This host accepts mail for %s, so the rest of this list is skipped.", recipient.domain())
@@ -125,21 +164,24 @@ func (c *checker) permitAuthDestination(r restriction, recipient resolvedAddress
 }
 
 // rejectUnauthDestination rejects or defers a recipient that permitAuthDestination would not permit.
-func (c *checker) rejectUnauthDestination(r restriction, recipient resolvedAddress) verdict {
-	if recipient.class != defaultClass {
+func (c *checker) rejectUnauthDestination(r rule, recipient resolvedAddress) verdict {
+	if c.isAuthorized(recipient) {
 		return dunno
 	}
 
 	code := c.config.number("relay_domains_reject_code")
-	if r.name == "defer_unauth_destination" {
-		code -= permanentCodeOffset
+	if r.Name == "defer_unauth_destination" {
+		code -= smtp.PermanentCodeOffset
 	}
-	c.explain(r.scope, "%s does not let this client send mail to %s.", r.name, recipient.domain())
-	return c.reject(r.scope, newReply(code, statusNotAuthorized, "<"+r.subject.name+">: Relay access denied"))
+	c.explain(r.scope, "%s does not let this client send mail to %s.", r.Name, recipient.domain())
+	return c.reject(r.scope, smtp.NewReply(code, smtp.StatusNotAuthorized, "<"+r.subject.Name+">: Relay access denied"))
 }
 
 // rejectUnknownDomain stands for the check that the domain of an address exists in the DNS (reject_unknown_address).
-func (c *checker) rejectUnknownDomain(r restriction, resolved resolvedAddress) verdict {
+func (c *checker) rejectUnknownDomain(r rule, resolved resolvedAddress) verdict {
+	if strings.HasPrefix(resolved.domain(), "[") {
+		return dunno
+	}
 	switch resolved.class {
 	case defaultClass:
 		return c.skipExternal(r)
@@ -152,33 +194,49 @@ func (c *checker) rejectUnknownDomain(r restriction, resolved resolvedAddress) v
 	}
 }
 
-// enforcesSenderLogins reports whether the *_sender_login_mismatch restrictions have any effect.
+// enforcesSenderLogins reports whether the *_sender_login_mismatch restrictions have any effect. Without a table, a client
+// that has logged in owns no address at all.
 func (c *checker) enforcesSenderLogins() bool {
-	return c.config.isSet("smtpd_sender_login_maps") && c.config.enabled("smtpd_sasl_auth_enable")
+	return c.config.enabled("smtpd_sasl_auth_enable") && (c.config.isSet("smtpd_sender_login_maps") || c.session.login != "")
 }
 
-// rejectLoginMismatch rejects a sender address that belongs to a SASL login, because the model assumes a client that
-// has not authenticated (reject_unauth_sender_login_mismatch).
-func (c *checker) rejectLoginMismatch(r restriction, sender resolvedAddress) verdict {
-	maps := addressMaps{
-		parameter:   "smtpd_sender_login_maps",
-		matchFormat: "%[1]s belongs to the login %[2]s.",
-	}
-	owner, err := c.finder.find(maps, sender.address)
-	if err != nil {
-		return lookupFailed(r.subject)
-	}
-	if !owner.found {
+// rejectLoginMismatch rejects a sender address that belongs to another SASL login than the client's, or to none
+// (reject_auth_sender_login_mismatch and reject_unauth_sender_login_mismatch).
+func (c *checker) rejectLoginMismatch(r rule, sender resolvedAddress) verdict {
+	login := c.session.login
+	if login != "" && r.Name == "reject_unauthenticated_sender_login_mismatch" {
 		return dunno
 	}
 
-	c.explain(r.scope, "%s refuses this sender without a login.", r.name)
-	return c.reject(r.scope, r.subject.rejection(codeMailboxNotAllowed, statusNotAuthorized, "not logged in"))
+	maps := addressMaps{
+		parameter:   "smtpd_sender_login_maps",
+		matchFormat: "%[1]s belongs to the login %[2]s.",
+		check:       r.Name,
+	}
+	owners, err := c.finder.find(maps, sender.address)
+	if err != nil {
+		return c.lookupFailed(r.subject)
+	}
+	mayBeUnowned := login == "" || r.Name == "reject_known_sender_login_mismatch"
+	if owners.unreadable || (!owners.found && mayBeUnowned) {
+		return dunno
+	}
+
+	text := "not logged in"
+	if login == "" {
+		c.explain(r.scope, "%s refuses the sender %s without a login.", r.Name, r.subject.Name)
+	} else if slices.Contains(dict.Words(c.config.fold(owners.value)), c.config.fold(login)) {
+		return dunno
+	} else {
+		c.explain(r.scope, "%s does not allow the login %s to send as %s.", maps.parameter, login, r.subject.Name)
+		text = "not owned by user " + login
+	}
+	return c.reject(r.scope, r.subject.Rejection(smtp.CodeMailboxNotAllowed, smtp.StatusNotAuthorized, text))
 }
 
 // rejectUnlisted rejects an address that does not exist in its address class, or that resolves to the error or retry
 // transport (check_rcpt_maps).
-func (c *checker) rejectUnlisted(r restriction) verdict {
+func (c *checker) rejectUnlisted(r rule) verdict {
 	if c.validated[r.subject] || c.config.hasReceiveOverride("no_unknown_recipient_checks") {
 		return dunno
 	}
@@ -187,13 +245,13 @@ func (c *checker) rejectUnlisted(r restriction) verdict {
 
 	resolved, err := c.resolveQuietly(r.subject)
 	if err != nil {
-		return lookupFailed(r.subject)
+		return c.lookupFailed(r.subject)
 	}
 
 	// An address that cleanup(8) will rewrite counts as valid, whatever it is rewritten to.
 	rewritten, err := c.hasRewriteEntry(r.subject, resolved.address)
 	if err != nil {
-		return lookupFailed(r.subject)
+		return c.lookupFailed(r.subject)
 	}
 	if rewritten {
 		return dunno
@@ -205,22 +263,31 @@ func (c *checker) rejectUnlisted(r restriction) verdict {
 
 	exists, err := c.existsInClass(resolved)
 	if err != nil {
-		return lookupFailed(r.subject)
+		return c.lookupFailed(r.subject)
 	}
 	if exists {
 		return dunno
 	}
 
 	class := resolved.class
-	c.recorder.explain(class.recipientsParameter, "%s is not a known address.", resolved.address)
+	c.explainUnknown(r, class.recipientsParameter, resolved.address)
 	code := c.config.number(class.rejectCodeParameter)
-	return c.reject(r.scope, r.subject.rejection(code, r.subject.unknownUserStatus(), class.userUnknownText(c.config)))
+	return c.reject(r.scope, r.subject.Rejection(code, r.subject.UnknownUserStatus(), class.userUnknownText(c.config)))
+}
+
+// explainUnknown records that the sender or recipient does not exist according to a parameter.
+func (c *checker) explainUnknown(r rule, parameter, address string) {
+	if r.subject.Class == smtp.SenderClass {
+		c.recorder.explain(parameter, "The sender %s is not a known address.", address)
+	} else {
+		c.recorder.explainCause(CauseUnknownRecipient, parameter, "%s is not a known address.", address)
+	}
 }
 
 // hasRewriteEntry reports whether a canonical or virtual alias table has an entry for the address of subj.
-func (c *checker) hasRewriteEntry(subj subject, address string) (bool, error) {
+func (c *checker) hasRewriteEntry(subj smtp.Subject, address string) (bool, error) {
 	candidates := []addressMaps{recipientCanonicalMaps, canonicalMaps, virtualAliasMaps}
-	if subj.class == senderReply {
+	if subj.Class == smtp.SenderClass {
 		candidates = []addressMaps{recipientCanonicalMaps, senderCanonicalMaps, canonicalMaps, virtualAliasMaps}
 	}
 
@@ -243,7 +310,7 @@ func (c *checker) existsInClass(resolved resolvedAddress) (bool, error) {
 		return true, nil
 	}
 
-	localPart, _ := splitAddress(resolved.address)
+	localPart, _ := mailaddr.Split(resolved.address)
 	if resolved.class == localClass && isReservedLocalPart(c.config, localPart) {
 		return true, nil
 	}
@@ -254,7 +321,7 @@ func (c *checker) existsInClass(resolved resolvedAddress) (bool, error) {
 
 // rejectUndeliverable rejects an address that resolves to the error or retry transport, with the diagnostic that the
 // transport would give.
-func (c *checker) rejectUndeliverable(r restriction, dest destination) verdict {
+func (c *checker) rejectUndeliverable(r rule, dest destination) verdict {
 	if dest.hidden {
 		c.privacy.abortAtHiddenEntry()
 		return dunno
@@ -263,15 +330,19 @@ func (c *checker) rejectUndeliverable(r restriction, dest destination) verdict {
 	// The resolution now decides the outcome, so it is repeated only to record its steps.
 	_, _ = c.resolveSubject(r.subject)
 
-	code := codeMailboxUnavailable
+	code := smtp.CodeMailboxUnavailable
 	switch {
 	case dest.transport == transportRetry:
-		code = codeTryAgainLater
+		code = smtp.CodeTryAgainLater
 	case dest.class == virtualAliasClass:
 		code = c.config.number(dest.class.rejectCodeParameter)
 	}
 
-	status, text := splitStatus(dest.nexthop, r.subject.unknownUserStatus())
-	c.recorder.explain(dest.parameter, "Mail for %s cannot be delivered: %s.", r.subject.name, text)
-	return c.reject(r.scope, r.subject.rejection(code, status, text))
+	status, text := smtp.SplitStatus(dest.nexthop, r.subject.UnknownUserStatus())
+	if dest.isUnknownAlias() {
+		c.explainUnknown(r, dest.parameter, r.subject.Name)
+	} else {
+		c.recorder.explain(dest.parameter, "Mail for %s cannot be delivered: %s.", r.subject.Name, text)
+	}
+	return c.reject(r.scope, r.subject.Rejection(code, status, text))
 }

@@ -1,23 +1,25 @@
 package route
 
 import (
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/ops/route/conf"
 )
 
-// A config gives typed access to the main.cf parameters, which postconf(5) describes.
+// A config gives typed access to the parameters of one daemon, which postconf(5) describes.
 //
-// Reading a parameter that master.cf overrides makes the trace inconclusive, because the daemons then disagree about
-// its value. Callers should therefore read a parameter only at the point where it affects the message.
+// Reading a parameter that is listed in Postfix.Overridden makes the trace inconclusive. Callers should therefore read a
+// parameter only at the point where it affects the message.
 type config struct {
 	recorder   *recorder
-	parameters map[string]string                 // see Postfix.Parameters
-	overridden map[string]string                 // see Postfix.Overridden
-	readFile   func(path string) ([]byte, error) // see Postfix.ReadFile
+	service    *conf.Service
+	files      *fileReader
+	overridden map[string]string // see Postfix.Overridden
 }
 
 // value returns the value of a parameter, or "" if there is no such parameter.
@@ -31,13 +33,13 @@ func (c *config) value(name string) string {
 			reason:    "master.cf changes " + name + " for this service only",
 		})
 	}
-	return c.parameters[name]
+	return c.service.Value(name)
 }
 
-// peek returns the value of a parameter without regard to master.cf overrides. It is for decisions that cannot affect
+// peek returns the value of a parameter without regard to Postfix.Overridden. It is for decisions that cannot affect
 // the outcome.
 func (c *config) peek(name string) string {
-	return c.parameters[name]
+	return c.service.Value(name)
 }
 
 // isSet reports whether a parameter has a non-empty value.
@@ -65,10 +67,17 @@ func (c *config) words(name string) []string {
 	return dict.Words(c.value(name))
 }
 
-// hasWord reports whether a list parameter contains word, in any case. The word must be given in lower case.
+// hasWord reports whether a list parameter contains word, in any case.
 func (c *config) hasWord(name, word string) bool {
-	words := dict.Words(strings.ToLower(c.value(name)))
-	return slices.Contains(words, word)
+	list := c.value(name)
+	for list != "" {
+		var element string
+		element, list = dict.NextWord(list)
+		if strings.EqualFold(element, word) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasReceiveOverride reports whether receive_override_options contains an option such as no_milters.
@@ -83,23 +92,57 @@ func (c *config) myorigin() string {
 	if !strings.HasPrefix(origin, "/") {
 		return origin
 	}
-	domain, _ := dict.NextWord(c.fileContents("myorigin", origin))
+	contents, err := c.files.read(origin)
+	if err != nil {
+		c.abortAtFile("myorigin", err)
+	}
+	domain, _ := dict.NextWord(contents)
 	return domain
 }
 
-// fileContents returns the contents of a file that a parameter names. It aborts the trace if the file is unreadable.
-func (c *config) fileContents(parameter, path string) string {
-	contents, err := c.readFile(path)
-	if err != nil {
-		c.recorder.abort(parameter, fmt.Sprintf("A file in %s cannot be read: %v.", parameter, err))
-		return ""
-	}
-	return string(contents)
+// abortAtFile aborts the trace because a file that a parameter names is unreadable.
+func (c *config) abortAtFile(parameter string, err error) {
+	c.recorder.abort(parameter, fmt.Sprintf("A file in %s cannot be read: %v.", parameter, err))
 }
 
 // fold returns the case-folded form of s, which Postfix uses to compare addresses and domains. Non-ASCII letters are
 // folded only if smtputf8_enable is on (casefold.c).
 func (c *config) fold(s string) string {
+	needsFolding := strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf || ('A' <= r && r <= 'Z') })
+	if !needsFolding {
+		return s
+	}
 	asciiOnly := !c.enabled("smtputf8_enable")
 	return string(dict.AppendFoldAs(nil, []byte(s), asciiOnly))
+}
+
+// A fileReader reads the files that parameters name, once for each trace.
+type fileReader struct {
+	backend func(path string) ([]byte, error) // see Tracer.ReadFile; may be nil
+	cache   map[string]string
+}
+
+func newFileReader(backend func(path string) ([]byte, error)) *fileReader {
+	return &fileReader{
+		backend: backend,
+		cache:   make(map[string]string),
+	}
+}
+
+// read returns the contents of a file.
+func (f *fileReader) read(path string) (string, error) {
+	contents, ok := f.cache[path]
+	if ok {
+		return contents, nil
+	}
+	if f.backend == nil {
+		return "", errors.New("the caller may not read " + path)
+	}
+
+	data, err := f.backend(path)
+	if err != nil {
+		return "", err
+	}
+	f.cache[path] = string(data)
+	return f.cache[path], nil
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // maxFieldLength is the maximum length of a Mail field, in bytes. An SMTP command with such an address still fits
@@ -29,6 +30,19 @@ type Mail struct {
 	// Client is the SMTP client, as IP or NAME[IP]. If it is empty, the client is assumed to be outside mynetworks, and
 	// other checks of the client are skipped.
 	Client string
+
+	// Helo is the name with which the client greets. If it is empty, checks of that name are skipped.
+	Helo string
+
+	// Login is the name under which the client has authenticated with SASL. If it is empty, the client has not.
+	Login string
+
+	// Service is the name, name/type or port of the master.cf service that the client connects to. If it is empty, that
+	// is port 25, or the submission service for a Login that port 25 does not allow.
+	Service string
+
+	// ConfigDir tells an agent which of its Postfix instances to ask. A Tracer has only one, and ignores it.
+	ConfigDir string
 }
 
 // An envelope is a validated Mail. Its addresses have no display names or angle brackets.
@@ -36,13 +50,52 @@ type envelope struct {
 	recipient string
 	sender    string // empty for the null sender, and if hasSender is false
 	hasSender bool   // the caller specified a sender, which may be the null sender
-	client    smtpClient
+	peer
+}
+
+// A peer is the other end of an SMTP session.
+type peer struct {
+	client   smtpClient
+	helo     string // empty if it is not known
+	login    string // empty unless the client wants to authenticate
+	isFilter bool   // the client is a content filter that returns a message
+}
+
+// describe returns a phrase for Result.Assumes.
+func (p peer) describe() string {
+	text := "a client outside mynetworks"
+	if p.client.specified() {
+		text = "a client at " + p.client.addr.String()
+	}
+	if p.client.name != "" {
+		text = "a client at " + p.client.name + "[" + p.client.addr.String() + "]"
+	}
+	if p.login == "" {
+		return text + " that has not logged in"
+	}
+	return text + " that logs in as " + p.login
 }
 
 // An smtpClient is the host that sends the message. The zero value is an unspecified host outside mynetworks.
 type smtpClient struct {
 	addr netip.Addr
 	name string // the verified hostname; empty if the caller gave only an IP address
+
+	trusted bool // the client is assumed to be in mynetworks
+}
+
+// unknownClientName is Postfix's name for a client whose address it has not resolved.
+const unknownClientName = "unknown"
+
+// localClient is a program on this host.
+var localClient = smtpClient{
+	addr: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
+	name: "localhost",
+}
+
+// hasVerifiedName reports whether the DNS is known to confirm the name of the client.
+func (c smtpClient) hasVerifiedName() bool {
+	return c.name != "" && c.name != unknownClientName
 }
 
 // specified reports whether the caller said which host the client is.
@@ -52,9 +105,9 @@ func (c smtpClient) specified() bool {
 
 // parseEnvelope validates m. Its errors wrap dict.ErrBadSource.
 func parseEnvelope(m Mail) (envelope, error) {
-	for _, field := range []string{m.To, m.From, m.Client} {
+	for _, field := range []string{m.To, m.From, m.Client, m.Helo, m.Login, m.Service} {
 		if !fitsSMTPCommand(field) {
-			return envelope{}, fmt.Errorf("want an address of at most %d bytes of UTF-8, without control characters: %w",
+			return envelope{}, fmt.Errorf("want an address or name of at most %d bytes of UTF-8, without control characters: %w",
 				maxFieldLength, dict.ErrBadSource)
 		}
 	}
@@ -73,7 +126,11 @@ func parseEnvelope(m Mail) (envelope, error) {
 		recipient: recipient,
 		sender:    Bare(m.From),
 		hasSender: m.From != "",
-		client:    client,
+		peer: peer{
+			client: client,
+			helo:   strings.TrimSpace(m.Helo),
+			login:  strings.TrimSpace(m.Login),
+		},
 	}, nil
 }
 
@@ -101,7 +158,7 @@ func parseClient(text string) (smtpClient, error) {
 	}
 
 	addr, err := netip.ParseAddr(ip)
-	validName := name == "" || isValidHostname(name)
+	validName := name == "" || mailaddr.IsHostname(name)
 	if err != nil || !validName {
 		return smtpClient{}, fmt.Errorf("client %q: want IP or NAME[IP]: %w", text, dict.ErrBadSource)
 	}
@@ -130,6 +187,9 @@ func Bare(address string) string {
 	address = strings.TrimSpace(address)
 	if address == nullSender {
 		return ""
+	}
+	if !strings.HasSuffix(address, ">") {
+		return address
 	}
 
 	groups := nameAddrPattern.FindStringSubmatch(address)

@@ -1,9 +1,12 @@
 package route
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
+
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // A lookupKey is one of the forms in which Postfix looks up an address or a hostname.
@@ -12,6 +15,9 @@ type lookupKey struct {
 
 	// full is true for a complete address or name. Postfix looks up only full keys in pattern tables.
 	full bool
+
+	// quoted is true if the next key is the same one without the quotes around its local part.
+	quoted bool
 
 	// extension is the address extension, with its delimiter, that was removed to form text.
 	extension string
@@ -29,22 +35,41 @@ func fullKey(text string) lookupKey {
 func keySequence(groups ...[]lookupKey) []lookupKey {
 	keys := slices.Concat(groups...)
 	keys[0].full = true
+	if keys[0].quoted {
+		keys[1].full = true
+	}
 	return keys
 }
 
 // localPartKeys returns the key "user+extension" and, if there is an extension, "user". It appends suffix, such as
 // "@example.com", to both.
 func localPartKeys(cfg *config, localPart, suffix string) []lookupKey {
-	keys := []lookupKey{{text: localPart + suffix}}
-
+	keys := appendKey(make([]lookupKey, 0, 3), localPart, suffix, "")
 	user, extension := splitExtension(cfg, localPart)
 	if extension != "" {
+		keys = appendKey(keys, user, suffix, extension)
+	}
+	return keys
+}
+
+// appendKey appends the key for a local part. If the local part needs quotes, Postfix tries it with and then without
+// them. The null address has only the form "".
+func appendKey(keys []lookupKey, localPart, suffix, extension string) []lookupKey {
+	external := mailaddr.QuoteLocalPart(localPart)
+	if external != localPart {
 		keys = append(keys, lookupKey{
-			text:      user + suffix,
+			text:      external + suffix,
+			quoted:    localPart+suffix != "",
 			extension: extension,
 		})
 	}
-	return keys
+	if localPart+suffix == "" {
+		return keys
+	}
+	return append(keys, lookupKey{
+		text:      localPart + suffix,
+		extension: extension,
+	})
 }
 
 // domainKeys returns the keys for a domain and each of its parents. A parent is looked up as "example.com" if feature
@@ -127,6 +152,7 @@ type addressMaps struct {
 	parameter   string
 	kind        searchKind
 	matchFormat string // see search.matchFormat; the subject is the address
+	check       string // see search.check
 }
 
 // An addressFinder searches for an email address in all the forms that Postfix tries. It models mail_addr_find.c.
@@ -150,15 +176,16 @@ func (f *addressFinder) find(maps addressMaps, address string) (match, error) {
 		parameter:   maps.parameter,
 		tables:      f.config.words(maps.parameter),
 		matchFormat: maps.matchFormat,
-		subject:     address,
+		check:       maps.check,
+		subject:     cmp.Or(address, nullSender),
 	}
 	if len(req.tables) == 0 {
 		return match{}, nil
 	}
 
-	localPart, domain := splitAddress(address)
+	localPart, domain := mailaddr.Split(address)
 	if domain == "" {
-		// The lookup key for the null sender, "<>" by default, has no domain.
+		// The null sender, and the key that stands for it in sender-dependent tables, have no domain.
 		req.keys = keySequence(localPartKeys(f.config, localPart, ""))
 		return f.searcher.find(req)
 	}
@@ -195,5 +222,5 @@ func (f *addressFinder) isLocalDomain(domain string) (bool, error) {
 	if f.config.fold(domain) == f.config.fold(f.config.myorigin()) {
 		return true, nil
 	}
-	return f.lists.containsName("mydestination", domain)
+	return f.lists.isLocalDomain(domain)
 }

@@ -1,10 +1,11 @@
 package route
 
 import (
-	"regexp"
+	"errors"
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // maxCanonicalRounds is how many times cleanup(8) applies canonical tables to their own result (cleanup_map11.c).
@@ -80,6 +81,9 @@ func (m *addressMapper) canonicalize(address string, role addressRole) (string, 
 			continue
 		}
 		var err error
+		if role == envelopeSender && !m.senderDecidesRoute() {
+			pass.maps.check = pass.maps.parameter
+		}
 		address, err = m.mapRecursively(pass.maps, address)
 		if err != nil {
 			return address, err
@@ -90,6 +94,30 @@ func (m *addressMapper) canonicalize(address string, role addressRole) (string, 
 		return m.masquerade(address)
 	}
 	return address, nil
+}
+
+// senderDecidesRoute reports whether the sender can change the recipients or the transport of a message.
+func (m *addressMapper) senderDecidesRoute() bool {
+	return m.config.peek("sender_bcc_maps") != "" ||
+		m.resolver.config.peek("sender_dependent_relayhost_maps") != "" ||
+		m.resolver.config.peek("sender_dependent_default_transport_maps") != ""
+}
+
+// mapGeneric applies the generic(5) tables of smtp(8) or lmtp(8), whichever is the protocol. They are not applied to their
+// own result (smtp_map11.c).
+func (m *addressMapper) mapGeneric(protocol, address string) (string, error) {
+	maps := addressMaps{
+		parameter:   protocol + "_generic_maps",
+		matchFormat: "On the way out, %[1]s becomes %[2]s.",
+	}
+	if !m.config.isSet(maps.parameter) {
+		return address, nil
+	}
+	results, err := m.mapAddress(maps, address)
+	if len(results) == 0 {
+		return address, err
+	}
+	return results[0], nil
 }
 
 // mapRecursively applies canonical tables until the address stops changing. If a value lists several addresses, Postfix
@@ -115,7 +143,7 @@ func (m *addressMapper) mapRecursively(maps addressMaps, address string) (string
 // masquerade replaces a subdomain by its parent in masquerade_domains. The first entry that covers the domain decides,
 // and one that starts with "!" leaves the address unchanged (cleanup_masquerade.c).
 func (m *addressMapper) masquerade(address string) (string, error) {
-	localPart, domain := splitAddress(address)
+	localPart, domain := mailaddr.Split(address)
 	exempt, err := m.lists.containsName("masquerade_exceptions", localPart)
 	if err != nil || exempt {
 		return address, err
@@ -152,7 +180,7 @@ func (m *addressMapper) mapAddress(maps addressMaps, address string) ([]string, 
 
 	targets := mappingTargets(address, entry)
 	if len(targets) == 0 {
-		m.recorder.explain(maps.parameter, "The value for %s has no address.", address)
+		m.recorder.explainCause(CauseLookupFailure, maps.parameter, "The value for %s has no address.", address)
 		return nil, dict.ErrRetry
 	}
 
@@ -160,7 +188,7 @@ func (m *addressMapper) mapAddress(maps addressMaps, address string) ([]string, 
 	for _, target := range targets {
 		result := m.rewriter.standardize(target)
 		if entry.extension != "" && m.propagatesExtensions(maps) {
-			result = strings.Replace(result, "@", entry.extension+"@", 1)
+			result = mailaddr.WithExtension(result, entry.extension)
 			m.recorder.explain("propagate_unmatched_extensions", "The extension %s is kept.", entry.extension)
 		}
 		results = append(results, result)
@@ -171,31 +199,133 @@ func (m *addressMapper) mapAddress(maps addressMaps, address string) ([]string, 
 // propagatesExtensions reports whether the results of maps inherit an address extension that the matching key lacks.
 func (m *addressMapper) propagatesExtensions(maps addressMaps) bool {
 	feature := "canonical"
-	if maps == virtualAliasMaps {
+	switch {
+	case maps == virtualAliasMaps:
 		feature = "virtual"
+	case strings.HasSuffix(maps.parameter, "_generic_maps"):
+		feature = "generic"
 	}
 	return m.config.hasWord("propagate_unmatched_extensions", feature)
 }
 
 // mappingTargets returns the addresses in the entry that was found for an address. A value of the form @otherdomain
-// keeps the local part, and Postfix treats all of such a value as one address.
+// keeps the local part.
 func mappingTargets(address string, entry match) []string {
-	if !strings.HasPrefix(entry.value, "@") {
-		return splitAddressList(entry.value)
+	if entry.value == nullSender {
+		return []string{""}
 	}
-	localPart, _ := splitAddress(address)
+	if !strings.HasPrefix(entry.value, "@") {
+		return mailaddr.ParseList(entry.value)
+	}
+	localPart, _ := mailaddr.Split(address)
 	user := strings.TrimSuffix(localPart, entry.extension)
-	return []string{user + entry.value}
+	return mailaddr.ParseList(mailaddr.Quote(user + entry.value))
 }
 
-// paddedOperatorPattern matches a dot or "@" with the white space around it, which does not end an address in RFC 822.
-var paddedOperatorPattern = regexp.MustCompile(`\s*([.@])\s*`)
+// errAliasLimit means that an expansion exceeds one of the virtual_alias_*_limit parameters.
+var errAliasLimit = errors.New("virtual alias expansion exceeds a limit")
 
-// splitAddressList splits a list of addresses at commas and white space, and drops display names.
-func splitAddressList(list string) []string {
-	list = nameAddrPattern.ReplaceAllString(list, ",$1,")
-	list = paddedOperatorPattern.ReplaceAllString(list, "$1")
-	return strings.FieldsFunc(list, func(r rune) bool {
-		return strings.ContainsRune(dict.Separators, r)
-	})
+// expandAliases applies virtual_alias_maps recursively, as virtual(5) describes, and returns the final recipients of an
+// address. It returns errAliasLimit for an alias loop or an oversized expansion.
+func (m *addressMapper) expandAliases(address string) ([]string, error) {
+	expansion := &aliasExpansion{
+		mapper:          m,
+		original:        address,
+		pending:         []string{address},
+		selfReferential: make(map[string]bool),
+	}
+	return expansion.run()
+}
+
+// An aliasExpansion is the state of expanding one recipient. It visits addresses in the same order as cleanup_map1n.c,
+// because the limits depend on that order: only the chain of first members counts as recursion, and duplicates count
+// as recipients.
+type aliasExpansion struct {
+	mapper   *addressMapper
+	original string   // the recipient that is being expanded
+	pending  []string // the addresses that may still be aliases
+
+	// selfReferential holds the case-folded aliases that list themselves as a member. They are expanded only once.
+	selfReferential map[string]bool
+}
+
+// run expands the pending addresses, and returns the final recipients.
+func (e *aliasExpansion) run() ([]string, error) {
+	var final []string
+	for len(e.pending) > 0 {
+		if err := e.checkSize(len(final) + len(e.pending)); err != nil {
+			return nil, err
+		}
+		if err := e.expandFirst(); err != nil {
+			return nil, err
+		}
+		final = append(final, e.pending[0])
+		e.pending = e.pending[1:]
+	}
+	return final, nil
+}
+
+// expandFirst replaces the first pending address by its first member until it is no longer an alias. All other members
+// are appended to the pending addresses.
+func (e *aliasExpansion) expandFirst() error {
+	cfg := e.mapper.config
+	for depth := 1; ; depth++ {
+		alias := cfg.fold(e.pending[0])
+		if e.selfReferential[alias] {
+			return nil
+		}
+		if err := e.checkDepth(depth); err != nil {
+			return err
+		}
+
+		members, err := e.mapper.mapAddress(virtualAliasMaps, e.pending[0])
+		if err != nil || len(members) == 0 {
+			return err
+		}
+		for _, member := range members {
+			if err := e.checkAddressLength(member); err != nil {
+				return err
+			}
+			if cfg.fold(member) == alias {
+				e.selfReferential[alias] = true
+			}
+		}
+
+		e.pending[0] = members[0]
+		e.pending = append(e.pending, members[1:]...)
+
+		// Postfix notices an oversized expansion only at the end of the chain. Failing now saves memory.
+		if err := e.checkSize(len(e.pending)); err != nil {
+			return err
+		}
+	}
+}
+
+// checkSize limits the number of addresses in the expansion.
+func (e *aliasExpansion) checkSize(addresses int) error {
+	const format = "The aliases of %s form a loop or expand to more than %d addresses."
+	return e.checkLimit("virtual_alias_expansion_limit", addresses, format)
+}
+
+// checkDepth limits the nesting of aliases.
+func (e *aliasExpansion) checkDepth(depth int) error {
+	const format = "The aliases of %s form a loop or are nested %d deep."
+	return e.checkLimit("virtual_alias_recursion_limit", depth, format)
+}
+
+// checkAddressLength limits the length of a member of an alias.
+func (e *aliasExpansion) checkAddressLength(member string) error {
+	const format = "The aliases of %s expand to an address longer than %d bytes."
+	return e.checkLimit("virtual_alias_address_length_limit", len(member), format)
+}
+
+// checkLimit returns errAliasLimit if n exceeds the limit in a parameter. It then records a step, whose format receives
+// the original recipient and the limit.
+func (e *aliasExpansion) checkLimit(parameter string, n int, format string) error {
+	limit := e.mapper.config.number(parameter)
+	if n <= limit {
+		return nil
+	}
+	e.mapper.recorder.explainCause(CauseAliasLoop, parameter, format, e.original, limit)
+	return errAliasLimit
 }

@@ -1,10 +1,14 @@
 package route
 
 import (
+	"errors"
+	"io/fs"
 	"net/netip"
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // maxIncludeDepth limits how deeply the files of a list may include other files.
@@ -14,6 +18,7 @@ const maxIncludeDepth = 10
 type listPattern struct {
 	text    string
 	negated bool // the pattern has a leading "!", so a match excludes the name from the list
+	missing bool // the pattern is a file that does not exist, which fails every query that reaches it
 }
 
 // isTable reports whether the pattern is a table. An IPv6 address also contains colons, but is enclosed in brackets.
@@ -42,6 +47,19 @@ type listMatcher struct {
 	recorder *recorder
 	config   *config
 	searcher *searcher
+	instance *conf.Config
+	parsed   map[string][]listPattern // caches the results of patterns
+}
+
+// isLocalDomain reports whether a domain is listed in mydestination, or is an address of this instance in brackets
+// (resolve_local.c).
+func (l *listMatcher) isLocalDomain(domain string) (bool, error) {
+	listed, err := l.containsName("mydestination", domain)
+	if err != nil || listed {
+		return listed, err
+	}
+	addr, isLiteral := mailaddr.ParseLiteral(domain)
+	return isLiteral && l.instance.IsOwnAddress(addr), nil
 }
 
 // containsName reports whether the list in a parameter contains name itself.
@@ -101,6 +119,10 @@ func (l *listMatcher) contains(query listQuery) (bool, error) {
 
 // matchPattern reports whether a pattern matches the query, regardless of negation.
 func (l *listMatcher) matchPattern(query listQuery, pattern listPattern) (bool, error) {
+	if pattern.missing {
+		l.recorder.explainCause(CauseMissingTable, query.parameter, "The file %s in %s does not exist.", pattern.text, query.parameter)
+		return false, dict.ErrRetry
+	}
 	if pattern.isTable() {
 		m, err := l.searcher.find(search{
 			kind:        listSearch,
@@ -122,12 +144,12 @@ func (l *listMatcher) matchPattern(query listQuery, pattern listPattern) (bool, 
 	if !query.addr.IsValid() {
 		return false, nil
 	}
-	return l.matchAddr(query, text), nil
+	return l.matchAddr(query, text)
 }
 
 // matchAddr reports whether a pattern is the IP address of the query, or a network that contains it (match_hostaddr).
-// It aborts the trace at a malformed network of the same address family.
-func (l *listMatcher) matchAddr(query listQuery, pattern string) bool {
+// A malformed network of the same address family is a temporary error.
+func (l *listMatcher) matchAddr(query listQuery, pattern string) (bool, error) {
 	pattern = strings.ReplaceAll(pattern, "[", "")
 	pattern = strings.ReplaceAll(pattern, "]", "")
 
@@ -135,21 +157,28 @@ func (l *listMatcher) matchAddr(query listQuery, pattern string) bool {
 	sameFamily := strings.Contains(pattern, ":") == query.addr.Is6()
 	if !isNetwork || !sameFamily {
 		addr, err := netip.ParseAddr(pattern)
-		return err == nil && addr == query.addr
+		return err == nil && addr == query.addr, nil
 	}
 
 	// Postfix does not accept a network that has host bits set, such as 192.0.2.1/24.
 	network, err := netip.ParsePrefix(pattern)
 	if err != nil || network != network.Masked() {
-		l.recorder.abort(query.parameter, pattern+" in "+query.parameter+" is not a valid network.")
-		return false
+		l.recorder.explainCause(CauseInvalidConfig, query.parameter, "%s in %s is not a valid network.", pattern, query.parameter)
+		return false, dict.ErrRetry
 	}
-	return network.Contains(query.addr)
+	return network.Contains(query.addr), nil
 }
 
 // patterns returns the patterns of the list in a parameter, with each /file/name replaced by the patterns in that file.
 func (l *listMatcher) patterns(parameter string) []listPattern {
-	return l.parse(parameter, l.config.value(parameter), 0)
+	patterns, ok := l.parsed[parameter]
+	if !ok {
+		patterns = l.parse(parameter, l.config.value(parameter), 0)
+	}
+	if !ok && !l.recorder.aborted() {
+		l.parsed[parameter] = patterns
+	}
+	return patterns
 }
 
 // parse returns the patterns in text, which is nested in depth files (match_list_parse).
@@ -181,7 +210,14 @@ func (l *listMatcher) include(parameter string, file listPattern, depth int) []l
 		return nil
 	}
 
-	contents := l.config.fileContents(parameter, file.text)
+	contents, err := l.config.files.read(file.text)
+	if errors.Is(err, fs.ErrNotExist) {
+		file.missing = true
+		return []listPattern{file}
+	}
+	if err != nil {
+		l.config.abortAtFile(parameter, err)
+	}
 	patterns := l.parse(parameter, contents, depth+1)
 	if file.negated {
 		for i := range patterns {

@@ -2,210 +2,250 @@ package route
 
 import (
 	"cmp"
-	"slices"
+	"strconv"
 	"strings"
+
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/mailaddr"
+	"postraft/ops/route/internal/smtp"
 )
 
-// A delivery is the queue manager's decision for one final recipient.
+// A delivery is the queue manager's decision for one recipient of a queue file.
 type delivery struct {
-	Recipient
-	staysQueued bool // the message stays in the queue instead of being delivered now
+	recipient
+	destination
+
+	toFilter bool     // the transport is a content filter
+	failure  *finding // why the queue manager has chosen the error or retry transport itself
+	withheld bool     // the caller may not learn what becomes of the recipient
 }
 
-// bounces reports whether the recipient goes to the error transport.
-func (d delivery) bounces() bool {
-	return strings.HasPrefix(d.Transport, transportError+":")
+// hop returns transport:nexthop, or "" if the caller may not see it.
+func (d delivery) hop() string {
+	if d.transport == "" {
+		return ""
+	}
+	return d.transport + ":" + d.nexthop
 }
 
-// undisclosedDelivery returns the delivery for a recipient whose transport the caller may not see.
-func undisclosedDelivery(recipient string) delivery {
-	return delivery{Recipient: Recipient{Address: recipient}}
+// deliver follows the copies of a received message to their ends. It also returns the distinct recipients with the
+// transports that the queue manager chooses for them.
+func (t *trace) deliver(received receipt) ([]Recipient, []Destination) {
+	var recipients []Recipient
+	for _, dest := range received.handedOver {
+		recipients = append(recipients, Recipient{
+			Address:   dest.Address,
+			Transport: dest.Transport,
+		})
+	}
+	if len(received.file.recipients) == 0 {
+		return recipients, received.handedOver
+	}
+
+	qmgr := &queueManager{
+		services: t.daemon(t.tracer.Config.QueueManager()),
+		trace:    t,
+		file:     received.file,
+	}
+	deliveries := qmgr.route()
+	if t.recorder.aborted() {
+		return nil, nil
+	}
+	return qmgr.distinct(deliveries), qmgr.dispatch(deliveries)
 }
 
-// A queueManager models how qmgr(8) assigns a transport to each recipient of a queue file. See qmgr_message_resolve in
-// qmgr_message.c.
+// A queueManager models how qmgr(8) assigns a transport to each recipient of a queue file, and hands the recipients to
+// the delivery agents. See qmgr_message_resolve in qmgr_message.c.
 type queueManager struct {
 	*services // the recorder, config and other services of the trace
 
-	transports []string // the delivery services in master.cf; nil if they are unknown
+	trace *trace
+	file  queueFile
 }
 
-func newQueueManager(svc *services, transports []string) *queueManager {
-	return &queueManager{
-		services:   svc,
-		transports: transports,
-	}
-}
-
-// route returns one delivery for each distinct recipient. A REDIRECT action takes precedence over a content filter, and
-// a content filter takes precedence over normal address resolution.
-func (q *queueManager) route(file queueFile) []delivery {
-	if file.redirect != "" {
-		target := q.rewriter.standardize(file.redirect)
+// route returns one delivery for each recipient. A REDIRECT action takes precedence over a content filter, and a content
+// filter takes precedence over normal address resolution.
+func (q *queueManager) route() []delivery {
+	recipients := q.file.recipients
+	filter := q.file.filter
+	if q.file.redirect != "" {
+		target := q.rewriter.standardize(q.file.redirect)
 		q.recorder.explain("", "REDIRECT replaces all recipients by %s.", target)
-		file.recipients = []string{target}
-		file.filter = ""
+		recipients = []recipient{{address: target}}
+		filter = ""
 	}
 
-	var deliveries []delivery
-	for _, recipient := range q.distinct(file.recipients) {
-		if file.filter != "" {
-			deliveries = append(deliveries, q.routeToFilter(recipient, file.filter))
+	deliveries := make([]delivery, 0, len(recipients))
+	for _, rcpt := range recipients {
+		if filter != "" {
+			deliveries = append(deliveries, q.routeToFilter(rcpt, filter))
 		} else {
-			deliveries = append(deliveries, q.routeToDestination(recipient, file.sender))
+			deliveries = append(deliveries, q.routeToDestination(rcpt))
 		}
 	}
 	return deliveries
 }
 
-// distinct removes the addresses that repeat an earlier one, ignoring case.
-func (q *queueManager) distinct(addresses []string) []string {
-	var result []string
+// distinct returns the recipients of deliveries, without those that repeat an earlier address in any case.
+func (q *queueManager) distinct(deliveries []delivery) []Recipient {
+	var recipients []Recipient
 	seen := make(map[string]bool)
-	for _, address := range addresses {
-		folded := q.config.fold(address)
+	for _, d := range deliveries {
+		folded := q.config.fold(d.address)
 		if !seen[folded] {
 			seen[folded] = true
-			result = append(result, address)
+			recipients = append(recipients, Recipient{
+				Address:   d.address,
+				Transport: d.hop(),
+			})
 		}
 	}
-	return result
+	return recipients
 }
 
 // routeToFilter sends a recipient to the content filter transport:nexthop. See FILTER_README.
-func (q *queueManager) routeToFilter(recipient, filter string) delivery {
-	q.recorder.explain("content_filter",
-		"The mail goes to the filter %s. Whatever the filter re-injects is a new message.", filter)
+func (q *queueManager) routeToFilter(rcpt recipient, filter string) delivery {
+	q.recorder.explain("content_filter", "The message goes to the filter %s.", filter)
 
-	transport, nexthop, _ := strings.Cut(filter, ":")
-	available := q.checkTransport(transport)
-
-	_, domain := splitAddress(recipient)
-	nexthop = cmp.Or(nexthop, q.config.value("default_filter_nexthop"), domain)
-	return delivery{
-		Recipient: Recipient{
-			Address:   recipient,
-			Transport: transport + ":" + nexthop,
-		},
-		staysQueued: !available,
+	d := delivery{
+		recipient: rcpt,
+		toFilter:  true,
+		withheld:  q.privacy.isForeign(rcpt.address),
 	}
+	_, domain := mailaddr.Split(rcpt.address)
+	transport, nexthop, _ := strings.Cut(filter, ":")
+	d.transport = transport
+	d.nexthop = cmp.Or(nexthop, q.config.value("default_filter_nexthop"), domain)
+	d.parameter = "content_filter"
+	return d
 }
 
 // routeToDestination sends a recipient to the transport that its address resolves to.
-func (q *queueManager) routeToDestination(recipient, sender string) delivery {
-	if q.privacy.isForeign(recipient) {
-		q.privacy.skipForeign(recipient)
-		return undisclosedDelivery(recipient)
+func (q *queueManager) routeToDestination(rcpt recipient) delivery {
+	d := delivery{recipient: rcpt}
+	if q.privacy.isForeign(rcpt.address) {
+		q.privacy.skipForeign(rcpt.address)
+		d.withheld = true
+		return d
 	}
 
-	localPart, _ := splitAddress(recipient)
-	dest, err := q.resolver.resolve(recipient, sender)
+	dest, err := q.resolver.resolve(rcpt.address, q.file.sender)
+	localPart, _ := mailaddr.Split(dest.resolved)
 	switch {
 	case err != nil:
 		dest.transport = transportRetry
-		dest.nexthop = statusSystemError.prefix("address resolver failure")
+		dest.nexthop = smtp.StatusSystemError.Prefix("address resolver failure")
+		d.failure = new(q.recorder.finding)
 	case dest.malformed:
 		dest.transport = transportError
-		dest.nexthop = statusBadRecipientSyntax.prefix("bad address syntax")
+		dest.nexthop = smtp.StatusBadRecipientSyntax.Prefix("bad address syntax")
+		q.recorder.explainCause(CauseInvalidAddress, "", "%s is not a valid address.", rcpt.address)
+		d.failure = new(q.recorder.finding)
 	case dest.hidden:
-		q.recorder.record(Step{
-			Why:     "The token may not see the transport for " + recipient + ".",
-			Unknown: true,
-		})
-		return undisclosedDelivery(recipient)
+		q.recorder.record(Step{Unknown: true}, newFinding("", "The token may not see the transport for %s.", rcpt.address))
+		d.withheld = true
+		return d
 	case dest.class == localClass && isDoubleBounceSender(q.config, localPart):
 		// Postfix discards mail to this address, so that an undeliverable notification cannot cause a loop.
 		dest.transport = transportDiscard
 		dest.nexthop = "undeliverable postmaster notification discarded"
 		dest.parameter = "double_bounce_sender"
-	}
-
-	q.explainDestination(recipient, dest)
-	available := q.checkTransport(dest.transport)
-	return delivery{
-		Recipient: Recipient{
-			Address:   recipient,
-			Transport: dest.transport + ":" + dest.nexthop,
-		},
-		staysQueued: !available,
-	}
-}
-
-// checkTransport reports whether a transport takes mail out of the queue now. If a setting prevents that, it records a
-// step that names the setting.
-func (q *queueManager) checkTransport(transport string) bool {
-	if transport == transportRetry {
-		return false
-	}
-	if q.config.hasWord("defer_transports", transport) {
-		q.recorder.explain("defer_transports", "Mail for the transport %s waits until the queue is flushed.", transport)
-		return false
-	}
-	if q.transports != nil && !slices.Contains(q.transports, transport) {
-		q.recorder.explain("", "master.cf has no transport %q, so the mail stays in the queue.", transport)
-		return false
-	}
-	return true
-}
-
-// explainDestination records what the transport does with a recipient.
-func (q *queueManager) explainDestination(recipient string, dest destination) {
-	switch dest.transport {
-	case transportError:
-		q.recorder.explain(dest.parameter, "Mail for %s cannot be delivered: %s.", recipient, dest.nexthop)
-	case transportRetry:
-		q.recorder.explain(dest.parameter, "Mail for %s stays in the queue: %s.", recipient, dest.nexthop)
-	case transportDiscard:
-		q.recorder.explain(dest.parameter, "Mail for %s is discarded.", recipient)
-	case transportLocal:
-		q.recorder.explain(dest.parameter,
-			"Mail for %s goes to local(8), whose aliases and .forward files may redirect it.", recipient)
-		q.explainLocalAlias(recipient)
 	default:
-		q.recorder.explain(dest.parameter, "Mail for %s goes by %s to %s.", recipient, dest.transport, dest.nexthop)
-		if q.isUnlisted(recipient, dest.class) {
-			q.recorder.explain(dest.class.recipientsParameter,
-				"%s is not a known address, so its delivery may fail.", recipient)
+		d.address = dest.resolved
+	}
+	d.destination = dest
+	return d
+}
+
+// dispatch hands each delivery to the agent of its transport, and returns where the copies end up.
+func (q *queueManager) dispatch(deliveries []delivery) []Destination {
+	var destinations []Destination
+	for _, batch := range q.batches(deliveries) {
+		// The message has been accepted, so a table that the agent cannot read hides only the fate of this batch.
+		var results []Destination
+		ending := q.recorder.isolate(func() { results = q.dispatchBatch(batch) })
+		if ending.abortReason != "" {
+			q.recorder.unreadable = q.recorder.unreadable || !ending.abortIsHidden
+			results = sameFate(batch, StatusUnknown, newFinding("", "%s", ending.abortReason))
+		}
+		destinations = append(destinations, results...)
+	}
+	return destinations
+}
+
+// batches groups the deliveries that return to this instance as one message. Any other delivery is a batch of its own.
+func (q *queueManager) batches(deliveries []delivery) [][]delivery {
+	var batches [][]delivery
+	open := make(map[string]int) // the index of the last batch for each transport:nexthop
+	for _, d := range deliveries {
+		if d.withheld || (!d.toFilter && q.trace.tracer.Config.ServerAt(d.nexthop) == nil) {
+			batches = append(batches, []delivery{d})
+			continue
+		}
+
+		key := q.config.fold(d.hop())
+		i, ok := open[key]
+		if !ok || len(batches[i]) == q.recipientLimit(d.transport) {
+			i = len(batches)
+			open[key] = i
+			batches = append(batches, nil)
+		}
+		batches[i] = append(batches[i], d)
+	}
+	return batches
+}
+
+// recipientLimit returns how many recipients one delivery of a transport may have. Zero means any number.
+func (q *queueManager) recipientLimit(transport string) int {
+	for _, parameter := range []string{transport + "_destination_recipient_limit", "default_destination_recipient_limit"} {
+		limit, err := strconv.Atoi(q.config.value(parameter))
+		if err == nil {
+			return limit
 		}
 	}
+	return 0
 }
 
-// explainLocalAlias records the aliases(5) entry that local(8) will find for a recipient. The trace does not follow the
-// alias, so an unreadable table does not change the outcome.
-func (q *queueManager) explainLocalAlias(recipient string) {
-	localPart, _ := splitAddress(recipient)
-
-	// local(8) looks up the name with and without its extension in tables of every type.
-	keys := localPartKeys(q.config, q.config.fold(localPart), "")
-	for i := range keys {
-		keys[i].full = true
+// dispatchBatch returns where the copies for one batch end up.
+func (q *queueManager) dispatchBatch(batch []delivery) []Destination {
+	first := batch[0]
+	if q.file.held {
+		q.recorder.explainCause(CauseHeld, "", "The action HOLD keeps the message in the hold queue.")
+		return sameFate(batch, StatusDeferred, q.recorder.finding)
 	}
-	req := search{
-		parameter:   "alias_maps",
-		tables:      q.config.words("alias_maps"),
-		keys:        keys,
-		matchFormat: "%[1]s is a local alias for %[2]s.",
-		subject:     localPart,
+	for _, needed := range []*conf.Service{q.service, q.service.Rewrite()} {
+		failure := q.trace.start(needed)
+		if failure != nil {
+			return sameFate(batch, StatusDeferred, failure.finding)
+		}
 	}
-
-	endAdvisory := q.recorder.beginAdvisory()
-	defer endAdvisory()
-	_, _ = q.searcher.find(req) // The search records its own result or failure.
+	if first.withheld {
+		return sameFate(batch, StatusUnknown, newFinding("", "The token may not see what becomes of %s.", first.address))
+	}
+	if q.config.hasWord("defer_transports", first.transport) {
+		q.recorder.explainCause(CauseHeld, "defer_transports",
+			"Mail for the transport %s waits until the queue is flushed.", first.transport)
+		return sameFate(batch, StatusDeferred, q.recorder.finding)
+	}
+	return q.trace.runAgent(q.file.message, batch)
 }
 
-// isUnlisted reports whether a final recipient is certainly missing from the recipient tables of its virtual mailbox or
-// relay domain, as when an alias names a deleted mailbox. This does not change the outcome, because the SMTP server
-// validates only the address that the client sent.
-func (q *queueManager) isUnlisted(recipient string, class addressClass) bool {
-	if class == localClass || q.config.peek(class.recipientsParameter) == "" {
-		return false
+// sameFate returns the destinations of deliveries that all fail for one reason.
+func sameFate(batch []delivery, status Status, why finding) []Destination {
+	destinations := make([]Destination, 0, len(batch))
+	for _, d := range batch {
+		destinations = append(destinations, failedDestination(d.address, d.hop(), status, why))
 	}
+	return destinations
+}
 
-	endAdvisory := q.recorder.beginAdvisory()
-	defer endAdvisory()
-	unmute := q.recorder.mute()
-	defer unmute()
-
-	m, err := q.finder.find(class.recipientMaps(), q.config.fold(recipient))
-	return err == nil && !m.found
+// failedDestination returns the destination of a copy that does not arrive.
+func failedDestination(address, hop string, status Status, why finding) Destination {
+	return Destination{
+		Address:   address,
+		Transport: hop,
+		Status:    status,
+		Reason:    clause(why.sentence()),
+		Cause:     why.cause,
+	}
 }

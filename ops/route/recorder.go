@@ -5,7 +5,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"postraft/ops/route/conf"
 )
+
+// maxMainSteps is how many steps of one parameter count as main steps. Further ones, as for the members of a large
+// alias, are details.
+const maxMainSteps = 5
 
 // errAborted is returned by every lookup after the trace has been aborted.
 var errAborted = errors.New("trace aborted")
@@ -16,12 +22,30 @@ var errAborted = errors.New("trace aborted")
 // and the outcome is Unknown. A function that aborts the trace can therefore return any harmless value, and its callers
 // need no error path of their own.
 type recorder struct {
-	steps []Step
-	seen  map[stepID]bool // the steps recorded so far
-	muted bool            // see mute
+	brief     bool // no steps are kept
+	steps     []Step
+	seen      map[stepID]bool // the steps recorded so far
+	mainSteps map[string]int  // their number by parameter, without details
+	muted     bool            // see mute
 
-	skippedChecks []string // the checks that were not evaluated, without duplicates
+	// finding is the latest main step. When a daemon refuses a message, this step has said why.
+	finding finding
+
+	conditions  []Condition // without duplicates
+	assumptions []string    // sentences, without duplicates
+	problems    []conf.Problem
+
+	certainty
+
+	// unreadable is true if a copy could not be followed to its end because of a table or file.
+	unreadable bool
+}
+
+// certainty is what decides whether the outcome is Unknown.
+type certainty struct {
+	skippedChecks []string // the names for Result.Unless, without duplicates
 	abortReason   string   // empty unless the trace has been aborted
+	abortIsHidden bool     // the abort only protects an entry that the caller may not see
 	mayReject     bool     // a skipped check could reject the message
 	inconclusive  bool     // a skipped check could change any outcome, even a rejection
 }
@@ -33,54 +57,118 @@ type stepID struct {
 	why       string // in lower case, because some daemons fold an address and others do not
 }
 
+// A finding is the explanation of a step. It is formatted only when it is needed.
+type finding struct {
+	cause     Cause
+	parameter string
+	format    string
+	args      []any
+}
+
+// sentence returns the explanation.
+func (f finding) sentence() string {
+	return fmt.Sprintf(f.format, f.args...)
+}
+
 // A condition is a check that the model cannot evaluate.
 type condition struct {
 	parameter string // the main.cf parameter that configures the check, if there is one
-	check     string // the name for Result.Unless
+	check     string
 	reason    string // a clause that says why the check cannot be evaluated
+	label     string // the name for Result.Unless, if it differs from check
+	onlyWarns bool   // the check cannot change the result
 }
 
-// Reasons for skipping a check of something that the Mail leaves open.
+// Reasons for skipping a check.
 const (
 	reasonNoSender = "no sender was given"
 	reasonNoClient = "no client was given"
+	reasonNoHelo   = "no HELO name was given"
+	reasonExternal = "an external program inspects the message"
 )
 
-func newRecorder() *recorder {
+func newRecorder(brief bool) *recorder {
 	return &recorder{
-		steps: []Step{},
-		seen:  make(map[stepID]bool),
+		brief:      brief,
+		steps:      []Step{},
+		seen:       make(map[stepID]bool),
+		mainSteps:  make(map[string]int),
+		conditions: []Condition{},
+		problems:   []conf.Problem{},
 	}
 }
 
-// record appends a step, even while the recorder is muted. It drops duplicates, because several daemons repeat the same
-// lookups.
-func (r *recorder) record(step Step) {
+// record appends a step with the given explanation, even while the recorder is muted. It drops duplicates, because
+// several daemons repeat the same lookups.
+func (r *recorder) record(step Step, why finding) {
+	if r.aborted() {
+		return
+	}
+	if !step.Detail {
+		r.finding = why
+	}
+	if r.brief {
+		return
+	}
+
+	step.Parameter = why.parameter
+	step.Why = why.sentence()
 	id := stepID{
 		parameter: step.Parameter,
 		table:     step.Table,
 		why:       strings.ToLower(step.Why),
 	}
-	if r.aborted() || r.seen[id] {
+	if r.seen[id] {
 		return
 	}
 	r.seen[id] = true
+
+	if !step.Detail && !step.Unknown {
+		group := step.Parameter + " " + string(why.cause)
+		r.mainSteps[group]++
+		step.Detail = r.mainSteps[group] > maxMainSteps
+	}
 	r.steps = append(r.steps, step)
 }
 
 // recordRoutine appends a step unless the recorder is muted.
-func (r *recorder) recordRoutine(step Step) {
+func (r *recorder) recordRoutine(step Step, why finding) {
 	if !r.muted {
-		r.record(step)
+		r.record(step, why)
+	}
+}
+
+// newFinding returns a finding without a cause. The parameter may be empty.
+func newFinding(parameter, format string, args ...any) finding {
+	return finding{
+		parameter: parameter,
+		format:    format,
+		args:      args,
 	}
 }
 
 // explain records a routine step that involves no lookup. The parameter may be empty.
 func (r *recorder) explain(parameter, format string, args ...any) {
-	r.recordRoutine(Step{
-		Parameter: parameter,
-		Why:       fmt.Sprintf(format, args...),
-	})
+	r.recordRoutine(Step{}, newFinding(parameter, format, args...))
+}
+
+// explainDetail is like explain, for a step that has no effect on the message.
+func (r *recorder) explainDetail(parameter, format string, args ...any) {
+	r.recordRoutine(Step{Detail: true}, newFinding(parameter, format, args...))
+}
+
+// explainCause records a step that makes a message fail, even while the recorder is muted.
+func (r *recorder) explainCause(cause Cause, parameter, format string, args ...any) {
+	why := newFinding(parameter, format, args...)
+	why.cause = cause
+	r.record(Step{}, why)
+}
+
+// assume adds a sentence to Result.Assumes.
+func (r *recorder) assume(sentence string) {
+	if !slices.Contains(r.assumptions, sentence) {
+		r.assumptions = append(r.assumptions, sentence)
+	}
 }
 
 // mute suppresses routine steps until the returned function is called. Failures and skipped checks are still recorded.
@@ -93,14 +181,42 @@ func (r *recorder) mute() (restore func()) {
 // skip records a check that cannot be evaluated. The trace continues as if the check had made no decision. Skipping
 // alone leaves the outcome certain; see markMayReject and markInconclusive.
 func (r *recorder) skip(c condition) {
-	r.record(Step{
-		Parameter: c.parameter,
-		Why:       fmt.Sprintf("What %s does is not known: %s.", c.check, c.reason),
-		Unknown:   true,
-	})
-	if !slices.Contains(r.skippedChecks, c.check) {
-		r.skippedChecks = append(r.skippedChecks, c.check)
+	if r.aborted() {
+		return
 	}
+	step := Step{
+		Unknown: true,
+		Detail:  true, // Result.Conditions has the same information.
+	}
+	r.record(step, newFinding(c.parameter, "What %s does is not known: %s.", c.check, c.reason))
+
+	label := c.label
+	if label == "" {
+		label = c.check
+	}
+	if !slices.Contains(r.skippedChecks, label) {
+		r.skippedChecks = append(r.skippedChecks, label)
+	}
+
+	isListed := slices.ContainsFunc(r.conditions, func(listed Condition) bool {
+		return listed.Parameter == c.parameter && listed.Check == c.check
+	})
+	if !isListed && !c.onlyWarns {
+		r.conditions = append(r.conditions, Condition{
+			Parameter: c.parameter,
+			Check:     c.check,
+			Why:       c.reason,
+		})
+	}
+}
+
+// skipParameter records that the check in a parameter cannot be evaluated.
+func (r *recorder) skipParameter(parameter, reason string) {
+	r.skip(condition{
+		parameter: parameter,
+		check:     parameter,
+		reason:    reason,
+	})
 }
 
 // markMayReject notes that a skipped check could reject the message. From then on, only a rejection is certain.
@@ -123,20 +239,25 @@ func (r *recorder) isCertain(outcome Outcome) bool {
 
 // abort ends the trace with the outcome Unknown, and records why as its last step. Only the first abort counts.
 func (r *recorder) abort(parameter, why string) {
-	r.abortAt(Step{
-		Parameter: parameter,
-		Why:       why,
-	})
+	r.abortAt(Step{}, newFinding(parameter, "%s", why))
 }
 
 // abortAt is like abort, for a step that also names a table and a key.
-func (r *recorder) abortAt(step Step) {
+func (r *recorder) abortAt(step Step, why finding) {
 	if r.aborted() {
 		return
 	}
 	step.Unknown = true
-	r.record(step)
-	r.abortReason = step.Why
+	r.record(step, why)
+	r.abortReason = why.sentence()
+}
+
+// abortHidden is like abort, for a trace whose next steps would reveal an entry that the caller may not see.
+func (r *recorder) abortHidden(parameter, why string) {
+	if !r.aborted() {
+		r.abort(parameter, why)
+		r.abortIsHidden = true
+	}
 }
 
 // aborted reports whether the trace has been aborted.
@@ -144,13 +265,12 @@ func (r *recorder) aborted() bool {
 	return r.abortReason != ""
 }
 
-// beginAdvisory starts lookups that only inform the reader, and returns the function that ends them. Their steps are
-// kept, but they can neither abort the trace nor make it inconclusive.
-func (r *recorder) beginAdvisory() (end func()) {
-	abortReason := r.abortReason
-	inconclusive := r.inconclusive
-	return func() {
-		r.abortReason = abortReason
-		r.inconclusive = inconclusive
-	}
+// isolate runs a part of the trace that cannot change the outcome, such as the delivery of a message that has been
+// accepted. It keeps the steps and conditions of that part, and returns how certain the part is by itself.
+func (r *recorder) isolate(part func()) certainty {
+	outer := r.certainty
+	part()
+	inner := r.certainty
+	r.certainty = outer
+	return inner
 }

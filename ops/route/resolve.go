@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route/internal/mailaddr"
+	"postraft/ops/route/internal/smtp"
 )
 
 // Transports that have a special meaning. For error, retry and discard, the next hop is the text of the diagnostic.
@@ -12,7 +14,6 @@ const (
 	transportError   = "error"   // bounces the message
 	transportRetry   = "retry"   // leaves the message in the queue
 	transportDiscard = "discard" // drops the message
-	transportLocal   = "local"   // delivers through local(8)
 )
 
 // An addressClass is one of the five kinds of domain in ADDRESS_CLASS_README, with the parameters that configure it. A
@@ -90,12 +91,18 @@ func (c addressClass) userUnknownText(cfg *config) string {
 
 // A destination says where Postfix sends mail for an address.
 type destination struct {
+	resolved  string // the address by which the message is routed; see rewriter.unwrap
 	class     addressClass
 	transport string
 	nexthop   string
 	parameter string // the main.cf parameter that chose the transport
 	hidden    bool   // transport and nexthop come from an entry that the caller may not see
 	malformed bool   // the address has bad syntax, so transport and nexthop must not be used
+}
+
+// isUnknownAlias reports whether the address is in a virtual alias domain, and has not moved.
+func (d destination) isUnknownAlias() bool {
+	return d.parameter == virtualAliasClass.domainsParameter
 }
 
 // A resolver finds the destination of an address. It models the resolve service of trivial-rewrite(8); see resolve.c.
@@ -105,6 +112,7 @@ type resolver struct {
 	searcher  *searcher
 	lists     *listMatcher
 	finder    *addressFinder
+	rewriter  *rewriter
 	hasSender bool // the sender is known, so sender-dependent tables can be evaluated
 }
 
@@ -113,7 +121,15 @@ type resolver struct {
 // The address class provides a default, which transport_maps and then relocated_maps can override. If a lookup fails,
 // resolve returns the error together with the destination as far as it was determined.
 func (r *resolver) resolve(address, sender string) (destination, error) {
-	_, domain := splitAddress(address)
+	address, err := r.rewriter.unwrap(address)
+	if err != nil {
+		return destination{}, err
+	}
+	localPart, domain := mailaddr.Split(address)
+	if mailaddr.IsIP(domain) && r.config.enabled("resolve_numeric_domain") {
+		domain = "[" + domain + "]"
+		address = localPart + "@" + domain
+	}
 	if !r.isValidDomain(domain) {
 		return destination{malformed: true}, nil
 	}
@@ -123,7 +139,10 @@ func (r *resolver) resolve(address, sender string) (destination, error) {
 		return destination{}, err
 	}
 
-	dest := destination{class: class}
+	dest := destination{
+		resolved: address,
+		class:    class,
+	}
 	if err := r.chooseTransport(&dest, address, sender); err != nil {
 		return dest, err
 	}
@@ -138,8 +157,9 @@ func (r *resolver) resolve(address, sender string) (destination, error) {
 
 // isValidDomain reports whether Postfix accepts the syntax of a domain.
 func (r *resolver) isValidDomain(domain string) bool {
-	if !isValidHostname(domain) {
-		return false
+	if !mailaddr.IsHostname(domain) {
+		_, isLiteral := mailaddr.ParseLiteral(domain)
+		return isLiteral
 	}
 	return dict.IsASCII([]byte(domain)) || r.config.enabled("smtputf8_enable")
 }
@@ -156,12 +176,15 @@ func (r *resolver) classify(domain string) (addressClass, error) {
 			return class, nil
 		}
 	}
-	r.recorder.explain(relayClass.domainsParameter, "%s is not a domain that this host accepts mail for.", domain)
+	r.recorder.explainDetail(relayClass.domainsParameter, "%s is not a domain that this host accepts mail for.", domain)
 	return defaultClass, nil
 }
 
 // classContains reports whether a domain is in the domain list of a class.
 func (r *resolver) classContains(class addressClass, domain string) (bool, error) {
+	if class == localClass {
+		return r.lists.isLocalDomain(domain)
+	}
 	if class.includesSubdomains {
 		return r.lists.containsDomainOrParent(class.domainsParameter, domain)
 	}
@@ -173,7 +196,7 @@ func (r *resolver) chooseTransport(dest *destination, address, sender string) er
 	// Aliases are expanded before resolution, so an address that is still in a virtual alias domain does not exist.
 	if dest.class == virtualAliasClass {
 		dest.transport = transportError
-		dest.nexthop = statusBadRecipientMailbox.prefix(dest.class.userUnknownText(r.config))
+		dest.nexthop = smtp.StatusBadRecipientMailbox.Prefix(dest.class.userUnknownText(r.config))
 		dest.parameter = dest.class.domainsParameter
 		return nil
 	}
@@ -208,14 +231,11 @@ func (r *resolver) applyClassDefault(dest *destination, address, sender string) 
 
 	transport, nexthop, _ := strings.Cut(setting, ":")
 	if transport == "" {
-		r.recorder.record(Step{
-			Parameter: dest.parameter,
-			Why:       dest.parameter + " names no transport.",
-		})
+		r.recorder.explainCause(CauseInvalidConfig, dest.parameter, "%s names no transport.", dest.parameter)
 		return dict.ErrRetry
 	}
 
-	_, domain := splitAddress(address)
+	_, domain := mailaddr.Split(address)
 	dest.transport = transport
 	dest.nexthop = cmp.Or(nexthop, relayhost, domain)
 	return nil
@@ -232,13 +252,9 @@ func (r *resolver) senderDependentValue(parameter, sender string) (string, error
 	if !r.hasSender {
 		// A muted resolution only validates an address, and does not decide where the message goes.
 		if r.config.isSet(maps.parameter) && !r.recorder.muted {
-			r.recorder.skip(condition{
-				parameter: maps.parameter,
-				check:     maps.parameter,
-				reason:    reasonNoSender,
-			})
+			r.recorder.skipParameter(maps.parameter, reasonNoSender)
 		}
-		return r.config.value(parameter), nil
+		return r.config.value(parameter), r.searcher.checkTables(maps.parameter)
 	}
 
 	nullSenderKey := r.config.value("empty_address_" + parameter + "_maps_lookup_key")
@@ -255,7 +271,7 @@ func (r *resolver) senderDependentValue(parameter, sender string) (string, error
 func (r *resolver) applyTransportMaps(dest *destination, address string) error {
 	const parameter = "transport_maps"
 
-	localPart, domain := splitAddress(address)
+	localPart, domain := mailaddr.Split(address)
 	keys := keySequence(
 		localPartKeys(r.config, localPart, "@"+domain),
 		domainKeys(r.config, domain, parameter),
@@ -317,13 +333,13 @@ func (r *resolver) applyRelocatedMaps(dest *destination, address string) error {
 func (r *resolver) relocatedDiagnostic(value string) string {
 	// Postfix before 3.11 lacks relocated_prefix_enable and always adds the prefix, so only "no" disables it.
 	if !strings.EqualFold(r.config.value("relocated_prefix_enable"), "no") {
-		return statusMailboxMoved.prefix("User has moved to " + value)
+		return smtp.StatusMailboxMoved.Prefix("User has moved to " + value)
 	}
 
 	// Without the prefix, the value must provide both a status code and a text.
-	status, text := splitStatus(value, "")
+	status, text := smtp.SplitStatus(value, "")
 	if status == "" || text == "" {
-		return statusMailboxUnavailable.prefix("Mailbox is unavailable")
+		return smtp.StatusMailboxUnavailable.Prefix("Mailbox is unavailable")
 	}
 	return value
 }

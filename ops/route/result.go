@@ -1,6 +1,13 @@
 package route
 
-import "strings"
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/smtp"
+)
 
 // An Outcome is the SMTP server's decision about a message.
 type Outcome string
@@ -9,37 +16,105 @@ type Outcome string
 const (
 	Accepted Outcome = "accepted" // a 2xx reply; the message may still bounce later
 	Rejected Outcome = "rejected" // a 5xx reply
-	Deferred Outcome = "deferred" // a 4xx reply, or an SMTP server that does not start
+	Deferred Outcome = "deferred" // a 4xx reply, or an SMTP server that does not listen or start
 	Unknown  Outcome = "unknown"  // the decision depends on something that the trace could not evaluate
 )
 
-// A Result describes what Postfix would do with one message.
+// A Status says what becomes of one copy of an accepted message.
+type Status string
+
+// The statuses of a Destination.
+const (
+	StatusDelivered Status = "delivered" // this includes handing it over to another host or to an LMTP server
+	StatusBounced   Status = "bounced"
+	StatusDeferred  Status = "deferred" // it stays in the queue
+
+	// StatusUnknown means that a table or file is unreadable, or that the caller may not see it.
+	StatusUnknown Status = "unknown"
+)
+
+// A Cause classifies why a message or a copy does not arrive. It is empty for an ordinary delivery, and for a refusal that
+// an access table, a restriction or the error transport asks for.
+type Cause string
+
+// The causes.
+const (
+	CauseUnknownRecipient Cause = "unknown-recipient" // no table of the recipient's address class lists it
+	CauseAliasLoop        Cause = "alias-loop"        // or an expansion that exceeds a limit
+	CauseUnknownTransport Cause = "unknown-transport" // master.cf lacks the transport
+	CauseInvalidAction    Cause = "invalid-action"    // an access table has a value that Postfix does not understand
+	CauseInvalidAddress   Cause = "invalid-address"
+	CauseLookupFailure    Cause = "lookup-failure" // a lookup fails, or finds a value that Postfix cannot use
+	CauseMailLoop         Cause = "mail-loop"      // the message keeps returning to this instance
+	CauseHeld             Cause = "held"           // by the action HOLD or by defer_transports
+	CauseDiscarded        Cause = "discarded"
+
+	// CauseUnlistedRecipient comes with StatusDelivered. The recipient tables of the domain lack the address, so the
+	// server that gets the copy will probably refuse it.
+	CauseUnlistedRecipient Cause = "unlisted-recipient"
+
+	CauseMissingTable    = Cause(conf.MissingTable)
+	CauseUnapprovedTable = Cause(conf.UnapprovedTable)
+	CauseUnusableTable   = Cause(conf.UnusableTable)
+	CauseInvalidConfig   = Cause(conf.InvalidConfig)
+)
+
+// A Result describes what Postfix would do with one message. Its slices are never nil, except for Unless and Remarks.
+//
+// It gives two answers. Result and Destinations say what happens if every check in Conditions passes. Outcome and
+// Recipients say only what is certain, and end at the first transport.
 type Result struct {
 	// Address is Mail.To, unchanged.
 	Address string `json:"address"`
+
+	// Verdict states Result and the fate of the copies in one sentence, with the reason.
+	Verdict string `json:"verdict"`
+
+	// Result is the SMTP result if no check in Conditions intervenes. It is Unknown only if a table that decides the
+	// destination cannot be read.
+	Result Outcome `json:"result"`
+
+	// Cause classifies a Result of Rejected or Deferred.
+	Cause Cause `json:"cause,omitempty"`
+
+	// Destinations says where each copy of an accepted message ends up, after content filters and local(8).
+	Destinations []Destination `json:"destinations"`
+
+	// Conditions lists the checks that were not evaluated and could stop the message.
+	Conditions []Condition `json:"conditions"`
+
+	// Problems lists the faults in the configuration of the daemons that handle the message, whether or not they affect it.
+	Problems []conf.Problem `json:"problems"`
+
+	// Remarks are sentences about the state of the host, which change nothing else in the Result. A Tracer adds none.
+	Remarks []string `json:"remarks,omitempty"`
+
+	// Service is the name/type of the service that receives the message. It is empty if there is none.
+	Service string `json:"service"`
 
 	Outcome Outcome `json:"outcome"`
 
 	// Summary states the outcome in one or two sentences.
 	Summary string `json:"summary"`
 
-	// Assumes is a sentence that names the service and the client that the trace assumed.
+	// Assumes has sentences about the service, the client and the filters that the trace assumed.
 	Assumes string `json:"assumes"`
 
-	// Unless names the checks that were not evaluated.
+	// Unless names the checks that were not evaluated before the message was queued.
 	Unless []string `json:"unless,omitempty"`
 
 	// Otherwise is set if the checks in Unless make the outcome Unknown. Otherwise, Reply and Recipients then describe
 	// what happens if none of those checks makes a decision.
 	Otherwise Outcome `json:"otherwise,omitempty"`
 
-	// Reply is the SMTP reply that rejects the message or, for an accepted message, the reply to RCPT TO.
+	// Reply is the SMTP reply that rejects the message or, for an accepted message, the reply to RCPT TO. It is empty if
+	// the client gets no reply.
 	Reply string `json:"reply,omitempty"`
 
-	// Recipients lists the final recipients of an accepted message. It is never nil.
+	// Recipients lists the distinct recipients of an accepted message as it is first queued.
 	Recipients []Recipient `json:"recipients"`
 
-	// Steps lists the lookups and decisions in the order of their first occurrence. It is never nil.
+	// Steps lists the lookups and decisions in the order of their first occurrence.
 	Steps []Step `json:"steps"`
 }
 
@@ -47,6 +122,22 @@ type Result struct {
 type Recipient struct {
 	Address   string `json:"address"`
 	Transport string `json:"transport"` // transport:nexthop; empty if the caller may not see it
+}
+
+// A Destination is the end of the way for one copy of a message.
+type Destination struct {
+	Address   string `json:"address"`
+	Transport string `json:"transport"` // transport:nexthop; empty if the caller may not see it
+	Status    Status `json:"status"`
+	Reason    string `json:"reason"` // a clause that explains Status
+	Cause     Cause  `json:"cause,omitempty"`
+}
+
+// A Condition is a check that was not evaluated.
+type Condition struct {
+	Parameter string `json:"parameter"` // the main.cf parameter that configures the check, if there is one
+	Check     string `json:"check"`
+	Why       string `json:"why"` // a clause that says why the check was not evaluated
 }
 
 // A Step is one lookup or decision.
@@ -59,44 +150,70 @@ type Step struct {
 	Found     bool   `json:"found"`             // the lookup found Key
 	Unknown   bool   `json:"unknown,omitempty"` // Postfix's result for this step is unknown
 	Entry     *Entry `json:"entry,omitempty"`   // nil unless Key was found in a raft table
+
+	// Detail is true for a step that a reader can do without: a lookup that found nothing, a check that is listed in
+	// Result.Conditions, or one of many similar steps for a large alias.
+	Detail bool `json:"detail,omitempty"`
+}
+
+// maxNamed is how many addresses or checks a sentence names before it only counts the rest.
+const maxNamed = 4
+
+// A rejection is a daemon's refusal to take a message, with its reason.
+type rejection struct {
+	reply   *smtp.Reply // nil if the client gets no reply, and so tries again later
+	finding finding
+}
+
+// isPermanent reports whether the client gives up.
+func (r *rejection) isPermanent() bool {
+	return r.reply != nil && r.reply.IsPermanent()
 }
 
 // A disposition is what Postfix does with a message, assuming that no skipped check intervenes. The recorder knows how
 // safe that assumption is, and newResult combines the two.
 type disposition struct {
-	serverDown bool   // smtpd(8) refuses to start with this configuration
-	rejection  *reply // nil unless the message is rejected or deferred
+	rejection *rejection // nil unless the message is rejected or deferred
 
 	// The remaining fields describe an accepted message.
-	discarded  bool
-	held       bool
-	deliveries []delivery
+	discarded    bool
+	held         bool
+	recipients   []Recipient
+	destinations []Destination
 }
 
-// newResult builds the Result of a finished trace, except for Address and Assumes.
+// newResult builds the Result of a finished trace, except for Address, Service and Assumes.
 func newResult(disp disposition, rec *recorder) Result {
 	result := Result{
-		Recipients: []Recipient{},
-		Steps:      rec.steps,
+		Destinations: []Destination{},
+		Conditions:   rec.conditions,
+		Problems:     rec.problems,
+		Recipients:   []Recipient{},
+		Steps:        rec.steps,
 	}
 	if rec.aborted() {
 		result.Outcome = Unknown
+		result.Result = Unknown
 		result.Summary = rec.abortReason
+		result.Verdict = "Unknown: " + clause(rec.abortReason) + "."
 		return result
+	}
+
+	result.Result = disp.outcome()
+	if rec.unreadable {
+		result.Result = Unknown
+	}
+	result.Verdict = disp.verdict()
+	result.Destinations = append(result.Destinations, disp.destinations...)
+	if disp.rejection != nil {
+		result.Cause = disp.rejection.finding.cause
 	}
 
 	result.Outcome = disp.outcome()
 	result.Unless = rec.skippedChecks
-	if disp.serverDown {
-		result.Summary = "The SMTP server does not start, so the client has to try again later."
-		return result
-	}
-
-	result.Summary = summarize(disp, rec.skippedChecks)
+	result.Summary = disp.summary(rec.skippedChecks)
 	result.Reply = disp.replyLine()
-	for _, d := range disp.deliveries {
-		result.Recipients = append(result.Recipients, d.Recipient)
-	}
+	result.Recipients = append(result.Recipients, disp.recipients...)
 	if !rec.isCertain(result.Outcome) {
 		result.Otherwise = result.Outcome
 		result.Outcome = Unknown
@@ -107,8 +224,6 @@ func newResult(disp disposition, rec *recorder) Result {
 // outcome returns Accepted, Rejected or Deferred.
 func (d disposition) outcome() Outcome {
 	switch {
-	case d.serverDown:
-		return Deferred
 	case d.rejection == nil:
 		return Accepted
 	case d.rejection.isPermanent():
@@ -120,62 +235,142 @@ func (d disposition) outcome() Outcome {
 
 // replyLine returns the text for Result.Reply.
 func (d disposition) replyLine() string {
-	if d.rejection == nil {
-		return recipientAcceptedLine
+	switch {
+	case d.rejection == nil:
+		return smtp.RecipientAccepted
+	case d.rejection.reply == nil:
+		return ""
+	default:
+		return d.rejection.reply.Line()
 	}
-	return d.rejection.line()
 }
 
-// summarize returns the sentence for Result.Summary.
-func summarize(disp disposition, skippedChecks []string) string {
-	var summary string
-	switch disp.outcome() {
-	case Accepted:
-		summary = describeAcceptance(disp)
+// verdict returns the sentence for Result.Verdict.
+func (d disposition) verdict() string {
+	switch d.outcome() {
 	case Rejected:
+		return "Rejected: " + clause(d.rejection.finding.sentence()) + "."
+	case Deferred:
+		return "Deferred: " + clause(d.rejection.finding.sentence()) + "."
+	}
+
+	// The most serious fate decides the sentence.
+	fates := []struct {
+		status Status
+		cause  Cause // empty for any
+		phrase string
+	}{
+		{StatusBounced, "", "Accepted, then bounces"},
+		{StatusDeferred, "", "Accepted, then stays in the queue"},
+		{StatusUnknown, "", "Accepted, but not followed to the end"},
+		{StatusDelivered, CauseUnlistedRecipient, "Accepted and handed over, but will probably bounce"},
+		{StatusDelivered, CauseDiscarded, "Accepted, then discarded"},
+	}
+	for _, fate := range fates {
+		affected := d.destinationsWith(fate.status, fate.cause)
+		if len(affected) == 0 {
+			continue
+		}
+		if len(d.destinations) > 1 {
+			fate.phrase += fmt.Sprintf(" for %d of %d copies", len(affected), len(d.destinations))
+		}
+		return fate.phrase + ": " + affected[0].Reason + "."
+	}
+
+	switch len(d.destinations) {
+	case 0:
+		return "Accepted, then discarded: an access table says DISCARD, or an alias has no members."
+	case 1:
+		return "Accepted for " + d.destinations[0].Address + " and " + d.destinations[0].Reason + "."
+	default:
+		return fmt.Sprintf("Accepted and delivered in %d copies, to %s.", len(d.destinations), joinSome(addressesOf(d.destinations), "and"))
+	}
+}
+
+// destinationsWith returns the destinations that have a status and, unless it is empty, a cause.
+func (d disposition) destinationsWith(status Status, cause Cause) []Destination {
+	var matching []Destination
+	for _, dest := range d.destinations {
+		if dest.Status == status && (cause == "" || dest.Cause == cause) {
+			matching = append(matching, dest)
+		}
+	}
+	return matching
+}
+
+// summary returns the sentence for Result.Summary.
+func (d disposition) summary(skippedChecks []string) string {
+	var summary string
+	switch {
+	case d.rejection == nil:
+		summary = d.describeAcceptance()
+	case d.rejection.reply == nil:
+		summary = "The client gets no reply, and has to try again later"
+	case d.rejection.isPermanent():
 		summary = "Postfix rejects the mail"
 	default:
 		summary = "Postfix tells the client to try again later"
 	}
 	if len(skippedChecks) > 0 {
-		summary += ", unless " + joinWithOr(skippedChecks) + " decides otherwise"
+		summary += ", unless " + joinSome(skippedChecks, "or") + " decides otherwise"
 	}
 	return summary + "."
 }
 
 // describeAcceptance returns the main clause of the summary of an accepted message. If the message will not reach every
 // recipient, the clause gives the most serious reason.
-func describeAcceptance(disp disposition) string {
-	var bounced, queued []string
-	for _, d := range disp.deliveries {
-		if d.bounces() {
-			bounced = append(bounced, d.Address)
-		}
-		if d.staysQueued {
-			queued = append(queued, d.Address)
-		}
-	}
+func (d disposition) describeAcceptance() string {
+	bounced := addressesOf(d.destinationsWith(StatusBounced, ""))
+	queued := addressesOf(d.destinationsWith(StatusDeferred, ""))
 
 	const accepts = "Postfix accepts the mail"
 	switch {
-	case disp.discarded:
+	case d.discarded:
 		return accepts + " and discards it"
-	case disp.held:
+	case d.held:
 		return accepts + " and keeps it in the hold queue"
 	case len(bounced) > 0:
-		return accepts + " but cannot deliver it to " + joinWithOr(bounced)
+		return accepts + " but cannot deliver it to " + joinSome(bounced, "or")
 	case len(queued) > 0:
-		return accepts + " but keeps it in the queue for " + strings.Join(queued, ", ")
+		return accepts + " but keeps it in the queue for " + joinSome(queued, "and")
 	default:
 		return accepts
 	}
 }
 
-// joinWithOr joins words in the form "a, b or c".
-func joinWithOr(words []string) string {
+// addressesOf returns the addresses of destinations, without immediate repetitions.
+func addressesOf(destinations []Destination) []string {
+	addresses := make([]string, 0, len(destinations))
+	for _, dest := range destinations {
+		addresses = append(addresses, dest.Address)
+	}
+	return slices.Compact(addresses)
+}
+
+// clause turns a sentence into a clause. It keeps the case of a first word that may be a name or an address.
+func clause(sentence string) string {
+	sentence = strings.TrimSuffix(sentence, ".")
+	first, _, _ := strings.Cut(sentence, " ")
+	if slices.Contains([]string{"A", "For", "Mail", "The", "This", "What"}, first) {
+		return strings.ToLower(first) + sentence[len(first):]
+	}
+	return sentence
+}
+
+// joinAll joins words in the form "a, b or c".
+func joinAll(words []string, conjunction string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
 	}
 	last := len(words) - 1
-	return strings.Join(words[:last], ", ") + " or " + words[last]
+	return strings.Join(words[:last], ", ") + " " + conjunction + " " + words[last]
+}
+
+// joinSome is like joinAll, but shortens a long list to the form "a, b, c or 7 more".
+func joinSome(words []string, conjunction string) string {
+	if len(words) <= maxNamed {
+		return joinAll(words, conjunction)
+	}
+	named := words[:maxNamed-1]
+	return fmt.Sprintf("%s %s %d more", strings.Join(named, ", "), conjunction, len(words)-len(named))
 }

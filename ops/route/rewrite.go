@@ -1,9 +1,9 @@
 package route
 
 import (
-	"fmt"
-	"regexp"
 	"strings"
+
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // Local parts that have a special meaning to Postfix.
@@ -12,103 +12,89 @@ const (
 	mailerDaemon = "mailer-daemon"
 )
 
-// maxHostnameLength is the maximum length of a hostname, in bytes.
-const maxHostnameLength = 255
-
-const (
-	// atomSyntax matches an atom of RFC 5322, except one that contains "%" or "!", which Postfix may treat as a source
-	// route, or "|", which introduces a command.
-	atomSyntax = `[^\x00-\x20\x7f()<>@,;:\\".\[\]%!|]+`
-
-	localPartSyntax = atomSyntax + `(\.` + atomSyntax + `)*`
-	domainSyntax    = `[-.\w\pL]+`
-)
-
-var (
-	// plainAddressPattern matches the addresses that the model can follow: user or user@domain, without quotes,
-	// comments, source routes or address literals.
-	plainAddressPattern = regexp.MustCompile(`^` + localPartSyntax + `(@` + domainSyntax + `)?$`)
-
-	// labelPattern matches one label of a hostname: up to 63 characters that neither start nor end with a hyphen.
-	labelPattern = regexp.MustCompile(`^[\w\pL]([-\w\pL]{0,61}[\w\pL])?$`)
-)
+// routingOperators are the characters with which a local part can name another host.
+const routingOperators = "@%!"
 
 // A rewriter converts addresses to the standard user@domain form. It models the rewrite service of trivial-rewrite(8);
 // see rewrite.c, and "Rewrite addresses to standard form" in ADDRESS_REWRITING_README.
 type rewriter struct {
 	recorder *recorder
 	config   *config
+	lists    *listMatcher
 }
 
-// standardize returns the standard form of an address. It aborts the trace at an address that the model cannot follow,
-// and then returns the address unchanged.
+// standardize returns the standard form of an address. The null address stays empty.
 func (r *rewriter) standardize(address string) string {
-	if !r.canFollow(address) {
-		why := fmt.Sprintf("The address %q is not of the plain form user@domain, so it is not followed.", address)
-		r.recorder.abort("", why)
-		return address
+	if address == "" || address == "@" {
+		return ""
 	}
 
-	localPart, domain := splitAddress(address)
-	if domain == "" {
-		domain = r.config.myorigin()
-		r.recorder.explain("myorigin", "%s has no domain and becomes %s@%s.", address, localPart, domain)
+	// A source route such as @relay:user@domain is dropped.
+	_, mailbox, hasRoute := strings.Cut(address, ":")
+	if hasRoute && address[0] == '@' && mailbox != "" {
+		address = mailbox
 	}
-	if !strings.Contains(domain, ".") && r.config.enabled("append_dot_mydomain") {
+	if !strings.Contains(address, "@") {
+		address = r.addDomain(address)
+	}
+
+	localPart, domain := mailaddr.Split(address)
+	if domain == "" {
+		return address
+	}
+	if !strings.ContainsAny(domain, ".[") && r.config.enabled("append_dot_mydomain") {
 		domain += "." + r.config.value("mydomain")
 		r.recorder.explain("append_dot_mydomain", "%s becomes %s@%s.", address, localPart, domain)
 	}
-	return localPart + "@" + trimTrailingDot(domain)
+	return localPart + "@" + mailaddr.TrimTrailingDot(domain)
 }
 
-// canFollow reports whether the model covers the way in which Postfix handles an address. It does not cover addresses
-// that stay without a domain, or numeric domains that Postfix turns into address literals.
-func (r *rewriter) canFollow(address string) bool {
-	if !plainAddressPattern.MatchString(address) {
-		return false
-	}
+// addDomain returns the form user@domain of host!user, user%domain or user.
+func (r *rewriter) addDomain(address string) string {
+	host, user, hasBang := strings.Cut(address, "!")
+	percent := strings.LastIndexByte(address, '%')
 
-	_, domain := splitAddress(address)
+	var parameter, result string
 	switch {
-	case domain == "":
-		return r.config.enabled("append_at_myorigin")
-	case isNumericDomain(domain):
-		return !r.config.enabled("resolve_numeric_domain")
+	case hasBang && r.config.enabled("swap_bangpath"):
+		parameter, result = "swap_bangpath", user+"@"+host
+	case percent >= 0 && r.config.enabled("allow_percent_hack"):
+		parameter, result = "allow_percent_hack", address[:percent]+"@"+address[percent+1:]
+	case r.config.enabled("append_at_myorigin"):
+		parameter, result = "myorigin", address+"@"+r.config.myorigin()
 	default:
-		return true
+		return address
 	}
+	r.recorder.explain(parameter, "%s has no domain and becomes %s.", address, result)
+	return result
 }
 
-// trimTrailingDot removes a single dot from the end of a domain. Like Postfix, it leaves "." and "example.com.."
-// unchanged, so that they are rejected as malformed later.
-func trimTrailingDot(domain string) string {
-	if domain == "." || strings.HasSuffix(domain, "..") {
-		return domain
-	}
-	return strings.TrimSuffix(domain, ".")
-}
-
-// splitAddress splits a plain address at its "@". The domain is empty if there is none.
-func splitAddress(address string) (localPart, domain string) {
-	localPart, domain, _ = strings.Cut(address, "@")
-	return localPart, domain
-}
-
-// isValidHostname reports whether name is a syntactically valid hostname or domain (valid_hostname.c). It accepts
-// non-ASCII letters.
-func isValidHostname(name string) bool {
-	if len(name) > maxHostnameLength || isNumericDomain(name) {
-		return false
-	}
-	for label := range strings.SplitSeq(name, ".") {
-		if !labelPattern.MatchString(label) {
-			return false
+// unwrap returns the address by which a standard address is routed. If the domain is local and the local part names
+// another host, as in user%elsewhere@localhost, that is the address of the other host (resolve_addr in resolve.c).
+func (r *rewriter) unwrap(address string) (string, error) {
+	for {
+		if address == "" {
+			address = r.config.value("empty_address_recipient")
 		}
+		if !strings.Contains(address, "@") {
+			return address + "@" + r.config.value("myhostname"), nil
+		}
+
+		localPart, domain := mailaddr.Split(address)
+		if !r.namesAnotherHost(localPart) {
+			return address, nil
+		}
+		isLocal, err := r.lists.isLocalDomain(domain)
+		if err != nil || !isLocal {
+			return address, err
+		}
+		address = r.standardize(localPart)
 	}
-	return true
 }
 
-// isNumericDomain reports whether a domain consists only of digits and dots.
-func isNumericDomain(domain string) bool {
-	return strings.Trim(domain, "0123456789.") == ""
+// namesAnotherHost reports whether a local part contains a routing operator that is enabled.
+func (r *rewriter) namesAnotherHost(localPart string) bool {
+	return strings.Contains(localPart, "@") ||
+		(strings.Contains(localPart, "!") && r.config.enabled("swap_bangpath")) ||
+		(strings.Contains(localPart, "%") && r.config.enabled("allow_percent_hack"))
 }

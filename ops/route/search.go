@@ -3,12 +3,18 @@ package route
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/mailaddr"
 )
 
 // errEmptyValue is the temporary error that Postfix reports when a lookup finds an empty value (maps_find).
 var errEmptyValue = fmt.Errorf("the value is empty: %w", dict.ErrRetry)
+
+// errSkipped ends a search that has become a condition; see search.check.
+var errSkipped = errors.New("table skipped")
 
 // A searchKind says how Postfix uses the result of a search.
 type searchKind int
@@ -33,6 +39,10 @@ type search struct {
 	keys      []lookupKey
 	noRegSub  bool // see Query.NoRegSub
 
+	// check is set if the tables do not decide where the message goes. If one is unreadable, the search then counts as
+	// a miss, and becomes a condition with this name.
+	check string
+
 	// A match is explained by fmt.Sprintf(matchFormat, subject, value). The format must use the explicit argument
 	// indexes %[1] and %[2], so that it can omit either one.
 	matchFormat string
@@ -41,10 +51,12 @@ type search struct {
 
 // A match is the result of a search. The zero value means that no key was found.
 type match struct {
-	found     bool
-	value     string
-	extension string // the address extension that the matching key lacks; see lookupKey
-	hidden    bool   // the caller may not see the entry, so value must not appear in the Result
+	found      bool
+	value      string
+	extension  string // the address extension that the matching key lacks; see lookupKey
+	home       string // see Answer.Home
+	unreadable bool   // a table could not be read; see search.check
+	hidden     bool   // the caller may not see the entry, so value must not appear in the Result
 }
 
 // A searcher runs searches and records them as steps. It models maps_find in maps.c.
@@ -52,12 +64,21 @@ type searcher struct {
 	recorder *recorder
 	privacy  *privacy
 	tables   *tableReader
+
+	service *conf.Service // the daemon that searches
+	exists  conf.ExistsFunc
+	faults  map[conf.TableUse]*conf.Problem // caches the results of fault
 }
 
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either
 // wraps dict.ErrRetry, for a lookup that fails in Postfix too, or is errAborted.
 func (s *searcher) find(req search) (match, error) {
-	missedKeys := make(map[string][]string) // by table
+	direct := s.service.OpensDirectly(req.parameter)
+	recordsMisses := req.kind != listSearch && !s.recorder.brief && !s.recorder.muted
+	var missedKeys map[string][]string // by table
+	if recordsMisses {
+		missedKeys = make(map[string][]string)
+	}
 
 	for _, key := range req.keys {
 		for _, table := range req.tables {
@@ -65,9 +86,13 @@ func (s *searcher) find(req search) (match, error) {
 				Table:    table,
 				Key:      key.text,
 				Partial:  !key.full,
-				NoRegSub: req.noRegSub,
+				NoRegSub: req.noRegSub || direct,
+				Direct:   direct,
 			}
 			answer, err := s.lookup(req, query)
+			if errors.Is(err, errSkipped) {
+				return match{unreadable: true}, nil
+			}
 			if err != nil {
 				return match{}, err
 			}
@@ -81,16 +106,17 @@ func (s *searcher) find(req search) (match, error) {
 					found:     true,
 					value:     answer.Value,
 					extension: key.extension,
+					home:      answer.Home,
 					hidden:    hidden,
 				}, nil
 			}
-			if !hidden && !answer.Skipped {
+			if recordsMisses && !hidden && !answer.Skipped {
 				missedKeys[table] = append(missedKeys[table], key.text)
 			}
 		}
 	}
 
-	if req.kind != listSearch {
+	if recordsMisses {
 		s.recordMisses(req, missedKeys)
 	}
 	return match{}, nil
@@ -107,6 +133,9 @@ func (s *searcher) findVisible(req search) (match, error) {
 
 // lookup runs one query of a search, and records it if it fails.
 func (s *searcher) lookup(req search, query Query) (Answer, error) {
+	if err := s.checkTable(req.parameter, query.Table); err != nil {
+		return Answer{}, err
+	}
 	answer, err := s.tables.lookup(query)
 	if err != nil {
 		return Answer{}, s.recordFailure(req, query, err)
@@ -117,39 +146,104 @@ func (s *searcher) lookup(req search, query Query) (Answer, error) {
 	return answer, nil
 }
 
-// recordFailure records a failed lookup, and returns the error for the caller of find. It aborts the trace unless the
-// lookup is visible and would fail in Postfix too.
+// checkTables returns an error if a table in a parameter fails for every key. It stands in for a search whose keys are
+// not known.
+func (s *searcher) checkTables(parameter string) error {
+	for _, word := range dict.Words(s.service.Value(parameter)) {
+		pattern := listPattern{text: strings.TrimLeft(word, "!")}
+		if !pattern.isTable() {
+			continue
+		}
+		if err := s.checkTable(parameter, pattern.text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkTable records that every lookup in a table fails, and returns dict.ErrRetry. It returns nil for a table that works.
+func (s *searcher) checkTable(parameter, table string) error {
+	problem := s.fault(conf.TableUse{
+		Parameter: parameter,
+		Table:     table,
+	})
+	if problem == nil {
+		return nil
+	}
+	s.recorder.explainCause(Cause(problem.Kind), parameter, "%s.", s.privacy.describe(*problem))
+	return dict.ErrRetry
+}
+
+// fault returns the reason why every lookup in a table fails, or nil.
+func (s *searcher) fault(use conf.TableUse) *conf.Problem {
+	problem, ok := s.faults[use]
+	if ok {
+		return problem
+	}
+
+	members := conf.Members(use.Table)
+	if members == nil {
+		problem = s.service.CheckTable(use, s.exists)
+	}
+	for _, member := range members {
+		problem = s.fault(conf.TableUse{
+			Parameter: use.Parameter,
+			Table:     member,
+		})
+		// Only the first member of a pipemap sees every key.
+		if problem != nil || strings.HasPrefix(use.Table, "pipemap:") {
+			break
+		}
+	}
+	s.faults[use] = problem
+	return problem
+}
+
+// recordFailure records a failed lookup, and returns the error for the caller of find. If the lookup would not fail in
+// Postfix, it aborts the trace or, for the tables of a check, returns errSkipped.
 func (s *searcher) recordFailure(req search, query Query, err error) error {
+	if s.recorder.aborted() {
+		return errAborted
+	}
 	if s.privacy.hides(query) {
-		s.recorder.abort(req.parameter, "A lookup that the token may not see has failed.")
+		s.recorder.abortHidden(req.parameter, "A lookup that the token may not see has failed.")
 		return errAborted
 	}
 
 	step := Step{
-		Parameter: req.parameter,
-		Table:     query.Table,
-		Key:       query.Key,
+		Table: query.Table,
+		Key:   query.Key,
 	}
-	if !errors.Is(err, dict.ErrRetry) {
-		step.Why = fmt.Sprintf("What %s has for %s is not known: %v.", query.Table, query.Key, err)
-		s.recorder.abortAt(step)
+	switch {
+	case errors.Is(err, dict.ErrRetry):
+		why := newFinding(req.parameter, "The lookup of %s in %s fails: %v.", query.Key, query.Table, err)
+		why.cause = CauseLookupFailure
+		if errors.Is(err, dict.ErrNoTable) {
+			why.cause = CauseMissingTable
+		}
+		s.recorder.record(step, why)
+		return err
+	case req.check != "":
+		s.recorder.skip(condition{
+			parameter: req.parameter,
+			check:     req.check,
+			reason:    fmt.Sprintf("%s cannot be read: %v", query.Table, err),
+		})
+		s.recorder.markInconclusive()
+		return errSkipped
+	default:
+		s.recorder.abortAt(step, newFinding(req.parameter, "What %s has for %s is not known: %v.", query.Table, query.Key, err))
 		return errAborted
 	}
-
-	step.Why = fmt.Sprintf("The lookup of %s in %s fails: %v.", query.Key, query.Table, err)
-	s.recorder.record(step)
-	return err
 }
 
 // recordMatch records the lookup that found a key.
 func (s *searcher) recordMatch(req search, query Query, answer Answer) {
 	step := Step{
-		Parameter: req.parameter,
-		Table:     query.Table,
-		Key:       query.Key,
-		Why:       fmt.Sprintf(req.matchFormat, req.subject, answer.Value),
-		Found:     true,
-		Entry:     answer.Entry,
+		Table: query.Table,
+		Key:   query.Key,
+		Found: true,
+		Entry: answer.Entry,
 	}
 
 	// Where Postfix ignores the value, an SQL or LDAP query may return anything, even a password. Such a value is shown
@@ -157,7 +251,19 @@ func (s *searcher) recordMatch(req search, query Query, answer Answer) {
 	if req.kind == valueSearch || answer.Entry != nil {
 		step.Value = answer.Value
 	}
-	s.recorder.recordRoutine(step)
+	s.recorder.recordRoutine(step, newFinding(req.parameter, req.matchFormat, req.subject, abbreviate(answer.Value)))
+}
+
+// abbreviate shortens a value that is too long for a sentence, such as the members of a large alias.
+func abbreviate(value string) string {
+	const maxLength = 200
+	if len(value) <= maxLength {
+		return value
+	}
+	if strings.Count(value, "@") > maxNamed {
+		return joinSome(mailaddr.ParseList(value), "and")
+	}
+	return strings.ToValidUTF8(value[:maxLength], "") + "…"
 }
 
 // recordMisses records one step for each table, which lists the keys that it does not contain.
@@ -167,20 +273,34 @@ func (s *searcher) recordMisses(req search, missedKeys map[string][]string) {
 		if len(keys) == 0 {
 			continue
 		}
-		s.recorder.recordRoutine(Step{
-			Parameter: req.parameter,
-			Table:     table,
-			Key:       keys[0],
-			Why:       fmt.Sprintf("%s has nothing for %s.", table, joinWithOr(keys)),
-		})
+		step := Step{
+			Table:  table,
+			Key:    keys[0],
+			Detail: true,
+		}
+		s.recorder.record(step, newFinding(req.parameter, "%s has nothing for %s.", table, joinAll(keys, "or")))
 	}
 }
 
 // privacy keeps the entries and addresses that the caller may not see out of the Result.
 type privacy struct {
 	recorder *recorder
-	hidden   func(table, key string) bool // see Postfix.Hidden; may be nil
-	foreign  func(address string) bool    // see Postfix.Foreign; may be nil
+	hidden   func(table, key string) bool // see Tracer.Hidden; may be nil
+	foreign  func(address string) bool    // see Tracer.Foreign; may be nil
+}
+
+// isRestricted reports whether anything is hidden from the caller.
+func (p *privacy) isRestricted() bool {
+	return p.hidden != nil
+}
+
+// describe returns the message of a problem. It may quote any part of the configuration, so a restricted caller gets a
+// general one.
+func (p *privacy) describe(problem conf.Problem) string {
+	if p.isRestricted() {
+		return "The configuration of Postfix has a fault that the token may not see"
+	}
+	return problem.Message
 }
 
 // hides reports whether the caller may not see the key and the result of a query.
@@ -199,7 +319,7 @@ func (p *privacy) requireVisible(m match) (match, error) {
 
 // abortAtHiddenEntry aborts a trace whose next steps would reveal a hidden value.
 func (p *privacy) abortAtHiddenEntry() {
-	p.recorder.abort("", "The rest of the route depends on an entry that the token may not see.")
+	p.recorder.abortHidden("", "The rest of the route depends on an entry that the token may not see.")
 }
 
 // isForeign reports whether the caller may learn nothing about an address.

@@ -1,56 +1,79 @@
 package route
 
-import "postraft/dict"
+import (
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/smtp"
+	"postraft/ops/route/restriction"
+)
 
-// An smtpServer models one session of smtpd(8). It decides which restriction lists run and in what order, and leaves
+// An smtpServer models smtpd(8) for one message. It decides which restriction lists run and in what order, and leaves
 // their evaluation to a checker. See SMTPD_ACCESS_README.
 type smtpServer struct {
 	*services // the recorder, config and other services of the trace
 
-	session  *session
-	checker  *checker
-	screened bool // postscreen(8) receives the connection first
+	trace   *trace
+	peer    peer
+	actions accessActions // of all accepted recipients
+
+	// These fields belong to the current recipient.
+	session *session
+	checker *checker
 }
 
-// An smtpStage is one step of a session. It returns the reply that rejects the message, or nil to continue.
-type smtpStage func() *reply
+// An smtpStage is one step of a session. It returns the rejection of the message, or nil to continue.
+type smtpStage func() *rejection
 
-func newSMTPServer(svc *services, env envelope, screened bool) *smtpServer {
-	sess := &session{envelope: env}
+func newSMTPServer(t *trace, service *conf.Service, from peer) *smtpServer {
 	return &smtpServer{
-		services: svc,
-		session:  sess,
-		checker:  newChecker(svc, sess),
-		screened: screened,
+		services: t.daemon(service),
+		trace:    t,
+		peer:     from,
 	}
 }
 
-// canStart reports whether smtpd(8) runs with this configuration. The daemon exits unless the relay or recipient
-// restrictions can refuse to relay mail (smtpd_check_init).
-func (s *smtpServer) canStart() bool {
-	visited := make(map[string]bool)
-	for _, list := range []restrictionList{relayRestrictions, recipientRestrictions} {
-		if restrictsRelaying(s.config, list.parameter, visited) {
-			return true
-		}
-	}
-	s.recorder.explain(relayRestrictions.parameter, "This list or smtpd_recipient_restrictions must have a restriction "+
-		"such as reject_unauth_destination. Otherwise the server would be an open relay.")
-	return false
-}
-
-// receive runs the session from the connection to the end of the message. It returns the reply that rejects the message
-// or, if that is nil, the actions that access tables have requested.
-func (s *smtpServer) receive() (accessActions, *reply) {
+// receive runs the session from the connection to the end of the message. It returns the message with the recipients
+// that the server accepts, and adds the others to the receipt.
+func (s *smtpServer) receive(msg message, received *receipt) message {
 	s.connect()
+	accepted := msg
+	accepted.recipients = nil
+	for _, rcpt := range msg.recipients {
+		refusal := s.receiveFor(msg.sender, rcpt.address)
+		if refusal != nil {
+			received.rejectAll([]recipient{rcpt}, s.finish(refusal))
+			continue
+		}
+		rcpt.address = s.session.recipient
+		accepted.sender = s.session.sender
+		accepted.recipients = append(accepted.recipients, rcpt)
+		s.actions.add(s.session.actions)
+	}
+	return accepted
+}
+
+// receiveFor runs the commands of a session with one recipient.
+func (s *smtpServer) receiveFor(sender, recipient string) *rejection {
+	s.session = &session{envelope: envelope{
+		recipient: recipient,
+		sender:    sender,
+		hasSender: s.trace.hasSender,
+		peer:      s.peer,
+	}}
+	s.checker = newChecker(s.services, s.session)
 	for _, stage := range s.stages() {
-		rejection := stage()
-		if rejection != nil {
-			return accessActions{}, rejection
+		refusal := stage()
+		if refusal != nil {
+			return refusal
 		}
 	}
-	s.skipBeforeQueueFilters()
-	return s.session.actions, nil
+	return nil
+}
+
+// cleanupRequest returns what the server tells cleanup(8) about the accepted message.
+func (s *smtpServer) cleanupRequest() cleanupRequest {
+	request := newCleanupRequest(s.config, s.trace.hasSender)
+	request.actions = s.actions
+	return request
 }
 
 // stages returns the steps of the session in order. With smtpd_delay_reject, which is the default, Postfix postpones
@@ -58,184 +81,150 @@ func (s *smtpServer) receive() (accessActions, *reply) {
 func (s *smtpServer) stages() []smtpStage {
 	if s.config.enabled("smtpd_delay_reject") {
 		return []smtpStage{
+			s.helo,
 			s.mailFrom,
+			s.openQueueFileEarly,
 			s.rcptTo,
 			s.checkClient,
 			s.checkHelo,
 			s.checkSender,
 			s.checkRecipient,
+			s.openQueueFile,
 			s.checkData,
 			s.checkEndOfData,
 		}
 	}
 	return []smtpStage{
 		s.checkClient,
+		s.helo,
 		s.checkHelo,
 		s.mailFrom,
 		s.checkSender,
+		s.openQueueFileEarly,
 		s.rcptTo,
 		s.checkRecipient,
+		s.openQueueFile,
 		s.checkData,
 		s.checkEndOfData,
 	}
 }
 
-// connect accepts the connection, and records the checks that could stop the client before any restriction runs.
+// connect accepts the connection, and records the checks that can stop the client at any point of the session.
 func (s *smtpServer) connect() {
-	client := &s.session.client
-	if client.name == "" && !s.config.enabled("smtpd_peername_lookup") {
-		client.name = "unknown" // Postfix's name for a client whose address it has not resolved
+	// A proxy can supply the name with XCLIENT.
+	nameIsGiven := s.peer.client.name != "" && s.config.isSet("smtpd_authorized_xclient_hosts") && !s.peer.isFilter
+	if !s.config.enabled("smtpd_peername_lookup") && !nameIsGiven {
+		s.peer.client.name = unknownClientName
+	}
+	if s.peer.login != "" && !s.config.enabled("smtpd_sasl_auth_enable") {
+		s.recorder.explain("smtpd_sasl_auth_enable", "The service %s lets no client log in.", s.service)
+		s.recorder.assume("The client continues without a login, because the service offers none.")
+		s.peer.login = ""
 	}
 
-	if s.screened && !s.postscreenAllowlists(*client) && s.postscreenEnforcesLists() {
-		s.recorder.skip(condition{
-			check:  "postscreen",
-			reason: "it tests the client before the SMTP server does",
-		})
-		if client.specified() {
-			s.recorder.markMayReject()
-		}
+	s.skipMandatoryTLS()
+	s.skipMilters()
+	if s.config.isSet("smtpd_proxy_filter") {
+		s.recorder.skipParameter("smtpd_proxy_filter", reasonExternal)
 	}
+}
 
-	if s.requiresTLS() {
+// skipMandatoryTLS records that the server refuses mail from a client that does not use STARTTLS, if it does.
+func (s *smtpServer) skipMandatoryTLS() {
+	const parameter = "smtpd_tls_security_level"
+	mandatory := s.config.hasWord(parameter, "encrypt") || (!s.config.isSet(parameter) && s.config.enabled("smtpd_enforce_tls"))
+	if mandatory {
 		s.recorder.skip(condition{
-			parameter: "smtpd_tls_security_level",
+			parameter: parameter,
 			check:     "mandatory TLS",
 			reason:    "it refuses a client that does not use STARTTLS",
 		})
 	}
 }
 
-// postscreenAllowlists reports whether a client is certain to bypass the tests of postscreen(8). The model recognizes
-// only a postscreen_access_list that starts with permit_mynetworks, as the default does.
-func (s *smtpServer) postscreenAllowlists(client smtpClient) bool {
-	first, _ := dict.NextWord(s.config.value("postscreen_access_list"))
-	if first != "permit_mynetworks" || !client.specified() {
-		return false
-	}
-
-	// postscreen(8) does not look up the client's name.
-	listed, err := s.lists.containsClient("mynetworks", smtpClient{addr: client.addr})
-	return err == nil && listed
-}
-
-// postscreenEnforcesLists reports whether postscreen(8) refuses clients that are on a DNS list or on its denylist.
-func (s *smtpServer) postscreenEnforcesLists() bool {
-	parameters := []string{
-		"postscreen_dnsbl_action",
-		"postscreen_denylist_action",
-		"postscreen_blacklist_action", // the name of postscreen_denylist_action before Postfix 3.6
-	}
-	for _, parameter := range parameters {
-		if s.config.hasWord(parameter, "enforce") || s.config.hasWord(parameter, "drop") {
-			return true
+// skipMilters records the milters, which see every command.
+func (s *smtpServer) skipMilters() {
+	for _, parameter := range []string{"smtpd_milters", "smtpd_milter_maps"} {
+		if s.config.isSet(parameter) && !s.config.hasReceiveOverride("no_milters") {
+			s.recorder.skipParameter(parameter, reasonExternal)
 		}
 	}
-	return false
 }
 
-// requiresTLS reports whether the server refuses mail from a client that does not use STARTTLS.
-func (s *smtpServer) requiresTLS() bool {
-	if s.config.isSet("smtpd_tls_security_level") {
-		return s.config.hasWord("smtpd_tls_security_level", "encrypt")
-	}
-	return s.config.enabled("smtpd_enforce_tls")
-}
-
-// mailFrom receives the MAIL FROM command, and checks the syntax of its address.
-func (s *smtpServer) mailFrom() *reply {
-	s.session.sawMailFrom = true
-	if s.session.sender == "" {
+// openQueueFileEarly connects to cleanup(8) after MAIL FROM, if smtpd_delay_open_until_valid_rcpt is off.
+func (s *smtpServer) openQueueFileEarly() *rejection {
+	if !s.config.hasWord("smtpd_delay_open_until_valid_rcpt", "no") {
 		return nil
 	}
-	malformed := newReply(codeSyntaxError, statusBadSenderSyntax, "Bad sender address syntax")
-	return s.checkSyntax(s.session.senderSubject(), malformed)
+	return s.openQueueFile()
 }
 
-// rcptTo receives the RCPT TO command, and checks the syntax of its address.
-func (s *smtpServer) rcptTo() *reply {
-	s.session.sawRcptTo = true
-	malformed := newReply(codeSyntaxError, statusBadRecipientSyntax, "Bad recipient address syntax")
-	rejection := s.checkSyntax(s.session.recipientSubject(), malformed)
-	if rejection != nil {
-		return rejection
-	}
-
-	// Classifying the domain here makes the trace start with its address class. An error can be ignored, because any
-	// restriction that needs the class repeats the lookup.
-	_, domain := splitAddress(s.rewriter.standardize(s.session.recipient))
-	_, _ = s.resolver.classify(domain)
-	return nil
-}
-
-// checkSyntax returns the given reply if the sender or recipient is malformed (smtpd_check_addr). It leaves lookup
-// errors to the restrictions.
-func (s *smtpServer) checkSyntax(subj subject, malformed *reply) *reply {
-	resolved, err := s.checker.resolveQuietly(subj)
-	if err != nil || !resolved.malformed {
+// openQueueFile connects to cleanup(8). If that daemon cannot start, the client waits for a reply in vain.
+func (s *smtpServer) openQueueFile() *rejection {
+	if s.config.isSet("smtpd_proxy_filter") {
 		return nil
 	}
-	s.recorder.explain("", "%s is not a valid address.", subj.name)
-	return malformed
+	refusal := s.trace.start(s.service.Cleanup())
+	if refusal != nil {
+		return refusal
+	}
+	return s.trace.start(s.service.Cleanup().Rewrite())
 }
 
 // checkClient applies smtpd_client_restrictions (smtpd_check_client).
-func (s *smtpServer) checkClient() *reply {
+func (s *smtpServer) checkClient() *rejection {
 	if s.session.isForPostmaster() {
 		return nil
 	}
-	return s.checker.evaluateList(clientRestrictions, s.session.clientSubject())
+	return s.checker.evaluateList(restriction.ClientList, s.session.clientSubject())
 }
 
 // checkHelo applies smtpd_helo_restrictions (smtpd_check_helo). Like each of the following stages, it starts by
 // clearing defer_if_reject, whereas defer_if_permit stays in effect until RCPT TO is answered.
-func (s *smtpServer) checkHelo() *reply {
+func (s *smtpServer) checkHelo() *rejection {
 	s.session.deferIfReject = nil
 	if s.session.isForPostmaster() {
 		return nil
 	}
-	return s.checker.evaluateList(heloRestrictions, subject{
-		class: heloReply,
-		name:  placeholderHelo,
-	})
+	return s.checker.evaluateList(restriction.HeloList, s.session.heloSubject())
 }
 
 // checkSender applies smtpd_sender_restrictions and smtpd_reject_unlisted_sender (smtpd_check_mail).
-func (s *smtpServer) checkSender() *reply {
+func (s *smtpServer) checkSender() *rejection {
 	s.session.deferIfReject = nil
 	if s.session.isForPostmaster() {
 		return nil
 	}
 
 	sender := s.session.senderSubject()
-	rejection := s.checker.evaluateList(senderRestrictions, sender)
-	if rejection != nil {
-		return rejection
+	refusal := s.checker.evaluateList(restriction.SenderList, sender)
+	if refusal != nil {
+		return refusal
 	}
 	if s.session.actions.discard || !s.config.enabled("smtpd_reject_unlisted_sender") {
 		return nil
 	}
-	return s.checker.evaluateImplicit("reject_unlisted_sender", senderRestrictions, sender)
+	return s.checker.evaluateImplicit("reject_unlisted_sender", restriction.SenderList, sender)
 }
 
 // checkRecipient applies the relay and recipient restrictions, a pending defer_if_permit, and
 // smtpd_reject_unlisted_recipient (smtpd_check_rcpt).
-func (s *smtpServer) checkRecipient() *reply {
+func (s *smtpServer) checkRecipient() *rejection {
 	s.session.deferIfReject = nil
 	if s.session.isForPostmaster() {
 		s.recorder.explain("", "Mail for postmaster without a domain is always accepted.")
 		return nil
 	}
 
-	lists := []restrictionList{recipientRestrictions, relayRestrictions}
+	lists := []restriction.List{restriction.RecipientList, restriction.RelayList}
 	if s.config.enabled("smtpd_relay_before_recipient_restrictions") {
-		lists = []restrictionList{relayRestrictions, recipientRestrictions}
+		lists = []restriction.List{restriction.RelayList, restriction.RecipientList}
 	}
 	recipient := s.session.recipientSubject()
 	for _, list := range lists {
-		rejection := s.checker.evaluateList(list, recipient)
-		if rejection != nil {
-			return rejection
+		refusal := s.checker.evaluateList(list, recipient)
+		if refusal != nil {
+			return refusal
 		}
 	}
 
@@ -245,52 +234,32 @@ func (s *smtpServer) checkRecipient() *reply {
 	if s.session.actions.discard || !s.config.enabled("smtpd_reject_unlisted_recipient") {
 		return nil
 	}
-	return s.checker.evaluateImplicit("reject_unlisted_recipient", recipientRestrictions, recipient)
+	return s.checker.evaluateImplicit("reject_unlisted_recipient", restriction.RecipientList, recipient)
 }
 
 // checkData applies smtpd_data_restrictions (smtpd_check_data).
-func (s *smtpServer) checkData() *reply {
-	return s.checkMessage(dataRestrictions, subject{
-		class: dataReply,
-		name:  "DATA",
+func (s *smtpServer) checkData() *rejection {
+	return s.checkMessage(restriction.DataList, smtp.Subject{
+		Class: smtp.DataClass,
+		Name:  "DATA",
 	})
 }
 
 // checkEndOfData applies smtpd_end_of_data_restrictions (smtpd_check_eod).
-func (s *smtpServer) checkEndOfData() *reply {
-	return s.checkMessage(endOfDataRestrictions, subject{
-		class: endOfDataReply,
-		name:  "END-OF-MESSAGE",
+func (s *smtpServer) checkEndOfData() *rejection {
+	return s.checkMessage(restriction.EndOfDataList, smtp.Subject{
+		Class: smtp.EndOfDataClass,
+		Name:  "END-OF-MESSAGE",
 	})
 }
 
 // checkMessage applies a list that runs after RCPT TO. Such a list inherits no deferral from earlier lists.
-func (s *smtpServer) checkMessage(list restrictionList, subj subject) *reply {
+func (s *smtpServer) checkMessage(list restriction.List, subj smtp.Subject) *rejection {
 	s.session.deferIfPermit = nil
 	s.session.deferIfReject = nil
-	rejection := s.checker.evaluateList(list, subj)
-	if rejection != nil {
-		return rejection
+	refusal := s.checker.evaluateList(list, subj)
+	if refusal != nil {
+		return refusal
 	}
 	return s.session.deferIfPermit
-}
-
-// skipBeforeQueueFilters records the milters and the proxy filter, which could still reject the message.
-func (s *smtpServer) skipBeforeQueueFilters() {
-	skip := func(parameter string) {
-		s.recorder.skip(condition{
-			parameter: parameter,
-			check:     parameter,
-			reason:    "an external program inspects the message",
-		})
-	}
-
-	for _, parameter := range []string{"smtpd_milters", "smtpd_milter_maps"} {
-		if s.config.isSet(parameter) && !s.config.hasReceiveOverride("no_milters") {
-			skip(parameter)
-		}
-	}
-	if s.config.isSet("smtpd_proxy_filter") {
-		skip("smtpd_proxy_filter")
-	}
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict"
+	"postraft/ops/route/conf"
 )
 
 // A Query is the lookup of one key in one table.
@@ -22,6 +22,9 @@ type Query struct {
 
 	// NoRegSub is true if Postfix ignores pattern rules that substitute $number in their result.
 	NoRegSub bool
+
+	// Direct is true if the daemon opens the table itself even if its name starts with "proxy:".
+	Direct bool
 }
 
 // An Answer is the result of a Query. The zero value means that the key was not found.
@@ -29,6 +32,7 @@ type Answer struct {
 	Found   bool
 	Value   string
 	Entry   *Entry // nil unless the key was found in a raft table
+	Home    string // the home directory of an account in unix:passwd.byname; may be empty
 	Skipped bool   // the table was not searched, because it is a pattern table and the Query is Partial
 }
 
@@ -57,7 +61,7 @@ const (
 // lookups, and it enforces the lookup budget.
 type tableReader struct {
 	recorder *recorder
-	backend  func(Query) (Answer, error) // see Postfix.Lookup
+	backend  func(Query) (Answer, error) // see Tracer.Lookup
 	cache    map[Query]Answer            // failed lookups are not cached
 	spent    int                         // the part of lookupBudget used so far
 }
@@ -72,16 +76,22 @@ func newTableReader(rec *recorder, backend func(Query) (Answer, error)) *tableRe
 
 // lookup answers q. It aborts the trace if the budget is exhausted, and returns errAborted after any abort.
 func (t *tableReader) lookup(q Query) (Answer, error) {
-	if t.spent > lookupBudget {
-		t.recorder.abort("", "The trace exceeds the limit on the number and size of lookups.")
-	}
+	t.charge(len(q.Key))
 	if t.recorder.aborted() {
 		return Answer{}, errAborted
 	}
 
 	answer, err := t.lookupCached(q)
-	t.spent += lookupOverhead + len(q.Key) + len(answer.Value)
+	t.spent += len(answer.Value)
 	return answer, err
+}
+
+// charge adds a lookup or other work of the given size to the budget. It aborts the trace if the budget is exhausted.
+func (t *tableReader) charge(bytes int) {
+	if t.spent > lookupBudget {
+		t.recorder.abort("", "The trace exceeds the limit on the number and size of lookups.")
+	}
+	t.spent += lookupOverhead + bytes
 }
 
 // lookupCached returns the cached answer to q, or else reads the table and caches its answer.
@@ -102,20 +112,15 @@ func (t *tableReader) lookupCached(q Query) (Answer, error) {
 // lookupUncached passes q to the backend. It evaluates composite tables itself, so that each member can be read in the
 // way that suits its type.
 func (t *tableReader) lookupUncached(q Query) (Answer, error) {
-	tableType, name, _ := strings.Cut(q.Table, ":")
+	tableType, _, _ := strings.Cut(q.Table, ":")
 	switch tableType {
 	case "unionmap":
-		return t.lookupUnion(q, memberTables(name))
+		return t.lookupUnion(q, conf.Members(q.Table))
 	case "pipemap":
-		return t.lookupPipeline(q, memberTables(name))
+		return t.lookupPipeline(q, conf.Members(q.Table))
 	default:
 		return t.backend(q)
 	}
-}
-
-// memberTables splits the "{type:name, type:name}" part of a composite table.
-func memberTables(name string) []string {
-	return dict.Words(dict.Unbrace(name))
 }
 
 // lookupUnion looks up the key in every member, and joins the results with commas (dict_union.c).

@@ -1,8 +1,284 @@
 package route
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
 
-// Postfix describes the Postfix instance that receives the message. Trace does not modify it.
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/local"
+)
+
+// anyService stands in Result.Assumes for a service that master.cf does not name.
+const anyService = "the Postfix"
+
+// ErrUnsafeFile is the error of Tracer.ReadRecipients for a file that local(8) refuses, because it is not a regular file
+// or anybody may write to it.
+var ErrUnsafeFile = local.ErrUnsafeFile
+
+// A Tracer traces messages through one Postfix instance. It keeps no state, so it is safe for concurrent use if its
+// functions are. Config and Lookup are required.
+type Tracer struct {
+	Config *conf.Config
+
+	// Lookup looks up one key in one table. An error that wraps dict.ErrRetry means that the lookup would fail in
+	// Postfix too. Any other error means that Postfix's result is unknown.
+	Lookup func(Query) (Answer, error)
+
+	// Exists reports whether a table exists. Without it, a missing table is noticed only by a lookup.
+	Exists conf.ExistsFunc
+
+	// ReadFile reads a file that is named in myorigin or in a list such as mydestination.
+	ReadFile func(path string) ([]byte, error)
+
+	// ReadRecipients reads an :include: or .forward file. It returns fs.ErrNotExist or ErrUnsafeFile if local(8) cannot use
+	// the file either. If ReadRecipients is nil, no such file is read.
+	ReadRecipients func(path string) ([]byte, error)
+
+	// Hidden reports whether the caller may not see a key of a table. The Result then contains neither the key nor its
+	// value, and no problems of the configuration. If Hidden is nil, everything is visible.
+	Hidden func(table, key string) bool
+
+	// Foreign reports whether the caller may learn nothing about an address. The trace does not follow such an address.
+	// If Foreign is nil, every address is followed.
+	Foreign func(address string) bool
+
+	// Brief leaves Result.Steps and Result.Problems empty, which makes a trace faster.
+	Brief bool
+
+	overridden map[string]string // see Postfix.Overridden
+}
+
+// Trace predicts what Postfix would do with m. It calls the functions of the Tracer only from the calling goroutine.
+//
+// The only error is one that wraps dict.ErrBadSource, for a Mail that no client could send. Problems with the
+// configuration or the tables are reported in the Result.
+func (tracer Tracer) Trace(m Mail) (Result, error) {
+	env, err := parseEnvelope(m)
+	if err != nil {
+		return Result{}, err
+	}
+
+	listener := tracer.Config.Listener(conf.Client{
+		Addr:    env.client.addr,
+		Service: strings.TrimSpace(m.Service),
+		LogsIn:  env.login != "",
+	})
+	t := newTrace(tracer, env)
+	disp := t.follow(listener, env)
+
+	result := newResult(disp, t.recorder)
+	result.Address = m.To
+	result.Assumes = t.describeAssumptions(listener, env)
+	if listener.Service != nil {
+		result.Service = listener.Service.String()
+	}
+	return result, nil
+}
+
+// A trace is the state of one call of Tracer.Trace. It is not safe for concurrent use.
+type trace struct {
+	tracer    Tracer
+	hasSender bool // the caller specified a sender
+
+	recorder *recorder
+	privacy  *privacy
+	tables   *tableReader
+	files    *fileReader
+	daemons  map[*conf.Service]*services
+}
+
+func newTrace(tracer Tracer, env envelope) *trace {
+	rec := newRecorder(tracer.Brief)
+	return &trace{
+		tracer:    tracer,
+		hasSender: env.hasSender,
+		recorder:  rec,
+		privacy: &privacy{
+			recorder: rec,
+			hidden:   tracer.Hidden,
+			foreign:  tracer.Foreign,
+		},
+		tables:  newTableReader(rec, tracer.Lookup),
+		files:   newFileReader(tracer.ReadFile),
+		daemons: make(map[*conf.Service]*services),
+	}
+}
+
+// follow passes a message through the Postfix daemons until one rejects it or every copy has a destination.
+func (t *trace) follow(listener conf.Listener, env envelope) disposition {
+	refusal := t.start(t.tracer.Config.Master())
+	if refusal != nil {
+		return disposition{rejection: refusal}
+	}
+	if listener.Problem != nil {
+		t.report(*listener.Problem)
+		return disposition{rejection: t.stoppedBy(*listener.Problem)}
+	}
+
+	msg := message{
+		sender:     env.sender,
+		recipients: []recipient{{address: env.recipient}},
+	}
+	received := t.receive(listener.Service, env.peer, msg)
+	if len(received.rejections) > 0 {
+		return disposition{rejection: received.rejections[0].rejection}
+	}
+
+	disp := disposition{
+		discarded: received.discarded,
+		held:      received.file.held,
+	}
+	disp.recipients, disp.destinations = t.deliver(received)
+	return disp
+}
+
+// start records the problems of a service. If one of them keeps the daemon from starting, it returns the rejection that
+// a client experiences, which has no reply.
+func (t *trace) start(service *conf.Service) *rejection {
+	daemon := t.daemon(service)
+	if !daemon.started {
+		daemon.started = true
+		problems := service.Faults()
+		if !t.tracer.Brief || daemon.config.enabled("daemon_table_open_error_is_fatal") {
+			problems = service.Check(t.tracer.Exists)
+		}
+		t.report(problems...)
+		fatal := slices.IndexFunc(problems, func(p conf.Problem) bool { return p.Fatal })
+		if fatal >= 0 {
+			daemon.failure = &problems[fatal]
+		}
+	}
+
+	if daemon.failure == nil {
+		return nil
+	}
+	problem := *daemon.failure
+	if service.Command() != "" {
+		problem.Message = fmt.Sprintf("%s(8) cannot start, because %s", service.Command(), problem.Message)
+	}
+	return t.stoppedBy(problem)
+}
+
+// report adds problems to the Result, if the caller may see them.
+func (t *trace) report(problems ...conf.Problem) {
+	if !t.tracer.Brief && !t.privacy.isRestricted() {
+		t.recorder.problems = conf.AddProblems(t.recorder.problems, problems)
+	}
+}
+
+// stoppedBy returns the rejection for a client that gets no reply because of a problem.
+func (t *trace) stoppedBy(problem conf.Problem) *rejection {
+	t.recorder.explainCause(Cause(problem.Kind), "", "%s.", t.privacy.describe(problem))
+	return &rejection{finding: t.recorder.finding}
+}
+
+// describeAssumptions returns the sentences for Result.Assumes.
+func (t *trace) describeAssumptions(listener conf.Listener, env envelope) string {
+	cfg := t.tracer.Config
+	service := anyService
+	if listener.Service != nil && cfg.HasMasterCF() {
+		service = "the service " + listener.Service.String()
+	}
+	if cfg.Dir() != "" {
+		service += " of " + cfg.Dir()
+	}
+
+	from := env.peer.describe()
+	if listener.Service != nil && listener.Service.Command() == "pickup" {
+		from = "a program on this host"
+	}
+	sentences := []string{"The message comes to " + service + " from " + from + "."}
+	if listener.Forwarded {
+		sentences = append(sentences, "A proxy on this host forwards the connection.")
+	}
+	return strings.Join(append(sentences, t.recorder.assumptions...), " ")
+}
+
+// services bundles what the daemon models have in common, as Postfix's libraries and trivial-rewrite(8) do for the real
+// daemons. Each service of master.cf has its own set, because its -o options may change any parameter.
+type services struct {
+	service  *conf.Service
+	recorder *recorder
+	config   *config
+	privacy  *privacy
+	searcher *searcher
+	lists    *listMatcher
+	finder   *addressFinder
+	rewriter *rewriter // with the configuration of the daemon's trivial-rewrite(8) service
+	resolver *resolver // likewise
+
+	started bool
+	failure *conf.Problem // why the daemon does not start; nil if it does
+}
+
+// daemon returns the services for one service of master.cf, which it builds in dependency order.
+func (t *trace) daemon(service *conf.Service) *services {
+	s, ok := t.daemons[service]
+	if ok {
+		return s
+	}
+
+	s = &services{
+		service:  service,
+		recorder: t.recorder,
+		privacy:  t.privacy,
+	}
+	s.config = &config{
+		recorder:   t.recorder,
+		service:    service,
+		files:      t.files,
+		overridden: t.tracer.overridden,
+	}
+	s.searcher = &searcher{
+		recorder: t.recorder,
+		privacy:  t.privacy,
+		tables:   t.tables,
+		service:  service,
+		exists:   t.tracer.Exists,
+		faults:   make(map[conf.TableUse]*conf.Problem),
+	}
+	s.lists = &listMatcher{
+		recorder: t.recorder,
+		config:   s.config,
+		searcher: s.searcher,
+		instance: t.tracer.Config,
+		parsed:   make(map[string][]listPattern),
+	}
+	s.finder = &addressFinder{
+		config:   s.config,
+		privacy:  t.privacy,
+		searcher: s.searcher,
+		lists:    s.lists,
+	}
+	s.rewriter = &rewriter{
+		recorder: t.recorder,
+		config:   s.config,
+		lists:    s.lists,
+	}
+	s.resolver = &resolver{
+		recorder:  t.recorder,
+		config:    s.config,
+		searcher:  s.searcher,
+		lists:     s.lists,
+		finder:    s.finder,
+		rewriter:  s.rewriter,
+		hasSender: t.hasSender,
+	}
+	t.daemons[service] = s
+
+	// Only trivial-rewrite(8) rewrites and resolves addresses itself.
+	if service.Command() != "trivial-rewrite" {
+		rewrite := t.daemon(service.Rewrite())
+		s.rewriter = rewrite.rewriter
+		s.resolver = rewrite.resolver
+	}
+	return s
+}
+
+// Postfix describes a Postfix instance by its main.cf alone. Trace does not modify it.
+//
+// Deprecated: Use [Tracer], which also knows the services of master.cf.
 type Postfix struct {
 	// Service names the SMTP service in Result.Assumes.
 	Service string
@@ -20,139 +296,29 @@ type Postfix struct {
 	// Screened is true if postscreen(8) receives connections before the SMTP server does.
 	Screened bool
 
-	// Lookup looks up one key in one table. An error that wraps dict.ErrRetry means that the lookup would fail in
-	// Postfix too. Any other error means that Postfix's result is unknown, and aborts the trace.
-	Lookup func(Query) (Answer, error)
-
-	// ReadFile reads a file that is named in myorigin or in a list such as mydestination.
+	// These functions are those of a Tracer.
+	Lookup   func(Query) (Answer, error)
 	ReadFile func(path string) ([]byte, error)
-
-	// Hidden reports whether the caller may not see a key of a table. The Result then contains neither the key nor its
-	// value. If Hidden is nil, every key is visible.
-	Hidden func(table, key string) bool
-
-	// Foreign reports whether the caller may learn nothing about an address. The trace does not follow such an address.
-	// If Foreign is nil, every address is followed.
-	Foreign func(address string) bool
+	Hidden   func(table, key string) bool
+	Foreign  func(address string) bool
 }
 
-// Trace predicts what p would do with m. It calls the functions in p only from the calling goroutine.
+// Trace predicts what p would do with m.
 //
-// The only error is one that wraps dict.ErrBadSource, for a Mail that no client could send. Problems with the
-// configuration or the tables are reported in the Result.
+// Deprecated: Use [Tracer.Trace].
 func Trace(p Postfix, m Mail) (Result, error) {
-	env, err := parseEnvelope(m)
+	tracer := Tracer{
+		Config:     conf.Assume(p.Parameters, p.Transports, p.Screened),
+		Lookup:     p.Lookup,
+		ReadFile:   p.ReadFile,
+		Hidden:     p.Hidden,
+		Foreign:    p.Foreign,
+		overridden: p.Overridden,
+	}
+	result, err := tracer.Trace(m)
 	if err != nil {
 		return Result{}, err
 	}
-
-	svc := newServices(p, env)
-	disp := followMessage(svc, p, env)
-
-	result := newResult(disp, svc.recorder)
-	result.Address = m.To
-	result.Assumes = describeAssumptions(p, m)
+	result.Assumes = strings.Replace(result.Assumes, anyService, p.Service, 1)
 	return result, nil
-}
-
-// followMessage passes a message through the Postfix daemons until one rejects it or every recipient has a transport.
-func followMessage(svc *services, p Postfix, env envelope) disposition {
-	server := newSMTPServer(svc, env, p.Screened)
-	if !server.canStart() {
-		return disposition{serverDown: true}
-	}
-
-	actions, rejection := server.receive()
-	if rejection != nil {
-		return rejectedWith(rejection, svc.config)
-	}
-
-	file, rejection := newCleanup(svc, env, actions).enqueue()
-	if rejection != nil {
-		return rejectedWith(rejection, svc.config)
-	}
-	if actions.discard {
-		return disposition{discarded: true}
-	}
-
-	qmgr := newQueueManager(svc, p.Transports)
-	return disposition{
-		held:       actions.hold,
-		deliveries: qmgr.route(file),
-	}
-}
-
-// rejectedWith returns the disposition of a rejected message. With soft_bounce, every rejection is temporary.
-func rejectedWith(rejection *reply, cfg *config) disposition {
-	if rejection.isPermanent() && cfg.enabled("soft_bounce") {
-		rejection = rejection.asTemporary()
-	}
-	return disposition{rejection: rejection}
-}
-
-// describeAssumptions returns the sentence for Result.Assumes.
-func describeAssumptions(p Postfix, m Mail) string {
-	client := "a client outside mynetworks"
-	if m.Client != "" {
-		client = "a client at " + m.Client
-	}
-	return fmt.Sprintf("The mail comes to %s from %s that has not logged in.", p.Service, client)
-}
-
-// services bundles what the daemon models have in common, as Postfix's libraries and trivial-rewrite(8) do for the real
-// daemons. Each trace has its own set, which is not safe for concurrent use.
-type services struct {
-	recorder *recorder
-	config   *config
-	privacy  *privacy
-	searcher *searcher
-	lists    *listMatcher
-	finder   *addressFinder
-	rewriter *rewriter
-	resolver *resolver
-}
-
-// newServices builds the services for one trace, in dependency order.
-func newServices(p Postfix, env envelope) *services {
-	s := &services{recorder: newRecorder()}
-	s.config = &config{
-		recorder:   s.recorder,
-		parameters: p.Parameters,
-		overridden: p.Overridden,
-		readFile:   p.ReadFile,
-	}
-	s.privacy = &privacy{
-		recorder: s.recorder,
-		hidden:   p.Hidden,
-		foreign:  p.Foreign,
-	}
-	s.searcher = &searcher{
-		recorder: s.recorder,
-		privacy:  s.privacy,
-		tables:   newTableReader(s.recorder, p.Lookup),
-	}
-	s.lists = &listMatcher{
-		recorder: s.recorder,
-		config:   s.config,
-		searcher: s.searcher,
-	}
-	s.finder = &addressFinder{
-		config:   s.config,
-		privacy:  s.privacy,
-		searcher: s.searcher,
-		lists:    s.lists,
-	}
-	s.rewriter = &rewriter{
-		recorder: s.recorder,
-		config:   s.config,
-	}
-	s.resolver = &resolver{
-		recorder:  s.recorder,
-		config:    s.config,
-		searcher:  s.searcher,
-		lists:     s.lists,
-		finder:    s.finder,
-		hasSender: env.hasSender,
-	}
-	return s
 }

@@ -5,72 +5,179 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"net"
+	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"sync"
 
-	"postraft/ops/route"
+	"postraft/ops/route/conf"
 	"postraft/proxy"
 )
 
-// configFiles is the content of an instance's configuration files. It is the key of a configCache.
+// maxCachedConfigs bounds the number of instances whose configuration is kept.
+const maxCachedConfigs = 16
+
+// configFiles is the content of an instance's configuration files.
 type configFiles struct {
 	dir      string
 	mainCF   string
 	masterCF string // empty if the file does not exist
 }
 
-// A configCache remembers the last configuration that was loaded, because loading runs postconf(1)
-// several times.
-type configCache struct {
-	mu     sync.Mutex // guards the fields below, and serializes loading
+// A cachedConfig is a configuration together with what it was loaded from.
+type cachedConfig struct {
 	files  configFiles
-	config route.Postfix // its maps are never modified, so copies can share them
+	config *conf.Config
 }
 
-// load returns the configuration in dir, or that of the default instance if dir is empty.
-func (c *configCache) load(ctx context.Context, dir string) (route.Postfix, error) {
+// A configCache remembers the configurations that have been loaded, because loading runs postconf(1)
+// once for each service with options.
+type configCache struct {
+	mu         sync.Mutex              // guards the fields below, and serializes loading
+	configs    map[string]cachedConfig // by directory
+	defaultDir string                  // of postconf(1); empty until it has been needed
+}
+
+// clear forgets all configurations.
+func (c *configCache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.configs = nil
+}
+
+// defaultDirectory returns the configuration directory of the default instance.
+func (c *configCache) defaultDirectory(ctx context.Context) (string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.defaultDir == "" {
+		defaults, err := proxy.Postconf(ctx, "", "config_directory")
+		if err != nil {
+			return "", err
+		}
+		c.defaultDir = defaults["config_directory"]
+	}
+	return c.defaultDir, nil
+}
+
+// load returns the configuration in settings.ConfigDir.
+func (c *configCache) load(ctx context.Context, settings Settings) (*conf.Config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	// The files are read before postconf runs. If they change in between, the next call reloads.
-	files, err := readConfigFiles(ctx, dir)
+	files, err := readConfigFiles(settings.ConfigDir)
 	if err != nil {
-		return route.Postfix{}, err
+		return nil, err
 	}
-	if files == c.files {
-		return c.config, nil
+	cached, ok := c.configs[files.dir]
+	if ok && cached.files == files {
+		return cached.config, nil
 	}
 
-	parameters, err := proxy.Postconf(ctx, files.dir, "-x")
+	config, err := loadConfig(ctx, files, settings)
+	refusal, isRefused := errors.AsType[*refusalError](err)
+	if isRefused {
+		// The cause may lie outside the two files, as with a network interface that is down, so this is not cached.
+		return conf.Unreadable(files.dir, redactQuotedLine(refusal).Error()), nil
+	}
 	if err != nil {
-		return route.Postfix{}, err
+		return nil, err
 	}
-	config := route.Postfix{
-		Service:    "the Postfix of " + files.dir,
-		Parameters: parameters,
-		Overridden: map[string]string{},
+
+	if c.configs == nil || len(c.configs) >= maxCachedConfigs {
+		c.configs = make(map[string]cachedConfig)
 	}
-	if files.masterCF != "" {
-		if err := applyMasterCF(ctx, files.dir, &config); err != nil {
-			return route.Postfix{}, err
-		}
+	c.configs[files.dir] = cachedConfig{
+		files:  files,
+		config: config,
 	}
-	c.files = files
-	c.config = config
 	return config, nil
 }
 
-// readConfigFiles reads main.cf and master.cf in dir, or in the default directory if dir is empty.
-func readConfigFiles(ctx context.Context, dir string) (configFiles, error) {
-	if dir == "" {
-		defaults, err := proxy.Postconf(ctx, "", "config_directory")
-		if err != nil {
-			return configFiles{}, err
+// loadConfig asks postconf(1) for the parameters of an instance and of its services.
+func loadConfig(ctx context.Context, files configFiles, settings Settings) (*conf.Config, error) {
+	expand := func(options []string) (map[string]string, error) {
+		args := []string{"-x"}
+		for _, option := range options {
+			args = append(args, "-o", option)
 		}
-		dir = defaults["config_directory"]
+		return runPostconf(ctx, files.dir, args...)
 	}
+	parameters, err := expand(nil)
+	if err != nil {
+		return nil, err
+	}
+	tableTypes, err := runPostconf(ctx, files.dir, "-m")
+	if err != nil {
+		return nil, err
+	}
+
+	return conf.Load(conf.Source{
+		Dir:            files.dir,
+		Parameters:     parameters,
+		MasterCF:       files.masterCF,
+		Expand:         expand,
+		TableTypes:     slices.Collect(maps.Keys(tableTypes)),
+		Interfaces:     interfaceAddresses(),
+		Aliases:        settings.Aliases,
+		OwnSockets:     settings.OwnSockets,
+		SocketApproval: settings.SocketApproval,
+	})
+}
+
+// A refusalError means that postconf(1) has found a fatal error in the configuration, as every daemon would.
+type refusalError struct {
+	reason error
+}
+
+func (e *refusalError) Error() string {
+	return e.reason.Error()
+}
+
+// runPostconf returns the lines "name = value" that postconf(1) prints. A line without "=" is a name without a value.
+func runPostconf(ctx context.Context, dir string, args ...string) (map[string]string, error) {
+	var out strings.Builder
+	stderr, err := proxy.RunPostfix(ctx, dir, "postconf", nil, &out, args...)
+	exit, hasExited := errors.AsType[*exec.ExitError](err)
+	if hasExited && exit.ExitCode() == 1 {
+		return nil, &refusalError{reason: proxy.CommandError("postconf", stderr, err)}
+	}
+	if err != nil {
+		return nil, proxy.CommandError("postconf", stderr, err)
+	}
+
+	values := make(map[string]string)
+	for line := range strings.Lines(out.String()) {
+		name, value, _ := strings.Cut(line, "=")
+		values[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	}
+	return values, nil
+}
+
+// interfaceAddresses returns the IP addresses of this host, or none if they are not available.
+func interfaceAddresses() []netip.Addr {
+	networks, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil
+	}
+	var addrs []netip.Addr
+	for _, network := range networks {
+		prefix, err := netip.ParsePrefix(network.String())
+		if err == nil {
+			addrs = append(addrs, prefix.Addr())
+		}
+	}
+	return addrs
+}
+
+// readConfigFiles reads main.cf and master.cf in dir.
+func readConfigFiles(dir string) (configFiles, error) {
 	mainCF, err := os.ReadFile(filepath.Join(dir, "main.cf"))
 	if err != nil {
 		return configFiles{}, err
@@ -79,7 +186,14 @@ func readConfigFiles(ctx context.Context, dir string) (configFiles, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return configFiles{}, err
 	}
-	return configFiles{dir: dir, mainCF: string(mainCF), masterCF: string(masterCF)}, nil
+	if err == nil && len(masterCF) == 0 {
+		masterCF = []byte("\n") // An empty file has no services, whereas a missing one stands for the stock services.
+	}
+	return configFiles{
+		dir:      dir,
+		mainCF:   string(mainCF),
+		masterCF: string(masterCF),
+	}, nil
 }
 
 // syntaxErrorLocation matches the start of the message with which Postfix's programs reject a line of

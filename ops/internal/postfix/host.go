@@ -10,14 +10,15 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
+	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/route/conf"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -32,9 +33,15 @@ type Settings struct {
 	Stock string
 
 	Aliases proxy.Aliases
+
+	// OwnSockets is true if the agent provides the proxymap service on sockets of its own.
+	OwnSockets bool
+
+	// SocketApproval replaces proxy_read_maps on those sockets, unless it is nil.
+	SocketApproval *proxy.Approval
 }
 
-// A Host finds the Postfix instance of this relay. The zero value uses the default instance of
+// A Host finds the Postfix instances of this relay. The zero value uses the default instance of
 // postconf(1). A Host is safe for concurrent use.
 type Host struct {
 	mu        sync.Mutex // guards settings and frontEnds
@@ -49,6 +56,7 @@ func (h *Host) Configure(settings Settings) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.settings = settings
+	h.configs.clear()
 }
 
 // AddFrontEnd records a front end that has connected. Only those of the read-only proxymap service
@@ -65,21 +73,28 @@ func (h *Host) AddFrontEnd(front *master.FrontEnd) {
 	h.frontEnds[filepath.Clean(front.ConfigDir)] = front
 }
 
-// Open returns the instance as its configuration files describe it now. The caller must close it.
+// Open returns the instance that the settings select, as its configuration files describe it now. The caller must close
+// it. Unless a file has changed, this costs no more than reading main.cf and master.cf.
 func (h *Host) Open(ctx context.Context) (*Instance, error) {
-	h.mu.Lock()
-	settings := h.settings
-	frontEnds := maps.Clone(h.frontEnds)
-	h.mu.Unlock()
+	return h.OpenDir(ctx, "")
+}
 
-	if settings.ConfigDir == "" {
-		dir, err := onlyConfigDir(frontEnds)
+// OpenDir is like Open, for the instance with the given configuration directory unless that is empty. It reads any
+// directory; see Directories.
+func (h *Host) OpenDir(ctx context.Context, dir string) (*Instance, error) {
+	settings, frontEnds := h.snapshot()
+	if dir == "" {
+		dir = settings.ConfigDir
+	}
+	if dir == "" {
+		var err error
+		dir, err = onlyConfigDir(frontEnds)
 		if err != nil {
 			return nil, err
 		}
-		settings.ConfigDir = dir
 	}
-	config, err := h.configs.load(ctx, settings.ConfigDir)
+
+	config, err := h.load(ctx, dir, settings)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -87,22 +102,51 @@ func (h *Host) Open(ctx context.Context) (*Instance, error) {
 		return nil, api.Errorf(api.Config, "read the configuration of Postfix: %v", redactQuotedLine(err)).
 			Advise("ask a relay that has Postfix, or set postfix_config in postraft.cf")
 	}
+	return newInstance(config, settings, frontEnds[config.Dir()]), nil
+}
 
-	instance := &Instance{
-		Config:   config,
-		settings: settings,
-		version:  config.Parameters["mail_version"],
-	}
-	if front := frontEnds[filepath.Clean(settings.ConfigDir)]; front != nil {
-		instance.useFrontEnd(front)
-	} else if settings.Stock != "" {
-		instance.stock.Dial = func(ctx context.Context) (net.Conn, error) {
-			var dialer net.Dialer
-			return dialer.DialContext(ctx, "unix", settings.Stock)
+// load returns the configuration in dir, or that of the default instance if dir is empty.
+func (h *Host) load(ctx context.Context, dir string, settings Settings) (*conf.Config, error) {
+	if dir == "" {
+		var err error
+		dir, err = h.configs.defaultDirectory(ctx)
+		if err != nil {
+			return nil, err
 		}
 	}
-	instance.stock.Announce = proxy.AtLeast(instance.version, 3, 6)
-	return instance, nil
+	settings.ConfigDir = filepath.Clean(dir)
+	return h.configs.load(ctx, settings)
+}
+
+// Directories returns the configuration directories of the instances that root has set up on this host, in sorted order:
+// the one in the settings, those of the front ends, the default one, and those that the default one lists for
+// postmulti(1).
+func (h *Host) Directories(ctx context.Context) []string {
+	settings, frontEnds := h.snapshot()
+	dirs := slices.Collect(maps.Keys(frontEnds))
+	if settings.ConfigDir != "" {
+		dirs = append(dirs, settings.ConfigDir)
+	}
+
+	// A host need not have a default instance.
+	primary, err := h.load(ctx, "", settings)
+	if err == nil {
+		dirs = append(dirs, primary.Dir())
+		dirs = append(dirs, dict.Words(primary.Value("multi_instance_directories"))...)
+	}
+
+	for i, dir := range dirs {
+		dirs[i] = filepath.Clean(dir)
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
+
+// snapshot returns copies of the settings and the front ends.
+func (h *Host) snapshot() (Settings, map[string]*master.FrontEnd) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.settings, maps.Clone(h.frontEnds)
 }
 
 // onlyConfigDir returns the configuration directory of the one instance whose front end has
@@ -123,6 +167,6 @@ func onlyConfigDir(frontEnds map[string]*master.FrontEnd) (string, error) {
 		return dirs[0], nil
 	default:
 		return "", api.Errorf(api.Config, "this agent serves several Postfix instances: %s", strings.Join(dirs, ", ")).
-			Advise("choose one with postfix_config in postraft.cf")
+			Advise("choose one with --config-dir, or with postfix_config in postraft.cf")
 	}
 }

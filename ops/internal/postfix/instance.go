@@ -1,44 +1,62 @@
 package postfix
 
 import (
+	"context"
+	"net"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/route"
+	"postraft/ops/route/conf"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
 
 // An Instance is the configuration of a Postfix instance, together with the means to query its
-// tables. It serves one request and is not safe for concurrent use.
+// tables. It serves one request, for which it remembers what it has read, and is not safe for concurrent use.
 type Instance struct {
-	// Config has the parameters and services. Its functions are not set.
-	Config route.Postfix
+	// Config is immutable, and remains valid after Close.
+	Config *conf.Config
 
-	settings Settings
-	version  string      // of Postfix
-	stock    proxy.Stock // its Dial is nil if the stock proxymap(8) is out of reach
+	aliases proxy.Aliases
+	version string      // of Postfix
+	stock   proxy.Stock // its Dial is nil if the stock proxymap(8) is out of reach
 
-	// approvals lists which tables Postfix may read through the agent. It is nil if the instance
-	// has no front end, and so no such restriction is known.
-	approvals []*proxy.Approval
+	// agentIsApart is true if the agent has its own sockets. It may then run in another container than Postfix, and see
+	// neither its files nor its processes.
+	agentIsApart bool
+
+	postmap *postmapReader
+	exists  map[string]bool   // by table
+	files   map[string][]byte // by path
 }
 
-// useFrontEnd takes over what a connected front end has reported about its instance.
-func (i *Instance) useFrontEnd(front *master.FrontEnd) {
-	// The postconf in PATH may belong to another installation of Postfix.
-	i.version = front.MailVersion
-
-	// main.cf may have changed since the front end started. The next front end will approve what
-	// it says now, so both lists count.
-	i.approvals = []*proxy.Approval{
-		proxy.ApproveTables(front.Approved),
-		proxy.ParseApproval(i.Config.Parameters["proxy_read_maps"]),
+// newInstance returns an Instance. front is nil if no front end of that instance has connected.
+func newInstance(config *conf.Config, settings Settings, front *master.FrontEnd) *Instance {
+	i := &Instance{
+		Config:       config,
+		aliases:      settings.Aliases,
+		version:      config.Value("mail_version"),
+		agentIsApart: settings.OwnSockets && front == nil,
+		postmap:      newPostmapReader(config.Dir()),
+		exists:       make(map[string]bool),
+		files:        make(map[string][]byte),
 	}
-	if front.Passthrough {
-		i.stock.Dial = front.DialStock
+	switch {
+	case front != nil:
+		// The postconf in PATH may belong to another installation of Postfix.
+		i.version = front.MailVersion
+		if front.Passthrough {
+			i.stock.Dial = front.DialStock
+		}
+	case settings.Stock != "":
+		i.stock.Dial = func(ctx context.Context) (net.Conn, error) {
+			var dialer net.Dialer
+			return dialer.DialContext(ctx, "unix", settings.Stock)
+		}
 	}
+	i.stock.Announce = proxy.AtLeast(i.version, 3, 6)
+	return i
 }
 
 // Close releases the connection to the stock proxymap(8), if one was opened.
@@ -56,7 +74,7 @@ func (i *Instance) RaftTable(table string) string {
 	if name, ok := strings.CutPrefix(bare, dict.RaftType+":"); ok {
 		return name
 	}
-	return i.settings.Aliases[bare]
+	return i.aliases[bare]
 }
 
 // A Use is one place in the configuration that refers to a raft table.
@@ -68,7 +86,7 @@ type Use struct {
 // RaftTableUses returns the uses of each raft table that the configuration refers to.
 func (i *Instance) RaftTableUses() map[string][]Use {
 	uses := map[string][]Use{}
-	for parameter, value := range i.Config.Parameters {
+	for parameter, value := range i.Config.Parameters() {
 		// proxy_read_maps and proxy_write_maps only approve tables.
 		if strings.HasPrefix(parameter, "proxy_") || !strings.Contains(value, "proxy:") {
 			continue

@@ -22,25 +22,72 @@ var (
 	substitutingRule = regexp.MustCompile(`(?m)^\s*[^#\s].*\$[{(]?\d`)
 )
 
+// passwdHomeField is the index of the home directory in a line of passwd(5).
+const passwdHomeField = 5
+
 // A RaftLookup answers a query from the named raft table.
 type RaftLookup func(table string, query route.Query, flags dict.Flags) (route.Answer, error)
 
-// Lookup answers a query as the instance's daemons would see it. It has the error semantics of
-// route.Postfix.Lookup. Queries for raft tables are passed to lookupRaft.
-func (i *Instance) Lookup(ctx context.Context, query route.Query, lookupRaft RaftLookup) (route.Answer, error) {
+// RaftTables gives access to the raft tables, which may also be a version of them that is not committed.
+type RaftTables struct {
+	Lookup RaftLookup
+	Exists func(table string) bool
+}
+
+// Tracer returns a tracer that reads the tables and files of the instance with the privileges of the agent. Like the
+// Instance, it is not safe for concurrent use. Use it within Batch if a trace may need many keys.
+func (i *Instance) Tracer(ctx context.Context, raft RaftTables) route.Tracer {
+	return route.Tracer{
+		Config: i.Config,
+		Lookup: func(query route.Query) (route.Answer, error) {
+			answer, err := i.lookup(ctx, query, raft.Lookup)
+			if ctx.Err() != nil {
+				// The trace continues with an unknown answer. Its steps tell more than a timeout would.
+				return route.Answer{}, errors.New("the time ran out before the table answered")
+			}
+			return answer, err
+		},
+		Exists:         func(table string) bool { return i.tableExists(table, raft.Exists) },
+		ReadFile:       i.readFile,
+		ReadRecipients: ReadRecipients,
+	}
+}
+
+// Batch calls work, which traces messages with a Tracer of the instance, until all its lookups have had real answers.
+//
+// Each run of postmap(1) takes milliseconds, and a large alias needs thousands of keys. Within Batch, a table that has
+// been asked often therefore pretends not to have a new key. Batch then looks up all such keys in one run, and calls work
+// again. Only the results of the last call count.
+func (i *Instance) Batch(ctx context.Context, work func()) {
+	i.postmap.batching = true
+	defer func() { i.postmap.batching = false }()
+	for {
+		work()
+		if !i.postmap.flush(ctx) {
+			return
+		}
+	}
+}
+
+// lookup answers a query as the instance's daemons would see it. It has the error semantics of
+// route.Tracer.Lookup. Queries for raft tables are passed to lookupRaft.
+func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft RaftLookup) (route.Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return route.Answer{}, err
 	}
 	bare := dict.TrimProxy(query.Table)
 	proxied := bare != query.Table
-	raftTable := i.RaftTable(query.Table)
-	if raftTable == dict.TokenTable || (proxied && !i.approves(bare)) {
+	var raftTable string
+	if !query.Direct {
+		raftTable = i.RaftTable(query.Table)
+	}
+	if raftTable == dict.TokenTable {
 		return route.Answer{}, errors.New("proxy_read_maps does not approve the table")
 	}
 
 	// Before Postfix 3.11, the proxymap protocol dropped this flag.
 	var flags dict.Flags
-	if query.NoRegSub && (!proxied || proxy.AtLeast(i.version, 3, 11)) {
+	if query.NoRegSub && (!proxied || query.Direct || proxy.AtLeast(i.version, 3, 11)) {
 		flags = dict.NoRegSub
 	}
 
@@ -49,6 +96,8 @@ func (i *Instance) Lookup(ctx context.Context, query route.Query, lookupRaft Raf
 		return lookupRaft(raftTable, query, flags)
 	case query.Partial && patternTable.MatchString(bare):
 		return route.Answer{Skipped: true}, nil
+	case strings.HasPrefix(bare, "fail:"):
+		return route.Answer{}, dict.ErrRetry
 	case strings.Contains(bare, "randmap:"):
 		return route.Answer{}, errors.New("the table answers at random")
 	case strings.ContainsRune(query.Key, 0):
@@ -57,29 +106,20 @@ func (i *Instance) Lookup(ctx context.Context, query route.Query, lookupRaft Raf
 
 	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, flags)
 	if strings.HasPrefix(bare, "unix:") {
-		// Only the name of an account matters for mail. The other fields are nobody's business.
-		answer.Value, _, _ = strings.Cut(answer.Value, ":")
-	}
-	return answer, err
-}
-
-// approves reports whether Postfix may read a table through the agent.
-func (i *Instance) approves(table string) bool {
-	if i.approvals == nil {
-		return true
-	}
-	for _, approval := range i.approvals {
-		if approval.Allows(table) {
-			return true
+		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.
+		fields := strings.Split(answer.Value, ":")
+		answer.Value = fields[0]
+		if len(fields) > passwdHomeField {
+			answer.Home = fields[passwdHomeField]
 		}
 	}
-	return false
+	return answer, err
 }
 
 // lookupOther looks up a key in a table that is not a raft table. It prefers the stock proxymap(8),
 // which has Postfix's permissions, and falls back to postmap(1).
 func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, key string, flags dict.Flags) (route.Answer, error) {
-	if proxied && i.stock.Dial != nil {
+	if proxied && i.stock.Dial != nil && !i.postmap.hasRead(table) {
 		value, found, err := i.stock.Lookup(ctx, i.version, table, key, flags)
 		if err == nil || errors.Is(err, dict.ErrRetry) {
 			return route.Answer{Found: found, Value: value}, err
@@ -87,7 +127,8 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 		// The service is unreachable after "postfix reload", until mail starts a new front end.
 	}
 
-	value, found, err := proxy.Postmap(ctx, i.settings.ConfigDir, table, key)
+	table, _ = i.locate(table)
+	value, found, err := i.postmap.lookup(ctx, table, key)
 	if err != nil {
 		err = redactQuotedLine(err)
 		if !proxied {

@@ -1,0 +1,121 @@
+package postfix
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/proxy"
+)
+
+// singleLookups is how many keys of a table are looked up one by one before the rest is batched. An ordinary trace stays
+// below it, and so sends an SQL or LDAP server only the queries that Postfix would send.
+const singleLookups = 12
+
+// A postmapReader looks up keys with postmap(1), and remembers the answers.
+type postmapReader struct {
+	configDir string
+	tables    map[string]*postmapTable
+	batching  bool // see Instance.Batch
+}
+
+// A postmapTable is what a postmapReader knows about one table.
+type postmapTable struct {
+	answers map[string]postmapAnswer // by key
+	pending map[string]bool          // the keys that have been reported missing without a lookup
+	single  bool                     // a batch has failed, and only single lookups can tell for which key
+}
+
+// A postmapAnswer is the result of one lookup.
+type postmapAnswer struct {
+	value string
+	found bool
+	err   error
+}
+
+func newPostmapReader(configDir string) *postmapReader {
+	return &postmapReader{
+		configDir: configDir,
+		tables:    make(map[string]*postmapTable),
+	}
+}
+
+// hasRead reports whether the reader has been asked for a key of the table.
+func (r *postmapReader) hasRead(name string) bool {
+	return r.tables[name] != nil
+}
+
+// lookup looks up a key or, while batching, may postpone that until flush and report the key as missing.
+func (r *postmapReader) lookup(ctx context.Context, name, key string) (value string, found bool, err error) {
+	table := r.tables[name]
+	if table == nil {
+		table = &postmapTable{
+			answers: make(map[string]postmapAnswer),
+			pending: make(map[string]bool),
+		}
+		r.tables[name] = table
+	}
+
+	answer, known := table.answers[key]
+	if known {
+		return answer.value, answer.found, answer.err
+	}
+	// In the output of a batch, a tab ends the key.
+	if r.batching && !table.single && len(table.answers) >= singleLookups && !strings.ContainsAny(key, "\t\n") {
+		table.pending[key] = true
+		return "", false, nil
+	}
+
+	answer.value, answer.found, answer.err = proxy.Postmap(ctx, r.configDir, name, key)
+	table.answers[key] = answer
+	return answer.value, answer.found, answer.err
+}
+
+// flush looks up the postponed keys, and reports whether there were any.
+func (r *postmapReader) flush(ctx context.Context) bool {
+	flushed := false
+	for name, table := range r.tables {
+		if len(table.pending) == 0 {
+			continue
+		}
+		flushed = true
+
+		keys := slices.Collect(maps.Keys(table.pending))
+		clear(table.pending)
+		values, err := r.query(ctx, name, keys)
+		if err != nil {
+			table.single = true
+			continue
+		}
+		for _, key := range keys {
+			value, found := values[key]
+			table.answers[key] = postmapAnswer{
+				value: value,
+				found: found,
+			}
+		}
+	}
+	return flushed
+}
+
+// query runs postmap(1) once, and returns the values of the keys that it finds.
+func (r *postmapReader) query(ctx context.Context, table string, keys []string) (map[string]string, error) {
+	in := strings.NewReader(strings.Join(keys, "\n") + "\n")
+	var out strings.Builder
+	stderr, err := proxy.RunPostfix(ctx, r.configDir, "postmap", in, &out, "-q", "-", "--", table)
+	if err != nil && !proxy.FoundNothing(stderr, err) {
+		return nil, err
+	}
+
+	values := make(map[string]string)
+	for line := range strings.Lines(out.String()) {
+		key, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
+		if !ok {
+			return nil, errors.New("a value has several lines")
+		}
+		values[key] = value
+	}
+	return values, nil
+}

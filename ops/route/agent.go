@@ -1,0 +1,298 @@
+package route
+
+import (
+	"strconv"
+	"strings"
+
+	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/smtp"
+)
+
+// An agent models one delivery agent at work on one message.
+type agent struct {
+	*services // the recorder, config and other services of the trace
+
+	trace   *trace
+	message message
+}
+
+// runAgent hands a batch of deliveries, which share a transport and next hop, to the daemon of that transport.
+func (t *trace) runAgent(msg message, batch []delivery) []Destination {
+	first := batch[0]
+	service := t.tracer.Config.Transport(first.transport)
+	if service == nil {
+		if first.failure != nil {
+			return sameFate(batch, StatusDeferred, *first.failure)
+		}
+		t.recorder.explainCause(CauseUnknownTransport, first.parameter, "master.cf has no transport %q.", first.transport)
+		return sameFate(batch, StatusDeferred, t.recorder.finding)
+	}
+	failure := t.start(service)
+	if failure != nil {
+		return sameFate(batch, StatusDeferred, failure.finding)
+	}
+
+	a := &agent{
+		services: t.daemon(service),
+		trace:    t,
+		message:  msg,
+	}
+	switch service.Command() {
+	case "smtp", "lmtp":
+		return a.sendSMTP(batch)
+	case "error":
+		return forEach(batch, a.fail)
+	case "discard":
+		return forEach(batch, a.discard)
+	case "local":
+		return forEach(batch, a.deliverLocal)
+	case "virtual":
+		return forEach(batch, a.deliverVirtual)
+	default:
+		return a.runCommand(batch)
+	}
+}
+
+// forEach delivers to the recipients of a batch one by one.
+func forEach(batch []delivery, deliver func(delivery) []Destination) []Destination {
+	var destinations []Destination
+	for _, d := range batch {
+		destinations = append(destinations, deliver(d)...)
+	}
+	return destinations
+}
+
+// delivered returns the destination of a copy that arrives.
+func delivered(d delivery, reason string) Destination {
+	return Destination{
+		Address:   d.address,
+		Transport: d.hop(),
+		Status:    StatusDelivered,
+		Reason:    reason,
+	}
+}
+
+// bounced returns the destination of a copy that the agent refuses permanently. With soft_bounce, it stays in the queue.
+func (a *agent) bounced(d delivery, why finding) Destination {
+	dest := failedDestination(d.address, d.hop(), StatusBounced, why)
+	if a.config.enabled("soft_bounce") {
+		dest.Status = StatusDeferred
+		dest.Reason += ", and soft_bounce prevents the bounce"
+	}
+	return dest
+}
+
+// deferred returns the destination of a copy that stays in the queue for the reason that has just been recorded.
+func (a *agent) deferred(d delivery) Destination {
+	return failedDestination(d.address, d.hop(), StatusDeferred, a.recorder.finding)
+}
+
+// fail models error(8), which defers mail under the name retry and bounces it under any other.
+func (a *agent) fail(d delivery) []Destination {
+	_, text := smtp.SplitStatus(d.nexthop, "")
+	switch {
+	case d.failure != nil:
+		a.recorder.finding = *d.failure
+	case d.isUnknownAlias():
+		a.recorder.explainCause(CauseUnknownRecipient, d.parameter, "%s is not a known alias.", d.address)
+	default:
+		a.recorder.explain(d.parameter, "Mail for %s cannot be delivered: %s.", d.address, text)
+	}
+
+	if d.transport == transportRetry {
+		return []Destination{a.deferred(d)}
+	}
+	return []Destination{a.bounced(d, a.recorder.finding)}
+}
+
+// discard models discard(8), which reports success.
+func (a *agent) discard(d delivery) []Destination {
+	a.recorder.explainCause(CauseDiscarded, d.parameter, "Mail for %s goes to discard(8).", d.address)
+	return []Destination{failedDestination(d.address, d.hop(), StatusDelivered, a.recorder.finding)}
+}
+
+// deliverVirtual models virtual(8).
+func (a *agent) deliverVirtual(d delivery) []Destination {
+	a.recorder.explain(d.parameter, "Mail for %s goes to virtual(8).", d.address)
+	address := a.config.fold(d.address)
+
+	mailbox, err := a.finder.find(virtualMailboxClass.recipientMaps(), address)
+	if err != nil {
+		return []Destination{a.deferred(d)}
+	}
+	if !mailbox.found {
+		a.recorder.explainCause(CauseUnknownRecipient, "virtual_mailbox_maps", "%s has no virtual mailbox.", d.address)
+		return []Destination{a.bounced(d, a.recorder.finding)}
+	}
+
+	minimumUID, _ := strconv.Atoi(a.config.value("virtual_minimum_uid")) // The daemon has started, so the value is valid.
+	if !a.hasOwnerID("virtual_uid_maps", address, minimumUID) || !a.hasOwnerID("virtual_gid_maps", address, 1) {
+		return []Destination{a.deferred(d)}
+	}
+	return []Destination{delivered(d, "delivered to its virtual mailbox")}
+}
+
+// hasOwnerID reports whether the tables in a parameter give a mailbox an acceptable user or group ID. If not, it records
+// the reason.
+func (a *agent) hasOwnerID(parameter, address string, minimum int) bool {
+	unmute := a.recorder.mute()
+	defer unmute()
+
+	maps := addressMaps{
+		parameter: parameter,
+		kind:      existenceSearch,
+	}
+	m, err := a.finder.find(maps, address)
+	if err != nil {
+		return false
+	}
+
+	// Like atol(3), Postfix ignores what follows the digits.
+	digits := strings.TrimSuffix(m.value, strings.TrimLeft(m.value, "0123456789"))
+	id, err := strconv.Atoi(digits)
+	if err != nil || id < minimum {
+		a.recorder.explainCause(CauseInvalidConfig, parameter, "%s has no valid ID for %s.", parameter, address)
+		return false
+	}
+	return true
+}
+
+// runCommand models pipe(8) and any other agent. A command that is a content filter is assumed to return the message.
+func (a *agent) runCommand(batch []delivery) []Destination {
+	first := batch[0]
+	if !first.toFilter {
+		a.recorder.explain(first.parameter, "Mail for %s goes to the command of %s.", first.address, a.service)
+		return []Destination{a.handOver(first, "handed over to the command of the transport "+first.transport)}
+	}
+
+	// Such a command usually runs sendmail(1). If that would filter the message again, it must use SMTP.
+	cfg := a.trace.tracer.Config
+	way := conf.Reinjection{Service: cfg.Pickup()}
+	pickupFilter, _, _ := strings.Cut(cfg.Pickup().Value("content_filter"), ":")
+	if pickupFilter == first.transport {
+		bySMTP := cfg.Reinjection("")
+		if bySMTP.Service != nil {
+			way = bySMTP
+		}
+	}
+	a.trace.assumePassesOn(first.transport, way.Service)
+	return a.sendBack(way, a.message.sender, batch)
+}
+
+// sendSMTP models smtp(8) and lmtp(8), up to the point where another server has the message.
+func (a *agent) sendSMTP(batch []delivery) []Destination {
+	first := batch[0]
+	protocol := a.service.Command()
+	cfg := a.trace.tracer.Config
+
+	way := conf.Reinjection{}
+	if first.toFilter || cfg.ServerAt(first.nexthop) != nil {
+		way = a.trace.findReinjection(first.nexthop)
+	}
+	if protocol == "smtp" && cfg.LoopsBack(first.nexthop) {
+		a.recorder.explainCause(CauseMailLoop, first.parameter, "The next hop %s is this host itself.", first.nexthop)
+		return forEach(batch, func(d delivery) []Destination {
+			return []Destination{a.bounced(d, a.recorder.finding)}
+		})
+	}
+
+	sender, mapped, err := a.prepareSMTP(protocol, batch)
+	if err != nil {
+		return sameFate(batch, StatusDeferred, a.recorder.finding)
+	}
+	if way.Service != nil {
+		return a.sendBack(way, sender, mapped)
+	}
+
+	return forEach(mapped, func(d delivery) []Destination {
+		reason := "handed over by " + strings.ToUpper(protocol) + " to " + d.nexthop
+		if d.toFilter {
+			return []Destination{delivered(d, reason+", a filter for which master.cf has no re-injection service")}
+		}
+		a.recorder.explain(d.parameter, "Mail for %s goes by %s to %s.", d.address, d.transport, d.nexthop)
+		return []Destination{a.handOver(d, reason)}
+	})
+}
+
+// prepareSMTP returns the sender and the deliveries as the generic(5) tables rewrite them. It fails if one of the tables
+// that every delivery needs is out of order.
+func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, mapped []delivery, err error) {
+	needed := []string{"_generic_maps", "_tls_policy_maps", "_header_checks", "_body_checks"}
+	if a.config.enabled(protocol + "_sasl_auth_enable") {
+		needed = append(needed, "_sasl_password_maps")
+	}
+	for _, suffix := range needed {
+		if err := a.searcher.checkTables(protocol + suffix); err != nil {
+			return "", nil, err
+		}
+	}
+
+	mapper := &addressMapper{services: a.services}
+	for _, d := range batch {
+		d.address, err = mapper.mapGeneric(protocol, d.address)
+		if err != nil {
+			return "", nil, err
+		}
+		mapped = append(mapped, d)
+	}
+	if a.message.sender == "" {
+		return "", mapped, nil
+	}
+	sender, err = mapper.mapGeneric(protocol, a.message.sender)
+	return sender, mapped, err
+}
+
+// handOver returns the destination of a copy that leaves Postfix. It warns of a recipient that is missing from the tables
+// of its virtual mailbox or relay domain, as when an alias names a deleted mailbox: the SMTP server has validated only the
+// address that the client sent.
+func (a *agent) handOver(d delivery, reason string) Destination {
+	dest := delivered(d, reason)
+	parameter := d.class.recipientsParameter
+	if d.class == localClass || a.config.peek(parameter) == "" {
+		return dest
+	}
+
+	// Postfix makes no such lookup, so a failure changes nothing.
+	unlisted := false
+	a.recorder.isolate(func() {
+		unmute := a.recorder.mute()
+		defer unmute()
+		m, err := a.finder.find(d.class.recipientMaps(), a.config.fold(d.resolved))
+		unlisted = err == nil && !m.found
+	})
+	if unlisted {
+		a.recorder.explainCause(CauseUnlistedRecipient, parameter, "%s is not a known address, so its delivery may fail.", d.resolved)
+		dest.Cause = CauseUnlistedRecipient
+		dest.Reason = parameter + " does not list " + d.resolved
+	}
+	return dest
+}
+
+// sendBack follows a batch that returns to this instance. A filter passes on the replies that it gets, so the agent
+// bounces or defers the recipients that the service refuses.
+func (a *agent) sendBack(way conf.Reinjection, sender string, batch []delivery) []Destination {
+	msg := a.message
+	msg.sender = sender
+	msg.recipients = nil
+	for _, d := range batch {
+		// An external filter is assumed to drop the DSN options, which distinguish the copies for one address.
+		if way.Service != a.trace.tracer.Config.ServerAt(d.nexthop) {
+			d.origin = ""
+		}
+		msg.recipients = append(msg.recipients, d.recipient)
+	}
+	received := a.trace.reinject(way, msg)
+
+	var destinations []Destination
+	for _, rejected := range received.rejections {
+		d := batch[0]
+		d.address = rejected.address
+		if rejected.rejection.isPermanent() {
+			destinations = append(destinations, a.bounced(d, rejected.rejection.finding))
+		} else {
+			destinations = append(destinations, failedDestination(d.address, d.hop(), StatusDeferred, rejected.rejection.finding))
+		}
+	}
+	_, onward := a.trace.deliver(received)
+	return append(destinations, onward...)
+}

@@ -1,0 +1,226 @@
+// Package conf models the configuration of one Postfix instance: main.cf, the services of master.cf with their -o options,
+// and the faults that keep a daemon from starting or a table from working.
+//
+// [Load] builds a [Config]. A Config and its services never change, so they can be cached and shared between goroutines.
+// Whether a table exists does change, so the functions that need to know take it as an argument.
+package conf
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"postraft/proxy"
+)
+
+// A Source is what Load needs to know about an instance. Only Parameters is required.
+type Source struct {
+	// Dir is the configuration directory. It appears in messages.
+	Dir string
+
+	// Parameters holds every main.cf parameter, including defaults, as "postconf -x" prints them.
+	Parameters map[string]string
+
+	// MasterCF is the text of master.cf. If it is empty, the stock services are assumed, and every transport exists.
+	MasterCF string
+
+	// Expand returns Parameters as they are with the given name=value options. If it is nil, an option replaces only
+	// its own parameter, and references in its value are not expanded.
+	Expand func(options []string) (map[string]string, error)
+
+	// TableTypes lists the types that "postconf -m" prints. If it is nil, every type of Postfix is available.
+	TableTypes []string
+
+	// Interfaces lists the IP addresses of this host.
+	Interfaces []netip.Addr
+
+	// Aliases maps the tables that the agent serves under another name to their raft tables.
+	Aliases proxy.Aliases
+
+	// OwnSockets is true if the agent provides the proxymap service without master(8).
+	OwnSockets bool
+
+	// SocketApproval replaces proxy_read_maps for that service, unless it is nil.
+	SocketApproval *proxy.Approval
+}
+
+// A Config is the configuration of a Postfix instance. It is immutable.
+type Config struct {
+	dir        string
+	parameters map[string]string
+	tableTypes []string
+	interfaces []netip.Addr
+	aliases    proxy.Aliases
+
+	hasMasterCF  bool
+	services     []*Service          // in the order of master.cf
+	transports   map[string]*Service // the enabled services of type unix, by name
+	master       *Service            // stands for master(8) itself
+	queueManager *Service
+	pickup       *Service
+
+	// anyTransport stands for every transport that is not a stock service. It is nil if the transports are known.
+	anyTransport *Service
+
+	// stockProxymap is true if Postfix's own proxymap(8), which has no raft tables, answers the lookups with "proxy:".
+	stockProxymap bool
+}
+
+// Load builds a Config. It fails only if source.Expand does. Faults of the configuration become problems of the Config.
+func Load(source Source) (*Config, error) {
+	c := newConfig(source)
+	c.hasMasterCF = source.MasterCF != ""
+	if c.hasMasterCF {
+		c.parseMasterCF(source.MasterCF)
+	} else {
+		c.assumeServices(nil, false)
+	}
+
+	for _, service := range c.services {
+		if err := service.applyOptions(source.Expand); err != nil {
+			return nil, err
+		}
+	}
+	c.link()
+	c.check(source)
+	return c, nil
+}
+
+// Assume returns the Config of an instance with the stock services, without options. Only the given transports exist, or
+// all if the list is nil. If screened is true, postscreen(8) answers on port 25.
+func Assume(parameters map[string]string, transports []string, screened bool) *Config {
+	source := Source{Parameters: parameters}
+	c := newConfig(source)
+	c.assumeServices(transports, screened)
+	c.link()
+	c.check(source)
+	return c
+}
+
+// newConfig returns a Config without services.
+func newConfig(source Source) *Config {
+	c := &Config{
+		dir:        source.Dir,
+		parameters: maps.Clone(source.Parameters),
+		tableTypes: slices.Clone(source.TableTypes),
+		interfaces: slices.Clone(source.Interfaces),
+		aliases:    maps.Clone(source.Aliases),
+		transports: make(map[string]*Service),
+	}
+	c.master = c.newService("master", "", "master")
+	return c
+}
+
+// assumeServices adds the services that Assume describes.
+func (c *Config) assumeServices(transports []string, screened bool) {
+	c.parseMasterCF(stockServices)
+	if screened {
+		c.parseMasterCF(postscreenServices)
+	}
+	if transports == nil {
+		transports = slices.Sorted(maps.Keys(stockAgents))
+		c.anyTransport = c.newService("", TypeUnix, "smtp")
+	}
+	for _, name := range transports {
+		if c.transports[name] == nil {
+			c.register(c.newService(name, TypeUnix, cmp.Or(stockAgents[name], "smtp")))
+		}
+	}
+}
+
+// Unreadable returns the Config of an instance whose files Postfix itself refuses to read, for the given reason.
+func Unreadable(dir, reason string) *Config {
+	c := newConfig(Source{Dir: dir})
+	c.master.addFatal("", "Postfix cannot read its configuration: "+reason, `correct the file, then run "postfix check"`)
+	c.link()
+	return c
+}
+
+// Dir returns the configuration directory.
+func (c *Config) Dir() string {
+	return c.dir
+}
+
+// Value returns the value of a parameter in main.cf, without the options of any service.
+func (c *Config) Value(name string) string {
+	return c.parameters[name]
+}
+
+// Parameters returns a copy of all main.cf parameters.
+func (c *Config) Parameters() map[string]string {
+	return maps.Clone(c.parameters)
+}
+
+// Services returns the services in the order of master.cf.
+func (c *Config) Services() []*Service {
+	return slices.Clone(c.services)
+}
+
+// HasMasterCF reports whether the services come from master.cf, as opposed to being assumed.
+func (c *Config) HasMasterCF() bool {
+	return c.hasMasterCF
+}
+
+// Master returns a Service that stands for master(8). If it cannot start, no service can.
+func (c *Config) Master() *Service {
+	return c.master
+}
+
+// QueueManager returns the qmgr(8) service. If master.cf lacks it, the Service has a fatal problem.
+func (c *Config) QueueManager() *Service {
+	return c.queueManager
+}
+
+// Pickup returns the pickup(8) service. If master.cf lacks it, the Service has a fatal problem.
+func (c *Config) Pickup() *Service {
+	return c.pickup
+}
+
+// Transport returns the service that delivers mail for a transport, or nil if master.cf has none.
+func (c *Config) Transport(name string) *Service {
+	service, ok := c.transports[name]
+	if !ok {
+		return c.anyTransport
+	}
+	return service
+}
+
+// link connects each service to the services that it calls.
+func (c *Config) link() {
+	c.queueManager = c.require(c.master, "queue_service_name", "qmgr", TypeUnix, TypeFIFO)
+	c.pickup = c.require(c.master, "pickup_service_name", "pickup", TypeUnix, TypeFIFO)
+
+	callers := append(c.Services(), c.master, c.queueManager, c.pickup)
+	if c.anyTransport != nil {
+		callers = append(callers, c.anyTransport)
+	}
+	for _, s := range callers {
+		s.rewrite = c.require(s, "rewrite_service_name", "rewrite", TypeUnix)
+		s.cleanup = c.require(s, "cleanup_service_name", "cleanup", TypeUnix)
+		if s.command == "postscreen" {
+			s.server = c.require(s, "smtpd_service_name", "smtpd", TypePass)
+		}
+	}
+}
+
+// require returns the service that a parameter of the caller names. If master.cf has no such service, it returns a
+// substitute with a fatal problem.
+func (c *Config) require(caller *Service, parameter, defaultName string, types ...string) *Service {
+	name := caller.Value(parameter)
+	if name == "" {
+		name = defaultName
+	}
+	for _, service := range c.services {
+		if service.name == name && slices.Contains(types, service.typ) && !service.disabled {
+			return service
+		}
+	}
+
+	missing := c.newService(name, types[0], "")
+	missing.rewrite = missing
+	missing.cleanup = missing
+	missing.addFatal(parameter, "master.cf has no enabled service "+missing.String(),
+		"add the service to master.cf, or correct "+parameter)
+	return missing
+}

@@ -1,0 +1,305 @@
+package conf
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+)
+
+// The types of services in master(5).
+const (
+	TypeInet     = "inet"
+	TypeUnix     = "unix"
+	TypeDatagram = "unix-dgram"
+	TypeFIFO     = "fifo"
+	TypePass     = "pass"
+)
+
+// The columns of master.cf.
+const (
+	columnName = iota
+	columnType
+	columnPrivate
+	columnUnprivileged
+	columnChroot
+	columnWakeup
+	columnProcessLimit
+	columnCommand
+)
+
+// The services that are assumed without a master.cf.
+const (
+	stockServices = `
+smtp inet n - n - - smtpd
+pickup unix n - n 60 1 pickup
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+proxymap unix - - n - 1 postraft_proxymap --passthrough proxymap-local
+proxywrite unix - - n - 1 postraft_proxymap --passthrough proxywrite-local
+`
+	postscreenServices = `
+smtp inet n - n - 1 postscreen
+smtpd pass - - n - - smtpd
+`
+)
+
+// stockAgents gives the daemon of each transport in an unmodified master.cf.
+var stockAgents = map[string]string{
+	"discard": "discard",
+	"error":   "error",
+	"lmtp":    "lmtp",
+	"local":   "local",
+	"relay":   "smtp",
+	"retry":   "error",
+	"smtp":    "smtp",
+	"virtual": "virtual",
+}
+
+// A Service is one entry of master.cf, with the parameters that its daemon sees. It is immutable.
+type Service struct {
+	config *Config
+
+	name      string
+	typ       string
+	command   string   // the name of the program, without its directory
+	arguments []string // all words after the command
+	options   []string // the name=value arguments of -o
+	chrooted  bool
+	disabled  bool // master_service_disable matches the service
+
+	overrides map[string]string // the parameters whose value differs from main.cf
+	tables    []TableUse
+	problems  []Problem // those that do not depend on whether a table exists
+
+	rewrite *Service
+	cleanup *Service
+	server  *Service // of postscreen(8) only
+}
+
+func (c *Config) newService(name, typ, command string) *Service {
+	return &Service{
+		config:  c,
+		name:    name,
+		typ:     typ,
+		command: command,
+	}
+}
+
+// String returns the service in the form name/type, as "postconf -M" takes it.
+func (s *Service) String() string {
+	if s.typ == "" {
+		return s.name
+	}
+	return s.name + "/" + s.typ
+}
+
+// Command returns the name of the daemon, such as "smtpd".
+func (s *Service) Command() string {
+	return s.command
+}
+
+// Value returns the expanded value of a parameter as the daemon sees it, or "" if there is no such parameter.
+func (s *Service) Value(name string) string {
+	value, ok := s.overrides[name]
+	if ok {
+		return value
+	}
+	return s.config.parameters[name]
+}
+
+// Rewrite returns the trivial-rewrite(8) service that the daemon uses.
+func (s *Service) Rewrite() *Service {
+	return s.rewrite
+}
+
+// Cleanup returns the cleanup(8) service to which the daemon submits messages.
+func (s *Service) Cleanup() *Service {
+	return s.cleanup
+}
+
+// Server returns the service that speaks SMTP with a client of s: the one to which postscreen(8) passes its clients, or
+// else s itself.
+func (s *Service) Server() *Service {
+	if s.server != nil {
+		return s.server
+	}
+	return s
+}
+
+// Tables returns the tables that the daemon opens.
+func (s *Service) Tables() []TableUse {
+	return slices.Clone(s.tables)
+}
+
+// enabled reports whether a boolean parameter is "yes".
+func (s *Service) enabled(name string) bool {
+	return strings.EqualFold(s.Value(name), "yes")
+}
+
+// lookup is like Value, but also reports whether this version of Postfix has the parameter.
+func (s *Service) lookup(name string) (value string, ok bool) {
+	_, inMainCF := s.config.parameters[name]
+	_, overridden := s.overrides[name]
+	return s.Value(name), inMainCF || overridden
+}
+
+// hasOption reports whether master.cf gives the service a value for a parameter.
+func (s *Service) hasOption(name string) bool {
+	return slices.ContainsFunc(s.options, func(option string) bool {
+		return strings.HasPrefix(option, name+"=")
+	})
+}
+
+// applyOptions computes the parameters that the -o options change. See Source.Expand.
+func (s *Service) applyOptions(expand func([]string) (map[string]string, error)) error {
+	s.overrides = make(map[string]string)
+	for _, option := range s.options {
+		name, value, _ := strings.Cut(option, "=")
+		s.overrides[name] = value
+	}
+
+	// The stock master.cf sets syslog_name, which is not worth a run of postconf(1).
+	onlyLogging := len(s.options) == 1 && s.hasOption("syslog_name")
+	if expand == nil || len(s.options) == 0 || onlyLogging {
+		return nil
+	}
+
+	// All parameters are expanded again, because others may refer to the overridden ones.
+	expanded, err := expand(s.options)
+	if err != nil {
+		return err
+	}
+	for name, value := range expanded {
+		_, isOption := s.overrides[name]
+		if isOption || value != s.config.parameters[name] {
+			s.overrides[name] = value
+		}
+	}
+	return nil
+}
+
+// parseMasterCF adds the services in the text of master.cf. A malformed entry is a fatal problem of master(8).
+func (c *Config) parseMasterCF(text string) {
+	for line, err := range dict.LogicalLines(strings.NewReader(text)) {
+		if err != nil {
+			c.master.addFatal("", "master.cf cannot be read: "+err.Error(), "see master(5)")
+			return
+		}
+		if line.Comment || line.Orphan {
+			continue
+		}
+
+		fields := splitFields(string(line.Text))
+		fault := checkFields(fields)
+		if fault != "" {
+			c.master.addFatal("", fmt.Sprintf("the entry in line %d of master.cf %s", line.Line, fault), "see master(5)")
+			continue
+		}
+		c.addService(fields)
+	}
+}
+
+// addService adds the service with the given columns.
+func (c *Config) addService(fields []string) {
+	s := c.newService(fields[columnName], fields[columnType], path.Base(fields[columnCommand]))
+	s.arguments = fields[columnCommand+1:]
+	s.options = parseOptions(s.arguments)
+	isLegacy := c.parameters["compatibility_level"] == "0" // The default was "y" before Postfix 3.0.
+	s.chrooted = fields[columnChroot] == "y" || (fields[columnChroot] == "-" && isLegacy)
+	c.register(s)
+}
+
+// register adds a service. It replaces an earlier one of the same name and type.
+func (c *Config) register(s *Service) {
+	s.disabled = isDisabled(s, c.parameters["master_service_disable"])
+	c.services = slices.DeleteFunc(c.services, func(earlier *Service) bool {
+		return earlier.name == s.name && earlier.typ == s.typ
+	})
+	c.services = append(c.services, s)
+	if s.typ == TypeUnix && !s.disabled {
+		c.transports[s.name] = s
+	}
+}
+
+// splitFields splits an entry of master.cf at white space. A field that starts with a brace extends to the matching brace.
+func splitFields(entry string) []string {
+	var fields []string
+	for {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
+			return fields
+		}
+
+		var field string
+		end := strings.IndexAny(entry, " \t\r\n")
+		switch {
+		case entry[0] == '{':
+			field, entry = dict.NextWord(entry)
+		case end < 0:
+			field, entry = entry, ""
+		default:
+			field, entry = entry[:end], entry[end:]
+		}
+		fields = append(fields, dict.Unbrace(field))
+	}
+}
+
+// checkFields returns the reason for which master(8) refuses an entry, or "" (master_ent.c).
+func checkFields(fields []string) string {
+	if len(fields) <= columnCommand {
+		return "has too few fields"
+	}
+	if !slices.Contains([]string{TypeInet, TypeUnix, TypeDatagram, TypeFIFO, TypePass}, fields[columnType]) {
+		return "has an unknown service type"
+	}
+	for _, flag := range fields[columnPrivate:columnWakeup] {
+		if flag != "y" && flag != "n" && flag != "-" {
+			return "has a flag other than y, n or -"
+		}
+	}
+	if fields[columnType] == TypeInet && fields[columnPrivate] != "n" {
+		return "makes a service of type inet private"
+	}
+	return ""
+}
+
+// parseOptions returns the name=value arguments of the -o options. Like getopt(3), it stops at the first word that is
+// neither an option nor the argument of one.
+func parseOptions(arguments []string) []string {
+	var options []string
+	for len(arguments) > 0 && strings.HasPrefix(arguments[0], "-") {
+		flag := arguments[0]
+		arguments = arguments[1:]
+
+		takesArgument := flag == "-o" || flag == "-n" || (strings.HasPrefix(flag, "--") && !strings.Contains(flag, "="))
+		if takesArgument && len(arguments) > 0 {
+			flag += arguments[0]
+			arguments = arguments[1:]
+		}
+
+		option, isOption := strings.CutPrefix(flag, "-o")
+		if isOption {
+			name, value, _ := strings.Cut(option, "=")
+			options = append(options, strings.TrimSpace(name)+"="+strings.TrimSpace(value))
+		}
+	}
+	return options
+}
+
+// isDisabled reports whether a value of master_service_disable matches a service (match_service.c).
+func isDisabled(s *Service, patterns string) bool {
+	for _, word := range dict.Words(patterns) {
+		pattern := strings.TrimLeft(word, "!")
+		for _, form := range []string{s.typ, s.String(), s.name + "." + s.typ} {
+			if strings.EqualFold(pattern, form) {
+				negations := len(word) - len(pattern)
+				return negations%2 == 0
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,314 @@
+package conf
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/route/restriction"
+	"postraft/proxy"
+)
+
+// A TableUse is one table that a daemon opens. The members of a unionmap or pipemap count as separate tables.
+type TableUse struct {
+	Parameter string
+	Table     string // as written in main.cf
+	Write     bool   // the daemon updates the table, and creates it if necessary
+}
+
+// tableParameters lists the parameters whose tables each daemon opens. Those of smtpd(8) also include the restriction
+// lists, and lmtp(8) has the lmtp_ forms of those of smtp(8).
+var tableParameters = map[string]string{
+	"smtpd": `mynetworks relay_domains permit_mx_backup_networks smtpd_authorized_xclient_hosts
+		smtpd_authorized_xforward_hosts local_recipient_maps virtual_mailbox_maps relay_recipient_maps virtual_alias_maps
+		canonical_maps sender_canonical_maps recipient_canonical_maps smtpd_sender_login_maps relay_clientcerts
+		rbl_reply_maps smtpd_command_filter smtpd_discard_ehlo_keyword_address_maps smtpd_milter_maps
+		smtpd_dns_reply_filter smtpd_reject_footer_maps`,
+	"postscreen": `mynetworks postscreen_access_list postscreen_cache_map postscreen_command_filter
+		postscreen_discard_ehlo_keyword_address_maps postscreen_dnsbl_reply_map postscreen_reject_footer_maps`,
+	"cleanup": `masquerade_exceptions canonical_maps sender_canonical_maps recipient_canonical_maps virtual_alias_maps
+		sender_bcc_maps recipient_bcc_maps header_checks mime_header_checks nested_header_checks body_checks
+		milter_header_checks`,
+	"trivial-rewrite": `mydestination virtual_alias_domains virtual_mailbox_domains relay_domains transport_maps
+		relocated_maps sender_dependent_relayhost_maps sender_dependent_default_transport_maps
+		address_verify_transport_maps address_verify_sender_dependent_relayhost_maps
+		address_verify_sender_dependent_default_transport_maps`,
+	"verify":  `address_verify_map`,
+	"local":   `alias_maps mailbox_command_maps mailbox_transport_maps fallback_transport_maps`,
+	"virtual": `virtual_mailbox_maps virtual_uid_maps virtual_gid_maps`,
+	"smtp": `smtp_generic_maps smtp_sasl_password_maps smtp_tls_policy_maps smtp_header_checks smtp_mime_header_checks
+		smtp_nested_header_checks smtp_body_checks smtp_reply_filter smtp_dns_reply_filter smtp_pix_workaround_maps
+		smtp_discard_ehlo_keyword_address_maps`,
+}
+
+// mixedLists are the table parameters that may also contain names, networks or keywords.
+var mixedLists = []string{
+	"masquerade_exceptions", "mydestination", "mynetworks", "permit_mx_backup_networks", "postscreen_access_list",
+	"relay_domains", "smtpd_authorized_xclient_hosts", "smtpd_authorized_xforward_hosts", "virtual_alias_domains",
+	"virtual_mailbox_domains",
+}
+
+// OpensDirectly reports whether the daemon distrusts the tables in a parameter, because they decide with whose
+// privileges mail is delivered. It then ignores "proxy:", and skips pattern rules with $number (DICT_FLAG_PARANOID).
+func (s *Service) OpensDirectly(parameter string) bool {
+	switch s.command {
+	case "local":
+		return parameter == "alias_maps" || parameter == "mailbox_command_maps"
+	case "virtual":
+		return parameter == "virtual_mailbox_maps" || parameter == "virtual_uid_maps" || parameter == "virtual_gid_maps"
+	default:
+		return false
+	}
+}
+
+// Members returns the members of a unionmap or pipemap, or nil for any other table.
+func Members(table string) []string {
+	typ, name, _ := strings.Cut(table, ":")
+	if typ != "unionmap" && typ != "pipemap" {
+		return nil
+	}
+	return dict.Words(dict.Unbrace(name))
+}
+
+// findTables records the tables that the daemon opens.
+func (s *Service) findTables() {
+	for _, parameter := range strings.Fields(forDaemon(tableParameters, s.command)) {
+		client, isPasswords := strings.CutSuffix(parameter, "_sasl_password_maps")
+		if isPasswords && !s.enabled(client+"_sasl_auth_enable") {
+			continue
+		}
+
+		isMixed := slices.Contains(mixedLists, parameter)
+		for _, word := range dict.Words(s.Value(parameter)) {
+			if isMixed && strings.HasPrefix(word, "#") {
+				break
+			}
+			word = strings.TrimLeft(word, "!")
+			if !isMixed || (strings.Contains(word, ":") && !strings.HasPrefix(word, "[")) {
+				s.addTable(parameter, word)
+			}
+		}
+	}
+	if s.command == "smtpd" {
+		s.findAccessTables()
+	}
+}
+
+// forDaemon returns the names that a map lists for a daemon, deriving those of lmtp(8) from smtp(8).
+func forDaemon(names map[string]string, command string) string {
+	if command == "lmtp" {
+		return strings.ReplaceAll(names["smtp"], "smtp_", "lmtp_")
+	}
+	return names[command]
+}
+
+// findAccessTables records the tables in the restriction lists and classes.
+func (s *Service) findAccessTables() {
+	for _, list := range s.restrictionLists() {
+		for _, r := range list.Parse(s.Value(list.Parameter)) {
+			if r.TakesTable() && !r.LacksArgument() {
+				// A table in braces is followed by its options.
+				table, _ := dict.NextWord(dict.Unbrace(r.Argument))
+				s.addTable(list.Parameter, table)
+			}
+		}
+	}
+}
+
+// restrictionLists returns the lists of smtpd(8), and one for each restriction class.
+func (s *Service) restrictionLists() []restriction.List {
+	lists := []restriction.List{
+		restriction.ClientList, restriction.HeloList, restriction.SenderList, restriction.RelayList,
+		restriction.RecipientList, restriction.DataList, restriction.EndOfDataList, restriction.ETRNList,
+	}
+	for _, name := range dict.Words(s.Value("smtpd_restriction_classes")) {
+		class := restriction.RecipientList
+		class.Parameter = name
+		lists = append(lists, class)
+	}
+	return lists
+}
+
+// addTable records one word of a parameter that must be a table.
+func (s *Service) addTable(parameter, table string) {
+	typ, name, _ := strings.Cut(table, ":")
+	if typ == "" || name == "" {
+		message := fmt.Sprintf("%q in %s is not of the form type:name", table, parameter)
+		s.addFatal(parameter, message, "write the type before the name, and keep comments on lines of their own")
+		return
+	}
+
+	members := Members(table)
+	for _, member := range members {
+		s.addTable(parameter, member)
+	}
+	if members == nil {
+		s.tables = append(s.tables, TableUse{
+			Parameter: parameter,
+			Table:     table,
+			Write:     parameter == "postscreen_cache_map" || parameter == "address_verify_map",
+		})
+	}
+}
+
+// CheckTable returns the problem that makes every lookup of the daemon in a table fail, or nil.
+func (s *Service) CheckTable(use TableUse, exists ExistsFunc) *Problem {
+	opened := use.Table
+	if s.OpensDirectly(use.Parameter) {
+		opened = dict.TrimProxy(opened)
+	}
+
+	// A daemon connects to a socketmap server only after it has entered its chroot jail, which is the queue directory.
+	socket, isAbsolute := strings.CutPrefix(opened, "socketmap:unix:/")
+	if isAbsolute && s.chrooted {
+		opened = "socketmap:unix:" + socket
+	}
+
+	kind := UnusableTable
+	fault, hint := s.whyUnusable(use.Parameter, opened)
+	if fault == "" {
+		if use.Write || exists == nil || exists(opened) {
+			return nil
+		}
+		kind, fault, hint = MissingTable, "does not exist", hintForMissing(opened)
+	}
+	return &Problem{
+		Kind:      kind,
+		Service:   s.String(),
+		Parameter: use.Parameter,
+		Table:     use.Table,
+		Message:   fmt.Sprintf("%s in %s %s", use.Table, use.Parameter, fault),
+		Hint:      hint,
+		Fatal:     s.enabled("daemon_table_open_error_is_fatal"),
+	}
+}
+
+// whyUnusable says why the daemon cannot use a table that it opens under the given name. fault is empty if it can.
+func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
+	bare := dict.TrimProxy(opened)
+	typ, _, _ := strings.Cut(bare, ":")
+	isRaft := typ == dict.RaftType
+	isRemote := typ == "tcp" || typ == "socketmap" || typ == "memcache"
+
+	switch {
+	case (isRaft || isRemote) && s.OpensDirectly(parameter):
+		return "is not available to " + s.command + "(8), which does not trust another process with this table",
+			`use a local file, such as one that "mirror" in postraft.cf keeps up to date`
+	case isRaft && bare == opened:
+		return `lacks "proxy:"`, "write proxy:" + bare
+	case isRaft && s.config.stockProxymap:
+		return "is not available, because master.cf runs Postfix's own proxymap(8)",
+			"put postraft_proxymap into master.cf; see postraft-proxymap(8)"
+	case !isRaft && s.config.aliases[bare] == "" && s.config.tableTypes != nil && !slices.Contains(s.config.tableTypes, typ):
+		return "has a type that this Postfix does not support", `install the package for the type; "postconf -m" lists the types`
+	default:
+		return "", ""
+	}
+}
+
+// hintForMissing says how to create a table.
+func hintForMissing(table string) string {
+	typ, name, _ := strings.Cut(dict.TrimProxy(table), ":")
+	switch {
+	case typ == dict.RaftType:
+		return fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, name)
+	case typ == "socketmap":
+		return "start the server; a daemon in a chroot jail finds its socket only below queue_directory"
+	case dict.DatabaseSuffix(typ) != "":
+		return "correct the name, or build the table with postmap(1) or postalias(1)"
+	default:
+		return "correct the name, or create the table"
+	}
+}
+
+// A proxyService is the service that opens the tables with "proxy:" for reading, or that for writing.
+type proxyService struct {
+	name      string
+	parameter string          // lists the approved tables
+	approval  *proxy.Approval // nil if it is not known which tables are approved
+	missing   bool            // nothing provides the service
+	isStock   bool            // the program is Postfix's own
+	raftOnly  bool            // the program is postraft's, and has no access to Postfix's own
+}
+
+// findProxy returns the proxymap or proxywrite service.
+func (c *Config) findProxy(source Source, nameParameter, defaultName, parameter string) proxyService {
+	p := proxyService{
+		name:      c.Value(nameParameter),
+		parameter: parameter,
+	}
+	if p.name == "" {
+		p.name = defaultName
+	}
+
+	service := c.transports[p.name]
+	switch {
+	case service != nil:
+		p.approval = service.approval(parameter)
+		p.isStock = service.command == "proxymap"
+		p.raftOnly = strings.HasPrefix(service.command, "postraft") && !service.hasPassthrough()
+	case !source.OwnSockets:
+		// A name with a slash is a socket outside master(8)'s directories, which another agent may provide.
+		p.missing = !strings.Contains(p.name, "/")
+	case parameter == "proxy_read_maps" && source.SocketApproval != nil:
+		p.approval = source.SocketApproval
+	case parameter == "proxy_read_maps":
+		p.approval = c.master.approval(parameter)
+	}
+	return p
+}
+
+// hasPassthrough reports whether a front end of postraft passes other tables on to the stock proxymap(8).
+func (s *Service) hasPassthrough() bool {
+	return slices.ContainsFunc(s.arguments, func(argument string) bool {
+		return strings.HasPrefix(argument, "--passthrough")
+	})
+}
+
+// approval returns the tables that a proxymap service approves, or nil if the parameter is not known.
+func (s *Service) approval(parameter string) *proxy.Approval {
+	list, ok := s.lookup(parameter)
+	if !ok {
+		return nil
+	}
+	lists := []string{list}
+	if parameter == "proxy_read_maps" && proxy.AtLeast(s.Value("mail_version"), 3, 11) {
+		for _, class := range dict.Words(s.Value("smtpd_restriction_classes")) {
+			lists = append(lists, s.Value(class))
+		}
+	}
+	return proxy.ParseApproval(lists...)
+}
+
+// checkApproval records a fatal problem if the daemon cannot open a table through the proxy service.
+func (s *Service) checkApproval(use TableUse, p proxyService) {
+	bare := dict.TrimProxy(use.Table)
+	if bare == use.Table || s.OpensDirectly(use.Parameter) {
+		return
+	}
+	isRaft := strings.HasPrefix(bare, dict.RaftType+":") || s.config.aliases[bare] != ""
+
+	problem := Problem{
+		Kind:      UnusableTable,
+		Parameter: use.Parameter,
+		Table:     use.Table,
+		Message:   use.Table + " in " + use.Parameter,
+		Fatal:     true,
+	}
+	switch {
+	case p.missing:
+		problem.Message += " needs the service " + p.name + ", which master.cf lacks"
+		problem.Hint = "add the service; see postraft-proxymap(8)"
+	case p.approval != nil && !p.approval.Allows(bare):
+		problem.Kind = UnapprovedTable
+		problem.Message += " is not approved by " + p.parameter
+		problem.Hint = "add " + use.Table + " to " + p.parameter
+	case p.raftOnly && !isRaft:
+		problem.Message += " is not a raft table, and the service " + p.name + " serves no others"
+		problem.Hint = "give postraft_proxymap the option --passthrough; see postraft-proxymap(8)"
+	default:
+		return
+	}
+	s.add(problem)
+}
