@@ -8,7 +8,7 @@ import (
 )
 
 // Patience is how long Eventually waits before it fails a test. It is long because the machine may be busy.
-const Patience = 3 * time.Minute
+const Patience = 30 * time.Second
 
 // Busy is the factor by which tests extend a promised time limit. The machine may be busy, and the race detector makes programs
 // slower.

@@ -15,127 +15,129 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
+	"postraft/ops/internal/task"
 )
 
-// resolveTimeout is how long the start waits for DNS. Then the node starts with what it has found.
-const resolveTimeout = 3 * time.Second
+const (
+	// resolveTimeout is how long the start waits for DNS before it uses a fallback address.
+	resolveTimeout = 3 * time.Second
 
-// containerBridge matches network interfaces that lead only to containers and virtual machines on this host. Docker gives
-// docker0 the same address on every host.
+	// checksBeforeMove is how many consecutive checks must find a new address before the node
+	// restarts with it. An interface that is down for a moment thus causes no restart.
+	checksBeforeMove = 2
+)
+
+// containerBridge matches network interfaces that lead only to containers and virtual machines on
+// this host. Docker gives docker0 the same address on every host.
 var containerBridge = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr)`)
 
-// setAddress finds out how the other nodes reach this one, and sets Advertise and GossipIP of c. It uses Advertise if that
-// is set, otherwise the host of Bind or Gossip, otherwise the address from which this host reaches the others. Of several
-// addresses of a host name, it prefers the GossipIP that c has.
+// setAddress determines how other nodes reach this one, and sets config.Advertise and
+// config.GossipIP. It uses the first host among Advertise, Bind and Gossip. If a name has several
+// addresses, it prefers the current GossipIP. Without any such host, it detects the address.
 //
-// If these settings cannot be used, for example because DNS is down, setAddress returns the error. It then sets GossipIP to
-// the address from which this host reaches the others, or to nil if there is none.
-func setAddress(ctx context.Context, c *cluster.Config) (err error) {
+// If the configured host is unusable, for example because DNS is down, setAddress returns that
+// error and also sets a detected address as a fallback. GossipIP is nil if there is none.
+func setAddress(ctx context.Context, config *cluster.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	advertise, bind, gossipBind := hostOf(c.Advertise), hostOf(c.Bind), hostOf(c.Gossip)
-	c.Advertise = cmp.Or(advertise, bind, gossipBind)
-	if c.Advertise != "" {
-		var ip net.IP
-		if _, err = resolve(ctx, c, c.Advertise); err == nil {
-			ip, err = resolve(ctx, c, cmp.Or(advertise, gossipBind, bind))
-		}
-		if err == nil {
-			c.GossipIP = ip
+
+	raftHost := cmp.Or(hostOf(config.Advertise), hostOf(config.Bind), hostOf(config.Gossip))
+	gossipHost := cmp.Or(hostOf(config.Advertise), hostOf(config.Gossip), hostOf(config.Bind))
+	config.Advertise = raftHost
+	var configuredErr error
+	if raftHost != "" {
+		configuredErr = useConfiguredHosts(ctx, config, raftHost, gossipHost)
+		if configuredErr == nil {
 			return nil
 		}
 	}
-	var notFound error
-	c.GossipIP, notFound = findAddress(ctx, c)
-	if c.Advertise == "" || onLoopback(c.Advertise) {
-		c.Advertise = c.GossipIP.String()
+
+	detected, err := detectAddress(ctx, config)
+	config.GossipIP = detected
+	if raftHost == "" || isLoopback(raftHost) {
+		config.Advertise = detected.String()
 	}
-	return cmp.Or(err, notFound)
+	if configuredErr != nil {
+		return configuredErr
+	}
+	return err
 }
 
-// hostOf returns the host of HOST or HOST:PORT. It returns "" for 0.0.0.0 and [::], which mean every address of this host.
-func hostOf(address string) string {
-	host, _, err := net.SplitHostPort(address)
+// useConfiguredHosts checks that both hosts are usable, and sets config.GossipIP.
+func useConfiguredHosts(ctx context.Context, config *cluster.Config, raftHost, gossipHost string) error {
+	if _, err := resolveOwnHost(ctx, config, raftHost); err != nil {
+		return err
+	}
+	ip, err := resolveOwnHost(ctx, config, gossipHost)
 	if err != nil {
-		host = strings.Trim(address, "[]")
+		return err
 	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		return ""
-	}
-	return host
+	config.GossipIP = ip
+	return nil
 }
 
-// onLoopback reports whether the host of HOST or HOST:PORT is localhost or a loopback address. It does not resolve other
-// names: /etc/hosts often maps a host's own name to a loopback address, which other hosts cannot reach.
-func onLoopback(address string) bool {
-	host := hostOf(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-// reachableAt reports whether the other nodes can reach this host at ip. They can use a loopback address only if all of
-// them are on this host.
-func reachableAt(ip net.IP, c *cluster.Config) bool {
-	return !ip.IsLoopback() || !slices.ContainsFunc(c.Join, func(member string) bool { return !onLoopback(member) })
-}
-
-// resolve returns the IP address of a host name or address that is configured for this node.
-func resolve(ctx context.Context, c *cluster.Config, host string) (net.IP, error) {
-	ips, err := lookup(ctx, host)
+// resolveOwnHost returns the IP address at which other nodes reach a name or address of this node.
+func resolveOwnHost(ctx context.Context, config *cluster.Config, host string) (net.IP, error) {
+	ips, err := lookUpIPs(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("find the address that the other nodes use for this one: %w", err)
 	}
-	first := ips[0]
-	ips = slices.DeleteFunc(ips, func(ip net.IP) bool {
-		return !reachableAt(ip, c) || ip.IsLoopback() && !onLoopback(host)
-	})
-	if len(ips) == 0 {
-		return nil, fmt.Errorf("the other nodes cannot reach this one at %s, which is %s on this host: "+
-			"set advertise to an address that they can reach, or correct /etc/hosts", host, first)
+	var usable []net.IP
+	for _, ip := range ips {
+		// /etc/hosts often maps the host's own name to a loopback address.
+		loopbackByAccident := ip.IsLoopback() && !isLoopback(host)
+		if isReachableAt(ip, config) && !loopbackByAccident {
+			usable = append(usable, ip)
+		}
 	}
-	return ips[max(0, slices.IndexFunc(ips, c.GossipIP.Equal))], nil
+	if len(usable) == 0 {
+		return nil, fmt.Errorf("the other nodes cannot reach this one at %s, which is %s on this host: "+
+			"set advertise to an address that they can reach, or correct /etc/hosts", host, ips[0])
+	}
+	if slices.ContainsFunc(usable, config.GossipIP.Equal) {
+		return config.GossipIP, nil
+	}
+	return usable[0], nil
 }
 
-// lookup returns the addresses of a host, IPv4 first. If some nodes have only IPv4, all nodes must use it.
-func lookup(ctx context.Context, host string) ([]net.IP, error) {
+// lookUpIPs returns the addresses of a host. IPv4 comes first, because all nodes must use it if
+// some have nothing else.
+func lookUpIPs(ctx context.Context, host string) ([]net.IP, error) {
 	ips, err := net.DefaultResolver.LookupIP(ctx, "ip", host)
-	var dns *net.DNSError
-	if errors.As(err, &dns) && (dns.IsTimeout || dns.IsTemporary) {
-		dns.Err = "DNS does not answer" // else it has the port of this attempt, and each attempt would be logged
+	dnsErr, isDNSErr := errors.AsType[*net.DNSError](err)
+	if isDNSErr && (dnsErr.IsTimeout || dnsErr.IsTemporary) {
+		// The original text includes the source port, so each retry would be logged as a new error.
+		dnsErr.Err = "DNS does not answer"
 	}
 	slices.SortStableFunc(ips, func(a, b net.IP) int { return cmp.Compare(len(b.To4()), len(a.To4())) })
 	return ips, err
 }
 
-// findAddress returns the local address of this host's route to the join hosts. If there are none, or DNS does not work, it
-// tries the members that the node knew when it stopped, then the default route, then the addresses of all interfaces.
-func findAddress(ctx context.Context, c *cluster.Config) (net.IP, error) {
-	var targets []string
-	for _, member := range c.Join {
-		found, _ := gossip.Resolve(ctx, member)
-		slices.SortStableFunc(found, func(a, b string) int { return strings.Count(a, "[") - strings.Count(b, "[") }) // IPv4 first, see lookup
-		targets = append(targets, found...)
-	}
-	known, _ := gossip.ReadKnown(store.Dir(c.DataDir).Path(store.KnownMembers))
-	targets = append(targets, slices.Sorted(maps.Values(known))...)
-	targets = append(targets, "192.0.2.1:7951", "[2001:db8::1]:7951") // reserved for documentation: the default route leads there
-	for _, target := range targets {
-		conn, err := net.Dial("udp", target) // sends nothing, but lets the kernel choose the local address
+// detectAddress returns the source address of this host's route to the other nodes. If there is no
+// such route, it returns the address of any suitable interface.
+func detectAddress(ctx context.Context, config *cluster.Config) (net.IP, error) {
+	for _, target := range routeTargets(ctx, config) {
+		// Connecting a UDP socket sends nothing, but makes the kernel choose the source address.
+		conn, err := net.Dial("udp", target)
 		if err != nil {
 			continue
 		}
 		ip := conn.LocalAddr().(*net.UDPAddr).IP
 		conn.Close()
-		if reachableAt(ip, c) {
+		if isReachableAt(ip, config) {
 			return ip, nil
 		}
 	}
+
 	interfaces, _ := net.Interfaces()
-	for _, i := range interfaces {
-		addresses, _ := i.Addrs()
-		for _, a := range addresses {
-			n, ok := a.(*net.IPNet)
-			if ok && n.IP.IsGlobalUnicast() && i.Flags&net.FlagUp != 0 && !containerBridge.MatchString(i.Name) {
-				return n.IP, nil
+	for _, iface := range interfaces {
+		if iface.Flags&net.FlagUp == 0 || containerBridge.MatchString(iface.Name) {
+			continue
+		}
+		addresses, _ := iface.Addrs()
+		for _, ip := range ipsOf(addresses) {
+			if ip.IsGlobalUnicast() {
+				return ip, nil
 			}
 		}
 	}
@@ -143,53 +145,117 @@ func findAddress(ctx context.Context, c *cluster.Config) (net.IP, error) {
 		"wait for the network, or set advertise to the address that they use for this one")
 }
 
-// onThisHost reports whether an interface of this host has the address.
-func onThisHost(ip net.IP) bool {
+// routeTargets returns addresses whose routes lead towards the other nodes, best first: the join
+// hosts, the members that the node knew when it stopped, and the default route.
+func routeTargets(ctx context.Context, config *cluster.Config) []string {
+	var targets []string
+	for _, member := range config.Join {
+		resolved, _ := gossip.Resolve(ctx, member)
+		// IPv6 addresses are in brackets. They come last, as in lookUpIPs.
+		slices.SortStableFunc(resolved, func(a, b string) int { return strings.Count(a, "[") - strings.Count(b, "[") })
+		targets = append(targets, resolved...)
+	}
+	known, _ := gossip.ReadKnown(store.Dir(config.DataDir).Path(store.KnownMembers))
+	targets = append(targets, slices.Sorted(maps.Values(known))...)
+
+	// These are reserved for documentation, so only the default route leads there.
+	return append(targets, "192.0.2.1:7951", "[2001:db8::1]:7951")
+}
+
+// hostOf returns the host of HOST or HOST:PORT. It returns "" for the wildcards 0.0.0.0 and [::].
+func hostOf(address string) string {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		host = strings.Trim(address, "[]")
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		return ""
+	}
+	return host
+}
+
+// isLoopback reports whether HOST or HOST:PORT names localhost or a loopback address. It does not
+// resolve other names.
+func isLoopback(address string) bool {
+	host := hostOf(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// isReachableAt reports whether the other nodes can use ip. A loopback address works only if they
+// are all on this host.
+func isReachableAt(ip net.IP, config *cluster.Config) bool {
+	if !ip.IsLoopback() {
+		return true
+	}
+	return !slices.ContainsFunc(config.Join, func(member string) bool { return !isLoopback(member) })
+}
+
+// isLocalIP reports whether an interface of this host has the address. In case of doubt it does.
+func isLocalIP(ip net.IP) bool {
 	addresses, err := net.InterfaceAddrs()
-	return err != nil || ip.IsLoopback() || slices.ContainsFunc(addresses, func(a net.Addr) bool {
-		n, ok := a.(*net.IPNet)
-		return ok && n.IP.Equal(ip)
-	})
+	return err != nil || ip.IsLoopback() || slices.ContainsFunc(ipsOf(addresses), ip.Equal)
 }
 
-// movedRounds is how many times in a row another address must be found before the node starts again with it. So an interface that
-// is away for a moment costs nothing.
-const movedRounds = 2
-
-// A nodeAddress is the address that the node has told the others.
-type nodeAddress struct {
-	ip    net.IP
-	wrong error // why it is not that of the settings; nil if it is
-	here  bool  // this host had it when the node started; false behind NAT
-}
-
-// keepAddress finds out whether the other nodes still reach this one at the address that it has told them. If they need another
-// one, the agent starts its node again. As long as the node has a leader and the host has the address, nothing is to be done.
-func (g *agent) keepAddress(ctx context.Context) {
-	told, first, moved := g.address, true, 0
-	g.keep(ctx, "advertise: the other nodes may not reach this one", func(ctx context.Context) error {
-		here := onThisHost(told.ip)
-		if first || told.wrong == nil && here == told.here && g.node.Status().Leader != "" {
-			first, moved = false, 0
-			return told.wrong
+// ipsOf returns the IP addresses among the addresses of interfaces.
+func ipsOf(addresses []net.Addr) []net.IP {
+	var ips []net.IP
+	for _, address := range addresses {
+		if network, ok := address.(*net.IPNet); ok {
+			ips = append(ips, network.IP)
 		}
-		now := g.settings.Node
-		now.GossipIP = told.ip
-		err := setAddress(ctx, &now)
-		switch {
-		case err != nil:
-			moved = 0
-			return err
-		case !now.GossipIP.Equal(told.ip):
-			if moved++; moved == movedRounds {
-				g.failed <- fmt.Errorf("its address is %s now, no longer %s: %w", now.GossipIP, told.ip, cluster.ErrRestart)
-			}
-		case told.here && !here:
-			return configError("this host no longer has the address %s", told.ip).
-				Advise("give it back, or correct advertise or bind in postraft.cf and restart the agent")
-		default:
-			moved, told.wrong = 0, nil
+	}
+	return ips
+}
+
+// A nodeAddress is the address that the running node advertises.
+type nodeAddress struct {
+	ip          net.IP
+	wasLocal    bool  // an interface had the address when the node started; false behind NAT
+	fallbackErr error // why the configured address is not used; nil if it is
+}
+
+// watchAddress keeps checking that the advertised address is still right, and restarts the node if
+// the host has moved to another one.
+func (a *agent) watchAddress(ctx context.Context) {
+	watcher := &addressWatcher{agent: a, advertised: a.address}
+	a.retryLoop(ctx, task.Failure{Setting: "advertise", Effect: "the other nodes may not reach this one"}, watcher.check)
+}
+
+// An addressWatcher holds the state of watchAddress between checks.
+type addressWatcher struct {
+	agent      *agent
+	advertised nodeAddress
+	started    bool // false until the first check, which directly follows the start of the node
+	mismatches int  // consecutive checks that have found another address
+}
+
+func (w *addressWatcher) check(ctx context.Context) error {
+	isLocal := isLocalIP(w.advertised.ip)
+	looksFine := w.advertised.fallbackErr == nil && isLocal == w.advertised.wasLocal && w.agent.node.Status().Leader != ""
+	if !w.started || looksFine {
+		w.started = true
+		w.mismatches = 0
+		return w.advertised.fallbackErr
+	}
+
+	config := w.agent.settings.Node
+	config.GossipIP = w.advertised.ip
+	if err := setAddress(ctx, &config); err != nil {
+		w.mismatches = 0
+		return err
+	}
+	if !config.GossipIP.Equal(w.advertised.ip) {
+		w.mismatches++
+		if w.mismatches == checksBeforeMove {
+			w.agent.fail(fmt.Errorf("its address has changed from %s to %s: %w", w.advertised.ip, config.GossipIP, cluster.ErrRestart))
 		}
 		return nil
-	})
+	}
+	if w.advertised.wasLocal && !isLocal {
+		return configError("this host no longer has the address %s", w.advertised.ip).
+			Advise("restore the address, or correct advertise or bind in postraft.cf and restart the agent")
+	}
+	w.mismatches = 0
+	w.advertised.fallbackErr = nil
+	return nil
 }

@@ -1,16 +1,13 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,267 +17,314 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/keyring"
-	"postraft/proxy"
 )
 
 // A Report is the result of Check.
 type Report struct {
-	Lines      [][2]string // the settings as lines of the configuration file, and where each was given
-	Advertised string      // host at which other nodes reach this one; empty if unknown
-	User       string      // who has checked
+	// Lines has each effective setting as a line of the configuration file, and where it was set.
+	Lines [][2]string
+
+	Advertised string // the host at which other nodes reach this one; empty if unknown
+	User       string // the user as whom the checks ran
 	Warnings   []string
 	Errors     []error
-
-	s    *Settings
-	unit unit
 }
 
-// Check checks the settings of an agent. It starts and changes nothing. If root checks, the process becomes the user who will
-// run the agent. loadErr has the errors from loading the settings.
-func Check(ctx context.Context, s *Settings, loadErr error) *Report {
-	r := &Report{Warnings: s.warnings, s: s, unit: readUnit(ctx, s)}
-	if r.unit.user != "" && os.Geteuid() == 0 {
-		r.add(becomeUser(r.unit.user))
-	} else {
-		r.add(BecomeOwner(s.Node.DataDir))
+// A checker builds a Report.
+type checker struct {
+	Report
+	settings *Settings
+	unit     systemdUnit
+}
+
+// Check verifies that an agent could run with the settings, without starting or changing anything.
+// loadErr is the result of Settings.Load. If the process runs as root, Check permanently switches
+// to the user who will run the agent.
+func Check(ctx context.Context, settings *Settings, loadErr error) *Report {
+	c := &checker{
+		Report:   Report{Warnings: settings.warnings},
+		settings: settings,
+		unit:     readSystemdUnit(ctx, settings),
 	}
-	r.User = userName()
-	s.Flags.VisitAll(func(f *pflag.Flag) {
-		if !CommandLineOnly(f.Name) && (!f.Hidden || s.origin[f.Name] != "") {
-			value := strings.Join(strings.Fields(f.Value.String()), " ")
-			r.Lines = append(r.Lines, [2]string{strings.ReplaceAll(f.Name, "-", "_") + " = " + value, cmp.Or(s.origin[f.Name], "default")})
-		}
-	})
+	c.becomeAgentUser()
+	c.listSettings()
 	if joined, ok := loadErr.(interface{ Unwrap() []error }); ok {
-		r.Errors = append(r.Errors, joined.Unwrap()...)
+		c.Errors = append(c.Errors, joined.Unwrap()...)
 	}
-	r.checkKeys()
-	r.checkDirectories()
-	r.add(RefuseFormat0(s.Node.DataDir))
-	r.checkAddresses(ctx)
-	r.checkSockets(ctx)
-	r.checkVoters()
-	for _, m := range s.mirrors {
-		r.checkDirectory("mirror", filepath.Dir(m.target.Map), false)
-	}
-	for _, w := range s.watchFiles {
-		if err := unix.Access(w.path, unix.R_OK); err != nil {
-			r.warn("watch_file: open %s: %v: table %s stays as it is until the file can be read", w.path, err, w.table)
-		}
-	}
-	for _, t := range s.sources {
-		if err := t.Source.Check(); err != nil {
-			r.fail("source: %v", err)
-		}
-	}
-	if s.api != "" && s.apiCertificate != (ops.Certificate{}) {
-		_, err := s.apiCertificate.Load()
-		r.add(err)
-	}
-	if s.syslog {
-		syslog := &syslogWriter{}
-		r.add(syslog.open(ctx))
-		syslog.close()
-	}
-	return r
+
+	c.checkCredentials()
+	c.checkDirectories()
+	c.checkListenAddresses()
+	c.checkNodeAddresses(ctx)
+	c.checkSockets(ctx)
+	c.checkVoters()
+	c.checkTableFiles()
+	c.checkAPICertificate()
+	c.checkSyslog(ctx)
+	return &c.Report
 }
 
-func (r *Report) fail(format string, args ...any) { r.add(configError(format, args...)) }
-func (r *Report) warn(format string, args ...any) {
-	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
-}
-func (r *Report) add(err error) {
+// add records an error, unless it is nil.
+func (c *checker) add(err error) {
 	if err != nil {
-		r.Errors = append(r.Errors, err)
+		c.Errors = append(c.Errors, err)
 	}
 }
 
-// checkKeys checks the secret file and the certificates.
-func (r *Report) checkKeys() {
-	node := r.s.Node
-	secrets, err := keyring.ReadFile(r.s.secretFile)
-	if err != nil {
-		r.add(err)
-		secrets = trust.Secrets{trust.NewSecret()} // go on with any secret to check the certificates too
+func (c *checker) fail(format string, args ...any) {
+	c.add(configError(format, args...))
+}
+
+func (c *checker) warn(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *checker) becomeAgentUser() {
+	if c.unit.user != "" && os.Geteuid() == 0 {
+		c.add(becomeUser(c.unit.user))
+	} else {
+		c.add(BecomeOwner(c.settings.Node.DataDir))
 	}
-	identity, err := trust.New(trust.Config{ID: node.Name + "/check", Secrets: secrets, Files: node.Certificates})
+	c.User = userName()
+}
+
+// listSettings fills Report.Lines. Obsolete settings are listed only if they are set.
+func (c *checker) listSettings() {
+	c.settings.Flags.VisitAll(func(flag *pflag.Flag) {
+		origin, isSet := c.settings.origin[flag.Name]
+		if CommandLineOnly(flag.Name) || flag.Hidden && !isSet {
+			return
+		}
+		if !isSet {
+			origin = "default"
+		}
+		oneLine := strings.Join(strings.Fields(flag.Value.String()), " ")
+		c.Lines = append(c.Lines, [2]string{settingName(flag.Name) + " = " + oneLine, origin})
+	})
+}
+
+// checkCredentials checks the secret file and the node's certificates.
+func (c *checker) checkCredentials() {
+	secrets, err := keyring.ReadFile(c.settings.secretFile)
 	if err != nil {
-		r.add(err)
+		c.add(err)
+		// Any secret will do to check the certificates.
+		secrets = trust.Secrets{trust.NewSecret()}
+	}
+	identity, err := trust.New(trust.Config{
+		ID:      c.settings.Node.Name + "/check",
+		Secrets: secrets,
+		Files:   c.settings.Node.Certificates,
+	})
+	if err != nil {
+		c.add(err)
 		return
 	}
-	for _, w := range identity.Warnings() {
-		if time.Now().After(identity.CertificateEnd()) {
-			r.fail("%s", w)
+	expired := time.Now().After(identity.CertificateEnd())
+	for _, warning := range identity.Warnings() {
+		if expired {
+			c.fail("%s", warning)
 		} else {
-			r.warn("%s", w)
+			c.warn("%s", warning)
 		}
 	}
 }
 
-func (r *Report) checkDirectories() {
-	r.checkDirectory("data_dir", r.s.Node.DataDir, true)
-	// checkDirectory has reported missing permissions.
-	if _, err := store.Dir(r.s.Node.DataDir).ReadID(r.s.Node.Name); !errors.Is(err, fs.ErrPermission) {
-		r.add(err)
+func (c *checker) checkDirectories() {
+	dataDir := c.settings.Node.DataDir
+	c.checkCreatable("data_dir", dataDir)
+	_, err := store.Dir(dataDir).ReadID(c.settings.Node.Name)
+	if !errors.Is(err, fs.ErrPermission) { // checkCreatable has reported that
+		c.add(err)
 	}
-	r.checkDirectory("run_dir", r.s.runDir, true)
-	if _, err := os.Stat(r.s.runDir); err == nil {
-		r.add(checkOwner(r.s.runDir))
+
+	runDir := c.settings.runDir
+	c.checkCreatable("run_dir", runDir)
+	if _, err := os.Stat(runDir); err == nil {
+		c.add(checkRunDirOwner(runDir))
 	}
-	if r.s.snapshotDir != "" {
-		r.checkDirectory("snapshot_dir", r.s.snapshotDir, false)
+
+	if c.settings.snapshotDir != "" {
+		c.checkWritable("snapshot_dir", c.settings.snapshotDir)
 	}
+	c.add(RefuseFormat0(dataDir))
 }
 
-// checkDirectory checks that the agent can write to dir. With creatable, dir may be missing if the agent can create it.
-func (r *Report) checkDirectory(what, dir string, creatable bool) {
-	if within(dir, r.unit.own) {
+// checkCreatable checks that the agent can write to dir, or can create it.
+func (c *checker) checkCreatable(setting, dir string) {
+	for isMissing(dir) && !c.isLeftToService(dir) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	c.checkWritable(setting, dir)
+}
+
+// isLeftToService reports whether dir is normally created by the start of the service.
+func (c *checker) isLeftToService(dir string) bool {
+	return c.unit.manages(dir) || dir == defaultDataDir || dir == api.DefaultRunDir
+}
+
+// checkWritable checks that the agent can write to dir.
+func (c *checker) checkWritable(setting, dir string) {
+	if c.unit.manages(dir) {
+		return
+	}
+	if isMissing(dir) && c.isLeftToService(dir) {
+		c.warn("%s: %s does not exist yet: the service creates it when it starts; without a service, create it as "+
+			"postraft-operations(7) shows", setting, dir)
 		return
 	}
 	info, err := os.Stat(dir)
-	if errors.Is(err, fs.ErrNotExist) && (dir == defaultDataDir || dir == ops.DefaultRunDir) {
-		r.warn("%s: %s does not exist yet: the service makes it when it starts; without a service, make it as "+
-			"postraft-operations(7) shows", what, dir)
+	if err == nil && !info.IsDir() {
+		c.fail("%s %s: it is not a directory", setting, dir)
 		return
 	}
-	for creatable && errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-		info, err = os.Stat(dir)
+	if err := fsutil.CheckWritable(dir); err != nil {
+		c.fail("%s: user %s %v", setting, c.User, err)
+		return
 	}
-	switch refused := ops.CheckWritable(dir); {
-	case err == nil && !info.IsDir():
-		r.fail("%s %s: it is not a directory", what, dir)
-	case refused != nil:
-		r.fail("%s: user %s %v", what, r.User, refused)
-	case !r.unit.mayWrite(dir):
-		r.fail("%s: %v", what, ops.ReadOnlyError(dir))
+	if !c.unit.allowsWriting(dir) {
+		c.fail("%s: %v", setting, fsutil.ReadOnlyError(dir))
 	}
 }
 
-// checkAddresses checks that this host has the addresses to listen on, that no port is used twice, and that host names can
-// be resolved.
-func (r *Report) checkAddresses(ctx context.Context) {
-	node := r.s.Node
-	ports := []struct{ what, address string }{{"bind", node.Bind}, {"gossip", node.Gossip}, {"http", r.s.http}, {"api", r.s.api}}
-	for i, l := range ports {
-		host, port, err := net.SplitHostPort(l.address)
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// checkListenAddresses checks that this host has the addresses to listen on, and that no port is
+// used twice.
+func (c *checker) checkListenAddresses() {
+	listeners := []struct{ setting, address string }{
+		{"bind", c.settings.Node.Bind},
+		{"gossip", c.settings.Node.Gossip},
+		{"http", c.settings.http},
+		{"api", c.settings.api},
+	}
+	for i, listener := range listeners {
+		host, port, err := net.SplitHostPort(listener.address)
 		if err != nil {
-			continue // it is switched off; Load has returned any other error
+			continue // The listener is off, or Load has reported the error.
 		}
-		if ln, err := net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
-			r.fail("%s = %s: this host does not have the address %s: %v", l.what, l.address, host, err)
+		// The port itself may be in use by the running agent.
+		probe, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+		if err != nil {
+			c.fail("%s = %s: this host does not have the address %s: %v", listener.setting, listener.address, host, err)
 		} else {
-			ln.Close()
+			probe.Close()
 		}
-		for _, other := range ports[:i] {
+
+		for _, other := range listeners[:i] {
 			otherHost, otherPort, _ := net.SplitHostPort(other.address)
-			if otherPort == port && (otherHost == host || hostOf(otherHost) == "" || hostOf(host) == "") {
-				r.fail("%s and %s have the same port %s", other.what, l.what, port)
+			hostsOverlap := otherHost == host || hostOf(otherHost) == "" || hostOf(host) == ""
+			if otherPort == port && hostsOverlap {
+				c.fail("%s and %s have the same port %s", other.setting, listener.setting, port)
 			}
 		}
 	}
+}
+
+// checkNodeAddresses checks the address to advertise, and that the join hosts can be resolved.
+func (c *checker) checkNodeAddresses(ctx context.Context) {
+	node := c.settings.Node
 	if err := setAddress(ctx, &node); err != nil {
-		r.fail("%v", err)
+		c.fail("%v", err)
 	} else {
-		r.Advertised = node.Advertise
+		c.Advertised = node.Advertise
 	}
 	for _, member := range node.Join {
-		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		if _, err := gossip.Resolve(ctx, member); err != nil {
-			r.warn("join: no address of %s now: %v", hostOf(member), err)
-		}
+		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+		_, err := gossip.Resolve(ctx, member)
 		cancel()
+		if err != nil {
+			c.warn("join: cannot resolve %s at the moment: %v", hostOf(member), err)
+		}
 	}
 }
 
-// checkSockets checks the proxymap sockets of the agent itself and the tables that are approved there.
-func (r *Report) checkSockets(ctx context.Context) {
-	s := r.s
-	instance, err := askPostfix(ctx, s.postfixConfig)
-	r.add(err)
-	for _, d := range []struct {
-		service, access, list, passthrough string
-		sockets                            []string
-	}{
-		{"proxymap_socket", "read", cmp.Or(s.readMaps, instance.ReadMaps), s.passthroughRead, s.proxymapSockets},
-		{"proxywrite_socket", "write", cmp.Or(s.writeMaps, instance.WriteMaps), s.passthroughWrite, s.proxywriteSockets},
-	} {
-		for _, path := range d.sockets {
-			path = dict.Unbrace(path)
-			if len(path) > maxSocketPath {
-				r.fail("%s = %s: longer than %d bytes, the maximum for the path of a socket", d.service, path, maxSocketPath)
+// checkSockets checks the agent's own proxymap sockets, and the tables that are approved on them.
+func (c *checker) checkSockets(ctx context.Context) {
+	instance, err := askPostfix(ctx, c.settings.postfixConfig)
+	c.add(err)
+	for _, sockets := range c.settings.socketSettings() {
+		for _, path := range sockets.paths {
+			c.checkSocketPath(sockets.name+"_socket", path)
+		}
+
+		access := "read"
+		if sockets.write {
+			access = "write"
+		}
+		if sockets.passthrough != "" {
+			if _, err := os.Stat(sockets.passthrough); err != nil {
+				c.warn("passthrough_%s: %v: requests for non-raft tables are deferred until it exists", access, err)
 			}
-			r.checkDirectory(d.service, filepath.Dir(path), false)
-			if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
-				r.fail("%s: %s exists and is not a socket", d.service, path)
-			}
 		}
-		if _, err := os.Stat(d.passthrough); d.passthrough != "" && err != nil {
-			r.warn("passthrough_%s: %v: requests for other tables than raft tables get RETRY until it exists", d.access, err)
-		}
-		if len(d.sockets) > 0 && !s.approveRaft && len(proxy.ParseApproval(d.list).Tables()) == 0 {
-			r.warn("proxy_%s_maps approves no table: every request on %s will be denied", d.access, strings.Join(d.sockets, " "))
+		approval := c.settings.approval(sockets.write, instance)
+		if len(sockets.paths) > 0 && !c.settings.approveRaft && len(approval.Tables()) == 0 {
+			c.warn("proxy_%s_maps approves no table: every request on %s will be denied", access, strings.Join(sockets.paths, " "))
 		}
 	}
 }
 
-// checkVoters warns of settings with which no cluster forms, or one that tolerates fewer failures than it could.
-func (r *Report) checkVoters() {
-	expect, voters := r.s.Node.BootstrapExpect, r.s.Node.Voters
-	if expect > 1 && len(r.s.Node.Join) == 0 {
-		r.warn("bootstrap_expect = %d without join: this node finds the others only if they have it in their join", expect)
+func (c *checker) checkSocketPath(setting, path string) {
+	if len(path) > maxSocketPath {
+		c.fail("%s = %s: longer than %d bytes, the maximum for the path of a socket", setting, path, maxSocketPath)
 	}
-	if expect > 0 && expect%2 == 0 {
-		r.warn("bootstrap_expect = %d: an even number of voters tolerates no more failures than one less", expect)
-	}
-	if voters%2 == 0 {
-		r.warn("voters = %d: an even number of voters tolerates no more failures than one less", voters)
+	c.checkWritable(setting, filepath.Dir(path))
+	info, err := os.Lstat(path)
+	if err == nil && info.Mode().Type() != os.ModeSocket {
+		c.fail("%s: %s exists and is not a socket", setting, path)
 	}
 }
 
-// A unit is how systemd runs the agent. The zero value is an agent that runs without systemd.
-type unit struct {
-	user     string
-	own      []string // directories that the start of the service makes, or gives to the user
-	writable []string // the others that it may write
-	strict   bool     // it may write no others
+// checkVoters warns of settings with which no cluster forms, or one that wastes a voter.
+func (c *checker) checkVoters() {
+	node := c.settings.Node
+	if node.BootstrapExpect > 1 && len(node.Join) == 0 {
+		c.warn("bootstrap_expect = %d without join: this node finds the others only if they list it in their join", node.BootstrapExpect)
+	}
+	if node.BootstrapExpect > 0 && node.BootstrapExpect%2 == 0 {
+		c.warn("bootstrap_expect = %d: an even number of voters tolerates no more failures than one less", node.BootstrapExpect)
+	}
+	if node.Voters%2 == 0 {
+		c.warn("voters = %d: an even number of voters tolerates no more failures than one less", node.Voters)
+	}
 }
 
-// readUnit asks systemd about the service postraft. It runs another agent if that has neither the default configuration file nor
-// its data directory.
-func readUnit(ctx context.Context, s *Settings) unit {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	out, _ := exec.CommandContext(ctx, "systemctl", "show", "postraft.service").Output() // nothing without systemd
-	values := map[string]string{}
-	for line := range strings.Lines(string(out)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		values[name] = value
+// checkTableFiles checks the files of mirrors, watched files and sources.
+func (c *checker) checkTableFiles() {
+	for _, m := range c.settings.mirrors {
+		c.checkWritable("mirror", filepath.Dir(m.target.Map))
 	}
-	u := unit{user: values["User"], strict: values["ProtectSystem"] == "strict"}
-	for setting, parent := range map[string]string{"StateDirectory": "/var/lib", "RuntimeDirectory": "/run"} {
-		for _, name := range strings.Fields(values[setting]) {
-			u.own = append(u.own, filepath.Join(parent, name))
+	for _, file := range c.settings.watchFiles {
+		if err := unix.Access(file.path, unix.R_OK); err != nil {
+			c.warn("watch_file: open %s: %v: table %s stays as it is until the file can be read", file.path, err, file.table)
 		}
 	}
-	if s.config != defaultConfigFile && !slices.Contains(u.own, filepath.Clean(s.Node.DataDir)) {
-		return unit{}
+	for _, table := range c.settings.sources {
+		if err := table.Source.Check(); err != nil {
+			c.fail("source: %v", err)
+		}
 	}
-	for _, path := range strings.Fields(values["ReadWritePaths"]) {
-		u.writable = append(u.writable, strings.TrimLeft(path, "-+"))
-	}
-	return u
 }
 
-// mayWrite reports whether the unit lets the agent write to a directory.
-func (u unit) mayWrite(dir string) bool {
-	return !u.strict || within(dir, u.own) || within(dir, u.writable)
+func (c *checker) checkAPICertificate() {
+	if c.settings.api == "" || !c.settings.hasAPICertificate() {
+		return
+	}
+	_, err := c.settings.apiCertificate.Load()
+	c.add(err)
 }
 
-// within reports whether a path is one of dirs or below one.
-func within(path string, dirs []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") })
+func (c *checker) checkSyslog(ctx context.Context) {
+	if !c.settings.syslog {
+		return
+	}
+	writer := &syslogWriter{}
+	defer writer.close()
+	c.add(writer.open(ctx))
 }

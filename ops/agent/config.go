@@ -5,166 +5,221 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"postraft/cluster/store"
+	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/dict/private"
-	"postraft/ops"
+	"postraft/ops/api"
 )
 
 const (
 	defaultConfigFile = "/etc/postraft/postraft.cf"
 	defaultDataDir    = "/var/lib/postraft"
 
-	// EnvPrefix is the prefix of the environment variables with settings.
+	// EnvPrefix is the prefix of the environment variables that hold settings.
 	EnvPrefix = "POSTRAFT_"
 )
 
-func configError(format string, args ...any) *ops.Error {
-	return ops.Errorf(ops.Config, format, args...)
+func configError(format string, args ...any) *api.Error {
+	return api.Errorf(api.Config, format, args...)
 }
 
-// Load adds settings from the environment and the configuration file to those of the command line. It returns all
-// errors joined, not only the first one.
-func (s *Settings) Load(environ []string) error {
-	s.environ = environ
-	env := map[string]string{}
-	for _, e := range environ {
-		if k, v, ok := strings.Cut(e, "="); ok && strings.HasPrefix(k, EnvPrefix) {
-			env[k] = v
-		}
-	}
-	s.config = cmp.Or(s.config, env[EnvPrefix+"CONFIG"], defaultConfigFile)
-	file, errs := s.readFile(s.config)
-	s.Flags.VisitAll(func(f *pflag.Flag) {
-		variable := EnvPrefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		v, ok := env[variable]
-		delete(env, variable)
-		if f.Changed {
-			s.origin[f.Name] = "command line"
-			return
-		}
-		if ok && !CommandLineOnly(f.Name) {
-			s.origin[f.Name] = "environment " + variable
-			if err := f.Value.Set(v); err != nil {
-				errs = append(errs, configError("environment variable %s=%q: %v", variable, v, err))
-			}
-		} else if in, ok := file[f.Name]; ok {
-			s.origin[f.Name] = fmt.Sprintf("%s:%d", s.config, in.line)
-			f.Value.Set(in.text) // cannot fail: readFile has checked the text
-		}
-	})
-	for k := range env { // only a warning, because the variable may be for another program
-		s.warnings = append(s.warnings, "environment variable "+k+" is no setting of the agent")
-	}
-	if where, given := s.origin["log-store"]; given {
-		s.warnings = append(s.warnings, where+": log_store has no effect, as there is only one kind of log; remove the setting")
-	}
-	if odd := private.Hidden(s.secretFile); odd != "" {
-		s.warnings = append(s.warnings, fmt.Sprintf("secret file %s: the %s counts as a part of the secret, so only nodes with "+
-			"the same bytes can join; copy the file of a member byte for byte", s.secretFile, odd))
-	}
-	slices.Sort(s.warnings)
-	if s.Node.MaxTableBytes == 0 {
-		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
-	}
-	s.Node.Rejoin = s.leaveOnStop || s.Node.RemoveAfter > 0
-	if s.keepName(); s.Node.Name == "" {
-		errs = append(errs, configError("this host has no name; choose one with --name"))
-	}
-	_, err := s.proxyAliases()
-	return errors.Join(append(errs, err, s.checkFiles())...)
-}
-
-// CommandLineOnly reports whether a setting is accepted only on the command line. In the file or the environment, reset
-// and check-config would take effect at every start.
+// CommandLineOnly reports whether a flag is accepted only on the command line. In the file or the
+// environment, reset and check-config would take effect at every start.
 func CommandLineOnly(name string) bool {
 	return name == "config" || name == "reset" || name == "check-config"
 }
 
+// settingName returns the name in postraft.cf of a flag.
+func settingName(flag string) string {
+	return strings.ReplaceAll(flag, "-", "_")
+}
+
+// Load completes the parsed command line with settings from the environment and the configuration
+// file, in that order of precedence. It returns all errors, joined.
+func (s *Settings) Load(environ []string) error {
+	s.environ = environ
+	variables := settingVariables(environ)
+	s.config = cmp.Or(s.config, variables[EnvPrefix+"CONFIG"], defaultConfigFile)
+	file, errs := s.readFile(s.config)
+
+	s.Flags.VisitAll(func(flag *pflag.Flag) {
+		errs = append(errs, s.loadFlag(flag, variables, file))
+		delete(variables, variableName(flag))
+	})
+	// The remaining variables may be meant for another program, so they are no error.
+	for name := range variables {
+		s.warn("environment variable %s is not a setting of the agent", name)
+	}
+	s.warnOfOddities()
+	slices.Sort(s.warnings)
+
+	s.deriveDefaults()
+	if s.Node.Name == "" {
+		errs = append(errs, configError("this host has no name; choose one with --name"))
+	}
+	_, err := s.proxyAliases()
+	errs = append(errs, err, s.checkTableSettings())
+	return errors.Join(errs...)
+}
+
+// settingVariables returns the environment variables that start with EnvPrefix.
+func settingVariables(environ []string) map[string]string {
+	variables := map[string]string{}
+	for _, entry := range environ {
+		name, value, ok := strings.Cut(entry, "=")
+		if ok && strings.HasPrefix(name, EnvPrefix) {
+			variables[name] = value
+		}
+	}
+	return variables
+}
+
+func variableName(flag *pflag.Flag) string {
+	return EnvPrefix + strings.ToUpper(settingName(flag.Name))
+}
+
+// loadFlag gives a flag the value with the highest precedence, and records where that came from.
+func (s *Settings) loadFlag(flag *pflag.Flag, variables map[string]string, file map[string]fileSetting) error {
+	if flag.Changed {
+		s.origin[flag.Name] = "command line"
+		return nil
+	}
+
+	variable := variableName(flag)
+	text, inEnvironment := variables[variable]
+	if inEnvironment && !CommandLineOnly(flag.Name) {
+		s.origin[flag.Name] = "environment " + variable
+		if err := flag.Value.Set(text); err != nil {
+			return configError("environment variable %s=%q: %v", variable, text, err)
+		}
+		return nil
+	}
+
+	setting, inFile := file[flag.Name]
+	if !inFile {
+		return nil
+	}
+	s.origin[flag.Name] = fmt.Sprintf("%s:%d", s.config, setting.line)
+	return flag.Value.Set(setting.text)
+}
+
+// warnOfOddities warns of settings that are valid, but probably not intended.
+func (s *Settings) warnOfOddities() {
+	if origin, given := s.origin["log-store"]; given {
+		s.warn("%s: log_store has no effect, as there is only one kind of log; remove the setting", origin)
+	}
+	character := private.Hidden(s.secretFile)
+	if character != "" {
+		s.warn("secret file %s: the %s counts as a part of the secret, so only nodes with the same bytes can join; "+
+			"copy the file of a member byte for byte", s.secretFile, character)
+	}
+}
+
+// deriveDefaults fills in the values that depend on the host or on other settings.
+func (s *Settings) deriveDefaults() {
+	if s.Node.MaxTableBytes == 0 {
+		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
+	}
+	s.Node.Rejoin = s.leaveOnStop || s.Node.RemoveAfter > 0
+
+	// A container that is recreated on an existing volume gets a new host name, but must keep the
+	// name of its node. If the file is unreadable, the start of the node reports that.
+	id, _ := store.Dir(s.Node.DataDir).Read(store.IDFile)
+	if id != "" && s.origin["name"] == "" && !s.reset && trust.NameOf(id) != s.Node.Name {
+		s.Flags.Lookup("name").Value.Set(trust.NameOf(id))
+		s.origin["name"] = "data directory"
+	}
+}
+
+func (s *Settings) warn(format string, args ...any) {
+	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
+}
+
+func (s *Settings) logWarnings(log *slog.Logger) {
+	for _, warning := range s.warnings {
+		log.Warn("configuration", "warning", warning)
+	}
+}
+
 // A fileSetting is a setting in the configuration file.
 type fileSetting struct {
+	flag string // the name of its flag
 	text string
 	line int
 }
 
-// readFile parses a configuration file, which has the syntax of main.cf. It returns the valid settings by name of the flag. The
-// default file need not exist.
-func (s *Settings) readFile(path string) (values map[string]fileSetting, errs []error) {
-	f, err := os.Open(path)
+// readFile parses a configuration file, which has the syntax of main.cf. It returns the valid
+// settings by the name of their flag. The default file need not exist.
+func (s *Settings) readFile(path string) (map[string]fileSetting, []error) {
+	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) && path == defaultConfigFile {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, []error{configError("read configuration: %v", err)}
 	}
-	defer f.Close()
-	values = map[string]fileSetting{}
-	check := NewSettings().Flags // takes each value to see whether it is valid, also one that is overridden
-	for line, err := range dict.LogicalLines(dict.Clean(f)) {
+	defer file.Close()
+
+	settings := map[string]fileSetting{}
+	var errs []error
+	// Every value is validated on scratch flags, even if something else overrides it.
+	scratch := NewSettings().Flags
+	for line, err := range dict.LogicalLines(dict.Clean(file)) {
 		if err != nil {
-			return values, append(errs, configError("%s: %v", path, err))
+			return settings, append(errs, configError("%s: %v", path, err))
 		}
-		if why := dict.SettingDoubt(line); why != "" {
-			errs = append(errs, configError("%s line %d: %s", path, line.Line, why))
+		where := fmt.Sprintf("%s line %d", path, line.Line)
+		if doubt := dict.SettingDoubt(line); doubt != "" {
+			errs = append(errs, configError("%s: %s", where, doubt))
 			continue
 		}
 		if line.Comment {
 			continue
 		}
-		name, value, ok := strings.Cut(string(line.Text), "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if !ok || line.Orphan || name == "" {
-			errs = append(errs, configError("%s line %d: want: name = value", path, line.Line))
-			continue
-		}
-		flag := check.Lookup(strings.ReplaceAll(name, "_", "-"))
-		if flag == nil || strings.Contains(name, "-") || CommandLineOnly(flag.Name) {
-			errs = append(errs, configError("%s line %d: there is no setting %q", path, line.Line,
-				name).Advise("see: postraft agent --help, or postraft.cf(5)"))
-			continue
-		}
-		err := flag.Value.Set(value)
-		if odd := dict.Lookalike([]byte(value)); odd != "" && err != nil {
-			err = fmt.Errorf("%s: %w", odd, err)
-		} else if odd != "" {
-			s.warnings = append(s.warnings, fmt.Sprintf("%s line %d: the %s is part of the value of %s", path, line.Line, odd, name))
-		}
+		setting, err := s.parseLine(line, where, scratch)
 		if err != nil {
-			errs = append(errs, configError("%s line %d: %s = %s: %v", path, line.Line, name, value, err))
+			errs = append(errs, err)
 			continue
 		}
-		if earlier, twice := values[flag.Name]; twice {
-			s.warnings = append(s.warnings, fmt.Sprintf("%s line %d: %s overrides line %d", path, line.Line, name, earlier.line))
+		if earlier, repeated := settings[setting.flag]; repeated {
+			s.warn("%s: %s overrides line %d", where, settingName(setting.flag), earlier.line)
 		}
-		values[flag.Name] = fileSetting{value, line.Line}
+		settings[setting.flag] = setting
 	}
-	return values, errs
+	return settings, errs
 }
 
-// reload returns new settings from the same command line and environment and the present configuration file.
-func (s *Settings) reload() (*Settings, error) {
-	next := NewSettings()
-	var err error
-	s.Flags.VisitAll(func(f *pflag.Flag) {
-		if f.Changed { // only flags of the command line are marked as changed
-			err = errors.Join(err, next.Flags.Set(f.Name, f.Value.String()))
-		}
-	})
-	return next, errors.Join(err, next.Load(s.environ))
-}
+// parseLine parses "name = value", and validates the value by setting it in scratch.
+func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag.FlagSet) (fileSetting, error) {
+	name, text, ok := strings.Cut(string(line.Text), "=")
+	name = strings.TrimSpace(name)
+	text = strings.TrimSpace(text)
+	if !ok || line.Orphan || name == "" {
+		return fileSetting{}, configError("%s: want: name = value", where)
+	}
+	flag := scratch.Lookup(strings.ReplaceAll(name, "_", "-"))
+	if flag == nil || name != settingName(flag.Name) || CommandLineOnly(flag.Name) {
+		return fileSetting{}, configError("%s: there is no setting %q", where, name).
+			Advise("see: postraft agent --help, or postraft.cf(5)")
+	}
 
-// needRestart lists the settings that differ in next and that are not reloadable.
-func (s *Settings) needRestart(next *Settings) []string {
-	var names []string
-	s.Flags.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(reloadableFlags, f.Name) && next.Flags.Lookup(f.Name).Value.String() != f.Value.String() {
-			names = append(names, f.Name)
-		}
-	})
-	return names
+	err := flag.Value.Set(text)
+	lookalike := dict.Lookalike([]byte(text))
+	switch {
+	case err != nil && lookalike != "":
+		return fileSetting{}, configError("%s: %s = %s: %s: %v", where, name, text, lookalike, err)
+	case err != nil:
+		return fileSetting{}, configError("%s: %s = %s: %v", where, name, text, err)
+	case lookalike != "":
+		s.warn("%s: the %s is part of the value of %s", where, lookalike, name)
+	}
+	return fileSetting{flag: flag.Name, text: text, line: line.Line}, nil
 }

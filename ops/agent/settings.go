@@ -1,28 +1,24 @@
 package agent
 
 import (
-	"errors"
-	"fmt"
-	"log/slog"
-	"net"
 	"os"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"postraft/cluster"
-	"postraft/dict"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/apicert"
+	"postraft/ops/sourcesync"
 )
 
-// Settings are the settings of an agent. postraft.cf(5) describes them. Each has a flag.
+// Settings are the settings of an agent, as postraft.cf(5) describes them. Each one is a flag in
+// Flags. Parse the command line with Flags, and then call Load.
 type Settings struct {
 	Flags       *pflag.FlagSet
-	Node        cluster.Config // as far as there are settings
+	Node        cluster.Config // only the fields that have a setting
 	CheckConfig bool
 
 	config       string
@@ -38,289 +34,191 @@ type Settings struct {
 
 	proxymapSockets   []string
 	proxywriteSockets []string
-	watchFiles        []watchedFile
-	watchMaxChange    float64 // percent; 0 means no limit
-	mirrors           []mirror
-	sources           []ops.SourceTable
-	sourceIntervals   []sourceInterval
 	passthroughRead   string
 	passthroughWrite  string
 	mailVersion       string
 
-	http string
-	api  string // ADDR:PORT; empty means none
+	watchFiles      []watchedFile
+	watchMaxChange  float64 // percent; 0 means no limit
+	mirrors         []mirrorSetting
+	sources         []sourcesync.Table
+	sourceIntervals []sourceInterval
 
-	apiCertificate ops.Certificate
+	http           string // ADDR:PORT; empty means off
+	api            string // ADDR:PORT; empty means off
+	apiCertificate apicert.Certificate
 
 	logFormat string
 	syslog    bool
 
 	reloadable
 
-	environ  []string          // from which they were loaded
-	origin   map[string]string // where each setting was given, by name of the flag; no element for a default
-	warnings []string          // about the configuration
+	environ  []string          // the environment that Load was given
+	origin   map[string]string // where each flag was set; defaults have no element
+	warnings []string
 }
 
-// reloadable has the settings that need no restart.
-type reloadable struct {
-	logLevel      slog.Level
-	postfixConfig string
-	aliases       []ops.Alias
-	readMaps      string
-	writeMaps     string
-	approveRaft   bool
-}
-
-var reloadableFlags = []string{"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft"}
-
-// A value is the value of a flag. It implements pflag.Value. An invalid text does not change it.
-type value[T any] struct {
-	text  string
-	to    *T     // where the parsed text is stored
-	kind  string // shown in the help, such as DURATION
-	parse func(text string) (T, error)
-	list  bool // a second text is added to the first one
-}
-
-func (v *value[T]) Set(text string) error {
-	if v.list && v.text != "" {
-		text = v.text + ", " + text
-	}
-	x, err := v.parse(text)
-	if err == nil {
-		v.text, *v.to = text, x
-	}
-	return err
-}
-func (v *value[T]) Type() string   { return v.kind }
-func (v *value[T]) String() string { return v.text }
-
-// add adds a flag for a single value. standard is the text of its default. If that is empty, the default is the zero value.
-func add[T any](f *pflag.FlagSet, to *T, name, kind, standard string, parse func(string) (T, error), usage string) {
-	v := &value[T]{to: to, kind: kind, parse: parse}
-	if standard != "" {
-		v.Set(standard)
-	}
-	f.Var(v, name, usage)
-}
-
-// addList adds a flag for a list of words. It can be given several times.
-func addList[T any](f *pflag.FlagSet, to *[]T, name, kind string, parse func(word string) (T, error), usage string) {
-	f.Var(&value[[]T]{to: to, kind: kind, list: true, parse: func(text string) (items []T, err error) {
-		for _, word := range dict.Words(text) {
-			item, err := parse(word)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", word, err)
-			}
-			items = append(items, item)
-		}
-		return items, nil
-	}}, name, usage+"; repeatable")
-}
-
-// NewSettings returns settings with default values.
+// NewSettings returns settings with their default values.
 func NewSettings() *Settings {
-	s := &Settings{origin: map[string]string{}, Flags: pflag.NewFlagSet("agent", pflag.ContinueOnError)}
-	host, _ := os.Hostname()
-	host, _, _ = strings.Cut(host, ".")
-	f, n := s.Flags, &s.Node
-	flag := func(to *bool, name, usage string) {
-		add(f, to, name, "yes|no", "false", parseBool, usage)
-		f.Lookup(name).NoOptDefVal = "yes"
+	s := &Settings{
+		Flags:  pflag.NewFlagSet("agent", pflag.ContinueOnError),
+		origin: map[string]string{},
 	}
-	add(f, &s.config, "config", "FILE", "", text(), "configuration file (default "+defaultConfigFile+" if there)")
-	add(f, &n.Name, "name", "NAME", host, text(checkNodeName), "the node's name, unique in the cluster")
-	add(f, &n.DataDir, "data-dir", "DIR", defaultDataDir, text(notEmpty), "directory of raft log, votes, snapshots and node id")
-	add(f, &s.runDir, "run-dir", "DIR", ops.DefaultRunDir, text(notEmpty, CheckSocketDir), "directory of admin.sock, handoff.sock")
-	add(f, &n.Bind, "bind", "ADDR:PORT", "0.0.0.0:7950", text(checkAddress), "raft and node-to-node requests: TCP, mutual TLS")
-	add(f, &n.Gossip, "gossip", "ADDR:PORT", "0.0.0.0:7951", text(checkAddress), "memberlist, TCP and UDP, encrypted")
-	add(f, &n.Advertise, "advertise", "ADDR", "", text(checkHost),
-		"address the other nodes use (default the one from which this host reaches the join hosts)")
-	addList(f, &n.Join, "join", "HOST[:PORT]", text(), "gossip address of any member, or an SRV name; retried until it works")
-	add(f, &n.BootstrapExpect, "bootstrap-expect", "N", "0", number(0),
-		"form a new cluster once `N` such nodes see each other; 1 forms it alone")
-	flag(&n.Nonvoter, "nonvoter", "a read replica: never votes")
-	add(f, &n.Voters, "voters", "N", "5", number(1), "how many voters the cluster keeps")
-	add(f, &n.Zone, "zone", "NAME", "", text(checkZone), "where this relay is; the voters are spread over the zones")
-	add(f, &n.RemoveAfter, "remove-after", "DURATION", "never", parseRemoveAfter, "a member that is silent for so long is removed")
-	flag(&s.leaveOnStop, "leave-on-stop", "leave the cluster at SIGTERM, as a container does whose disk ends with it")
-	add(f, &s.leaveTimeout, "leave-timeout", "DURATION", cluster.DefaultLeaveTimeout.String(), duration(time.Second),
-		"how long --leave-on-stop keeps trying before the agent exits with an error")
-	add(f, &s.secretFile, "secret-file", "FILE", "/etc/postraft/secret", text(notEmpty), "the cluster secret (postraft keygen)")
-	add(f, &n.Certificates.Cert, "tls-cert", "FILE", "", text(),
-		"the operator's certificate for this node, needed besides the secret; with --tls-key and --tls-ca")
-	add(f, &n.Certificates.Key, "tls-key", "FILE", "", text(), "the key of that certificate")
-	add(f, &n.Certificates.CA, "tls-ca", "FILE", "", text(), "the CA of all nodes' certificates")
-	add(f, &n.HeartbeatTimeout, "heartbeat-timeout", "DURATION", "500ms", duration(50*time.Millisecond),
-		"how long a follower waits for its leader; at least three times the longest round trip")
-	add(f, &n.MaxStaleness, "max-staleness", "DURATION", "0", duration(0),
-		"answer RETRY to lookups after so long without a leader; 0 is never")
-	add(f, &n.MaxTableBytes, "max-table-bytes", "SIZE", "", parseSize,
-		"refuse what makes the tables grow beyond so much memory (default a quarter of what this host, or the cgroup, has)")
-	add(f, &n.DeadAfter, "dead-after", "DURATION", "10m", duration(time.Second),
-		"a voter that is silent for so long loses its vote to a stand-by, if there is one")
-	add(f, &n.CheckEvery, "check-every", "DURATION", "1m", duration(time.Second),
-		"how often the leader compares the digests of all nodes")
-	add(f, &s.snapshotDir, "snapshot-dir", "DIR", "", text(),
-		"save automatic snapshots there while this node leads (default none)")
-	add(f, &s.snapshotEvery, "snapshot-every", "DURATION", "1h", duration(time.Second),
-		"how often an automatic snapshot is due, if anything has changed")
-	add(f, &s.snapshotKeep, "snapshot-keep", "N", "24", number(1), "how many automatic snapshots to keep")
-	flag(&s.reset, "reset", "discard this node's data and take it from the cluster again; on the command line only")
-	flag(&s.CheckConfig, "check-config",
-		"check the configuration, print what is in effect, and start nothing; on the command line only")
-	addList(f, &s.proxymapSockets, "proxymap-socket", "PATH", text(), "serve proxymap there, without master(8)")
-	addList(f, &s.proxywriteSockets, "proxywrite-socket", "PATH", text(), "serve proxywrite there, without master(8)")
-	add(f, &s.readMaps, "proxy-read-maps", "LIST", "", text(), "tables approved on the proxymap sockets (default Postfix's own)")
-	add(f, &s.writeMaps, "proxy-write-maps", "LIST", "", text(),
-		"tables approved on the proxywrite sockets (default Postfix's own)")
-	flag(&s.approveRaft, "approve-all-raft", "approve every raft table on the sockets")
-	addList(f, &s.mirrors, "mirror", "TABLE=TYPE:PATH", parseMirror,
-		"keep the local Postfix table TYPE:PATH equal to the raft table TABLE")
-	addList(f, &s.aliases, "alias", "TYPE:NAME=TABLE", ParseAlias, "answer for the table TYPE:NAME from the raft table TABLE")
-	addList(f, &s.watchFiles, "watch-file", "[TYPE:]TABLE=FILE", parseWatchFile,
-		"import FILE into the raft table TABLE, of TYPE where it is new (default hash), and again whenever it changes")
-	addList(f, &s.sources, "source", "[TYPE:]TABLE=KIND:WHAT", parseSource,
-		"keep the raft table TABLE equal to mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM")
-	addList(f, &s.sourceIntervals, "source-interval", "[TABLE=]DURATION", parseSourceInterval,
-		"how often the leader reads each source, or that of TABLE (default 1m)")
-	add(f, &s.passthroughRead, "passthrough-read", "SOCKET", "", text(),
-		"the stock proxymap(8), for tables other than raft's on the proxymap sockets")
-	add(f, &s.passthroughWrite, "passthrough-write", "SOCKET", "", text(),
-		"the stock proxywrite, for tables other than raft's on the proxywrite sockets")
-	add(f, &s.postfixConfig, "postfix-config", "DIR", "", text(), "the Postfix instance to ask (default postconf's own)")
-	add(f, &s.mailVersion, "mail-version", "V", "", text(checkMailVersion),
-		"Postfix version that decides the dialect of the sockets (default the installed one's, else 3.7)")
-	add(f, &s.http, "http", "ADDR:PORT", "127.0.0.1:7952", optionalAddress,
-		"/metrics, /livez, /readyz and a page for a person; empty is off")
-	add(f, &s.api, "api", "ADDR:PORT", "", optionalAddress, "HTTPS for the holders of tokens: the API and its pages (default off)")
-	add(f, &s.apiCertificate.Cert, "api-cert", "FILE", "", text(), "the certificate for that (default one made by the agent)")
-	add(f, &s.apiCertificate.Key, "api-key", "FILE", "", text(), "the key of that certificate")
-	add(f, &s.logLevel, "log-level", "LEVEL", "info", func(v string) (l slog.Level, err error) {
-		if err := oneOf("debug", "info", "warn", "error")(v); err != nil {
-			return l, err
-		}
-		return l, l.UnmarshalText([]byte(v))
-	}, "debug, info, warn, error")
-	add(f, &s.logFormat, "log-format", "text|json", "text", text(oneOf("text", "json")), "how log lines look")
-	flag(&s.syslog, "syslog", "log to the mail facility of syslog instead of standard error")
-
-	// Settings of the versions before 1.0.
-	add(f, new(string), "log-store", "wal|bolt", "", text(oneOf("wal", "bolt")), "")
-	add(f, &s.watchMaxChange, "watch-max-change", "P%", "", ops.ParsePercent, "")
-	f.MarkHidden("log-store")
-	f.MarkHidden("watch-max-change")
+	s.addProcessFlags()
+	s.addNetworkFlags()
+	s.addMembershipFlags()
+	s.addTableFlags()
+	s.addPostfixFlags()
+	s.addHTTPFlags()
+	s.addObsoleteFlags()
 	return s
 }
 
-// text returns a parse function for add and addList, which accepts a text if all checks do.
-func text(checks ...func(string) error) func(string) (string, error) {
-	return func(v string) (string, error) {
-		for _, check := range checks {
-			if err := check(v); err != nil {
-				return "", err
-			}
-		}
-		return v, nil
-	}
+// hasAPICertificate reports whether the operator provides the certificate of the HTTPS API.
+func (s *Settings) hasAPICertificate() bool {
+	return s.apiCertificate != apicert.Certificate{}
 }
 
-// number returns a parse function for numbers that are not below a minimum.
-func number(minimum int) func(string) (int, error) {
-	return func(v string) (int, error) {
-		n, err := strconv.Atoi(v)
-		if err != nil || n < minimum {
-			return 0, fmt.Errorf("want a number from %d on", minimum)
-		}
-		return n, nil
-	}
+// addBool adds a flag that is off by default and needs no value on the command line.
+func (s *Settings) addBool(target *bool, name, usage string) {
+	flag := s.Flags.VarPF(single(target, "yes|no", "false", parseBool), name, "", usage)
+	flag.NoOptDefVal = "yes"
 }
 
-// duration returns a parse function for durations that are not below a minimum.
-func duration(minimum time.Duration) func(string) (time.Duration, error) {
-	return func(v string) (time.Duration, error) {
-		d, err := time.ParseDuration(v) // "0" needs no unit
-		if err != nil || d < minimum {
-			return 0, fmt.Errorf("want a duration from %v on, such as 500ms, 10s, 2m", minimum)
-		}
-		return d, nil
-	}
+func (s *Settings) addProcessFlags() {
+	s.Flags.Var(single(&s.config, "FILE", "", text()), "config",
+		"configuration file (default "+defaultConfigFile+", if it exists)")
+	s.Flags.Var(single(&s.Node.DataDir, "DIR", defaultDataDir, text(notEmpty)), "data-dir",
+		"directory for the raft log, snapshots and node ID")
+	s.Flags.Var(single(&s.runDir, "DIR", api.DefaultRunDir, text(notEmpty, CheckSocketDir)), "run-dir",
+		"directory for admin.sock and handoff.sock")
+	s.addBool(&s.reset, "reset",
+		"discard this node's data and fetch it from the cluster again (command line only)")
+	s.addBool(&s.CheckConfig, "check-config",
+		"check the configuration, print the effective settings, and exit (command line only)")
+
+	s.Flags.Var(single(&s.logLevel, "LEVEL", "info", parseLogLevel), "log-level",
+		"debug, info, warn or error")
+	s.Flags.Var(single(&s.logFormat, "text|json", "text", text(oneOf("text", "json"))), "log-format",
+		"format of the log")
+	s.addBool(&s.syslog, "syslog",
+		"log to the mail facility of syslog instead of standard error")
 }
 
-func parseBool(v string) (bool, error) {
-	switch strings.ToLower(v) {
-	case "yes", "true", "on", "1":
-		return true, nil
-	case "no", "false", "off", "0":
-		return false, nil
-	}
-	return false, errors.New("want yes or no")
+func (s *Settings) addNetworkFlags() {
+	node := &s.Node
+	s.Flags.Var(single(&node.Bind, "ADDR:PORT", "0.0.0.0:7950", text(checkAddress)), "bind",
+		"listen address for raft and requests between nodes (TCP, mutual TLS)")
+	s.Flags.Var(single(&node.Gossip, "ADDR:PORT", "0.0.0.0:7951", text(checkAddress)), "gossip",
+		"listen address for gossip (TCP and UDP, encrypted)")
+	s.Flags.Var(single(&node.Advertise, "ADDR", "", text(checkHost)), "advertise",
+		"address at which other nodes reach this one (default: the source address towards the join hosts)")
+	s.Flags.Var(single(&node.HeartbeatTimeout, "DURATION", "500ms", duration(50*time.Millisecond)), "heartbeat-timeout",
+		"how long a follower waits for its leader; at least three times the longest round trip")
+
+	s.Flags.Var(single(&s.secretFile, "FILE", "/etc/postraft/secret", text(notEmpty)), "secret-file",
+		"file with the cluster secret (see postraft keygen)")
+	s.Flags.Var(single(&node.Certificates.Cert, "FILE", "", text()), "tls-cert",
+		"certificate of this node, required in addition to the secret; needs --tls-key and --tls-ca")
+	s.Flags.Var(single(&node.Certificates.Key, "FILE", "", text()), "tls-key",
+		"private key for --tls-cert")
+	s.Flags.Var(single(&node.Certificates.CA, "FILE", "", text()), "tls-ca",
+		"CA that signs the certificates of all nodes")
 }
 
-func notEmpty(v string) error {
-	if v == "" {
-		return errors.New("it must not be empty")
-	}
-	return nil
+func (s *Settings) addMembershipFlags() {
+	node := &s.Node
+	hostname, _ := os.Hostname()
+	shortHostname, _, _ := strings.Cut(hostname, ".")
+	s.Flags.Var(single(&node.Name, "NAME", shortHostname, text(checkNodeName)), "name",
+		"name of this node, unique in the cluster")
+	s.Flags.Var(list(&node.Join, "HOST[:PORT]", text()), "join",
+		"gossip address of any member, or an SRV name; retried until it succeeds (repeatable)")
+	s.Flags.Var(single(&node.BootstrapExpect, "N", "0", number(0)), "bootstrap-expect",
+		"bootstrap a new cluster once N nodes with this setting have found each other")
+
+	s.addBool(&node.Nonvoter, "nonvoter",
+		"run as a read replica that never votes")
+	s.Flags.Var(single(&node.Voters, "N", "5", number(1)), "voters",
+		"number of voters that the cluster maintains")
+	s.Flags.Var(single(&node.Zone, "NAME", "", text(optional(checkNodeName))), "zone",
+		"location of this relay; voters are spread across zones")
+	s.Flags.Var(single(&node.DeadAfter, "DURATION", "10m", duration(time.Second)), "dead-after",
+		"replace a voter that has been unreachable this long with a non-voter, if there is one")
+	s.Flags.Var(single(&node.RemoveAfter, "DURATION", "never", parseRemoveAfter), "remove-after",
+		"remove a member that has been unreachable this long")
+
+	s.addBool(&s.leaveOnStop, "leave-on-stop",
+		"leave the cluster on SIGTERM; for containers without a persistent disk")
+	s.Flags.Var(single(&s.leaveTimeout, "DURATION", cluster.DefaultLeaveTimeout.String(), duration(time.Second)), "leave-timeout",
+		"how long --leave-on-stop keeps trying before the agent exits with an error")
 }
 
-func checkNodeName(v string) error {
-	if len(v) > 64 || dict.CheckTableName(v) != nil {
-		return errors.New("want 1 to 64 of A-Z a-z 0-9 . _ -")
-	}
-	return nil
+func (s *Settings) addTableFlags() {
+	node := &s.Node
+	s.Flags.Var(single(&node.MaxStaleness, "DURATION", "0", duration(0)), "max-staleness",
+		"defer lookups after this long without a leader (0: never)")
+	s.Flags.Var(single(&node.MaxTableBytes, "SIZE", "", parseSize), "max-table-bytes",
+		"memory limit for all tables (default: a quarter of the memory of the host or cgroup)")
+	s.Flags.Var(single(&node.CheckEvery, "DURATION", "1m", duration(time.Second)), "check-every",
+		"how often the leader compares the table digests of all nodes")
+
+	s.Flags.Var(single(&s.snapshotDir, "DIR", "", text()), "snapshot-dir",
+		"save automatic snapshots in DIR while this node is the leader (default: off)")
+	s.Flags.Var(single(&s.snapshotEvery, "DURATION", "1h", duration(time.Second)), "snapshot-every",
+		"interval between automatic snapshots; none is saved if nothing has changed")
+	s.Flags.Var(single(&s.snapshotKeep, "N", "24", number(1)), "snapshot-keep",
+		"number of automatic snapshots to keep")
+
+	s.Flags.Var(list(&s.mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
+		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
+	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
+		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default hash; repeatable)")
+	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:WHAT", parseSource), "source",
+		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
+	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
+		"interval between syncs of all sources, or of the source of TABLE (default 1m; repeatable)")
 }
 
-// maxSocketPath is the maximum length of the path of a socket.
-const maxSocketPath = 107
+func (s *Settings) addPostfixFlags() {
+	s.Flags.Var(single(&s.postfixConfig, "DIR", "", text()), "postfix-config",
+		"configuration directory of the Postfix instance (default: that of postconf)")
+	s.Flags.Var(list(&s.aliases, "TYPE:NAME=TABLE", ParseAlias), "alias",
+		"serve lookups in the table TYPE:NAME from the raft table TABLE (repeatable)")
 
-// CheckSocketDir checks that the paths of the sockets in a run directory are not too long.
-func CheckSocketDir(v string) error {
-	const maxLength = maxSocketPath - len("/"+handoffSocket)
-	if len(v) > maxLength {
-		return fmt.Errorf("longer than %d bytes: the paths of its sockets would not fit", maxLength)
-	}
-	return nil
+	s.Flags.Var(list(&s.proxymapSockets, "PATH", text()), "proxymap-socket",
+		"serve proxymap on this socket, without master(8) (repeatable)")
+	s.Flags.Var(list(&s.proxywriteSockets, "PATH", text()), "proxywrite-socket",
+		"serve proxywrite on this socket, without master(8) (repeatable)")
+	s.Flags.Var(single(&s.readMaps, "LIST", "", text()), "proxy-read-maps",
+		"tables approved on the proxymap sockets (default: Postfix's proxy_read_maps)")
+	s.Flags.Var(single(&s.writeMaps, "LIST", "", text()), "proxy-write-maps",
+		"tables approved on the proxywrite sockets (default: Postfix's proxy_write_maps)")
+	s.addBool(&s.approveRaft, "approve-all-raft",
+		"approve every raft table on the sockets")
+	s.Flags.Var(single(&s.passthroughRead, "SOCKET", "", text()), "passthrough-read",
+		"socket of the stock proxymap(8), which serves non-raft tables for the proxymap sockets")
+	s.Flags.Var(single(&s.passthroughWrite, "SOCKET", "", text()), "passthrough-write",
+		"socket of the stock proxywrite, which serves non-raft tables for the proxywrite sockets")
+	s.Flags.Var(single(&s.mailVersion, "V", "", text(checkMailVersion)), "mail-version",
+		"Postfix version whose protocol the sockets speak (default: the installed one, or 3.7)")
 }
 
-func optionalAddress(v string) (string, error) {
-	if v == "" {
-		return v, nil
-	}
-	return v, checkAddress(v)
+func (s *Settings) addHTTPFlags() {
+	s.Flags.Var(single(&s.http, "ADDR:PORT", "127.0.0.1:7952", text(optional(checkAddress))), "http",
+		"listen address for /metrics, /livez, /readyz and the status page (empty: off)")
+	s.Flags.Var(single(&s.api, "ADDR:PORT", "", text(optional(checkAddress))), "api",
+		"listen address for the HTTPS API and the console (default: off)")
+	s.Flags.Var(single(&s.apiCertificate.Cert, "FILE", "", text()), "api-cert",
+		"certificate for --api (default: self-signed by the agent)")
+	s.Flags.Var(single(&s.apiCertificate.Key, "FILE", "", text()), "api-key",
+		"private key for --api-cert")
 }
 
-func checkAddress(v string) error {
-	host, port, err := net.SplitHostPort(v)
-	if err != nil {
-		return errors.New("want ADDR:PORT")
-	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return errors.New("want a port from 1 to 65535")
-	}
-	return checkHost(host)
-}
-
-func checkHost(v string) error {
-	if strings.ContainsAny(v, " \t/,[]") {
-		return errors.New("want an address or a host name")
-	}
-	return nil
-}
-
-func oneOf(words ...string) func(string) error {
-	return func(v string) error {
-		if !slices.Contains(words, v) {
-			return fmt.Errorf("want %s", strings.Join(words, ", "))
-		}
-		return nil
-	}
-}
-
-func checkMailVersion(v string) error {
-	if !regexp.MustCompile(`^[0-9]+\.[0-9]+([.-].*)?$`).MatchString(v) {
-		return errors.New("want a version such as 3.7.11")
-	}
-	return nil
+// addObsoleteFlags adds the hidden settings of releases before 1.0.
+func (s *Settings) addObsoleteFlags() {
+	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
+	s.Flags.MarkHidden("log-store")
+	s.Flags.Var(single(&s.watchMaxChange, "P%", "", client.ParsePercent), "watch-max-change", "")
+	s.Flags.MarkHidden("watch-max-change")
 }

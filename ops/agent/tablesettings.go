@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -10,158 +9,196 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops"
+	"postraft/ops/api"
+	"postraft/ops/internal/mirror"
+	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 
-// cutPair splits a word at an "=", which index finds: strings.Index the first, strings.LastIndex the last. It removes braces
-// around the word, and white space, which a word in braces may have.
-func cutPair(word string, index func(s, substr string) int) (before, after string) {
+// This file parses the settings that connect raft tables to something else: alias, mirror,
+// watch_file, source and source_interval.
+
+const defaultSourceInterval = time.Minute
+
+// splitPair splits NAME=VALUE at the "=" that find returns, which is strings.Index or
+// strings.LastIndex. The word may be in braces, and may then contain white space.
+func splitPair(word string, find func(s, substr string) int) (name, value string) {
 	word = dict.Unbrace(word)
-	at := index(word, "=")
-	if at < 0 {
+	i := find(word, "=")
+	if i < 0 {
 		return word, ""
 	}
-	return strings.TrimSpace(word[:at]), strings.TrimSpace(word[at+1:])
+	return strings.TrimSpace(word[:i]), strings.TrimSpace(word[i+1:])
 }
 
 // ParseAlias parses TYPE:NAME=TABLE.
-func ParseAlias(word string) (a ops.Alias, err error) {
-	asked, table := cutPair(word, strings.LastIndex)
-	a = ops.Alias{Name: dict.TrimProxy(asked), Table: strings.TrimPrefix(table, dict.RaftType+":")}
-	name, err := dict.ParseName(a.Name)
-	switch {
-	case table == "" || err != nil || name.Map == "":
-		return a, errors.New("want TYPE:NAME=TABLE")
-	case name.Type == dict.RaftType:
-		return a, errors.New("a raft table has its own name already")
+func ParseAlias(word string) (api.Alias, error) {
+	postfixName, table := splitPair(word, strings.LastIndex)
+	alias := api.Alias{
+		Name:  dict.TrimProxy(postfixName),
+		Table: strings.TrimPrefix(table, dict.RaftType+":"),
 	}
-	return a, dict.CheckTableName(a.Table)
+	name, err := dict.ParseName(alias.Name)
+	if err != nil || table == "" || name.Map == "" {
+		return alias, errors.New("want TYPE:NAME=TABLE")
+	}
+	if name.Type == dict.RaftType {
+		return alias, errors.New("a raft table has its own name already")
+	}
+	return alias, dict.CheckTableName(alias.Table)
 }
 
-// proxyAliases returns the aliases by name. It fails if one table has two different ones.
+// proxyAliases returns the raft table of each alias. It fails if an alias names two tables.
 func (s *Settings) proxyAliases() (proxy.Aliases, error) {
 	aliases := proxy.Aliases{}
-	for _, a := range s.aliases {
-		if other := cmp.Or(aliases[a.Name], a.Table); other != a.Table {
-			return nil, configError("alias: %s stands for %s and for %s", a.Name, other, a.Table)
+	for _, alias := range s.aliases {
+		earlier, repeated := aliases[alias.Name]
+		if repeated && earlier != alias.Table {
+			return nil, configError("alias: %s stands for %s and for %s", alias.Name, earlier, alias.Table)
 		}
-		aliases[a.Name] = a.Table
+		aliases[alias.Name] = alias.Table
 	}
 	return aliases, nil
 }
 
-// A mirror says that a Postfix table is kept equal to a raft table.
-type mirror struct {
+// A mirrorSetting asks for a local Postfix table that is kept in sync with a raft table.
+type mirrorSetting struct {
 	table   string
 	target  dict.Name
-	aliases bool // see ops.Mirror.Aliases
+	aliases bool // see mirror.Mirror.Aliases
 }
 
 // parseMirror parses [aliases:]TABLE=TYPE:PATH.
-func parseMirror(word string) (m mirror, err error) {
-	table, target := cutPair(word, strings.Index)
-	m.table, m.aliases = strings.CutPrefix(table, dict.TypeAliases+":")
-	m.target, err = dict.ParseName(target)
-	if err != nil || !filepath.IsAbs(m.target.Map) || filepath.Clean(m.target.Map) != m.target.Map {
-		return m, errors.New("want TABLE=TYPE:PATH with an absolute path")
+func parseMirror(word string) (mirrorSetting, error) {
+	table, targetName := splitPair(word, strings.Index)
+	table, aliases := strings.CutPrefix(table, dict.TypeAliases+":")
+	target, err := dict.ParseName(targetName)
+	if err != nil || !filepath.IsAbs(target.Map) || filepath.Clean(target.Map) != target.Map {
+		return mirrorSetting{}, errors.New("want TABLE=TYPE:PATH with an absolute path")
 	}
-	if m.aliases && dict.DatabaseSuffix(m.target.Type) == "" {
-		return m, errors.New("aliases need a type that postalias(1) makes: lmdb, hash, btree or cdb")
+	if aliases && dict.DatabaseSuffix(target.Type) == "" {
+		return mirrorSetting{}, errors.New("aliases need a type that postalias(1) builds: lmdb, hash, btree or cdb")
 	}
-	return m, errors.Join(dict.CheckTableName(m.table), ops.CheckMirror(m.target))
+	if err := errors.Join(dict.CheckTableName(table), mirror.CheckTarget(target)); err != nil {
+		return mirrorSetting{}, err
+	}
+	return mirrorSetting{table: table, target: target, aliases: aliases}, nil
 }
 
-// A watchedFile is a file that is imported into a raft table. An empty type means that of the table.
-type watchedFile struct{ typ, table, path string }
+// A watchedFile is a file that is imported into a raft table whenever it changes.
+type watchedFile struct {
+	table string
+	typ   string // empty means the type of the existing table
+	path  string
+}
 
 // parseWatchFile parses [TYPE:]TABLE=FILE.
-func parseWatchFile(word string) (w watchedFile, err error) {
-	w.typ, w.table, w.path, err = parseTableSource(word)
-	return w, err
+func parseWatchFile(word string) (watchedFile, error) {
+	typedTable, path := splitPair(word, strings.Index)
+	if path == "" {
+		return watchedFile{}, errors.New("want TABLE=SOURCE or TYPE:TABLE=SOURCE, in braces if it has white space")
+	}
+	file := watchedFile{table: typedTable, path: path}
+	var typeErr error
+	if typ, table, hasType := strings.Cut(typedTable, ":"); hasType {
+		file.typ = typ
+		file.table = table
+		if typ != dict.TypeAliases {
+			typeErr = dict.CheckTableType(typ)
+		}
+	}
+	return file, errors.Join(typeErr, dict.CheckTableName(file.table))
 }
 
-// parseTableSource parses [TYPE:]TABLE=SOURCE.
-func parseTableSource(word string) (typ, table, source string, err error) {
-	table, source = cutPair(word, strings.Index)
-	if source == "" {
-		return "", "", "", errors.New("want TABLE=SOURCE or TYPE:TABLE=SOURCE, in braces if it has white space")
+// parseSource parses [TYPE:]TABLE=KIND:WHAT, which is a watch_file with a source instead of a path.
+func parseSource(word string) (sourcesync.Table, error) {
+	parsed, err := parseWatchFile(word)
+	if parsed.typ == dict.TypeAliases {
+		return sourcesync.Table{}, errors.New("only watch_file takes the type aliases")
 	}
-	if before, after, typed := strings.Cut(table, ":"); typed {
-		if typ, table = before, after; typ != dict.TypeAliases {
-			err = dict.CheckTableType(typ)
-		}
+	if err != nil {
+		return sourcesync.Table{}, err
 	}
-	return typ, table, source, errors.Join(err, dict.CheckTableName(table))
+	setting := dict.Unbrace(parsed.path)
+	from, err := source.Parse(setting)
+	if err != nil {
+		return sourcesync.Table{}, err
+	}
+	return sourcesync.Table{
+		Table:   parsed.table,
+		Type:    parsed.typ,
+		Setting: setting,
+		Source:  from,
+	}, nil
 }
 
-// checkFiles returns an error if two mirrors have the same file, a mirror would overwrite a watched file, or a table has two
-// sources, or an interval without one.
-func (s *Settings) checkFiles() error {
-	paths := map[string]bool{}
-	for _, m := range s.mirrors {
-		if paths[m.target.Map] {
-			return configError("mirror: %s is there twice", m.target.Map)
-		}
-		paths[m.target.Map] = true
-	}
-	filled := map[string]bool{}
-	for _, w := range s.watchFiles {
-		if paths[filepath.Clean(w.path)] {
-			return configError("%s is a watch_file and the text of a mirror: the agent would write over the source that it reads",
-				w.path).Advise("give the mirror another path")
-		}
-		filled[w.table] = true
-	}
-	for _, t := range s.sources {
-		if filled[t.Table] {
-			return configError("source: table %s has another source, or a watch_file", t.Table).Advise("leave one of them")
-		}
-		filled[t.Table] = true
-	}
-	for _, i := range s.sourceIntervals {
-		if i.table != "" && !slices.ContainsFunc(s.sources, func(t ops.SourceTable) bool { return t.Table == i.table }) {
-			return configError("source_interval: table %s has no source", i.table)
-		}
-	}
-	return nil
-}
-
-// parseSource parses [TYPE:]TABLE=KIND:WHAT.
-func parseSource(word string) (t ops.SourceTable, err error) {
-	if t.Type, t.Table, t.Setting, err = parseTableSource(word); err == nil {
-		t.Setting = dict.Unbrace(t.Setting)
-		t.Source, err = source.Parse(t.Setting)
-	}
-	if t.Type == dict.TypeAliases {
-		err = errors.New("only watch_file takes the type aliases")
-	}
-	return t, err
-}
-
-// A sourceInterval is how often the source of a table is read. An empty table means all that have no interval of their own.
+// A sourceInterval is the time between two syncs of a table.
 type sourceInterval struct {
-	table string
+	table string // empty means every table without an interval of its own
 	every time.Duration
 }
 
 // parseSourceInterval parses [TABLE=]DURATION.
-func parseSourceInterval(word string) (i sourceInterval, err error) {
-	at := strings.LastIndexByte(word, '=')
-	i.table = word[:max(at, 0)]
-	i.every, err = duration(time.Second)(word[at+1:])
-	return i, err
+func parseSourceInterval(word string) (sourceInterval, error) {
+	table := ""
+	if i := strings.LastIndexByte(word, '='); i >= 0 {
+		table = word[:i]
+		word = word[i+1:]
+	}
+	every, err := duration(time.Second)(word)
+	if err != nil {
+		return sourceInterval{}, err
+	}
+	return sourceInterval{table: table, every: every}, nil
 }
 
-// sourceTables returns the tables that follow a source, with their intervals.
-func (s *Settings) sourceTables() []ops.SourceTable {
-	every := map[string]time.Duration{"": time.Minute} // the default
-	for _, i := range s.sourceIntervals {
-		every[i.table] = i.every
+// sourceTables returns the tables that are synchronized from a source, with their intervals.
+func (s *Settings) sourceTables() []sourcesync.Table {
+	intervals := map[string]time.Duration{"": defaultSourceInterval}
+	for _, interval := range s.sourceIntervals {
+		intervals[interval.table] = interval.every
 	}
-	list := slices.Clone(s.sources)
-	for i := range list {
-		list[i].Every = cmp.Or(every[list[i].Table], every[""])
+	tables := slices.Clone(s.sources)
+	for i := range tables {
+		every, hasOwn := intervals[tables[i].Table]
+		if !hasOwn {
+			every = intervals[""]
+		}
+		tables[i].Every = every
 	}
-	return list
+	return tables
+}
+
+// checkTableSettings returns an error if mirrors, watched files and sources contradict each other.
+func (s *Settings) checkTableSettings() error {
+	mirrored := map[string]bool{} // by path
+	for _, m := range s.mirrors {
+		if mirrored[m.target.Map] {
+			return configError("mirror: %s is listed twice", m.target.Map)
+		}
+		mirrored[m.target.Map] = true
+	}
+
+	imported := map[string]bool{} // by table
+	for _, file := range s.watchFiles {
+		if mirrored[filepath.Clean(file.path)] {
+			return configError("%s is both a watch_file and the text of a mirror: the agent would overwrite the file that it reads",
+				file.path).Advise("give the mirror another path")
+		}
+		imported[file.table] = true
+	}
+	for _, synced := range s.sources {
+		if imported[synced.Table] {
+			return configError("source: table %s has another source, or a watch_file", synced.Table).Advise("remove one of them")
+		}
+		imported[synced.Table] = true
+	}
+
+	for _, interval := range s.sourceIntervals {
+		hasSource := slices.ContainsFunc(s.sources, func(t sourcesync.Table) bool { return t.Table == interval.table })
+		if interval.table != "" && !hasSource {
+			return configError("source_interval: table %s has no source", interval.table)
+		}
+	}
+	return nil
 }

@@ -40,12 +40,12 @@ func TestMirrors_Refused(t *testing.T) {
 		"virtual=lmdb:relative":        "absolute path",
 		"a/b=lmdb:/x":                  "table name",
 		"virtual=mysql:/x":             "cannot be kept",
-		"a=lmdb:/x, b=hash:/x":         "there twice",
+		"a=lmdb:/x, b=hash:/x":         "listed twice",
 		"virtual=lmdb:/etc/../x":       "absolute path",
 		"virtual=pipemap:{raft:b}":     "absolute path",
-		"a=lmdb:/x\nwatch_file = a=/x": "would write over the source",
+		"a=lmdb:/x\nwatch_file = a=/x": "would overwrite the file",
 
-		"{a = lmdb:/x y}\nwatch_file = {a = /x y}": "would write over the source",
+		"{a = lmdb:/x y}\nwatch_file = {a = /x y}": "would overwrite the file",
 		"{a=lmdb:/x y":   "table name",
 		"{a=lmdb:/x y}z": "table name",
 	} {

@@ -28,6 +28,8 @@ var errorClasses = []struct {
 	{tables.ErrUndoCreate, Refused, ReasonUndoCreate},
 	{tables.ErrUndoRename, Refused, ReasonUndoRename},
 	{tables.ErrUndoRestore, Refused, ReasonUndoRestore},
+	{tables.ErrNewestEvicted, NotFound, ReasonNewestEvicted},
+	{tables.ErrResultEvicted, NotFound, ReasonResultEvicted},
 	{tables.ErrOtherDomain, Denied, ReasonNone},
 	{tables.ErrChanged, Changed, ReasonModified},
 	{tables.ErrForgotten, NotFound, ReasonHistoryTooShort},

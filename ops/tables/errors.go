@@ -51,8 +51,17 @@ var (
 	// ErrUndoRename means that the change to undo renamed a table.
 	ErrUndoRename = fmt.Errorf("cannot undo a rename: %w", cluster.ErrRefused)
 
-	// ErrUndoRestore means that the change to undo restored several tables at once.
+	// ErrUndoRestore means that the change to undo restored several tables at once, and that they
+	// cannot be reverted atomically.
 	ErrUndoRestore = fmt.Errorf("cannot undo a restore of several tables: %w", cluster.ErrRefused)
+
+	// ErrNewestEvicted means that the newest change of a key may have been evicted from the
+	// history. Refusal.Index is the newest change that is left.
+	ErrNewestEvicted = fmt.Errorf("the newest change is %w", ErrForgotten)
+
+	// ErrResultEvicted means that a change of a whole table cannot be told apart from later
+	// changes. Refusal.Index is the version of the table before it, which can still be restored.
+	ErrResultEvicted = fmt.Errorf("the result of the change is %w", ErrForgotten)
 )
 
 // A Refusal explains why a change was not made. Its text states only the facts. Front ends use
@@ -63,7 +72,7 @@ type Refusal struct {
 
 	Table string // the table concerned, if there is exactly one
 	Type  string // the type of that table; set for ErrNothing
-	Index uint64 // the change that cannot be undone; set for the ErrUndo reasons
+	Index uint64 // the change that cannot be undone, unless the reason says otherwise
 }
 
 // Error implements error.
@@ -79,6 +88,12 @@ func (r *Refusal) Unwrap() error {
 // noTableError returns dict.ErrNoTable with the name of the table.
 func noTableError(name string) error {
 	return fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
+}
+
+// incompleteHistoryError returns ErrForgotten for a history that is complete only after an index.
+// subject starts the sentence, as in "change 7 is".
+func incompleteHistoryError(subject string, completeAfter uint64) error {
+	return fmt.Errorf("%s %w, which is complete only after index %d", subject, ErrForgotten, completeAfter)
 }
 
 // readOnlyError returns the error for an attempt to change one entry of a pattern table.

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm"
 )
 
 // UndoEntry is the Operation that reverts one change of one entry. If the entry has changed again
-// since, it fails with an ErrChanged that says who changed it.
+// since, it fails with an ErrChanged that says who changed it. If Index is 0 and the newest change
+// may have been evicted from the history, it fails with ErrForgotten.
 type UndoEntry struct {
 	Table string
 	Key   []byte // already folded
@@ -64,14 +66,32 @@ func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
 	if err := n.Barrier(ctx); err != nil {
 		return Event{}, err
 	}
-	table, exists := n.FSM().State().Table(op.Table)
+	state, err := n.State()
+	if err != nil {
+		return Event{}, err
+	}
+	table, exists := state.Table(op.Table)
 	if !exists {
 		return Event{}, noTableError(op.Table)
 	}
 	if dict.IsPattern(table.Type) {
 		return Event{}, readOnlyError(op.Table)
 	}
-	return n.findChange(op.Table, op.Key, op.Index)
+
+	history := n.keyHistory(state, op.Table, op.Key)
+	event, err := findChange(history, op.Index)
+	if err != nil {
+		return Event{}, err
+	}
+	if op.Index == 0 && history.Superseded && CanUndo(event, valueIn(table, op.Key)) {
+		return Event{}, &Refusal{
+			Reason: ErrNewestEvicted,
+			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
+			Table:  op.Table,
+			Index:  event.Index,
+		}
+	}
+	return event, nil
 }
 
 // CanUndo reports whether an event changed its entry, and the entry is still as the event left it.
@@ -82,24 +102,24 @@ func CanUndo(e Event, now []byte) bool {
 
 // findChange returns the change of a key at an index, or the newest one if index is 0. A write of
 // the same value does not count as a change.
-func (n Node) findChange(table string, key []byte, index uint64) (Event, error) {
-	history, err := n.History(table, key)
-	if err != nil {
-		return Event{}, err
-	}
+func findChange(history fsm.KeyHistory, index uint64) (Event, error) {
 	for _, event := range slices.Backward(history.Events) {
 		if (index == 0 || event.Index == index) && !sameValue(event.Old, event.New) {
 			return event, nil
 		}
+	}
+	if history.Begin > 0 && index <= history.Begin {
+		return Event{}, fmt.Errorf("%w; it is complete only after index %d", ErrNoChange, history.Begin)
 	}
 	return Event{}, ErrNoChange
 }
 
 // whoChanged describes the last change of an entry that is known to have changed since index.
 func (n Node) whoChanged(table string, key []byte, index uint64) string {
-	last, err := n.findChange(table, key, 0)
-	if err != nil || last.Index == index {
-		return "the history no longer shows by whom"
+	history := n.keyHistory(n.FSM().State(), table, key)
+	last := history.Newest
+	if last == nil || last.Index == index || history.Superseded {
+		return fmt.Sprintf("the history no longer shows by whom; it is complete only after index %d", history.Begin)
 	}
 	who := last.Node
 	if who == "" {

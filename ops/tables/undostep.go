@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 
 	"postraft/cluster"
-	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -67,19 +65,10 @@ func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
 		undone.Entries += entries
 	}
 
-	var plan *Plan
-	switch {
-	case len(parts) == 1 && parts[0].isWhole():
-		plan, err = planUndoByImport(ctx, n, parts[0])
-		if err != nil {
-			return nil, replanIfChanged(err)
-		}
-	case undone.Entries > maxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
-		return nil, op.refuse(ErrUndoRestore, "", "restored several tables")
-	default:
-		plan = planUndoByEdits(n, state, parts)
+	plan, err := op.planRevert(ctx, n, state, parts, undone.Entries)
+	if err != nil {
+		return nil, replanIfChanged(err)
 	}
-
 	plan.result.Undone = undone
 	commit := plan.commit
 	plan.commit = func(ctx context.Context) error {
@@ -93,6 +82,21 @@ func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
 	return plan, nil
 }
 
+// planRevert chooses how to revert the parts, which together have changed the given number of entries.
+func (op *UndoChange) planRevert(ctx context.Context, n Node, state *fsm.State, parts []tablePart, entries int) (*Plan, error) {
+	first := parts[0]
+	switch {
+	case len(parts) == 1 && first.isCheaperToReplace(entries) && op.Guard.Key(first.name, nil) == nil:
+		return op.planUndoByRestore(n, state, parts)
+	case len(parts) == 1 && first.isWhole():
+		return planUndoByImport(ctx, n, first)
+	case entries > maxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
+		return op.planUndoByRestore(n, state, parts)
+	default:
+		return planUndoByEdits(n, state, parts), nil
+	}
+}
+
 // replanIfChanged asks for another attempt if somebody has written since the undo was checked. The
 // next attempt either succeeds or names the entry that is in the way.
 func replanIfChanged(err error) error {
@@ -102,10 +106,10 @@ func replanIfChanged(err error) error {
 	return err
 }
 
-func (op *UndoChange) refuse(reason error, table, what string) error {
+func (op *UndoChange) refuse(reason error, table, why string) error {
 	return &Refusal{
 		Reason: reason,
-		Text:   fmt.Sprintf("change %d cannot be undone, because it has %s", op.Index, what),
+		Text:   fmt.Sprintf("change %d cannot be undone, because %s", op.Index, why),
 		Table:  table,
 		Index:  op.Index,
 	}
@@ -115,21 +119,10 @@ func (op *UndoChange) refuse(reason error, table, what string) error {
 func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	history := n.FSM().History()
 	var parts []tablePart
-	complete := true
 	for _, name := range history.Names() {
-		part := tablePart{name: name}
-		records, _ := history.Records(state, name)
-		for i := range records {
-			if records[i].Index == op.Index && !records[i].ByCache() {
-				part.records = append(part.records, records[i])
-			}
-		}
-		if len(part.records) == 0 {
+		part, ok := findPart(history, state, name, op.Index)
+		if !ok {
 			continue
-		}
-		part.current, _ = state.Table(name)
-		if part.isWhole() && complete {
-			part.after, complete = history.At(state, name, op.Index)
 		}
 		if !part.isEmpty() {
 			if err := op.Guard.Table(name); err != nil {
@@ -138,16 +131,26 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 		}
 		parts = append(parts, part)
 	}
+	completeAfter := history.CompleteSince()
 	if len(parts) == 0 {
-		return nil, fmt.Errorf("nobody made a change at index %d, or it is %w", op.Index, ErrForgotten)
+		subject := fmt.Sprintf("nobody made a change at index %d, or it is", op.Index)
+		if op.Index > completeAfter {
+			return nil, fmt.Errorf("%s %w", subject, ErrForgotten)
+		}
+		return nil, incompleteHistoryError(subject, completeAfter)
 	}
 
 	first := parts[0].records[0]
 	if first.Way == fsm.WayRename {
-		return nil, op.refuse(ErrUndoRename, "", "renamed a table")
+		return nil, op.refuse(ErrUndoRename, "", "it has renamed a table")
 	}
-	if !complete || len(parts) < int(first.Together) {
-		return nil, fmt.Errorf("a part of change %d is %w", op.Index, ErrForgotten)
+	if len(parts) < int(first.Together) {
+		return nil, incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
+	}
+	for _, part := range parts {
+		if part.evicted != nil {
+			return nil, part.evicted
+		}
 	}
 	// Independent single writes can be replicated in the same log entry.
 	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
@@ -193,7 +196,7 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	}
 	if part.before() == nil {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
-		return op.refuse(ErrUndoCreate, part.name, "created table "+part.name)
+		return op.refuse(ErrUndoCreate, part.name, "it has created table "+part.name)
 	}
 	if !part.isUntouchedSince() {
 		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
@@ -221,6 +224,33 @@ func planUndoByEdits(n Node, state *fsm.State, parts []tablePart) *Plan {
 		return err
 	}
 	return plan
+}
+
+// planUndoByRestore atomically puts back the previous versions of whole tables, with their
+// settings. The commit has one condition for all tables, so each must still have the version that
+// the change gave it.
+func (op *UndoChange) planUndoByRestore(n Node, state *fsm.State, parts []tablePart) (*Plan, error) {
+	plan := newPlan(state)
+	plan.Forced = true
+	change := stagedChange{way: fsm.WayRestore, pinned: plan.pinned}
+	for _, part := range parts {
+		if err := op.Guard.Key(part.name, nil); err != nil {
+			return nil, err
+		}
+		before := part.before()
+		if before == nil || part.current == nil || part.current.Version != op.Index {
+			why := fmt.Sprintf("it concerns several tables, and table %s was dropped by it or has changed since", part.name)
+			return nil, op.refuse(ErrUndoRestore, "", why)
+		}
+		plan.addWholeTable(part.name, before.Table)
+		change.loads = append(change.loads, loadOf(part.name, before))
+	}
+	plan.commit = func(ctx context.Context) error {
+		result, err := n.commitStage(ctx, change, fsm.StageCommit{Restore: true, IfVersion: op.Index})
+		plan.result.Index = result.Index
+		return err
+	}
+	return plan, nil
 }
 
 // planUndoByImport reverts the change of a whole table with an import, which has no size limit.
@@ -253,68 +283,4 @@ func planUndoByImport(ctx context.Context, n Node, part tablePart) (*Plan, error
 	}
 	op := &ImportTable{Table: part.name, Options: opts, Entries: next.Table().All()}
 	return op.plan(ctx, n, 1)
-}
-
-// A tablePart is what one log entry has done to one table.
-type tablePart struct {
-	name    string
-	records []fsm.Record // at least one
-	after   *fsm.Table   // the table just after the log entry; only set if isWhole
-	current *fsm.Table   // nil if the table does not exist now
-}
-
-// isWhole reports whether the history has one record for the whole table instead of one per entry.
-func (p tablePart) isWhole() bool {
-	return p.records[0].Whole
-}
-
-// before returns the table before a change of the whole table, or nil if it did not exist.
-func (p tablePart) before() *fsm.Table {
-	return p.records[0].Before
-}
-
-// isEmpty reports whether the log entry only wrote what the table already had.
-func (p tablePart) isEmpty() bool {
-	if p.isWhole() {
-		return p.before() != nil && Signature(p.before()) == Signature(p.after)
-	}
-	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
-}
-
-// isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
-// existence, type or key folding of the table.
-func (p tablePart) isStructural() bool {
-	if !p.isWhole() {
-		return false
-	}
-	before := p.before()
-	if before == nil || p.after == nil || dict.IsPattern(before.Type) {
-		return true
-	}
-	return before.Type != p.after.Type || before.Settings.NoUTF8 != p.after.Settings.NoUTF8
-}
-
-// isUntouchedSince reports whether the table is still as a change of the whole table left it.
-func (p tablePart) isUntouchedSince() bool {
-	if p.current == nil || p.after == nil {
-		return p.current == p.after
-	}
-	return p.current.Digest() == p.after.Digest()
-}
-
-// changes yields the changed entries. A key is valid only until the next iteration.
-func (p tablePart) changes() iter.Seq[fsm.Change] {
-	if p.isWhole() {
-		return fsm.Diff(entriesOf(p.before()), entriesOf(p.after))
-	}
-	return func(yield func(fsm.Change) bool) {
-		for _, record := range p.records {
-			if sameValue(record.Old, record.New) {
-				continue
-			}
-			if !yield(record.Change) {
-				return
-			}
-		}
-	}
 }

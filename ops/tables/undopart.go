@@ -1,0 +1,129 @@
+package tables
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// A tablePart is what one log entry has done to one table.
+type tablePart struct {
+	name    string
+	records []fsm.Record // at least one
+	after   *fsm.Table   // the table just after the log entry; only set if isWhole
+	current *fsm.Table   // nil if the table does not exist now
+
+	// evicted is not nil if the history no longer shows what after should be.
+	evicted error
+}
+
+// findPart returns what the log entry at index has done to a table. ok is false if it has not
+// changed the table, or only as a write to a cache.
+func findPart(history *fsm.History, state *fsm.State, name string, index uint64) (part tablePart, ok bool) {
+	part = tablePart{name: name}
+	records, completeAfter := history.Records(state, name)
+	for i := range records {
+		if records[i].Index == index && !records[i].ByCache() {
+			part.records = append(part.records, records[i])
+		}
+	}
+	if len(part.records) == 0 {
+		return tablePart{}, false
+	}
+
+	part.current, _ = state.Table(name)
+	if part.isWhole() {
+		after, known := history.At(state, name, index)
+		part.after = after
+		if !known {
+			part.evicted = part.resultEvictedError(completeAfter)
+		}
+	}
+	return part, true
+}
+
+// resultEvictedError returns the error for a change of a whole table that cannot be told apart
+// from later changes, because some of those were evicted.
+func (p tablePart) resultEvictedError(completeAfter uint64) error {
+	subject := fmt.Sprintf("what change %d made of table %s is", p.records[0].Index, p.name)
+	err := incompleteHistoryError(subject, completeAfter)
+	if p.before() == nil {
+		return err
+	}
+	return &Refusal{
+		Reason: ErrResultEvicted,
+		Text:   err.Error(),
+		Table:  p.name,
+		Index:  p.before().Version,
+	}
+}
+
+// isWhole reports whether the history has one record for the whole table instead of one per entry.
+func (p tablePart) isWhole() bool {
+	return p.records[0].Whole
+}
+
+// before returns the table before a change of the whole table, or nil if it did not exist.
+func (p tablePart) before() *fsm.Table {
+	return p.records[0].Before
+}
+
+// isEmpty reports whether the log entry only wrote what the table already had.
+func (p tablePart) isEmpty() bool {
+	if p.isWhole() {
+		return p.before() != nil && Signature(p.before()) == Signature(p.after)
+	}
+	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
+}
+
+// isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
+// existence, type or key folding of the table.
+func (p tablePart) isStructural() bool {
+	if !p.isWhole() {
+		return false
+	}
+	before := p.before()
+	if before == nil || p.after == nil || dict.IsPattern(before.Type) {
+		return true
+	}
+	return before.Type != p.after.Type || before.Settings.NoUTF8 != p.after.Settings.NoUTF8
+}
+
+// isUntouchedSince reports whether the table is still as a change of the whole table left it.
+func (p tablePart) isUntouchedSince() bool {
+	if p.current == nil || p.after == nil {
+		return p.current == p.after
+	}
+	return p.current.Digest() == p.after.Digest()
+}
+
+// isCheaperToReplace reports whether the part, which has changed the given number of entries, is
+// best undone by putting the previous version back. An import would hold two more copies of most
+// of the table in memory. A cache is never replaced, because it would lose its write order.
+func (p tablePart) isCheaperToReplace(entries int) bool {
+	if p.before() == nil || p.current == nil || entries <= p.before().Len()/2 {
+		return false
+	}
+	isNewest := p.current.Version == p.records[0].Index
+	return isNewest && p.current.Settings == p.before().Settings && !p.current.Settings.IsCache()
+}
+
+// changes yields the changed entries. A key is valid only until the next iteration.
+func (p tablePart) changes() iter.Seq[fsm.Change] {
+	if p.isWhole() {
+		return fsm.Diff(entriesOf(p.before()), entriesOf(p.after))
+	}
+	return func(yield func(fsm.Change) bool) {
+		for _, record := range p.records {
+			if sameValue(record.Old, record.New) {
+				continue
+			}
+			if !yield(record.Change) {
+				return
+			}
+		}
+	}
+}
