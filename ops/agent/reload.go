@@ -71,9 +71,11 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	aliases, _ := settings.proxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
 	a.postfix.Configure(postfix.Settings{
-		ConfigDir: settings.postfixConfig,
-		Stock:     a.settings.passthroughRead,
-		Aliases:   aliases,
+		ConfigDir:      settings.postfixConfig,
+		Stock:          a.settings.passthroughRead,
+		Aliases:        aliases,
+		OwnSockets:     len(a.settings.proxymapSockets) > 0,
+		SocketApproval: settings.ownReadApproval(),
 	})
 	a.approveTables(settings)
 }

@@ -184,3 +184,15 @@ func (a *agent) approveTables(settings *Settings) {
 		}
 	}
 }
+
+// ownReadApproval returns the tables that postraft.cf approves on the proxymap sockets, or nil if it leaves that to main.cf.
+func (s *Settings) ownReadApproval() *proxy.Approval {
+	switch {
+	case s.approveRaft:
+		return proxy.ApproveAllRaft()
+	case s.readMaps != "":
+		return proxy.ParseApproval(s.readMaps)
+	default:
+		return nil
+	}
+}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -161,12 +162,39 @@ func (c *Client) Changes(ctx context.Context, filter tables.Filter) ([]fsm.Table
 
 // Route reports what the Postfix instance on the agent's host would do with a message.
 func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, error) {
-	return call[route.Result](ctx, c, request{
-		path: apiPath("route"),
-		query: url.Values{
-			"address": {mail.To},
-			"from":    {mail.From},
-			"client":  {mail.Client},
-		},
+	query := url.Values{
+		"address": {mail.To},
+		"from":    {mail.From},
+		"client":  {mail.Client},
+	}
+	options := map[string]string{
+		"helo":       mail.Helo,
+		"login":      mail.Login,
+		"service":    mail.Service,
+		"config_dir": mail.ConfigDir,
+	}
+	hasOptions := false
+	for name, value := range options {
+		if value != "" {
+			query.Set(name, value)
+			hasOptions = true
+		}
+	}
+
+	result, err := call[route.Result](ctx, c, request{
+		path:  apiPath("route"),
+		query: query,
 	})
+	if err != nil || result.Result != "" {
+		return result, err
+	}
+
+	// An agent of version 1.0 ignores the options, and reports only the outcome.
+	if hasOptions {
+		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace with a HELO name, login, service or instance").
+			Advise("upgrade the agent, or ask another relay")
+	}
+	result.Result = cmp.Or(result.Otherwise, result.Outcome)
+	result.Verdict = result.Summary
+	return result, nil
 }

@@ -118,6 +118,19 @@ type Result struct {
 	Steps []Step `json:"steps"`
 }
 
+// FailuresFirst returns the destinations with those first that need attention, for a display that shows only a few.
+func (r Result) FailuresFirst() []Destination {
+	var failures, others []Destination
+	for _, dest := range r.Destinations {
+		if dest.Status == StatusDelivered && dest.Cause == "" {
+			others = append(others, dest)
+		} else {
+			failures = append(failures, dest)
+		}
+	}
+	return append(failures, others...)
+}
+
 // A Recipient is an address that the queue manager hands to a transport.
 type Recipient struct {
 	Address   string `json:"address"`

@@ -31,7 +31,7 @@ func (s *Session) Roles(ctx context.Context) *Roles {
 	defer instance.Close()
 
 	roles.uses = instance.RaftTableUses()
-	roles.RestrictionClasses = dict.Words(instance.Config.Parameters["smtpd_restriction_classes"])
+	roles.RestrictionClasses = dict.Words(instance.Config.Value("smtpd_restriction_classes"))
 	return roles
 }
 

@@ -3,12 +3,13 @@ package service
 import (
 	"bytes"
 	"context"
-	"errors"
-	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
 )
 
@@ -18,30 +19,74 @@ func (s *Session) Route(ctx context.Context, mail route.Mail) (route.Result, err
 	if err := s.authorizeRoute(mail); err != nil {
 		return route.Result{}, err
 	}
-	instance, err := s.service.postfix.Open(ctx)
+	if err := s.authorizeConfigDir(ctx, mail.ConfigDir); err != nil {
+		return route.Result{}, err
+	}
+	instance, err := s.service.postfix.OpenDir(ctx, mail.ConfigDir)
 	if err != nil {
 		return route.Result{}, err
 	}
 	defer instance.Close()
 
-	config := instance.Config
-	config.ReadFile = os.ReadFile
-	config.Lookup = func(query route.Query) (route.Answer, error) {
-		answer, err := instance.Lookup(ctx, query, s.lookupForRoute)
-		if ctx.Err() != nil {
-			// The trace goes on with an unknown answer. Its steps tell more than a timeout would.
-			return route.Answer{}, errors.New("the time ran out before the table answered")
-		}
-		return answer, err
+	tracer := s.newTracer(ctx, instance)
+	var result route.Result
+	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
+	if err != nil {
+		return route.Result{}, err
+	}
+
+	if instance.IsStopped() {
+		result.Remarks = append(result.Remarks, "Postfix is not running. The answer holds once it has been started.")
+	}
+	if !instance.Config.HasMasterCF() && instance.Config.Value("mail_version") != "" {
+		result.Remarks = append(result.Remarks, "There is no master.cf, so the stock services are assumed.")
+	}
+	return result, nil
+}
+
+// newTracer returns a tracer over the current tables that shows only what the caller may see.
+func (s *Session) newTracer(ctx context.Context, instance *postfix.Instance) route.Tracer {
+	tracer := instance.Tracer(ctx, postfix.RaftTables{
+		Lookup: s.lookupForRoute,
+		Exists: func(table string) bool {
+			_, exists := s.node.FSM().State().Table(table)
+			return exists
+		},
+	})
+	if !s.caller.hasAllRights() {
+		tracer.ReadRecipients = postfix.ReadPublicRecipients
 	}
 	if s.caller.isRestricted() {
-		config.Foreign = s.isForeignAddress
-		config.Hidden = func(table, key string) bool {
+		tracer.ReadRecipients = nil
+		tracer.Foreign = s.isForeignAddress
+		tracer.Hidden = func(table, key string) bool {
 			raftTable := instance.RaftTable(table)
 			return raftTable == "" || !s.canSeeKey(raftTable, []byte(key))
 		}
 	}
-	return route.Trace(config, mail)
+	return tracer
+}
+
+// authorizeConfigDir returns an error unless the caller may choose the Postfix instance in a directory.
+//
+// A configuration makes the agent read the files and contact the servers that it names. A token may therefore choose
+// only among the instances that root has set up. The refusal does not tell whether the directory exists.
+func (s *Session) authorizeConfigDir(ctx context.Context, dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if !filepath.IsAbs(dir) {
+		return api.Errorf(api.Usage, "the configuration directory %q is not an absolute path", dir)
+	}
+	if s.caller.hasAllRights() {
+		return nil
+	}
+
+	known := s.service.postfix.Directories(ctx)
+	if !slices.Contains(known, filepath.Clean(dir)) {
+		return denied("a token can ask only about the Postfix instances of this relay: %s", strings.Join(known, ", "))
+	}
+	return nil
 }
 
 // authorizeRoute returns an error unless the caller may trace a message.
@@ -53,9 +98,9 @@ func (s *Session) authorizeRoute(mail route.Mail) error {
 		return api.Errorf(api.Usage, "the address is missing")
 	}
 	token := s.caller.token
-	// The outcome would reveal which senders and clients other tables list.
-	if s.caller.isRestricted() && (mail.From != "" || mail.Client != "") {
-		return denied("the token %s is limited to tables or domains, so it cannot ask about a sender or client", token.Name)
+	// The outcome would reveal which senders, clients and logins other tables list.
+	if s.caller.isRestricted() && mail != (route.Mail{To: mail.To}) {
+		return denied("the token %s is limited to tables or domains, so it can give only the recipient", token.Name)
 	}
 	if s.isForeignAddress(route.Bare(mail.To)) {
 		return denied("the token %s is only for addresses of %s", token.Name, strings.Join(token.Domains, ", "))
@@ -68,7 +113,11 @@ func (s *Session) isForeignAddress(address string) bool {
 	if !s.caller.hasDomains() {
 		return false
 	}
-	_, domain, _ := bytes.Cut(dict.Fold([]byte(address)), []byte("@"))
+	// A local part such as user%elsewhere may route the message to another domain.
+	localPart, domain, _ := bytes.Cut(dict.Fold([]byte(address)), []byte("@"))
+	if bytes.ContainsAny(localPart, `%!"(<,;:\ `) {
+		return true
+	}
 	for _, own := range s.caller.token.Domains {
 		if bytes.Equal(dict.Fold([]byte(own)), domain) {
 			return false

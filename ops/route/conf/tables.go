@@ -227,6 +227,7 @@ type proxyService struct {
 	name      string
 	parameter string          // lists the approved tables
 	approval  *proxy.Approval // nil if it is not known which tables are approved
+	byAgent   bool            // postraft.cf provides the approval
 	missing   bool            // nothing provides the service
 	isStock   bool            // the program is Postfix's own
 	raftOnly  bool            // the program is postraft's, and has no access to Postfix's own
@@ -253,6 +254,7 @@ func (c *Config) findProxy(source Source, nameParameter, defaultName, parameter 
 		p.missing = !strings.Contains(p.name, "/")
 	case parameter == "proxy_read_maps" && source.SocketApproval != nil:
 		p.approval = source.SocketApproval
+		p.byAgent = true
 	case parameter == "proxy_read_maps":
 		p.approval = c.master.approval(parameter)
 	}
@@ -287,7 +289,10 @@ func (s *Service) checkApproval(use TableUse, p proxyService) {
 	if bare == use.Table || s.OpensDirectly(use.Parameter) {
 		return
 	}
-	isRaft := strings.HasPrefix(bare, dict.RaftType+":") || s.config.aliases[bare] != ""
+	alias := s.config.aliases[bare]
+	isRaft := strings.HasPrefix(bare, dict.RaftType+":") || alias != ""
+	isApproved := p.approval == nil || p.approval.Allows(bare) ||
+		(p.byAgent && alias != "" && p.approval.Allows(dict.RaftType+":"+alias))
 
 	problem := Problem{
 		Kind:      UnusableTable,
@@ -300,7 +305,7 @@ func (s *Service) checkApproval(use TableUse, p proxyService) {
 	case p.missing:
 		problem.Message += " needs the service " + p.name + ", which master.cf lacks"
 		problem.Hint = "add the service; see postraft-proxymap(8)"
-	case p.approval != nil && !p.approval.Allows(bare):
+	case !isApproved:
 		problem.Kind = UnapprovedTable
 		problem.Message += " is not approved by " + p.parameter
 		problem.Hint = "add " + use.Table + " to " + p.parameter

@@ -45,8 +45,12 @@ func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
 // traceRoute reports what this relay's Postfix would do with a message.
 func traceRoute(r *gate.Request) (route.Result, error) {
 	return r.Session.Route(r.Context(), route.Mail{
-		To:     r.Query("address"),
-		From:   r.Query("from"),
-		Client: r.Query("client"),
+		To:        r.Query("address"),
+		From:      r.Query("from"),
+		Client:    r.Query("client"),
+		Helo:      r.Query("helo"),
+		Login:     r.Query("login"),
+		Service:   r.Query("service"),
+		ConfigDir: r.Query("config_dir"),
 	})
 }

@@ -1,21 +1,15 @@
 package console
 
 import (
-	"regexp"
-	"strings"
-
 	"postraft/ops/internal/role"
 	"postraft/ops/route"
 )
-
-// unknownRecipientReply matches the SMTP reply with which Postfix rejects a recipient that no table lists. For an
-// unknown sender, the status is 5.1.0 instead.
-var unknownRecipientReply = regexp.MustCompile(`^5\d\d 5\.1\.1 .*: User unknown`)
 
 // startPage traces a message. Until an address is entered, it offers the common tasks instead.
 type startPage struct {
 	Route       *route.Result // nil if no address was entered
 	UnknownUser bool          // the message is rejected, and creating an alias would fix that
+	HasOptions  bool          // more than the recipient was entered
 
 	// These are the tables in which the caller can create an alias or block a sender.
 	Aliases []string
@@ -37,10 +31,14 @@ func showStart(r *request) (response, error) {
 	page.findWritableTables(r)
 
 	mail := route.Mail{
-		To:     r.field("address"),
-		From:   r.field("from"),
-		Client: r.field("client"),
+		To:      r.field("address"),
+		From:    r.field("from"),
+		Client:  r.field("client"),
+		Helo:    r.field("helo"),
+		Login:   r.field("login"),
+		Service: r.field("service"),
 	}
+	page.HasOptions = mail != route.Mail{To: mail.To}
 	if mail.To == "" {
 		return show(page), nil
 	}
@@ -49,7 +47,8 @@ func showStart(r *request) (response, error) {
 		return show(page), err
 	}
 	page.Route = &result
-	page.UnknownUser = result.Outcome == route.Rejected && unknownRecipientReply.MatchString(result.Reply)
+	page.UnknownUser = result.Result == route.Rejected && result.Cause == route.CauseUnknownRecipient
+
 	return show(page), nil
 }
 
@@ -69,10 +68,10 @@ func (p *startPage) findWritableTables(r *request) {
 	}
 }
 
-// outcomeTone returns the CSS class for the outcome of a trace. An accepted message is only "good" if it reaches all
+// outcomeTone returns the CSS class for the verdict of a trace. An accepted message is only "good" if it reaches all
 // of its recipients.
 func outcomeTone(result *route.Result) string {
-	switch result.Outcome {
+	switch result.Result {
 	case route.Unknown:
 		return ""
 	case route.Rejected:
@@ -81,12 +80,11 @@ func outcomeTone(result *route.Result) string {
 		return "warn"
 	}
 
-	if len(result.Recipients) == 0 {
+	if len(result.Destinations) == 0 {
 		return "warn"
 	}
-	for _, recipient := range result.Recipients {
-		transport, _, _ := strings.Cut(recipient.Transport, ":")
-		if transport == "error" || transport == "retry" || transport == "discard" {
+	for _, dest := range result.Destinations {
+		if dest.Status != route.StatusDelivered || dest.Cause != "" {
 			return "warn"
 		}
 	}
