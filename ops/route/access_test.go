@@ -29,7 +29,7 @@ func TestTrace_AccessActions(t *testing.T) {
 		"FILTER scan":               accepted(annsMailbox).mentioning("ignores FILTER"),
 		"REDIRECT x@far.test":       accepted("x@far.test smtp:far.test"),
 		"BCC x@far.test":            accepted(annsMailbox, "x@far.test smtp:far.test"),
-		"HANGUP":                    aborted("hangs up"),
+		"HANGUP":                    deferred("").mentioning("gets no reply"),
 	}
 
 	var cases []traceCase

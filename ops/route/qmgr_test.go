@@ -1,10 +1,6 @@
 package route_test
 
-import (
-	"testing"
-
-	"postraft/ops/route"
-)
+import "testing"
 
 // TestTrace_Transports ensures that the address class, transport(5) and relocated(5) choose the destination.
 func TestTrace_Transports(t *testing.T) {
@@ -145,9 +141,10 @@ func TestTrace_Delivery(t *testing.T) {
 		},
 		{
 			name:   "alias to an unknown mailbox",
+			params: params{"virtual_transport": "lmtp:store"},
 			tables: tables{"hash:virtual": {"ann@alias.test": "x@box.test"}},
 			to:     "ann@alias.test",
-			want:   accepted("x@box.test virtual:box.test").mentioning("delivery may fail"),
+			want:   accepted("x@box.test lmtp:store").ending("x@box.test lmtp:store delivered unlisted-recipient"),
 		},
 		{
 			name:   "unreadable mailbox table behind an alias",
@@ -168,10 +165,10 @@ func TestTrace_Delivery(t *testing.T) {
 			want:   accepted(annsMailbox).mentioning("keeps it in the queue for ann@box.test"),
 		},
 		{
-			name: "transport missing from master.cf",
-			edit: func(p *route.Postfix) { p.Transports = []string{"smtp"} },
-			to:   "ann@box.test",
-			want: accepted(annsMailbox).mentioning("keeps it in the queue for ann@box.test"),
+			name:   "transport missing from master.cf",
+			params: params{"virtual_transport": "dovecot"},
+			to:     "ann@box.test",
+			want:   accepted("ann@box.test dovecot:box.test").ending("ann@box.test dovecot:box.test deferred unknown-transport"),
 		},
 		{
 			name:   "local alias",

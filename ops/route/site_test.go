@@ -1,6 +1,7 @@
 package route_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // params holds main.cf parameters by name.
@@ -25,6 +27,7 @@ type tables map[string]table
 // Tables whose lookups always fail.
 const (
 	failingTable    = "fail:retry"      // the lookup fails in Postfix too
+	missingTable    = "hash:missing"    // the table does not exist
 	unreadableTable = "hash:unreadable" // the result in Postfix is unknown
 )
 
@@ -45,6 +48,13 @@ func baseParams() params {
 		"virtual_alias_maps":      "hash:virtual",
 		"virtual_mailbox_maps":    "hash:mailboxes",
 		"recipient_delimiter":     "+",
+		"myhostname":              "mx.local.test",
+		"virtual_uid_maps":        "static:5000",
+		"virtual_gid_maps":        "static:5000",
+		"allow_mail_to_commands":  "alias, forward",
+		"allow_mail_to_files":     "alias, forward",
+		"allow_percent_hack":      "yes",
+		"swap_bangpath":           "yes",
 
 		"local_transport":   "local:local.test",
 		"virtual_transport": "virtual",
@@ -65,6 +75,8 @@ func baseParams() params {
 		"access_map_defer_code":               "450",
 		"access_map_reject_code":              "554",
 		"defer_code":                          "450",
+		"invalid_hostname_reject_code":        "501",
+		"unknown_client_reject_code":          "450",
 		"non_fqdn_reject_code":                "504",
 		"reject_code":                         "554",
 		"relay_domains_reject_code":           "554",
@@ -90,10 +102,31 @@ func baseParams() params {
 	}
 }
 
+// baseMasterCF has the services of the base configuration. A later entry of the same name and type replaces one of these.
+const baseMasterCF = `
+smtp       inet n - n - - smtpd
+pickup     unix n - n - 1 pickup
+cleanup    unix n - n - 0 cleanup
+qmgr       unix n - n - 1 qmgr
+rewrite    unix - - n - - trivial-rewrite
+proxymap   unix - - n - 1 postraft_proxymap --passthrough proxymap-local
+smtp       unix - - n - - smtp
+relay      unix - - n - - smtp
+scan       unix - - n - - smtp
+bounces    unix - - n - - smtp
+lmtp       unix - - n - - lmtp
+local      unix - n n - - local
+virtual    unix - n n - - virtual
+error      unix - - n - - error
+retry      unix - - n - - error
+discard    unix - - n - - discard
+`
+
 // baseTables returns the tables that baseParams names.
 func baseTables() tables {
 	return tables{
-		"hash:users": {"root": "x"},
+		"hash:users":         {"root": "x"},
+		"unix:passwd.byname": {"root": "root"},
 		"hash:mailboxes": {
 			"ann@box.test": "ann/",
 			"bob@box.test": "bob/",
@@ -105,48 +138,63 @@ func baseTables() tables {
 	}
 }
 
-// lookup implements route.Postfix.Lookup. Tables of type regexp match exact keys too, but ignore partial ones.
+// lookup implements route.Tracer.Lookup. Tables of type regexp match exact keys too, but ignore partial ones.
 func (ts tables) lookup(q route.Query) (route.Answer, error) {
 	switch {
 	case q.Table == failingTable:
 		return route.Answer{}, dict.ErrRetry
 	case q.Table == unreadableTable:
 		return route.Answer{}, errors.New("permission denied")
+	case strings.HasPrefix(q.Table, "static:"):
+		return route.Answer{Found: true, Value: strings.TrimPrefix(q.Table, "static:")}, nil
 	case q.Partial && strings.HasPrefix(q.Table, "regexp:"):
 		return route.Answer{Skipped: true}, nil
 	}
 	value, found := ts[q.Table][strings.ToLower(q.Key)]
-	return route.Answer{Found: found, Value: value}, nil
+	return route.Answer{Found: found, Value: value, Home: "/home/" + q.Key}, nil
 }
 
 // A site is the difference between a Postfix instance and the base configuration.
 type site struct {
 	params params
 	tables tables
-	files  map[string]string    // contents by path
-	edit   func(*route.Postfix) // makes any other change; may be nil
+	master string              // further entries of master.cf
+	files  map[string]string   // contents by path
+	edit   func(*route.Tracer) // makes any other change; may be nil
 }
 
-// postfix returns the instance.
-func (s site) postfix() route.Postfix {
+// tracer returns a tracer for the instance.
+func (s site) tracer(t testing.TB) route.Tracer {
+	t.Helper()
 	allParams := baseParams()
 	maps.Copy(allParams, s.params)
 	allTables := baseTables()
 	maps.Copy(allTables, s.tables)
 
-	p := route.Postfix{
-		Service:    "the test service",
+	config, err := conf.Load(conf.Source{
 		Parameters: allParams,
-		Lookup:     allTables.lookup,
-		ReadFile:   s.readFile,
+		MasterCF:   baseMasterCF + s.master,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tracer := route.Tracer{
+		Config:         config,
+		Lookup:         allTables.lookup,
+		Exists:         func(table string) bool { return table != missingTable },
+		ReadFile:       s.readFile,
+		ReadRecipients: s.readFile,
 	}
 	if s.edit != nil {
-		s.edit(&p)
+		s.edit(&tracer)
 	}
-	return p
+	return tracer
 }
 
 func (s site) readFile(path string) ([]byte, error) {
+	if strings.HasPrefix(path, "/private/") {
+		return nil, fs.ErrPermission
+	}
 	contents, ok := s.files[path]
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -157,7 +205,7 @@ func (s site) readFile(path string) ([]byte, error) {
 // trace traces a message that must be valid.
 func (s site) trace(t *testing.T, m route.Mail) route.Result {
 	t.Helper()
-	result, err := route.Trace(s.postfix(), m)
+	result, err := s.tracer(t).Trace(m)
 	if err != nil {
 		t.Fatalf("Trace(%+v): %v", m, err)
 	}
@@ -169,12 +217,16 @@ type traceCase struct {
 	name   string
 	params params
 	tables tables
+	master string
 	files  map[string]string
-	edit   func(*route.Postfix)
+	edit   func(*route.Tracer)
 
-	to     string
-	from   string
-	client string
+	to      string
+	from    string
+	client  string
+	helo    string
+	login   string
+	service string
 
 	want want
 }
@@ -182,11 +234,11 @@ type traceCase struct {
 // trace traces the message of the case.
 func (tc traceCase) trace(t *testing.T) route.Result {
 	t.Helper()
-	s := site{params: tc.params, tables: tc.tables, files: tc.files, edit: tc.edit}
-	return s.trace(t, route.Mail{To: tc.to, From: tc.from, Client: tc.client})
+	s := site{params: tc.params, tables: tc.tables, master: tc.master, files: tc.files, edit: tc.edit}
+	return s.trace(t, route.Mail{To: tc.to, From: tc.from, Client: tc.client, Helo: tc.helo, Login: tc.login, Service: tc.service})
 }
 
-// A want is an expected result. Every field but mentions must match exactly.
+// A want is an expected result. The fields up to unless must match exactly, and the others if they are set.
 type want struct {
 	outcome    route.Outcome
 	otherwise  route.Outcome
@@ -194,6 +246,11 @@ type want struct {
 	recipients []string // each as "address transport:nexthop"
 	unless     []string
 	mentions   string // text that the summary or a step must contain
+
+	cause      route.Cause
+	copies     []string // the destinations, each as "address transport:nexthop status", with the cause if there is one
+	conditions []string // each as "parameter check"
+	verdict    string
 }
 
 func accepted(recipients ...string) want {
@@ -224,6 +281,27 @@ func (w want) dependingOn(checks ...string) want {
 	w.unless = checks
 	w.otherwise = w.outcome
 	w.outcome = route.Unknown
+	return w
+}
+
+// ending adds the destinations.
+func (w want) ending(copies ...string) want {
+	w.copies = copies
+	return w
+}
+
+func (w want) because(cause route.Cause) want {
+	w.cause = cause
+	return w
+}
+
+func (w want) onCondition(conditions ...string) want {
+	w.conditions = conditions
+	return w
+}
+
+func (w want) saying(verdict string) want {
+	w.verdict = verdict
 	return w
 }
 
@@ -262,6 +340,7 @@ func (w want) check(t *testing.T, got route.Result) {
 		t.Errorf("recipients are %q, want %q", recipients, w.recipients)
 	}
 
+	w.checkAnswer(t, got)
 	text := narrative(got)
 	if !strings.Contains(text, w.mentions) {
 		t.Errorf("the trace does not mention %q", w.mentions)
@@ -271,12 +350,45 @@ func (w want) check(t *testing.T, got route.Result) {
 	}
 }
 
-// narrative returns the steps and the summary of a result, one per line.
+// checkAnswer checks the fields that say what happens if all conditions pass.
+func (w want) checkAnswer(t *testing.T, got route.Result) {
+	t.Helper()
+	var copies []string
+	wantResult := cmp.Or(w.otherwise, w.outcome)
+	for _, d := range got.Destinations {
+		copies = append(copies, strings.TrimSpace(fmt.Sprintf("%s %s %s %s", d.Address, d.Transport, d.Status, d.Cause)))
+		if d.Status == route.StatusUnknown && !strings.Contains(d.Reason, "token") {
+			wantResult = route.Unknown
+		}
+	}
+	if got.Result != wantResult {
+		t.Errorf("result is %q, want %q", got.Result, wantResult)
+	}
+	if w.copies != nil && !slices.Equal(copies, w.copies) {
+		t.Errorf("destinations are %q, want %q", copies, w.copies)
+	}
+	if w.cause != "" && got.Cause != w.cause {
+		t.Errorf("cause is %q, want %q", got.Cause, w.cause)
+	}
+	if w.verdict != "" && got.Verdict != w.verdict {
+		t.Errorf("verdict is %q, want %q", got.Verdict, w.verdict)
+	}
+
+	var conditions []string
+	for _, c := range got.Conditions {
+		conditions = append(conditions, c.Parameter+" "+c.Check)
+	}
+	if w.conditions != nil && !slices.Equal(conditions, w.conditions) {
+		t.Errorf("conditions are %q, want %q", conditions, w.conditions)
+	}
+}
+
+// narrative returns the steps and the sentences of a result, one per line.
 func narrative(result route.Result) string {
 	var b strings.Builder
 	for _, step := range result.Steps {
 		fmt.Fprintf(&b, "%s: %s\n", step.Parameter, step.Why)
 	}
-	b.WriteString(result.Summary)
+	fmt.Fprintf(&b, "%s\n%s\n%s", result.Verdict, result.Assumes, result.Summary)
 	return b.String()
 }

@@ -145,7 +145,7 @@ func TestTrace_RelayControl(t *testing.T) {
 			name:   "open relay",
 			params: params{"smtpd_relay_restrictions": "warn_if_reject reject permit reject"},
 			to:     "ann@box.test",
-			want:   want{outcome: route.Deferred, mentions: "does not start"},
+			want:   deferred("").because(route.CauseInvalidConfig).mentioning("prevents an open relay"),
 		},
 		{
 			name: "relay control in a class",
@@ -252,9 +252,9 @@ func TestTrace_Restrictions(t *testing.T) {
 		},
 		{
 			name:   "restriction of another Postfix version",
-			params: params{"smtpd_recipient_restrictions": "reject_future"},
+			params: params{"smtpd_recipient_restrictions": "reject_future", "mail_version": "3.20.1"},
 			to:     "ann@box.test",
-			want:   aborted("reject_future"),
+			want:   accepted(annsMailbox).dependingOn("reject_future"),
 		},
 		{
 			name:   "sender without a qualified domain",
@@ -381,16 +381,16 @@ func TestTrace_SkippedChecks(t *testing.T) {
 		},
 		{
 			name:   "postscreen",
-			params: params{"postscreen_dnsbl_action": "enforce"},
-			edit:   func(p *route.Postfix) { p.Screened = true },
+			params: params{"postscreen_dnsbl_action": "enforce", "postscreen_dnsbl_sites": "list.test"},
+			master: postscreenServices,
 			to:     "ann@box.test",
 			client: "mx.far.test[203.0.113.5]",
 			want:   accepted(annsMailbox).dependingOn("postscreen"),
 		},
 		{
 			name:   "postscreen for a client in mynetworks",
-			params: params{"postscreen_dnsbl_action": "enforce"},
-			edit:   func(p *route.Postfix) { p.Screened = true },
+			params: params{"postscreen_dnsbl_action": "enforce", "postscreen_dnsbl_sites": "list.test"},
+			master: postscreenServices,
 			to:     "ann@box.test",
 			client: "192.0.2.1",
 			want:   accepted(annsMailbox),

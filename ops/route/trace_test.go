@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // TestTrace_InvalidMail ensures that Trace refuses a message that no client could send.
@@ -24,7 +25,7 @@ func TestTrace_InvalidMail(t *testing.T) {
 	}
 	for name, mail := range cases {
 		t.Run(name, func(t *testing.T) {
-			_, err := route.Trace(site{}.postfix(), mail)
+			_, err := site{}.tracer(t).Trace(mail)
 			if !errors.Is(err, dict.ErrBadSource) {
 				t.Errorf("error is %v, want dict.ErrBadSource", err)
 			}
@@ -52,7 +53,7 @@ func TestBare(t *testing.T) {
 // TestTrace_Steps ensures that a trace reports each lookup once, in order, with the entry that answered it.
 func TestTrace_Steps(t *testing.T) {
 	entry := &route.Entry{Table: "virtual", Key: "ann@alias.test"}
-	s := site{edit: func(p *route.Postfix) {
+	s := site{params: params{"virtual_transport": "lmtp:store"}, edit: func(p *route.Tracer) {
 		lookup := p.Lookup
 		p.Lookup = func(q route.Query) (route.Answer, error) {
 			answer, err := lookup(q)
@@ -65,12 +66,23 @@ func TestTrace_Steps(t *testing.T) {
 
 	got := s.trace(t, route.Mail{To: "Ann <ann@alias.test>", Client: "192.0.2.1"})
 	want := route.Result{
-		Address:    "Ann <ann@alias.test>",
+		Address: "Ann <ann@alias.test>",
+		Verdict: "Accepted for ann@box.test and handed over by LMTP to store.",
+		Result:  route.Accepted,
+		Destinations: []route.Destination{{
+			Address:   "ann@box.test",
+			Transport: "lmtp:store",
+			Status:    route.StatusDelivered,
+			Reason:    "handed over by LMTP to store",
+		}},
+		Conditions: []route.Condition{},
+		Problems:   []conf.Problem{},
+		Service:    "smtp/inet",
 		Outcome:    route.Accepted,
 		Summary:    "Postfix accepts the mail.",
-		Assumes:    "The mail comes to the test service from a client at 192.0.2.1 that has not logged in.",
+		Assumes:    "The message comes to the service smtp/inet from a client at 192.0.2.1 that has not logged in.",
 		Reply:      "250 2.1.5 Ok",
-		Recipients: []route.Recipient{{Address: "ann@box.test", Transport: "virtual:box.test"}},
+		Recipients: []route.Recipient{{Address: "ann@box.test", Transport: "lmtp:store"}},
 		Steps: []route.Step{
 			{
 				Parameter: "virtual_alias_domains",
@@ -94,6 +106,7 @@ func TestTrace_Steps(t *testing.T) {
 				Table:     "hash:virtual",
 				Key:       "ann@box.test",
 				Why:       "hash:virtual has nothing for ann@box.test or @box.test.",
+				Detail:    true,
 			},
 			{
 				Parameter: "virtual_mailbox_domains",
@@ -101,7 +114,7 @@ func TestTrace_Steps(t *testing.T) {
 			},
 			{
 				Parameter: "virtual_transport",
-				Why:       "Mail for ann@box.test goes by virtual to box.test.",
+				Why:       "Mail for ann@box.test goes by lmtp to store.",
 			},
 		},
 	}
@@ -144,7 +157,7 @@ func TestTrace_KeyOrder(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var keys []string
 			s := site{params: tc.params}
-			s.edit = func(p *route.Postfix) {
+			s.edit = func(p *route.Tracer) {
 				p.Lookup = func(q route.Query) (route.Answer, error) {
 					if q.Table == probe && q.Partial {
 						keys = append(keys, "("+q.Key+")")
@@ -175,9 +188,9 @@ func TestTrace_Unknown(t *testing.T) {
 		},
 		{
 			name:   "unreadable file",
-			params: params{"mydestination": "/missing"},
+			params: params{"mydestination": "/private/domains"},
 			to:     "ann@box.test",
-			want:   aborted("file does not exist"),
+			want:   aborted("permission denied"),
 		},
 		{
 			name:   "file that includes itself",
@@ -187,41 +200,11 @@ func TestTrace_Unknown(t *testing.T) {
 			want:   aborted("each other"),
 		},
 		{
-			name:   "network with host bits",
-			params: params{"mynetworks": "192.0.2.1/24"},
-			to:     "ann@box.test",
-			client: "192.0.2.1",
-			want:   aborted("not a valid network"),
-		},
-		{
-			name:   "malformed number",
-			params: params{"virtual_alias_expansion_limit": "many"},
-			to:     "ann@box.test",
-			want:   aborted("is not a number"),
-		},
-		{
-			name: "source route",
-			to:   "ann%far.test@box.test",
-			want: aborted("plain form"),
-		},
-		{
 			name:   "lookup budget",
 			params: params{"virtual_mailbox_domains": "hash:huge"},
 			tables: tables{"hash:huge": {"box.test": strings.Repeat("x", 9<<20)}},
 			to:     "ann@box.test",
 			want:   aborted("lookups"),
-		},
-		{
-			name: "override of a parameter that matters",
-			edit: func(p *route.Postfix) { p.Overridden = map[string]string{"virtual_alias_maps": "smtp/inet"} },
-			to:   "ann@box.test",
-			want: accepted("ann@box.test virtual:box.test").dependingOn("an option -o of the service smtp/inet"),
-		},
-		{
-			name: "override of a parameter that does not matter",
-			edit: func(p *route.Postfix) { p.Overridden = map[string]string{"relay_transport": "smtp/inet"} },
-			to:   "ann@box.test",
-			want: accepted("ann@box.test virtual:box.test"),
 		},
 	})
 }
@@ -229,8 +212,8 @@ func TestTrace_Unknown(t *testing.T) {
 // TestTrace_Privacy ensures that a Result reveals nothing that the caller may not see.
 func TestTrace_Privacy(t *testing.T) {
 	const secret = "secret"
-	hideTable := func(name string) func(*route.Postfix) {
-		return func(p *route.Postfix) {
+	hideTable := func(name string) func(*route.Tracer) {
+		return func(p *route.Tracer) {
 			p.Hidden = func(table, _ string) bool { return table == name }
 		}
 	}
@@ -242,6 +225,33 @@ func TestTrace_Privacy(t *testing.T) {
 			edit:   hideTable("hash:virtual"),
 			to:     "ann@alias.test",
 			want:   aborted("may not see"),
+		},
+		{
+			name:   "hidden local alias",
+			params: params{"alias_maps": "hash:aliases"},
+			tables: tables{"hash:aliases": {"root": secret + "@far.test"}},
+			edit:   hideTable("hash:aliases"),
+			to:     "root@local.test",
+			want:   accepted("root@local.test local:local.test").ending("root@local.test local:local.test unknown"),
+		},
+		{
+			name:   "fault of the configuration",
+			params: params{"smtpd_helo_required": secret},
+			edit:   hideTable("hash:aliases"),
+			to:     "ann@box.test",
+			want:   deferred("").mentioning("may not see"),
+		},
+		{
+			name:   "foreign address behind a content filter",
+			params: params{"content_filter": amavis},
+			master: reinjectionService,
+			tables: tables{"hash:virtual": {"ann@alias.test": "x@relay.test", "x@relay.test": secret + "@far.test"}},
+			edit: func(p *route.Tracer) {
+				p.Foreign = func(address string) bool { return strings.HasSuffix(address, "@relay.test") }
+			},
+			to: "ann@alias.test",
+			want: accepted("x@relay.test " + amavis).skipping("an entry of another domain").
+				ending("x@relay.test " + amavis + " unknown"),
 		},
 		{
 			name:   "hidden access action",
@@ -280,7 +290,7 @@ func TestTrace_Privacy(t *testing.T) {
 				"ann@alias.test": "ann@far.test",
 				"ann@far.test":   secret + "@far.test",
 			}},
-			edit: func(p *route.Postfix) {
+			edit: func(p *route.Tracer) {
 				p.Foreign = func(address string) bool { return strings.HasSuffix(address, "@far.test") }
 			},
 			to:   "ann@alias.test",
