@@ -189,12 +189,20 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 		return result, err
 	}
 
-	// An agent of version 1.0 ignores the options, and reports only the outcome.
+	// An older agent ignores the options, and reports only the outcome.
 	if hasOptions {
 		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace with a HELO name, login, service or instance").
 			Advise("upgrade the agent, or ask another relay")
 	}
 	result.Result = cmp.Or(result.Otherwise, result.Outcome)
 	result.Verdict = result.Summary
+	for _, recipient := range result.Recipients {
+		result.Destinations = append(result.Destinations, route.Destination{
+			Address:   recipient.Address,
+			Transport: recipient.Transport,
+			Status:    route.StatusUnknown,
+			Reason:    "the agent is too old to follow the message further",
+		})
+	}
 	return result, nil
 }

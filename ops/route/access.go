@@ -60,6 +60,9 @@ func describeSubject(subj smtp.Subject) string {
 	if strings.HasPrefix(name, placeholderClientName+"[") {
 		name = strings.TrimPrefix(name, placeholderClientName)
 	}
+	if subj.Class == smtp.LoginClass {
+		return "login " + name
+	}
 	return strings.ToLower(string(subj.Class)) + " " + name
 }
 

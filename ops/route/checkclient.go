@@ -123,8 +123,9 @@ func (c *checker) skipClientName(parameter string, r rule) {
 
 // evaluateLogin evaluates a restriction on the SASL login.
 func (c *checker) evaluateLogin(r rule) verdict {
+	// A client logs in between EHLO and MAIL FROM.
 	login := c.session.login
-	if login == "" {
+	if login == "" || !c.session.sawMailFrom {
 		c.wantedLogin = c.wantedLogin || r.Name == "permit_sasl_authenticated"
 		return dunno
 	}

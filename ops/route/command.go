@@ -153,14 +153,14 @@ func (s *smtpServer) checkSyntax(subj smtp.Subject, malformed *smtp.Reply) *reje
 	return s.checker.refusal(malformed)
 }
 
-// finish returns a rejection as the client receives it: with the footer and, under soft_bounce, as a temporary one
-// (smtpd_chat.c).
-func (s *smtpServer) finish(refusal *rejection) *rejection {
+// finish returns a rejection as a client of smtpd(8) or postscreen(8) receives it: with the footer and, under soft_bounce,
+// as a temporary one (smtpd_chat.c).
+func (s *services) finish(refusal *rejection, client smtpClient) *rejection {
 	if refusal.reply == nil {
 		return refusal
 	}
 	finished := *refusal
-	footer := s.footer(refusal.reply)
+	footer := s.footer(refusal.reply, client)
 	if footer != "" {
 		finished.reply = finished.reply.WithFooter(footer)
 	}
@@ -171,10 +171,13 @@ func (s *smtpServer) finish(refusal *rejection) *rejection {
 	return &finished
 }
 
-// footer returns the text that the server appends to a reply.
-func (s *smtpServer) footer(reply *smtp.Reply) string {
-	const parameter = "smtpd_reject_footer_maps"
-	template := s.config.value("smtpd_reject_footer")
+// footer returns the text that the daemon appends to a reply.
+func (s *services) footer(reply *smtp.Reply, client smtpClient) string {
+	parameter := s.service.Command() + "_reject_footer_maps"
+	template := s.config.value(s.service.Command() + "_reject_footer")
+	if template == "$smtpd_reject_footer" { // This default of postscreen(8) is the only reference that Postfix expands here.
+		template = s.config.value("smtpd_reject_footer")
+	}
 
 	// The footer changes nothing but the text, so a table that cannot be read is ignored.
 	s.recorder.isolate(func() {
@@ -191,8 +194,8 @@ func (s *smtpServer) footer(reply *smtp.Reply) string {
 	})
 
 	address := placeholderClientAddr
-	if s.peer.client.specified() {
-		address = s.peer.client.addr.String()
+	if client.specified() {
+		address = client.addr.String()
 	}
 	footer, _ := macro.Expand(template, map[string]string{
 		"client_address": address,

@@ -49,7 +49,7 @@ func (p *postscreen) screen(client smtpClient) *rejection {
 		return nil
 	case result == denylisted && p.enforces(actionParameter):
 		p.recorder.explain(actionParameter, "%s is on the denylist in %s.", client.addr, postscreenAccessList)
-		return p.reject(actionParameter)
+		return p.finish(p.reject(actionParameter), client)
 	}
 	p.skipTests(client)
 	return nil
@@ -122,12 +122,8 @@ func (p *postscreen) reject(actionParameter string) *rejection {
 	if p.config.hasWord(actionParameter, "drop") {
 		code = smtp.CodeClosingPermanently
 	}
-	reply := smtp.NewReply(code, smtp.StatusNotAccepting, "Service currently unavailable")
-	if p.config.enabled("soft_bounce") {
-		reply = reply.AsTemporary()
-	}
 	return &rejection{
-		reply:   reply,
+		reply:   smtp.NewReply(code, smtp.StatusNotAccepting, "Service currently unavailable"),
 		finding: p.recorder.finding,
 	}
 }

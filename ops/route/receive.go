@@ -87,7 +87,7 @@ func (t *trace) receive(service *conf.Service, from peer, msg message) receipt {
 
 	file, refusal := newCleanup(t.daemon(service.Server().Cleanup()), server.cleanupRequest()).enqueue(accepted)
 	if refusal != nil {
-		received.rejectAll(accepted.recipients, server.finish(refusal))
+		received.rejectAll(accepted.recipients, server.finish(refusal, from.client))
 		return received
 	}
 	received.file = file

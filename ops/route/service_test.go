@@ -177,7 +177,7 @@ func TestTrace_BrokenConfiguration(t *testing.T) {
 		},
 		{
 			name:   "queue manager",
-			params: params{"queue_run_delay": "5min"},
+			params: params{"queue_run_delay": "5 min"},
 			to:     "ann@box.test",
 			want:   accepted(annsMailbox).ending(annsMailbox + " deferred invalid-config"),
 		},

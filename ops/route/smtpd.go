@@ -40,7 +40,7 @@ func (s *smtpServer) receive(msg message, received *receipt) message {
 	for _, rcpt := range msg.recipients {
 		refusal := s.receiveFor(msg.sender, rcpt.address)
 		if refusal != nil {
-			received.rejectAll([]recipient{rcpt}, s.finish(refusal))
+			received.rejectAll([]recipient{rcpt}, s.finish(refusal, s.peer.client))
 			continue
 		}
 		rcpt.address = s.session.recipient

@@ -3,16 +3,26 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
+
+// maxListedCopies is how many destinations route prints without --verbose.
+const maxListedCopies = 10
 
 // routeCommand implements "postraft route".
 type routeCommand struct {
 	*app
-	mail route.Mail
+	mail       route.Mail
+	verbose    bool
+	assumePass bool
 }
 
 func newRouteCommand(a *app) *cobra.Command {
@@ -24,13 +34,28 @@ func newRouteCommand(a *app) *cobra.Command {
 		RunE:  a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
-	cmd.Flags().StringVar(&c.mail.From, "from", "", "`address` of the sender, or <> for a bounce (default: skip sender checks)")
-	cmd.Flags().StringVar(&c.mail.Client, "client", "", "`IP` or NAME[IP] of the client (default: a client outside mynetworks)")
+	flags := cmd.Flags()
+	flags.StringVar(&c.mail.From, "from", "", "`address` of the sender, or <> for a bounce (default: skip sender checks)")
+	flags.StringVar(&c.mail.Client, "client", "", "`IP` or NAME[IP] of the client (default: a client outside mynetworks)")
+	flags.StringVar(&c.mail.Helo, "helo", "", "HELO `name` of the client (default: skip HELO checks)")
+	flags.StringVar(&c.mail.Login, "login", "", "SASL login `name` of the client (default: not logged in)")
+	flags.StringVar(&c.mail.Service, "service", "", "`name` of a service in master.cf, such as submission (default: port 25)")
+	flags.StringVar(&c.mail.ConfigDir, "config-dir", "", "configuration `directory` of the Postfix instance (default: the agent's)")
+	flags.BoolVar(&c.assumePass, "assume-pass", false, "choose the exit code as if all checks that were not evaluated pass")
+	flags.BoolVarP(&c.verbose, "verbose", "v", false, "also show lookups without a result, and every member of a large alias")
 	return cmd
 }
 
 func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
+	if c.mail.ConfigDir != "" {
+		dir, err := filepath.Abs(c.mail.ConfigDir)
+		if err != nil {
+			return err
+		}
+		c.mail.ConfigDir = dir
+	}
+
 	trace, err := c.client().Route(ctx, c.mail)
 	if err != nil {
 		return err
@@ -43,7 +68,11 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.printTrace(trace)
 	}
 
-	switch trace.Outcome {
+	outcome := trace.Outcome
+	if c.assumePass {
+		outcome = trace.Result
+	}
+	switch outcome {
 	case route.Accepted:
 		return nil
 	case route.Rejected:
@@ -53,31 +82,111 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 	}
 }
 
-// printTrace prints the assumptions, the numbered steps, and the outcome.
+// printTrace prints the verdict, followed by its explanation.
 func (c *routeCommand) printTrace(trace route.Result) {
-	c.printLine("%s", trace.Assumes)
+	c.printLine("%s", trace.Verdict)
+	for _, remark := range trace.Remarks {
+		c.printLine("%s", remark)
+	}
+	if trace.Reply != "" && !strings.HasPrefix(trace.Reply, "2") {
+		c.printLine("    %s", trace.Reply)
+	}
+	c.printDestinations(trace.FailuresFirst())
+	c.printConditions(trace.Conditions)
+	c.printProblems(trace.Problems)
+	c.printSteps(trace.Steps)
+
+	// The last line has the strict outcome, which decides the exit code and which scripts look for.
 	c.printBlankLine()
-	for i, step := range trace.Steps {
+	c.printLine("%s", trace.Assumes)
+	c.printLine("%s: %s", trace.Outcome, trace.Summary)
+}
+
+// printDestinations lists the copies. The verdict has given the reason if there is only one.
+func (c *routeCommand) printDestinations(destinations []route.Destination) {
+	listed := destinations
+	if !c.verbose && len(listed) > maxListedCopies {
+		listed = listed[:maxListedCopies-1]
+	}
+	for _, dest := range listed {
+		line := dest.Address
+		if dest.Transport != "" {
+			line += " by " + dest.Transport
+		}
+		switch {
+		case len(destinations) == 1:
+		case dest.Status != route.StatusDelivered:
+			line += fmt.Sprintf(" (%s: %s)", dest.Status, dest.Reason)
+		case dest.Cause != "" || strings.HasPrefix(dest.Transport, "local:"):
+			line += " (" + dest.Reason + ")"
+		}
+		c.printLine("    %s", line)
+	}
+
+	rest := destinations[len(listed):]
+	if len(rest) > 0 {
+		c.printLine("    and %d more: %s (-v lists them)", len(rest), countStatuses(rest))
+	}
+}
+
+// countStatuses returns a phrase such as "2 bounced, 480 delivered".
+func countStatuses(destinations []route.Destination) string {
+	counts := make(map[route.Status]int)
+	for _, dest := range destinations {
+		counts[dest.Status]++
+	}
+	var parts []string
+	for _, status := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[status], status))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (c *routeCommand) printConditions(conditions []route.Condition) {
+	if len(conditions) == 0 {
+		return
+	}
+	c.printBlankLine()
+	c.printLine("These checks were not evaluated, and could change the result:")
+	for _, condition := range conditions {
+		name := condition.Check
+		if condition.Parameter != "" && condition.Parameter != condition.Check {
+			name += " in " + condition.Parameter
+		}
+		c.printLine("    %s: %s", name, condition.Why)
+	}
+}
+
+func (c *routeCommand) printProblems(problems []conf.Problem) {
+	if len(problems) == 0 {
+		return
+	}
+	c.printBlankLine()
+	c.printLine("Problems in the configuration:")
+	for _, problem := range problems {
+		c.printLine("    %s: %s", problem.Kind, problem.Message)
+		c.printLine("      hint: %s", problem.Hint)
+	}
+}
+
+func (c *routeCommand) printSteps(steps []route.Step) {
+	number := 0
+	for _, step := range steps {
+		if step.Detail && !c.verbose {
+			continue
+		}
+		if number == 0 {
+			c.printBlankLine()
+		}
+		number++
+
 		explanation := step.Why
 		if step.Parameter != "" {
 			explanation = step.Parameter + ": " + step.Why
 		}
-		c.printLine("%2d. %s", i+1, explanation)
+		c.printLine("%2d. %s", number, explanation)
 		if step.Found {
 			c.printLine("      %s, %s", step.Table, describeStepMatch(step))
-		}
-	}
-
-	c.printBlankLine()
-	c.printLine("%s: %s", trace.Outcome, trace.Summary)
-	if trace.Reply != "" && len(trace.Recipients) == 0 {
-		c.printLine("    %s", trace.Reply)
-	}
-	for _, recipient := range trace.Recipients {
-		if recipient.Transport == "" {
-			c.printLine("    %s", recipient.Address)
-		} else {
-			c.printLine("    %s by %s", recipient.Address, recipient.Transport)
 		}
 	}
 }

@@ -73,6 +73,7 @@ func TestConfig_Check(t *testing.T) {
 
 		{"soft_bounce=on", "", "invalid-config soft_bounce fatal"},
 		{"message_size_limit=50M", "", "invalid-config message_size_limit fatal"},
+		{"smtp_helo_timeout=5min", "", ""},
 		{"smtp_helo_timeout=5 m", "", "invalid-config smtp_helo_timeout fatal"},
 		{"smtpd_tls_security_level=yes", "", "invalid-config smtpd_tls_security_level fatal"},
 		{"myhostname=mx.test\nrelayhost=MX.test", "", "invalid-config relayhost fatal"},

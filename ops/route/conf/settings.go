@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -57,9 +58,13 @@ func isNumber(value string, minimum int64) bool {
 	return err == nil && n >= minimum
 }
 
+// isTime reports whether a value is a number with an optional unit. Postfix ignores what follows the unit, as in "5min".
 func isTime(value string, minimum int64) bool {
-	number := strings.TrimRight(value, "smhdw")
-	return len(value)-len(number) <= 1 && isNumber(number, minimum)
+	unit := strings.IndexAny(value, "smhdw")
+	if unit >= 0 {
+		value = cmp.Or(value[:unit], "0")
+	}
+	return isNumber(value, minimum)
 }
 
 // keywordParameters lists the parameters whose words a daemon compares with a fixed set.

@@ -1,0 +1,68 @@
+// Package routing compares "postraft route" with what a genuine Postfix does with real messages.
+//
+// Each test has a lab: a network namespace with one agent, one Postfix instance on the standard ports, and mocks for
+// everything around it. The tests need root and the Postfix of the system.
+package routing
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// programs is the directory with postraft and postraft-proxymap. TestMain sets it.
+var programs string
+
+func TestMain(m *testing.M) {
+	status, err := runWithPrograms(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(status)
+}
+
+// runWithPrograms builds the programs and runs the tests.
+func runWithPrograms(m *testing.M) (int, error) {
+	dir, err := os.MkdirTemp("", "pb")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.Chmod(dir, 0o755); err != nil {
+		return 0, err
+	}
+
+	// These are the settings of the Makefile, so most packages are compiled already.
+	build := exec.Command("go", "build", "-trimpath", "-o", dir, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	out, err := build.CombinedOutput()
+	if err != nil {
+		return 0, fmt.Errorf("build the programs: %w\n%s", err, out)
+	}
+	programs = dir
+	return m.Run(), nil
+}
+
+// needPostfix skips a test that cannot run on this machine, except in CI.
+func needPostfix(t testing.TB) {
+	t.Helper()
+	_, err := os.Stat("/usr/sbin/postfix")
+	if err == nil && os.Getuid() == 0 {
+		return
+	}
+	const reason = "NOT RUN: end-to-end test without root or Postfix"
+	if os.Getenv("CI") == "true" {
+		t.Fatal(reason)
+	}
+	t.Skip(reason)
+}
+
+// must ends the test at an error.
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
