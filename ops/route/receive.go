@@ -81,7 +81,11 @@ func (t *trace) receive(service *conf.Service, from peer, msg message) receipt {
 
 	if server.config.isSet("smtpd_proxy_filter") {
 		filtered := t.passThroughProxyFilter(server.services, accepted)
-		filtered.rejections = append(received.rejections, filtered.rejections...)
+		for _, rejected := range filtered.rejections {
+			rejected.rejection = server.finish(rejected.rejection, from.client)
+			received.rejections = append(received.rejections, rejected)
+		}
+		filtered.rejections = received.rejections
 		return filtered
 	}
 

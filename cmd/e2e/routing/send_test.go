@@ -107,12 +107,12 @@ func (s *session) startTLS() {
 	s.text = textproto.NewConn(s.conn)
 }
 
-// readReply waits for a reply. If the session may hang, it gives up soon after a daemon has logged a fatal error.
+// readReply waits for a reply. If the session may hang, it gives up soon after the log says that a daemon has failed.
 func (s *session) readReply() string {
 	const pollInterval = 100 * time.Millisecond
 	deadline := time.Now().Add(time.Minute)
 	for s.mayHang && time.Now().Before(deadline) {
-		hasFailed := strings.Contains(s.lab.log(), " fatal: ")
+		hasFailed := daemonFailureLine.MatchString(s.lab.log())
 		s.conn.SetReadDeadline(time.Now().Add(pollInterval))
 		_, err := s.text.R.Peek(1)
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -127,9 +127,10 @@ func (s *session) readReply() string {
 }
 
 var (
-	messageIDLine = regexp.MustCompile(`(?m): (\w+): message-id=<(.*)>$`)
-	deliveryLine  = regexp.MustCompile(`(?m) lab-([^/ ]*)/(\w+)\[\d+\]: (\w+): to=<(.*?)>, .* status=(\w+) \((.*)\)$`)
-	sinkReply     = regexp.MustCompile(`^250 taken (\d+)$`)
+	daemonFailureLine = regexp.MustCompile(` fatal: | connect #1 to subsystem `)
+	messageIDLine     = regexp.MustCompile(`(?m): (\w+): message-id=<(.*)>$`)
+	deliveryLine      = regexp.MustCompile(`(?m) lab-([^/ ]*)/(\w+)\[\d+\]: (\w+): to=<(.*?)>, .* status=(\w+) \((.*)\)$`)
+	sinkReply         = regexp.MustCompile(`^250 taken (\d+)$`)
 )
 
 // A fate is what the log says about one message, including the messages that filters and local(8) have made of it.
