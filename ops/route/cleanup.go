@@ -85,8 +85,14 @@ func (c *cleanup) enqueue(msg message) (queueFile, *rejection) {
 		c.addOriginalRecipient(rcpt)
 	}
 	if !actions.discard {
+		// smtpd(8) writes the DSN options of a BCC action after its address, so the first one has none.
+		origin := ""
 		for _, bcc := range actions.bcc {
-			c.addOriginalRecipient(recipient{address: bcc, origin: bccOrigin})
+			c.addOriginalRecipient(recipient{
+				address: bcc,
+				origin:  origin,
+			})
+			origin = bccOrigin
 		}
 		c.addAlwaysBCC()
 		c.skipContentChecks()

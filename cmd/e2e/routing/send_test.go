@@ -81,7 +81,7 @@ func (s *session) run(q question, id string) string {
 	if q.Login != "" {
 		commands = append(commands, "AUTH PLAIN "+base64.StdEncoding.EncodeToString([]byte("\x00"+q.Login+"\x00secret")))
 	}
-	commands = append(commands, "MAIL FROM:<"+route.Bare(q.From)+"> SMTPUTF8", "RCPT TO:<"+q.To+"> NOTIFY=NEVER", "DATA",
+	commands = append(commands, "MAIL FROM:<"+route.Bare(q.From)+"> SMTPUTF8", "RCPT TO:<"+q.To+">", "DATA",
 		"Message-ID: <"+id+">\r\nSubject: test\r\n\r\nText\r\n.")
 
 	var accepted string
