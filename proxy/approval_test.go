@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 
@@ -65,6 +66,7 @@ func TestAtLeast(t *testing.T) {
 
 // TestAskPostfix ensures that an instance is asked with its parameters expanded and overrides applied.
 func TestAskPostfix(t *testing.T) {
+	testkit.Slow(t)
 	postconf, err := exec.LookPath("postconf")
 	if err != nil {
 		if os.Getenv("CI") == "true" {

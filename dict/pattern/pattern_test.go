@@ -72,6 +72,11 @@ ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff last6
 			"aaxx": "a", "aay": "-", "aab": "-", "cd": "<c>", "ef": "<e>"}},
 		{"pcre optional assertion", dict.TypePCRE, `/^(a)b(?:\b)?c(?|\z)??d(?i:^)*$/ $1` + "\n",
 			map[string]string{"abcd": "a", "abc": "-"}},
+		{"order of alternatives", dict.TypePCRE, `/^(ab|.|ac)/ <$1>` + "\n", map[string]string{"ab": "<ab>", "ac": "<a>"}},
+		{"look-ahead that succeeds many times", dict.TypePCRE, `/(?=[ab!]*x)[ab]!/ found` + "\n",
+			map[string]string{strings.Repeat("a", 500) + "b!x": "found"}},
+		{"groups of a memoized search", dict.TypePCRE, `/^(?:(?:x+)+y|x+)(a.*?)+b/ <$1>` + "\n",
+			map[string]string{strings.Repeat("x", 30) + "aacb": "<ac>"}},
 		{"pcre quoted nothing", dict.TypePCRE, `/^(a+\Q\E?)/ <$1>` + "\n", map[string]string{"aa": "<a>"}},
 		{"bytes", dict.TypePCRE, `/^.\xe9$/ byte` + "\n" + `/^..$/ two` + "\n",
 			map[string]string{"a\xe9": "byte", "é": "two", "É": "two", "a\xc9": "two"}},
@@ -187,6 +192,7 @@ func TestCompile_TooLarge(t *testing.T) {
 // TestRules_Hostile ensures that no key costs more than it may, whatever the rule: it is answered, or the answer
 // is that it cannot be known.
 func TestRules_Hostile(t *testing.T) {
+	const limit = 250 * time.Millisecond
 	long := strings.Repeat("a", 100_000)
 	for _, test := range []struct{ typ, text, key string }{
 		{dict.TypePCRE, "/^(a+)+$/ x", strings.Repeat("a", 3000) + "!"},
@@ -210,11 +216,11 @@ func TestRules_Hostile(t *testing.T) {
 		for range 10 { // other programs may keep the processors busy at times
 			start := time.Now()
 			_, err = r.Match([]byte(test.key), 0)
-			if took = min(took, time.Since(start)); took <= 10*MaxTime { // with the race detector
+			if took = min(took, time.Since(start)); took <= limit { // with the race detector
 				break
 			}
 		}
-		if took > 10*MaxTime {
+		if took > limit {
 			t.Errorf("%.60s: %v", test.text, took)
 		}
 		if err != nil && (!errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "line 1")) {

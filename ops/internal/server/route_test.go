@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
@@ -65,6 +66,7 @@ func newRelay(t *testing.T) (n tables.Node, edit func(*serverOptions), write fun
 
 // TestRoute_NeverGuesses ensures that an ordinary relay gets a definite outcome, and that what is not known is said.
 func TestRoute_NeverGuesses(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n, edit, write := newRelay(t)
 	c := serveLocal(t, n, edit)
@@ -128,6 +130,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 
 // TestRoute_OtherTables ensures that a table that hangs is named in time, and that secrets in other tables stay there.
 func TestRoute_OtherTables(t *testing.T) {
+	testkit.Slow(t)
 	t.Parallel()
 	n, edit, write := newRelay(t)
 	local, remote := serveRemote(t, n, edit)
