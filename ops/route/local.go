@@ -162,6 +162,9 @@ func (s *localSystem) SplitExtension(localPart string) (user, extension string) 
 }
 
 func (s *localSystem) Standardize(address string) string {
+	// Most members of a local alias have no domain, which is not worth a step each.
+	unmute := s.agent.recorder.mute()
+	defer unmute()
 	return s.agent.rewriter.standardize(address)
 }
 

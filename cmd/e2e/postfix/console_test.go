@@ -87,7 +87,7 @@ func (d desk) kimWrites(name, value string) {
 }
 
 func (d desk) explainBounce() {
-	d.keys("Address", "infos@alias.test").press("Find out").wants("rejects the mail", "User unknown", "nothing for infos@alias.test")
+	d.keys("Address", "infos@alias.test").press("Find out").wants("Rejected: infos@alias.test is not a known address", "User unknown")
 	d.postfix.wantRcpt("a@b.test", "infos@alias.test", "550")
 }
 
@@ -106,7 +106,7 @@ func (d desk) newAlias() {
 
 // forward adds a forwarding address. The session ends meanwhile.
 func (d desk) forward() {
-	d.keys("Address", "info@alias.test").press("Find out").wants("accepts the mail", "ann@corp.test")
+	d.keys("Address", "info@alias.test").press("Find out").wants("Accepted", "ann@corp.test")
 	d.press("Change info@alias.test").add("Recipients", "\reve@corp.test")
 	d.must(chromedp.Call(d.ctx, network.DeleteCookies, network.DeleteCookiesParams{Name: "__Host-postraft", URL: d.url}))
 	d.press("Save").wants("session has ended").logIn(d.token).wants("Saved. You changed")

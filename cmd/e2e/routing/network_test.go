@@ -129,9 +129,13 @@ func (n *network) serve(port int, handle func(*textproto.Conn)) {
 		listener, err = net.Listen("tcp4", fmt.Sprintf(":%d", port))
 		return err
 	}))
+	serveListener(n.t, listener, handle)
+}
 
+// serveListener handles the connections to a listener until the test ends.
+func serveListener(t testing.TB, listener net.Listener, handle func(*textproto.Conn)) {
 	var handlers sync.WaitGroup
-	n.t.Cleanup(func() {
+	t.Cleanup(func() {
 		listener.Close()
 		handlers.Wait()
 	})
@@ -143,7 +147,7 @@ func (n *network) serve(port int, handle func(*textproto.Conn)) {
 			}
 			handlers.Go(func() {
 				defer conn.Close()
-				stop := context.AfterFunc(n.t.Context(), func() { conn.Close() })
+				stop := context.AfterFunc(t.Context(), func() { conn.Close() })
 				defer stop()
 				handle(textproto.NewConn(conn))
 			})

@@ -85,13 +85,14 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 // printTrace prints the verdict, followed by its explanation.
 func (c *routeCommand) printTrace(trace route.Result) {
 	c.printLine("%s", trace.Verdict)
-	for _, remark := range trace.Remarks {
-		c.printLine("%s", remark)
-	}
 	if trace.Reply != "" && !strings.HasPrefix(trace.Reply, "2") {
 		c.printLine("    %s", trace.Reply)
 	}
 	c.printDestinations(trace.FailuresFirst())
+	for _, remark := range trace.Remarks {
+		c.printBlankLine()
+		c.printLine("%s", remark)
+	}
 	c.printConditions(trace.Conditions)
 	c.printProblems(trace.Problems)
 	c.printSteps(trace.Steps)

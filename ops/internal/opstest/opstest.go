@@ -16,7 +16,7 @@ import (
 
 // NewNode starts a cluster of one node, which runs until the test ends. Its table "t" has the entries a=1, b=2 and
 // ba=3. edit, if not nil, can change the configuration before the start.
-func NewNode(t *testing.T, edit func(*cluster.Config)) tables.Node {
+func NewNode(t testing.TB, edit func(*cluster.Config)) tables.Node {
 	t.Helper()
 	node := tables.Node{Node: clustertest.New(t, 1, edit).Nodes[0].Node}
 	Fill(t, node, Pairs("a", "1", "b", "2", "ba", "3"))
@@ -24,13 +24,13 @@ func NewNode(t *testing.T, edit func(*cluster.Config)) tables.Node {
 }
 
 // Fill replaces the content of the table "t".
-func Fill(t *testing.T, node tables.Node, entries iter.Seq2[[]byte, []byte]) {
+func Fill(t testing.TB, node tables.Node, entries iter.Seq2[[]byte, []byte]) {
 	t.Helper()
 	Import(t, node, "t", entries)
 }
 
 // Import replaces the content of a hash table, and creates it if necessary. No guard applies.
-func Import(t *testing.T, node tables.Node, table string, entries iter.Seq2[[]byte, []byte]) {
+func Import(t testing.TB, node tables.Node, table string, entries iter.Seq2[[]byte, []byte]) {
 	t.Helper()
 	Execute(t, node, &tables.ImportTable{
 		Table:   table,
@@ -46,7 +46,7 @@ func Alter(t *testing.T, node tables.Node, command fsm.Body) {
 }
 
 // Execute carries out an operation without any guard, and fails the test if that does not work.
-func Execute(t *testing.T, node tables.Node, op tables.Operation) tables.Result {
+func Execute(t testing.TB, node tables.Node, op tables.Operation) tables.Result {
 	t.Helper()
 	result, err := node.Execute(t.Context(), op, tables.ExecuteOptions{})
 	if err != nil {
@@ -68,7 +68,7 @@ func Pairs(keysAndValues ...string) iter.Seq2[[]byte, []byte] {
 
 // ShortDir returns a temporary directory that other users can enter. Unlike that of testing.T, its path is short
 // enough for a unix socket.
-func ShortDir(t *testing.T) string {
+func ShortDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ops")
 	if err != nil {

@@ -22,8 +22,8 @@ type Instance struct {
 	version string      // of Postfix
 	stock   proxy.Stock // its Dial is nil if the stock proxymap(8) is out of reach
 
-	// agentIsApart is true if the agent has its own sockets. It may then run in another container than Postfix, and see
-	// neither its files nor its processes.
+	// agentIsApart is true if Postfix uses the agent's own sockets. The agent may then run in another container, and see
+	// neither the files nor the processes of Postfix.
 	agentIsApart bool
 
 	postmap *postmapReader
@@ -37,7 +37,7 @@ func newInstance(config *conf.Config, settings Settings, front *master.FrontEnd)
 		Config:       config,
 		aliases:      settings.Aliases,
 		version:      config.Value("mail_version"),
-		agentIsApart: settings.OwnSockets && front == nil,
+		agentIsApart: config.UsesOwnSockets(),
 		postmap:      newPostmapReader(config.Dir()),
 		exists:       make(map[string]bool),
 		files:        make(map[string][]byte),

@@ -97,7 +97,7 @@ func TestConsole_OfferAlias(t *testing.T) {
 		" reject_unauth_destination\nsmtpd_relay_restrictions =")
 	for address, want := range map[string]bool{"no@example.com": true, "no.such@localhost": true, "ann@example.com": false,
 		"a@example.net": false} {
-		if page := r.shows(want, "Make it an alias", "/?address="+address); !strings.Contains(page, "rejects the mail") {
+		if page := r.shows(want, "Make it an alias", "/?address="+address); !strings.Contains(page, "Rejected: ") {
 			t.Errorf("%s is not rejected: %s", address, page)
 		}
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -35,6 +36,11 @@ transport_maps = proxy:raft:transport
 // relayServices is a master.cf that ends before the options of the SMTP server.
 const relayServices = `smtp unix - - y - - smtp
 local unix - n n - - local
+error unix - - y - - error
+cleanup unix n - y - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - y - - trivial-rewrite
+proxymap unix - - n - 1 postraft_proxymap --passthrough proxymap-local
 587 inet n - y - - smtpd -o smtpd_client_restrictions=reject
 smtp inet n - y - - smtpd `
 
@@ -71,7 +77,8 @@ func TestRoute_NeverGuesses(t *testing.T) {
 	n, edit, write := newRelay(t)
 	c := serveLocal(t, n, edit)
 	const ann, list, policy = "ann@example.com", "smtpd_recipient_restrictions = ", "check_policy_service unix:grey"
-	const screen, relay = "-v\nsmtpd pass - - y - - smtpd", "smtpd_relay_restrictions = "
+	const screen, relay = "\nsmtp inet n - y - 1 postscreen\nsmtpd pass - - y - - smtpd", "smtpd_relay_restrictions = "
+	const dnsbl = "postscreen_dnsbl_action = enforce\npostscreen_dnsbl_sites = list.test"
 	if _, err := c.Route(t.Context(), route.Mail{To: ann}); err == nil || api.Classify(err).Kind != api.Config {
 		t.Errorf("without main.cf: %v", err)
 	}
@@ -81,7 +88,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{"", "", "no.such@localhost", "", "rejected", "User unknown in local recipient table"},
 		{"", "", "a@example.net", "", "deferred", "454 4.7.1"},
 		{"", "", "a@example.net", "::1", "accepted", "smtp:example.net"},
-		{"", "", "a%example.net@localhost", "", "unknown", "plain form"},
+		{"", "", "a%example.net@localhost", "", "deferred", "Relay access denied"},
 		{list + policy, "", ann, "", "unknown", "accepts the mail, unless " + policy},
 		{list + policy, "", "nobody@example.com", "", "rejected", "unless " + policy},
 		{list + policy + " reject", "", ann, "", "unknown", "rejects the mail, unless"},
@@ -91,29 +98,31 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{list + "check_client_access inline:{2001:db8=REJECT}", "", ann, "2001:DB8::1", "rejected", "the name of the client"},
 		{list + "reject_unverified_recipient", "", ann, "", "unknown", "unless reject_unverified_recipient"},
 		{"smtpd_milters = unix:dkim", "", ann, "", "accepted", "unless smtpd_milters"},
-		{"canonical_maps = texthash:/no/such", "", ann, "", "unknown", "What texthash:/no/such has"},
+		{"canonical_maps = texthash:/no/such", "", ann, "", "deferred", "texthash:/no/such in canonical_maps does not exist"},
+		{"canonical_maps = randmap:{a@b.test}", "", ann, "", "unknown", "answers at random"},
+		{"no equals sign, secret", "", ann, "", "deferred", "main.cf, line 11 is not valid"},
 		{"canonical_maps = proxy:raft:missing", "", ann, "", "deferred", "451 4.3.0"},
-		{"canonical_maps = proxy:raft:postraft.tokens", "", ann, "", "unknown", "does not approve"},
+		{"canonical_maps = proxy:raft:postraft.tokens", "", ann, "", "deferred", "is not approved"},
 		{"virtual_alias_maps = proxy:hash:/old", "", ann, "", "accepted", "ann@example.org"},
 		{"transport_maps = regexp:{{/(ann)/ smtp:$$1}}", "", ann, "", "unknown", "$number"},
 		{"allow_min_user = yes\nlocal_recipient_maps = inline:{-s=x}", "", "-s@localhost", "", "accepted", "is a known address"},
 		{list + "$mine\nmine =", "-o { mine = sleep 1, reject }", ann, "", "rejected", "Access denied"},
 		{"virtual_alias_maps = inline:{ann@example.com=b@b.test b@b.test=ann@example.com}", "", ann, "", "deferred", "form a loop"},
-		{"virtual_alias_maps = static:{a@b.test. c@d.test}", "", ann, "", "unknown", "a@b.test.c@d.test"},
-		{"", "-o virtual_alias_maps=", ann, "", "unknown", "option -o of the service smtp/inet"},
+		{"virtual_alias_maps = static:{a@b.test. c@d.test}", "", ann, "", "accepted", "a@b.test.c@d.test"},
+		{"", "-o virtual_alias_maps=", ann, "", "rejected", "User unknown in virtual alias table"},
 		{"", "", "\"Lee, Ann\" < ann@example.com >\r\n", "", "accepted", "[{ann@example.org "},
-		{"", "", "Bob <bob@example.com>, Ann <ann@example.com>", "", "unknown", "plain form"},
-		{"", "", "bob@example.com, Ann <ann@example.com>", "", "unknown", "plain form"},
+		{"", "", "Bob <bob@example.com>, Ann <ann@example.com>", "", "rejected", "is not a single address"},
+		{"", "", "bob@example.com, Ann <ann@example.com>", "", "rejected", "is not a single address"},
 		{"virtual_alias_maps = inline:{{ann@example.com = Ann Lee <a@b.test>}}", "", ann, "", "accepted", "[{a@b.test smtp:b.test}]"},
-		{relay + "warn_if_reject reject permit reject", "", ann, "", "deferred", "does not start"},
+		{relay + "warn_if_reject reject permit reject", "", ann, "", "deferred", "cannot start"},
 		{relay + "c\nsmtpd_restriction_classes = c\nc = REJECT_UNAUTH_DESTINATION", "", ann, "", "accepted", "Ok"},
 		{"transport_maps = static:dovecot", "", ann, "", "accepted", "keeps it in the queue for ann@example.org"},
 		{"relay_recipient_maps = inline:{x=y}", "", ann, "", "accepted", "ann@example.org is not a known address"},
-		{"relay_recipient_maps = texthash:/no/such", "", ann, "", "accepted", "What texthash:/no/such has"},
+		{"relay_recipient_maps = texthash:/no/such", "", ann, "", "accepted", "texthash:/no/such in relay_recipient_maps does not exist"},
 		{"smtpd_tls_security_level = encrypt", "", ann, "", "accepted", "unless mandatory TLS"},
-		{"postscreen_dnsbl_action = enforce", screen, ann, "192.0.2.1", "unknown", "unless postscreen"},
-		{"postscreen_dnsbl_action = enforce", screen, ann, "", "accepted", "unless postscreen"},
-		{"postscreen_dnsbl_action = enforce", screen, ann, "::1", "accepted", "accepts the mail."},
+		{dnsbl, screen, ann, "192.0.2.1", "unknown", "unless postscreen"},
+		{dnsbl, screen, ann, "", "accepted", "unless postscreen"},
+		{dnsbl, screen, ann, "::1", "accepted", "accepts the mail."},
 	} {
 		write(x.main, x.master)
 		r, err := c.Route(t.Context(), route.Mail{To: x.to, Client: x.client})
@@ -191,6 +200,9 @@ func TestRoute_Tokens(t *testing.T) {
 		{table, "gone@example.org", `"outcome":"unknown"`, "inside"},
 		{table, "root@localhost", `"outcome":"accepted"`, "admin"},
 		{table, "ann@example.com&from=a@example.net", "denied", "inside"},
+		{table, "ann@example.com&helo=a.test", "denied", "inside"},
+		{table, "ann@example.com&login=ann", "denied", "inside"},
+		{table, "ann@example.com&service=587", "denied", "Access denied"},
 		{other, "bob@example.com", `"outcome":"unknown"`, "bob@example.org"},
 		{domain, "bob@example.com", `"address":"bob@example.org"`, "private"},
 		{domain, "ann@example.com", `"outcome":"accepted"`, "inside"},
@@ -204,4 +216,62 @@ func TestRoute_Tokens(t *testing.T) {
 			t.Errorf("%+v: %s", x, reply)
 		}
 	}
+}
+
+// writeOld writes a file with a time that does not make Postfix wait.
+func writeOld(t *testing.T, path, text string, mode os.FileMode) {
+	t.Helper()
+	old := time.Now().Add(-time.Hour)
+	err := errors.Join(os.WriteFile(path, []byte(text), mode), os.Chmod(path, mode), os.Chtimes(path, old, old))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestRoute_TokenReadsNoFiles ensures that a token cannot make the agent show a configuration or a private file of its
+// choice, whereas the operator can.
+func TestRoute_TokenReadsNoFiles(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	n, edit, write := newRelay(t)
+	local, remote := serveRemote(t, n, edit)
+	remote.token = token(t, local, api.Token{Name: "all", Write: true})
+
+	other := t.TempDir()
+	writeOld(t, filepath.Join(other, "main.cf"), "compatibility_level = 3.6\nmyhostname = hunter2.test\n", 0o644)
+	private, public := filepath.Join(other, "private"), filepath.Join(other, "public")
+	writeOld(t, private, "hunter2@example.net\n", 0o600)
+	writeOld(t, public, "staff@example.net\n", 0o644)
+	write("alias_maps = inline:{root=:include:"+private+", postmaster=:include:"+public+"}", "")
+
+	for _, mail := range []route.Mail{{To: "postmaster", ConfigDir: other}, {To: "root@localhost"}} {
+		result, err := local.Route(t.Context(), mail)
+		if err != nil || !strings.Contains(fmt.Sprint(result), "hunter2") {
+			t.Errorf("the operator gets %+v, %v for %+v", result, err, mail)
+		}
+	}
+
+	own := strings.Fields(strings.SplitAfter(mustRoute(t, local, "ann@example.com").Assumes, " of ")[1])[0]
+	for query, want := range map[string]string{
+		"postmaster&config_dir=" + other:                               `"denied"`,
+		"postmaster&config_dir=" + other + "/missing":                  `"denied"`,
+		"postmaster&config_dir=" + own + "/../" + filepath.Base(other): `"denied"`,
+		"postmaster&config_dir=etc":                                    `"usage"`,
+		"postmaster&config_dir=" + own + "/":                           `"address":"staff@example.net"`,
+		"root@localhost":                                               `"result":"unknown"`,
+	} {
+		_, reply, _ := remote.do("GET", "/v1/route?address="+query, "")
+		if !strings.Contains(reply, want) || strings.Contains(reply, "hunter2") {
+			t.Errorf("%s: %s", query, reply)
+		}
+	}
+}
+
+func mustRoute(t *testing.T, c *localClient, to string) route.Result {
+	t.Helper()
+	result, err := c.Route(t.Context(), route.Mail{To: to})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return result
 }

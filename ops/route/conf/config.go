@@ -65,6 +65,9 @@ type Config struct {
 
 	// stockProxymap is true if Postfix's own proxymap(8), which has no raft tables, answers the lookups with "proxy:".
 	stockProxymap bool
+
+	// externalProxymap is true if the proxymap service is not one of master.cf.
+	externalProxymap bool
 }
 
 // Load builds a Config. It fails only if source.Expand does. Faults of the configuration become problems of the Config.
@@ -160,6 +163,11 @@ func (c *Config) Services() []*Service {
 // HasMasterCF reports whether the services come from master.cf, as opposed to being assumed.
 func (c *Config) HasMasterCF() bool {
 	return c.hasMasterCF
+}
+
+// UsesOwnSockets reports whether the daemons reach the agent on a socket that master(8) does not manage.
+func (c *Config) UsesOwnSockets() bool {
+	return c.externalProxymap
 }
 
 // Master returns a Service that stands for master(8). If it cannot start, no service can.

@@ -116,6 +116,7 @@ func (c *Config) check(source Source) {
 	readProxy := c.findProxy(source, "proxymap_service_name", "proxymap", "proxy_read_maps")
 	writeProxy := c.findProxy(source, "proxywrite_service_name", "proxywrite", "proxy_write_maps")
 	c.stockProxymap = readProxy.isStock
+	c.externalProxymap = c.transports[readProxy.name] == nil && !readProxy.missing
 
 	c.master.checkSettings()
 	for _, s := range c.services {
