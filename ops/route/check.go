@@ -34,6 +34,9 @@ type checker struct {
 	// validated holds the addresses that rejectUnlisted has already checked. Postfix checks each only once.
 	validated map[smtp.Subject]bool
 
+	// resolved caches the results of resolveQuietly, which most restrictions need.
+	resolved map[resolution]resolvedAddress
+
 	// mayHavePermitted is true if a skipped check could have ended the current top-level list with a permit.
 	mayHavePermitted bool
 
@@ -45,6 +48,7 @@ func newChecker(svc *services, sess *session) *checker {
 	return &checker{
 		services:  svc,
 		session:   sess,
+		resolved:  make(map[resolution]resolvedAddress),
 		validated: make(map[smtp.Subject]bool),
 	}
 }

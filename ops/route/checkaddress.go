@@ -16,6 +16,12 @@ type resolvedAddress struct {
 	address string // the resolved address, case-folded
 }
 
+// A resolution identifies the result of checker.resolveSubject.
+type resolution struct {
+	subject     smtp.Subject
+	counterpart string
+}
+
 // domain returns the domain of the address.
 func (a resolvedAddress) domain() string {
 	_, domain := mailaddr.Split(a.address)
@@ -40,9 +46,23 @@ func (c *checker) resolveSubject(subj smtp.Subject) (resolvedAddress, error) {
 // resolveQuietly is like resolveSubject, but records no routine steps. They would mislead the reader, because an alias
 // may later send the message somewhere else.
 func (c *checker) resolveQuietly(subj smtp.Subject) (resolvedAddress, error) {
+	// The result for the sender depends on whether the recipient is known yet.
+	key := resolution{
+		subject:     subj,
+		counterpart: c.session.counterpart(subj),
+	}
+	resolved, ok := c.resolved[key]
+	if ok {
+		return resolved, nil
+	}
+
 	unmute := c.recorder.mute()
 	defer unmute()
-	return c.resolveSubject(subj)
+	resolved, err := c.resolveSubject(subj)
+	if err == nil {
+		c.resolved[key] = resolved
+	}
+	return resolved, err
 }
 
 // evaluateSender evaluates a restriction on the sender address.

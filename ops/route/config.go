@@ -3,6 +3,7 @@ package route
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -19,7 +20,8 @@ type config struct {
 	recorder   *recorder
 	service    *conf.Service
 	files      *fileReader
-	overridden map[string]string // see Postfix.Overridden
+	split      map[string][]string // caches the results of words
+	overridden map[string]string   // see Postfix.Overridden
 }
 
 // value returns the value of a parameter, or "" if there is no such parameter.
@@ -62,22 +64,26 @@ func (c *config) number(name string) int {
 	return n
 }
 
-// words returns the elements of a parameter that is a list separated by commas or white space.
+// words returns the elements of a parameter that is a list separated by commas or white space. The caller must not
+// modify them.
 func (c *config) words(name string) []string {
-	return dict.Words(c.value(name))
+	list := c.value(name)
+	if list == "" {
+		return nil
+	}
+	words, ok := c.split[name]
+	if !ok {
+		words = dict.Words(list)
+		c.split[name] = words
+	}
+	return words
 }
 
 // hasWord reports whether a list parameter contains word, in any case.
 func (c *config) hasWord(name, word string) bool {
-	list := c.value(name)
-	for list != "" {
-		var element string
-		element, list = dict.NextWord(list)
-		if strings.EqualFold(element, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.words(name), func(element string) bool {
+		return strings.EqualFold(element, word)
+	})
 }
 
 // hasReceiveOverride reports whether receive_override_options contains an option such as no_milters.

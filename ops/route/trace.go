@@ -228,6 +228,7 @@ func (t *trace) daemon(service *conf.Service) *services {
 		recorder:   t.recorder,
 		service:    service,
 		files:      t.files,
+		split:      make(map[string][]string),
 		overridden: t.tracer.overridden,
 	}
 	s.searcher = &searcher{

@@ -172,6 +172,19 @@ func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error)
 // ExplainFlags is like Explain, for a lookup with Postfix's flags FoldFix and NoRegSub. It ignores
 // Node.Domains.
 func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanation, error) {
+	explanation, err := n.Probe(name, key, flags)
+	if explanation.Table == "" {
+		return Explanation{}, err
+	}
+	status := n.Node.Status()
+	explanation.Node = status.Name
+	explanation.Leader = status.Leader
+	explanation.AgeMS = status.Staleness.Milliseconds()
+	return explanation, err
+}
+
+// Probe is like ExplainFlags, but omits the fields about the node, which cost much more than the lookup.
+func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, error) {
 	if err := n.CheckServing(name); err != nil {
 		return Explanation{}, err
 	}
@@ -194,7 +207,6 @@ func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanati
 		err = n.CheckComplete()
 	}
 
-	status := n.Node.Status()
 	return Explanation{
 		Table:       name,
 		Type:        table.Type,
@@ -207,9 +219,6 @@ func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanati
 		Rule:        match.Rule,
 		Version:     table.Version,
 		Index:       state.Index,
-		Node:        status.Name,
-		Leader:      status.Leader,
-		AgeMS:       status.Staleness.Milliseconds(),
 	}, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
+	"postraft/ops/tables"
 )
 
 // Route traces what this relay's Postfix would do with a message. For a caller that is restricted to some
@@ -35,6 +36,7 @@ func (s *Session) Route(ctx context.Context, mail route.Mail) (route.Result, err
 		return route.Result{}, err
 	}
 
+	s.addLastChanges(result.Steps)
 	if instance.IsStopped() {
 		result.Remarks = append(result.Remarks, "Postfix is not running. The answer holds once it has been started.")
 	}
@@ -65,6 +67,24 @@ func (s *Session) newTracer(ctx context.Context, instance *postfix.Instance) rou
 		}
 	}
 	return tracer
+}
+
+// addLastChanges completes the entries in the steps of a trace. Searching the history for every lookup would be slow.
+func (s *Session) addLastChanges(steps []route.Step) {
+	for _, step := range steps {
+		entry := step.Entry
+		if entry == nil {
+			continue
+		}
+		change := s.node.LastChange(tables.Explanation{
+			Table: entry.Table,
+			Type:  s.node.TypeOf(entry.Table, ""),
+			Asked: entry.Key,
+		})
+		entry.Changed = change.Time
+		entry.Node = change.Node
+		entry.Token = change.Token
+	}
 }
 
 // authorizeConfigDir returns an error unless the caller may choose the Postfix instance in a directory.
@@ -132,7 +152,7 @@ func (s *Session) lookupForRoute(table string, query route.Query, flags dict.Fla
 	if query.Partial && dict.IsPattern(s.node.TypeOf(table, "")) {
 		return route.Answer{Skipped: true}, nil
 	}
-	lookup, err := s.node.ExplainFlags(table, []byte(query.Key), flags|dict.FoldFix)
+	lookup, err := s.node.Probe(table, []byte(query.Key), flags|dict.FoldFix)
 	if err != nil {
 		return route.Answer{}, err
 	}
@@ -140,14 +160,10 @@ func (s *Session) lookupForRoute(table string, query route.Query, flags dict.Fla
 		return route.Answer{}, nil
 	}
 
-	lastChange := s.node.LastChange(lookup)
 	entry := &route.Entry{
-		Table:   table,
-		Line:    lookup.Line,
-		Rule:    lookup.Rule,
-		Changed: lastChange.Time,
-		Node:    lastChange.Node,
-		Token:   lastChange.Token,
+		Table: table,
+		Line:  lookup.Line,
+		Rule:  lookup.Rule,
 	}
 	if !dict.IsPattern(lookup.Type) {
 		entry.Key = lookup.Asked
