@@ -275,10 +275,9 @@ func (l *lab) startPostfix() {
 		return nil
 	})
 
-	// The agent reads private tables through the front end, which starts with the first lookup.
+	// The agent reads private tables through the front end, which starts with the first lookup, even a refused one.
 	if running {
-		_, _, err := proxy.Postmap(l.t.Context(), l.path("etc"), "proxy:unix:passwd.byname", "root")
-		must(l.t, err)
+		proxy.Postmap(l.t.Context(), l.path("etc"), "proxy:unix:passwd.byname", "root")
 	}
 }
 

@@ -82,7 +82,7 @@ func (c *configCache) load(ctx context.Context, settings Settings) (*conf.Config
 
 	config, err := loadConfig(ctx, files, settings)
 	refusal, isRefused := errors.AsType[*refusalError](err)
-	if isRefused {
+	if isRefused && postconfWorks(ctx) {
 		// The cause may lie outside the two files, as with a network interface that is down, so this is not cached.
 		return conf.Unreadable(files.dir, redactQuotedLine(refusal).Error()), nil
 	}
@@ -158,6 +158,12 @@ func runPostconf(ctx context.Context, dir string, args ...string) (map[string]st
 		values[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
 	return values, nil
+}
+
+// postconfWorks reports whether postconf(1) can print its defaults. If not, the fault lies with the agent's environment.
+func postconfWorks(ctx context.Context) bool {
+	_, err := proxy.Postconf(ctx, "", "-d")
+	return err == nil
 }
 
 // interfaceAddresses returns the IP addresses of this host, or none if they are not available.
