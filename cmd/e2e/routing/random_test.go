@@ -20,10 +20,9 @@ func TestRoute_LikePostfix(t *testing.T) {
 	l.network.serveFilter(10024, 10025)
 
 	// A site whose SMTP server does not start gets only a few messages, so more sites may be needed to reach the total.
-	const messagesPerSite = 50
-	sites := testkit.Size(6, 40)
+	sites, messagesPerSite, total := testkit.Size(6, 40), testkit.Size(30, 50), testkit.Size(0, 2000)
 	seen := make(map[string]int)
-	for i := 0; i < sites || (sites == 40 && seen["messages"] < sites*messagesPerSite); i++ {
+	for i := 0; i < sites || seen["messages"] < total; i++ {
 		l.reset()
 		site := newRandomSite(l, seed, i)
 		l.startPostfix()
