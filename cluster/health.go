@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"postraft/cluster/peer"
@@ -98,16 +99,20 @@ func (l *leader) setWrongTables(id, how string) {
 // if a server is alive but has not reported its level yet. A server that is away and has never reported is ignored: if it
 // does not support the command, it stops with a clear error when it comes back.
 func (l *leader) checkSupport(level int) error {
+	var outdated []string
+	var undecided error
 	for _, id := range l.raft.serverIDs() {
 		s := l.healthOf(id)
 		_, alive := l.peers.members.Member(id)
 		switch {
 		case s.answered && s.status.Level < level:
-			return fmt.Errorf("%w: %s runs version %s, which does not support this command: upgrade it first", ErrRefused, nameOf(id),
-				cmp.Or(s.status.Version, "unknown"))
+			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), cmp.Or(s.status.Version, "unknown")))
 		case !s.answered && alive:
-			return fmt.Errorf("%w: %s has not reported yet which commands it supports", peer.ErrNotDone, nameOf(id))
+			undecided = fmt.Errorf("%w: %s has not reported yet which commands it supports", peer.ErrNotDone, nameOf(id))
 		}
 	}
-	return nil
+	if len(outdated) > 0 {
+		return fmt.Errorf("%w: %s, which does not support this command: upgrade first", ErrRefused, strings.Join(outdated, " and "))
+	}
+	return undecided
 }

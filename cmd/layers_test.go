@@ -47,8 +47,13 @@ var layers = map[string]layerRule{
 	"route/internal/mailaddr": {},
 	"route/internal/smtp":     {},
 
+	"check": {
+		ops:       []string{"api", "route", "route/conf", "route/restriction"},
+		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
+	},
+
 	"internal/service": {
-		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task"},
+		ops:       []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",

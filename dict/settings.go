@@ -49,6 +49,9 @@ type Settings struct {
 	// The table is for Postfix with smtputf8_enable = no, see SourceOptions. Only an import changes this setting, because the
 	// stored keys must be folded to fit.
 	NoUTF8 bool `json:"no_utf8,omitzero"`
+
+	// What happens to a change of the table that would break mail.
+	OnProblem ProblemPolicy `json:"on_problem,omitzero"`
 }
 
 // A SettingsChange changes those settings that are not nil. A pointer to zero removes the setting.
@@ -58,6 +61,7 @@ type SettingsChange struct {
 	WriteDeadline *time.Duration `json:"write_deadline,omitempty"`
 	MaxStaleness  *time.Duration `json:"max_staleness,omitempty"`
 	MaxRemoval    *int           `json:"max_removal,omitempty"`
+	OnProblem     *ProblemPolicy `json:"on_problem,omitempty"`
 }
 
 // With returns the settings after a change.
@@ -67,6 +71,7 @@ func (s Settings) With(c SettingsChange) Settings {
 	set(&s.WriteDeadline, c.WriteDeadline)
 	set(&s.MaxStaleness, c.MaxStaleness)
 	set(&s.MaxRemoval, c.MaxRemoval)
+	set(&s.OnProblem, c.OnProblem)
 	return s
 }
 
@@ -76,9 +81,20 @@ func set[T any](to, from *T) {
 	}
 }
 
-// Change returns a change that turns any settings into s, except for NoUTF8.
+// Change returns a change that turns any settings into s, except for NoUTF8. It includes OnProblem only if s has a
+// policy, because older nodes do not know that setting.
 func (s Settings) Change() SettingsChange {
-	return SettingsChange{&s.MaxEntries, &s.ExpireAfter, &s.WriteDeadline, &s.MaxStaleness, &s.MaxRemoval}
+	change := SettingsChange{
+		MaxEntries:    &s.MaxEntries,
+		ExpireAfter:   &s.ExpireAfter,
+		WriteDeadline: &s.WriteDeadline,
+		MaxStaleness:  &s.MaxStaleness,
+		MaxRemoval:    &s.MaxRemoval,
+	}
+	if s.OnProblem != "" {
+		change.OnProblem = &s.OnProblem
+	}
+	return change
 }
 
 // IsCache reports whether entries are removed automatically, because the table has max-entries or expire-after.
@@ -122,7 +138,7 @@ func (s Settings) TooMuchRemoved(removed, entries int) (why string) {
 func (s Settings) Check(typ string) error {
 	if IsPattern(typ) && (s.IsCache() || s.WriteDeadline != 0) {
 		return fmt.Errorf("%w: entries of a %s table are lines of its text, which are neither written nor expire one by one: "+
-			"it takes max-staleness and max-removal only", ErrBadSource, typ)
+			"it takes max-staleness, max-removal and on-problem only", ErrBadSource, typ)
 	}
 	if s.MaxEntries < 0 || s.MaxEntries > maxEntriesLimit {
 		return fmt.Errorf("%w: max-entries %d: want 1 to %d, or 0 for no limit", ErrBadSource, s.MaxEntries, int64(maxEntriesLimit))
@@ -143,7 +159,7 @@ func (s Settings) Check(typ string) error {
 				FormatDuration(d.least), FormatDuration(d.most))
 		}
 	}
-	return nil
+	return s.OnProblem.Check()
 }
 
 // ParseDuration parses a duration of Go, which may also have weeks and days as in Postfix: 31d, 1d12h, 2w, 90s, 1.5h.

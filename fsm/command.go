@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"postraft/dict"
 )
 
 // entryVersion is the first byte of every log entry.
@@ -55,20 +57,26 @@ var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(ni
 const firstTypes = 9
 
 // Level is the highest level of commands that this program supports; it supports all lower levels too. The types of the
-// first release have level 1, the setting NoUTF8 has level 2, and each later type has the next level. A leader refuses
-// commands that one of the servers does not support.
-const Level = len(bodies) - firstTypes + noUTF8Level
+// first release have level 1. A leader refuses commands that one of the servers does not support.
+const Level = onProblemLevel
 
+// The levels, each named after what it has added.
 const (
-	noUTF8Level       = 2
+	noUTF8Level       = 2 // the setting NoUTF8
+	stageEditLevel    = 3
 	mustNotExistLevel = 3 // of a StageCommit with that field
+	ifUnchangedLevel  = 4
+	onProblemLevel    = 5 // the setting OnProblem
 )
+
+// laterTypeLevels has the level of each type of Body after firstTypes.
+var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedLevel}
 
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {
 	number := int(command[1])
 	if number >= firstTypes {
-		return max(number+1-firstTypes+noUTF8Level, nestedLevel(command))
+		return max(laterTypeLevels[number-firstTypes], nestedLevel(command))
 	}
 	if _, ok := bodies[number].(grownBody); ok {
 		if c, err := DecodeCommand(command); err == nil {
@@ -94,10 +102,20 @@ func nestedLevel(command []byte) int {
 // A grownBody is a Body of the first release that has got a new field since.
 type grownBody interface{ level() int }
 
-func (c *Create) level() int { return levelIf(c.Settings.NoUTF8, noUTF8Level) }
+func (c *Create) level() int { return settingsLevel(c.Settings) }
+
+func (c *Set) level() int { return levelIf(c.Change.OnProblem != nil, onProblemLevel) }
 
 func (c *StageChunk) level() int {
-	return levelIf(slices.ContainsFunc(c.Parts, func(p StagePart) bool { return p.Settings.NoUTF8 }), noUTF8Level)
+	level := 1
+	for _, part := range c.Parts {
+		level = max(level, settingsLevel(part.Settings))
+	}
+	return level
+}
+
+func settingsLevel(settings dict.Settings) int {
+	return max(levelIf(settings.NoUTF8, noUTF8Level), levelIf(settings.OnProblem != "", onProblemLevel))
 }
 
 func (c *StageCommit) level() int { return levelIf(c.MustNotExist, mustNotExistLevel) }

@@ -110,8 +110,12 @@ func TestCommands(t *testing.T) {
 		})
 	}
 	noUTF8 := dict.Settings{NoUTF8: true}
+	strict := dict.Settings{OnProblem: dict.RefuseProblems}
 	highest := CommandLevel(EncodeCommand(&Command{Body: bodies[len(bodies)-1]}))
 	for body, want := range map[Body]int{&Write{}: 1, &StageAbort{}: 1, &Create{Table: "t"}: 1, &Create{Settings: noUTF8}: 2,
+		&Set{Change: dict.Settings{MaxRemoval: 1}.Change()}: 1, &Set{Change: strict.Change()}: 5, &Create{Settings: strict}: 5,
+		&StageEdit{}: 3, &IfUnchanged{}: 4, &IfUnchanged{Then: Nested{Body: &Create{Settings: strict}}}: 5,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: strict}}}: 5,
 		&StageCommit{IfVersion: 1}: 1, &StageCommit{MustNotExist: true}: 3,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,

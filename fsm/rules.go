@@ -33,6 +33,16 @@ func newTable(entries *packed.Table, typ string, version uint64, settings dict.S
 	return table
 }
 
+// DraftTable returns a version of a table that no state holds, such as the result of a change that is not committed yet.
+func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Table {
+	return newTable(entries, typ, 0, settings)
+}
+
+// DraftMerge returns the draft that has the entries of t and those of over, which take precedence.
+func (t *Table) DraftMerge(over *packed.Table) *Table {
+	return DraftTable(merge(t.Table, over), t.Type, t.Settings)
+}
+
 // Rules returns the rules of a pattern table. The first call for a version compiles them. Texts are compiled before
 // they are imported, so an error means that another version of the program has accepted the text.
 func (t *Table) Rules() (*pattern.Rules, error) {

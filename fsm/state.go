@@ -47,12 +47,14 @@ type settingsJSON struct {
 	MaxStaleness  int64 `json:"max_staleness_ms"`
 	MaxRemoval    int   `json:"max_removal_percent"`
 	NoUTF8        bool  `json:"no_utf8,omitzero"`
+
+	OnProblem dict.ProblemPolicy `json:"on_problem,omitzero"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (s TableSettings) MarshalJSON() ([]byte, error) {
 	return json.Marshal(settingsJSON{s.MaxEntries, s.ExpireAfter.Milliseconds(), s.WriteDeadline.Milliseconds(),
-		s.MaxStaleness.Milliseconds(), s.MaxRemoval, s.NoUTF8})
+		s.MaxStaleness.Milliseconds(), s.MaxRemoval, s.NoUTF8, s.OnProblem})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -61,7 +63,7 @@ func (s *TableSettings) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, &j)
 	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 	s.Settings = dict.Settings{MaxEntries: j.MaxEntries, ExpireAfter: ms(j.ExpireAfter), WriteDeadline: ms(j.WriteDeadline),
-		MaxStaleness: ms(j.MaxStaleness), MaxRemoval: j.MaxRemoval, NoUTF8: j.NoUTF8}
+		MaxStaleness: ms(j.MaxStaleness), MaxRemoval: j.MaxRemoval, NoUTF8: j.NoUTF8, OnProblem: j.OnProblem}
 	return err
 }
 

@@ -56,6 +56,9 @@ func (a *agent) open(ctx context.Context) error {
 		Status:  a.Status,
 		Postfix: &a.postfix,
 		Adopted: a.adopted,
+
+		Mirrors:       a.settings.mirroredTables(),
+		CheckSettings: a.settings.fileChecker(),
 	})
 	close(a.serviceReadyCh)
 

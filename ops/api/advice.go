@@ -44,6 +44,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonEmptyEntries:    "nothing was changed; correct them, or import with --force",
 	ReasonChangeLimit:     "nothing was changed; if the text is right, import it with --force",
 	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
+	ReasonProblems:        "nothing was changed; correct the change, or make it anyway with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 }
 

@@ -73,6 +73,7 @@ const (
 	ReasonChangeLimit    // an import exceeds the caller's own max-change
 	ReasonEmptyAlias     // a replacement would leave an alias without recipients
 	ReasonUpgradeNeeded  // some nodes are too old for the change
+	ReasonProblems       // the change would break mail, and the policy of Subject.Table is to refuse that
 )
 
 // A Subject identifies what an error is about. The Reason says which fields are set.
@@ -95,6 +96,9 @@ type Error struct {
 
 	// Next is advice for an operator, and may be empty. The console does not show it.
 	Next string `json:"next,omitempty"`
+
+	// Review is nil unless a change is refused for its problems. Unlike Text, it quotes entries.
+	*Review
 
 	Reason  Reason  `json:"-"`
 	Subject Subject `json:"-"`

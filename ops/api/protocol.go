@@ -23,6 +23,9 @@ const (
 	// VersionHeader in a reply contains Version.
 	VersionHeader = "Postraft-Api"
 
+	// FeaturesHeader in a reply lists, with commas, what the agent supports and older ones would silently ignore.
+	FeaturesHeader = "Postraft-Features"
+
 	// IndexHeader in a reply is a raft index that covers the change made by the request.
 	IndexHeader = "Postraft-Index"
 
@@ -34,6 +37,9 @@ const (
 	// overwritten by a source or a watched file.
 	WarningHeader = "Postraft-Warning"
 )
+
+// FeatureDryRun in FeaturesHeader means that no request with the parameter dry_run changes a table.
+const FeatureDryRun = "dry-run"
 
 // EntriesMediaType is the media type of an entry stream, as written by fsm.WriteChanges.
 const EntriesMediaType = "application/vnd.postraft.entries"

@@ -29,6 +29,7 @@ func ReadingOf(file tablefile.File) Reading {
 type ImportReply struct {
 	tables.ImportResult
 	Reading
+	Review
 }
 
 // An EntryChange is the difference in one key, as JSON. Null means that there is no entry. Text that

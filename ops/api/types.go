@@ -57,6 +57,7 @@ type BatchRequest struct {
 // A BatchReply is the reply to a BatchRequest.
 type BatchReply struct {
 	Index uint64 `json:"index"` // raft index of the change, by which it can be undone
+	Review
 }
 
 // A WatchLine is one line of the reply to a watch. Exactly one field is set.
@@ -71,6 +72,7 @@ type WatchLine struct {
 type SyncLine struct {
 	Rows   int64                `json:"rows,omitempty"` // rows read so far
 	Result *tables.ImportResult `json:"result,omitempty"`
+	Review *Review              `json:"review,omitempty"` // accompanies Result
 	Error  *Error               `json:"error,omitempty"`
 }
 

@@ -33,6 +33,7 @@ func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOpt
 		query:     importQuery(opts),
 		upload:    upload,
 		mediaType: api.EntriesMediaType,
+		isDryRun:  opts.DryRun,
 	}
 	if !opts.DryRun {
 		req.effect = changesTables
@@ -132,6 +133,7 @@ func (c *Client) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 // number of rows read so far.
 func (c *Client) SyncSource(ctx context.Context, table string, opts tables.ImportOptions,
 	progress func(rows int64)) (tables.ImportResult, error) {
+	opts.DryRun = opts.DryRun || c.DryRun
 	req := request{
 		method:    http.MethodPost,
 		path:      apiPath("sources", table),
@@ -141,14 +143,14 @@ func (c *Client) SyncSource(ctx context.Context, table string, opts tables.Impor
 	var result tables.ImportResult
 	err := c.stream(ctx, req, func(body io.Reader) error {
 		var err error
-		result, err = readSyncLines(body, progress)
+		result, err = c.readSyncLines(body, progress)
 		return err
 	})
 	return result, err
 }
 
 // readSyncLines reads the reply to a sync request up to its last line.
-func readSyncLines(body io.Reader, progress func(rows int64)) (tables.ImportResult, error) {
+func (c *Client) readSyncLines(body io.Reader, progress func(rows int64)) (tables.ImportResult, error) {
 	decoder := json.NewDecoder(body)
 	for {
 		var line api.SyncLine
@@ -157,6 +159,9 @@ func readSyncLines(body io.Reader, progress func(rows int64)) (tables.ImportResu
 		}
 		if line.Error != nil {
 			return tables.ImportResult{}, line.Error
+		}
+		if line.Review != nil && c.OnReview != nil {
+			c.OnReview(*line.Review)
 		}
 		if line.Result != nil {
 			return *line.Result, nil

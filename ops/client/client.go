@@ -35,6 +35,13 @@ type Client struct {
 	// Warn, if not nil, is called with the warning of a reply, for example if it may be stale.
 	Warn func(text string)
 
+	// DryRun turns every change of tables into a dry run. OnReview then gets its preview.
+	DryRun bool
+
+	// OnReview, if not nil, is called with the problems of each change that succeeds. A change that is refused
+	// for its problems has them in api.Error.Review.
+	OnReview func(review api.Review)
+
 	address string // socket path or URL, as shown in errors
 	baseURL string
 	token   string // empty for the admin socket
@@ -112,13 +119,15 @@ func TLSConfig(fingerprints string) *tls.Config {
 // WithTimeout returns a client for the same agent with another timeout.
 func (c *Client) WithTimeout(timeout time.Duration) *Client {
 	return &Client{
-		Local:   c.Local,
-		Warn:    c.Warn,
-		address: c.address,
-		baseURL: c.baseURL,
-		token:   c.token,
-		timeout: timeout,
-		http:    c.http,
+		Local:    c.Local,
+		Warn:     c.Warn,
+		DryRun:   c.DryRun,
+		OnReview: c.OnReview,
+		address:  c.address,
+		baseURL:  c.baseURL,
+		token:    c.token,
+		timeout:  timeout,
+		http:     c.http,
 	}
 }
 

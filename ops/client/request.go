@@ -46,6 +46,11 @@ type request struct {
 	// mediaType is the type of both the upload and the reply, if that is not JSON.
 	mediaType string
 
+	isDryRun bool // the reply has a review, although nothing changes
+
+	// onHeader, if not nil, is called with the header of a successful reply.
+	onHeader func(header http.Header)
+
 	noTimeout bool // the agent may take as long as it needs
 	noRetry   bool // fail at once if the agent is unreachable, because the caller has others to try
 }
@@ -73,7 +78,15 @@ func (r *request) setJSON(value any) error {
 // call sends a request and decodes its JSON reply as a T.
 func call[T any](ctx context.Context, c *Client, req request) (T, error) {
 	var reply T
+	if req.effect == changesTables && c.DryRun {
+		if err := c.makeDryRun(ctx, &req); err != nil {
+			return reply, err
+		}
+	}
 	err := c.stream(ctx, req, func(body io.Reader) error {
+		if c.OnReview != nil && (req.effect == changesTables || req.isDryRun) {
+			return decodeReviewed(body, &reply, c.OnReview)
+		}
 		return json.NewDecoder(body).Decode(&reply)
 	})
 	return reply, err
@@ -113,6 +126,9 @@ func (c *Client) stream(ctx context.Context, req request, read func(body io.Read
 		return err
 	}
 	c.recordHeaders(req, resp.Header)
+	if req.onHeader != nil {
+		req.onHeader(resp.Header)
+	}
 
 	return read(&replyReader{
 		source:   resp.Body,

@@ -13,7 +13,8 @@ import (
 )
 
 // The methods in this file do not fold keys. Where they take force, it allows a change to a table
-// that is synchronized from a source, although the next sync will overwrite it.
+// that is synchronized from a source, although the next sync will overwrite it. It also overrides the
+// policy of a table that refuses changes with problems.
 
 // Put writes one entry.
 func (c *Client) Put(ctx context.Context, table string, key, value []byte, force bool) error {
@@ -69,7 +70,7 @@ func (c *Client) Replace(ctx context.Context, replacement tables.Replacement) (t
 	if !utf8.ValidString(replacement.Old) || !utf8.ValidString(replacement.New) {
 		return tables.Replaced{}, api.Errorf(api.BadData, "an address is not valid UTF-8")
 	}
-	req := request{method: http.MethodPost, path: apiPath("replace")}
+	req := request{method: http.MethodPost, path: apiPath("replace"), isDryRun: replacement.DryRun}
 	if !replacement.DryRun {
 		req.effect = changesTables
 	}
@@ -127,9 +128,15 @@ func (c *Client) RestoreVersion(ctx context.Context, table string, index uint64,
 // ChangeTable creates, configures, renames or drops a table. The command is an *fsm.Create,
 // *fsm.Set, *fsm.Rename or *fsm.Drop.
 func (c *Client) ChangeTable(ctx context.Context, command fsm.Body) error {
+	return c.AlterTable(ctx, command, false)
+}
+
+// AlterTable is ChangeTable with the choice to force the change.
+func (c *Client) AlterTable(ctx context.Context, command fsm.Body, force bool) error {
 	return c.exec(ctx, request{
 		method: http.MethodPost,
 		path:   apiPath("commands"),
+		query:  url.Values{"force": {strconv.FormatBool(force)}},
 		body:   fsm.EncodeCommand(&fsm.Command{Body: command}),
 		effect: changesTables,
 	})

@@ -240,3 +240,38 @@ func wordsWithoutComments(text string) []string {
 	}
 	return words
 }
+
+// A Domain describes how Postfix treats the addresses of a domain.
+type Domain struct {
+	// Class is the parameter that gives the domain its address class, such as relay_domains. It is empty for a foreign domain.
+	Class string
+
+	// Recipients is the parameter for the valid recipients of that class. It is empty if the class has none.
+	Recipients string
+
+	// HasBareKeys is true if address tables are also searched for the local part alone.
+	HasBareKeys bool
+}
+
+// Classify returns the address class of a domain. known is false if the domain is malformed, or a table cannot be read.
+func (tracer Tracer) Classify(name string) (domain Domain, known bool) {
+	t := newTableTrace(tracer)
+	daemon := t.daemon(tracer.Config.Master().Rewrite())
+	if !daemon.resolver.isValidDomain(name) {
+		return Domain{}, false
+	}
+	class, err := daemon.resolver.classify(name)
+	domain = Domain{
+		Class:       class.domainsParameter,
+		Recipients:  class.recipientsParameter,
+		HasBareKeys: class == localClass || daemon.config.fold(name) == daemon.config.fold(daemon.config.myorigin()),
+	}
+	return domain, err == nil && !t.recorder.aborted()
+}
+
+// Lists reports whether a parameter such as relay_domains is known to list a domain itself, as opposed to its parent.
+func (tracer Tracer) Lists(parameter, domain string) bool {
+	t := newTableTrace(tracer)
+	listed, err := t.daemon(tracer.Config.Master().Rewrite()).lists.containsName(parameter, domain)
+	return listed && err == nil && !t.recorder.aborted()
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/ops/route/conf"
+	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -58,6 +59,40 @@ func (r *receipt) rejectAll(recipients []recipient, why *rejection) {
 			rejection: why,
 		})
 	}
+}
+
+// Destinations returns where the copies for an address end up once Postfix has accepted the message. The address is in
+// the form that ParseAddresses returns.
+//
+// Unlike Trace, it shows what the address tables alone do. It leaves out restrictions, content filters and automatic BCC
+// recipients, and assumes that every daemon starts. A failure of the whole message is its only Destination.
+func (tracer Tracer) Destinations(address string) []Destination {
+	t := newTableTrace(tracer)
+	msg := message{recipients: []recipient{{address: address}}}
+	file, refusal := t.submit(tracer.Config.Master().Cleanup(), cleanupRequest{isForwarded: true}, msg)
+
+	var destinations []Destination
+	if refusal == nil {
+		_, destinations = t.deliver(receipt{file: file})
+	} else {
+		destinations = append(destinations, failedDestination(address, "", StatusDeferred, refusal.finding))
+	}
+	if t.recorder.aborted() {
+		return []Destination{failedDestination(address, "", StatusUnknown, newFinding("", "%s", t.recorder.abortReason))}
+	}
+	return destinations
+}
+
+// newTableTrace returns a trace that is concerned only with the content of the tables.
+func newTableTrace(tracer Tracer) *trace {
+	tracer.Brief = true
+	tracer.ignoreFaults = true
+	return newTrace(tracer, envelope{})
+}
+
+// ParseAddresses returns the members of an alias, without quotes, comments and display names.
+func ParseAddresses(list string) []string {
+	return mailaddr.ParseList(list)
 }
 
 // receive hands a message to a service that runs postscreen(8), smtpd(8) or pickup(8).

@@ -68,6 +68,8 @@ type searcher struct {
 	service *conf.Service // the daemon that searches
 	exists  conf.ExistsFunc
 	faults  map[conf.TableUse]*conf.Problem // caches the results of fault
+
+	ignoreFaults bool // see Tracer.ignoreFaults
 }
 
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either
@@ -163,6 +165,9 @@ func (s *searcher) checkTables(parameter string) error {
 
 // checkTable records that every lookup in a table fails, and returns dict.ErrRetry. It returns nil for a table that works.
 func (s *searcher) checkTable(parameter, table string) error {
+	if s.ignoreFaults {
+		return nil
+	}
 	problem := s.fault(conf.TableUse{
 		Parameter: parameter,
 		Table:     table,

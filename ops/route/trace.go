@@ -46,7 +46,8 @@ type Tracer struct {
 	// Brief leaves Result.Steps and Result.Problems empty, which makes a trace faster.
 	Brief bool
 
-	overridden map[string]string // see Postfix.Overridden
+	overridden   map[string]string // see Postfix.Overridden
+	ignoreFaults bool              // the trace assumes that every daemon starts and can open its tables
 }
 
 // Trace predicts what Postfix would do with m. It calls the functions of the Tracer only from the calling goroutine.
@@ -136,6 +137,9 @@ func (t *trace) follow(listener conf.Listener, env envelope) disposition {
 // start records the problems of a service. If one of them keeps the daemon from starting, it returns the rejection that
 // a client experiences, which has no reply.
 func (t *trace) start(service *conf.Service) *rejection {
+	if t.tracer.ignoreFaults {
+		return nil
+	}
 	daemon := t.daemon(service)
 	if !daemon.started {
 		daemon.started = true
@@ -238,6 +242,8 @@ func (t *trace) daemon(service *conf.Service) *services {
 		service:  service,
 		exists:   t.tracer.Exists,
 		faults:   make(map[conf.TableUse]*conf.Problem),
+
+		ignoreFaults: t.tracer.ignoreFaults,
 	}
 	s.lists = &listMatcher{
 		recorder: t.recorder,

@@ -185,15 +185,16 @@ func (op *AlterTable) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 
 	switch command := op.Command.(type) {
 	case *fsm.Create:
-		current, _ := plan.state.Table(command.Table)
-		plan.addWholeTable(command.Table, entriesOf(current))
+		next := plan.Peek(command.Table)
+		if next == nil {
+			next = fsm.DraftTable(&packed.Table{}, string(command.Type), command.Settings)
+		}
+		plan.addWholeTable(command.Table, next)
 	case *fsm.Set:
-		current, _ := plan.state.Table(command.Table)
-		plan.addWholeTable(command.Table, entriesOf(current))
+		plan.addWholeTable(command.Table, plan.Peek(command.Table))
 	case *fsm.Rename:
-		current, _ := plan.state.Table(command.Table)
 		plan.addWholeTable(command.Table, nil)
-		plan.addWholeTable(command.To, entriesOf(current))
+		plan.addWholeTable(command.To, plan.Peek(command.Table))
 	case *fsm.Drop:
 		plan.addWholeTable(command.Table, nil)
 	}
@@ -206,11 +207,11 @@ func (op *AlterTable) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 	return plan, nil
 }
 
-// addWholeTable adds a structural change after which a table has the entries next. Nil stands for
-// no entries.
-func (p *Plan) addWholeTable(name string, next *packed.Table) {
+// addWholeTable adds a structural change that replaces a table with next. Nil stands for no table.
+func (p *Plan) addWholeTable(name string, next *fsm.Table) {
 	current, exists := p.state.Table(name)
-	table := p.addTable(name, fsm.Diff(entriesOf(current), next))
+	table := p.addTable(name, fsm.Diff(entriesOf(current), entriesOf(next)))
+	table.draft = func() *fsm.Table { return next }
 	table.Creates = !exists
 	table.Structural = true
 }

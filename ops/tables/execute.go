@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 
+	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -144,6 +145,23 @@ func (p *Plan) Read(name string) *fsm.Table {
 	return table
 }
 
+// Peek is like Read, but does not pin the table. It suits a check that only informs.
+func (p *Plan) Peek(name string) *fsm.Table {
+	table, _ := p.state.Table(name)
+	return table
+}
+
+// Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
+func (p *Plan) Imported() int {
+	return p.result.Import.Imported()
+}
+
+// MayBeStale reports whether the plan's tables may lack acknowledged changes. A check that needs current tables can
+// return fsm.ErrConflict, and is then called with a plan that has them.
+func (p *Plan) MayBeStale() bool {
+	return p.mayBeStale
+}
+
 // addTable adds a table to the plan. changes must be safe to iterate more than once.
 func (p *Plan) addTable(name string, changes iter.Seq[fsm.Change]) *TableChange {
 	table := &TableChange{
@@ -169,6 +187,41 @@ type TableChange struct {
 	plan    *Plan
 	changes iter.Seq[fsm.Change]
 	limits  *importLimits // nil unless the change is subject to the limits of an import
+
+	// draft returns the result of After. It is nil if the result follows from applying the changes one by one.
+	draft func() *fsm.Table
+}
+
+// After returns the table as it will be after the change, or nil if it will not exist. It does not pin the table. The
+// caller must not use the result once the check has returned, because a commit consumes imported entries.
+func (t *TableChange) After() *fsm.Table {
+	if t.draft != nil {
+		return t.draft()
+	}
+	before := t.plan.Peek(t.Name)
+	if before == nil || dict.IsPattern(before.Type) {
+		return before // The state machine refuses to edit the entries of such a table.
+	}
+	editor := before.Edit()
+	for key, value := range t.Writes() {
+		if value == nil {
+			editor.Delete(key)
+		} else {
+			editor.Put(key, value)
+		}
+	}
+	return fsm.DraftTable(editor.Table(), before.Type, before.Settings)
+}
+
+// PeekChanges is like Changes, but does not pin the table, and omits the writes that change nothing.
+func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for change := range t.changes {
+			if !sameValue(change.Old, change.New) && !yield(change) {
+				return
+			}
+		}
+	}
 }
 
 // Writes yields each key that the change writes, with its new value. The value is nil for a

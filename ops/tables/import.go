@@ -155,6 +155,9 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 
 	counts := countChanges(op.changes(current), op.next.Len())
 	table := plan.addTable(op.Table, op.changes(current))
+	if !n.hasDomains() {
+		table.draft = func() *fsm.Table { return op.draft(current) }
+	}
 	table.Creates = !exists
 	table.Structural = !exists || refolds || dict.IsPattern(opts.Type)
 	table.limits = newImportLimits(opts, current, op.next, counts)
@@ -170,6 +173,19 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 	}
 	plan.commit = commit.run
 	return plan, nil
+}
+
+// draft returns the table as the import leaves it. current is nil if the table does not exist.
+func (op *ImportTable) draft(current *fsm.Table) *fsm.Table {
+	settings := op.Options.settings
+	if current != nil {
+		if op.Options.Merge {
+			return current.DraftMerge(op.next)
+		}
+		settings = current.Settings
+	}
+	settings.NoUTF8 = op.Options.TakesBytes(settings)
+	return fsm.DraftTable(op.next, op.Options.Type, settings)
 }
 
 // changes yields what the import changes in a table. It refers to op.next only while it is

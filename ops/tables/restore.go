@@ -166,7 +166,8 @@ func (op *LoadSnapshot) plan(ctx context.Context, n Node, attempt int) (*Plan, e
 	plan.Forced = true
 	plan.mayBeStale = attempt == 1
 	for _, name := range op.restored {
-		plan.addWholeTable(name, op.loads[name].table)
+		load := op.loads[name]
+		plan.addWholeTable(name, fsm.DraftTable(load.table, load.typ, load.settings))
 	}
 	if len(op.Tables) == 0 {
 		for _, info := range plan.state.Tables() {

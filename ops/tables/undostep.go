@@ -242,7 +242,7 @@ func (op *UndoChange) planUndoByRestore(n Node, state *fsm.State, parts []tableP
 			why := fmt.Sprintf("it concerns several tables, and table %s was dropped by it or has changed since", part.name)
 			return nil, op.refuse(ErrUndoRestore, "", why)
 		}
-		plan.addWholeTable(part.name, before.Table)
+		plan.addWholeTable(part.name, before)
 		change.loads = append(change.loads, loadOf(part.name, before))
 	}
 	plan.commit = func(ctx context.Context) error {

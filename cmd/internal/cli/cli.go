@@ -68,6 +68,8 @@ type app struct {
 
 	token string // the content of tokenFile
 
+	review api.Review // of the command's change; see reviewed
+
 	// agentWarning limits the agent's warnings to one, although a command may send many requests.
 	agentWarning sync.Once
 }

@@ -39,6 +39,7 @@ type writeCommand struct {
 	*app
 	noFold bool
 	force  bool
+	dryRun bool
 }
 
 func newPutCommand(a *app) *cobra.Command {
@@ -70,6 +71,7 @@ func newDeleteCommand(a *app) *cobra.Command {
 func (c *writeCommand) addFlags(cmd *cobra.Command) {
 	c.addWaitAllFlag(cmd)
 	addNoFoldFlag(cmd, &c.noFold)
+	addDryRunFlag(cmd, &c.dryRun)
 	addOverrideSourceFlag(cmd, &c.force)
 }
 
@@ -79,7 +81,7 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	agent := c.client()
+	agent := c.changeClient(c.dryRun)
 	if err := agent.Put(ctx, table, key, []byte(value), c.force); err != nil {
 		return err
 	}
@@ -92,7 +94,7 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	agent := c.client()
+	agent := c.changeClient(c.dryRun)
 	found, err := agent.Delete(ctx, table, key, c.force)
 	if err != nil {
 		return err
@@ -105,8 +107,11 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 
 // finish reports a successful write. Without --json, it prints nothing.
 func (c *writeCommand) finish(ctx context.Context, index uint64) error {
+	if c.dryRun {
+		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+	}
 	if c.json {
-		if err := c.printJSON(indexResult{Index: index}); err != nil {
+		if err := c.printJSON(changeResult{Index: index, Review: c.review}); err != nil {
 			return err
 		}
 	}

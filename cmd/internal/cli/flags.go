@@ -35,7 +35,8 @@ func addNoFoldFlag(cmd *cobra.Command, noFold *bool) {
 
 // addOverrideSourceFlag adds --force to a command that changes a table without limits of its own.
 func addOverrideSourceFlag(cmd *cobra.Command, force *bool) {
-	cmd.Flags().BoolVar(force, "force", false, "change a table that is synchronized from a source; the next sync reverts it")
+	cmd.Flags().BoolVar(force, "force", false,
+		"make the change despite --on-problem refuse, or in a table that is synchronized from a source, which reverts it")
 }
 
 func addDryRunFlag(cmd *cobra.Command, dryRun *bool) {

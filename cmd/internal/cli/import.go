@@ -77,7 +77,7 @@ old or its new content, and it is safe to import again.`,
 	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
 	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
 	c.flags.BoolVar(&c.options.Force, "force", false,
-		"import despite --max-removal, empty values, keys that look like rules, or a source that will revert it")
+		"import despite --max-removal, --on-problem refuse, empty values, keys that look like rules, or a source that will revert it")
 	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
@@ -176,7 +176,7 @@ func (c *importCommand) importOnce(ctx context.Context, name string, content dic
 	bar := c.startProgress("sending", int64(content.Len()), countItems)
 	defer bar.finish()
 	importer := client.ChangeLimit{
-		Importer: c.client().WithTimeout(timeout),
+		Importer: c.reviewed(c.client()).WithTimeout(timeout),
 		Percent:  c.maxChange,
 	}
 	return importer.Import(ctx, name, c.options, withProgress(content.All(), bar))
@@ -206,6 +206,12 @@ func (a *app) printImportResult(result tables.ImportResult) error {
 
 func (a *app) printImportReply(reply api.ImportReply) error {
 	result := reply.ImportResult
+	reply.Review = a.review
+	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
+	if a.review.Preview != nil && !a.json && (a.review.Preview.AffectsMail || a.isInteractive()) {
+		a.writePreviewEntries(a.config.Stderr)
+		a.writePreviewRoutes(a.config.Stderr)
+	}
 	if result.Refused != "" {
 		a.warnf("without --dry-run this would be refused: %s", result.Refused)
 	}

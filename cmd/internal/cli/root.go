@@ -52,7 +52,7 @@ Exit codes: 0 success; 1 not found, or differences found; 64 usage error; 65 inv
 	addGroup(root, "table", "Tables:",
 		newTableCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a),
 		newWatchCommand(a), newHistoryCommand(a), newUndoCommand(a), newFindCommand(a), newReplaceCommand(a),
-		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a))
+		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a), newCheckCommand(a))
 	addGroup(root, "run", "Operation:",
 		newAgentCommand(a), newDevCommand(a), newKeygenCommand(a), newKeyringCommand(a), newRecoverCommand(a),
 		newVersionCommand(a))
@@ -138,6 +138,7 @@ func showHelp(cmd *cobra.Command, _ []string) error {
 func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		err := run(cmd.Context(), args)
+		a.reportReview(err)
 		if a.stdout.err != nil && (err == nil || isSilent(err)) {
 			err = a.stdout.err
 		}

@@ -54,6 +54,12 @@ type replaceCommand struct {
 	request tables.Replacement
 }
 
+// A replaceResult is the JSON result of "postraft replace".
+type replaceResult struct {
+	tables.Replaced
+	api.Review
+}
+
 func newReplaceCommand(a *app) *cobra.Command {
 	c := &replaceCommand{app: a}
 	cmd := &cobra.Command{
@@ -66,7 +72,7 @@ func newReplaceCommand(a *app) *cobra.Command {
 	addDryRunFlag(cmd, &c.request.DryRun)
 	cmd.Flags().BoolVar(&c.request.Remove, "remove", false, "remove the recipient OLD instead of replacing it")
 	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
-	cmd.Flags().BoolVar(&c.request.Force, "force", false, "delete aliases that would have no recipient left")
+	cmd.Flags().BoolVar(&c.request.Force, "force", false, "delete aliases that would have no recipient left, and override --on-problem refuse")
 	return cmd
 }
 
@@ -86,22 +92,24 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	if !c.request.Remove {
 		c.request.New = args[1]
 	}
-	result, err := c.client().Replace(ctx, c.request)
+	result, err := c.reviewed(c.client()).Replace(ctx, c.request)
 	if err != nil {
 		return err
 	}
 	if c.json {
-		if err := c.printJSON(result); err != nil {
+		if err := c.printJSON(replaceResult{Replaced: result, Review: c.review}); err != nil {
 			return err
 		}
 	} else {
 		c.printText(result)
+		c.writePreviewRoutes(c.config.Stderr)
 	}
 
 	if result.Refused != "" {
 		// A dry run fails in the same way as the real run would.
 		return &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused}
 	}
+	c.warnOfRefusal()
 	if len(result.Changes) == 0 {
 		return api.Errorf(api.NotFound, "there is no entry to change").Advise("search for the address with: postraft find")
 	}

@@ -102,7 +102,7 @@ func (c *sourceSyncCommand) run(ctx context.Context, args []string) error {
 		bar.add(int(rows - rowsShown))
 		rowsShown = rows
 	}
-	result, err := c.client().SyncSource(ctx, args[0], c.options, showRows)
+	result, err := c.reviewed(c.client()).SyncSource(ctx, args[0], c.options, showRows)
 	bar.finish()
 	if err != nil {
 		return err

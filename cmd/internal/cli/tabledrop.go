@@ -22,7 +22,15 @@ asks for confirmation. An agent only knows of lookups since it started.`
 // under the table's name fail.
 type retireCommand struct {
 	*app
-	yes bool
+	yes    bool
+	dryRun bool
+	force  bool
+}
+
+func (c *retireCommand) addFlags(cmd *cobra.Command) {
+	addYesFlag(cmd, &c.yes)
+	addDryRunFlag(cmd, &c.dryRun)
+	cmd.Flags().BoolVar(&c.force, "force", false, "make the change despite --on-problem refuse")
 }
 
 func newTableDropCommand(a *app) *cobra.Command {
@@ -37,21 +45,24 @@ func newTableDropCommand(a *app) *cobra.Command {
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runDrop),
 	}
-	addYesFlag(cmd, &c.yes)
+	c.addFlags(cmd)
 	return cmd
 }
 
 func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
 	name := args[0]
-	agent := c.client()
+	agent := c.changeClient(c.dryRun)
 	if err := c.confirmUnused(ctx, agent, name); err != nil {
 		return err
 	}
-	if err := agent.ChangeTable(ctx, &fsm.Drop{Table: name}); err != nil {
+	if err := agent.AlterTable(ctx, &fsm.Drop{Table: name}, c.force); err != nil {
 		return err
 	}
+	if c.dryRun {
+		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+	}
 	if c.json {
-		return c.printJSON(indexResult{Index: agent.Index()})
+		return c.printJSON(changeResult{Index: agent.Index(), Review: c.review})
 	}
 
 	// The version to restore must come from the history. The index of the reply may already include
@@ -83,7 +94,7 @@ Lookups under the old name then return a temporary error, so Postfix defers mail
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runRename),
 	}
-	addYesFlag(cmd, &c.yes)
+	c.addFlags(cmd)
 	return cmd
 }
 
@@ -92,14 +103,17 @@ func (c *retireCommand) runRename(ctx context.Context, args []string) error {
 	if err := dict.CheckTableName(newName); err != nil {
 		return err
 	}
-	agent := c.client()
+	agent := c.changeClient(c.dryRun)
 	if err := c.confirmUnused(ctx, agent, oldName); err != nil {
 		return err
 	}
-	if err := agent.ChangeTable(ctx, &fsm.Rename{Table: oldName, To: newName}); err != nil {
+	if err := agent.AlterTable(ctx, &fsm.Rename{Table: oldName, To: newName}, c.force); err != nil {
 		return err
 	}
-	return c.printResult(indexResult{Index: agent.Index()}, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
+	if c.dryRun {
+		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+	}
+	return c.printResult(changeResult{Index: agent.Index(), Review: c.review}, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
 }
 
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
@@ -114,7 +128,7 @@ func (c *retireCommand) confirmUnused(ctx context.Context, agent *client.Client,
 	}
 
 	warning := describeUses(table, uses)
-	if len(uses.Uses) > 0 && !c.yes && c.isInteractive() {
+	if len(uses.Uses) > 0 && !c.yes && !c.dryRun && c.isInteractive() {
 		return c.confirm(warning + ". Continue?")
 	}
 	if warning != "" {

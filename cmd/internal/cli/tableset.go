@@ -85,6 +85,9 @@ func addSettingRows(g *grid, table fsm.TableInfo) {
 	if settings.MaxRemoval > 0 {
 		g.add("max removal", fmt.Sprintf("%d%%", settings.MaxRemoval))
 	}
+	if settings.OnProblem != "" {
+		g.add("on problem", settings.OnProblem)
+	}
 	if settings.NoUTF8 {
 		g.add("utf8", "no")
 	}
@@ -112,6 +115,21 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 		"refuse an import without --force that would delete more than this `percentage` of the entries (default 50%); "+
 			"only 100% allows deleting all of them",
 		f.setMaxRemoval)
+	flags.Func("on-problem",
+		"the `policy` for a change that would break mail: warn (default), refuse or ignore",
+		f.setOnProblem)
+}
+
+func (f *settingFlags) setOnProblem(text string) error {
+	policy := dict.ProblemPolicy(text)
+	if text == "off" || policy == dict.WarnOfProblems {
+		// The default is not stored, so that older releases can read a snapshot of the table.
+		policy = ""
+	} else if text == "" || policy.Check() != nil {
+		return errors.New("want warn, refuse or ignore")
+	}
+	f.change.OnProblem = &policy
+	return nil
 }
 
 func (f *settingFlags) setMaxEntries(text string) error {

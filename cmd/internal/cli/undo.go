@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -22,12 +23,22 @@ type undoCommand struct {
 	index  uint64
 	noFold bool
 	force  bool
+	dryRun bool
+}
+
+// An undoChangeResult is the JSON result of "postraft undo --index N".
+type undoChangeResult struct {
+	tables.Undone
+	DryRun bool `json:"dry_run,omitempty"`
+	api.Review
 }
 
 // An undoEntryResult is the JSON result of "postraft undo TABLE KEY".
 type undoEntryResult struct {
 	Index  uint64       `json:"index"`
 	Undone tables.Event `json:"undone"`
+	DryRun bool         `json:"dry_run,omitempty"`
+	api.Review
 }
 
 func newUndoCommand(a *app) *cobra.Command {
@@ -41,6 +52,7 @@ func newUndoCommand(a *app) *cobra.Command {
 	}
 	a.addWaitAllFlag(cmd)
 	addNoFoldFlag(cmd, &c.noFold)
+	addDryRunFlag(cmd, &c.dryRun)
 	addOverrideSourceFlag(cmd, &c.force)
 	cmd.Flags().Uint64Var(&c.index, "index", 0, "`index` of the change, as shown by history (default: the newest change of the key)")
 	return cmd
@@ -66,7 +78,7 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 	if err != nil {
 		return err
 	}
-	agent := c.client()
+	agent := c.changeClient(c.dryRun)
 	event, err := agent.Undo(ctx, table, key, c.index, c.force)
 	if err != nil {
 		return err
@@ -76,7 +88,10 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 	if event.Old != nil {
 		state = "is " + formatField(event.Old)
 	}
-	result := undoEntryResult{Index: agent.Index(), Undone: event}
+	result := undoEntryResult{Index: agent.Index(), Undone: event, DryRun: c.dryRun, Review: c.review}
+	if c.dryRun {
+		return c.printDryRun(result)
+	}
 	err = c.printResult(result, "%s: undid change %d of %s: %s %s again",
 		table, event.Index, formatAuthor(event.Node, event.Token), formatField(key), state)
 	if err != nil {
@@ -90,11 +105,15 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	if !c.timeoutGiven {
 		c.timeout = undoChangeTimeout
 	}
-	undone, err := c.client().UndoStep(ctx, c.index, c.force)
+	undone, err := c.changeClient(c.dryRun).UndoStep(ctx, c.index, c.force)
 	if err != nil {
 		return err
 	}
-	err = c.printResult(undone, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index, formatEntryCount(undone.Entries))
+	result := undoChangeResult{Undone: undone, DryRun: c.dryRun, Review: c.review}
+	if c.dryRun {
+		return c.printDryRun(result)
+	}
+	err = c.printResult(result, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index, formatEntryCount(undone.Entries))
 	if err != nil {
 		return err
 	}
@@ -126,7 +145,7 @@ func newTableRestoreCommand(a *app) *cobra.Command {
 }
 
 func (c *tableRestoreCommand) run(ctx context.Context, args []string) error {
-	result, err := c.client().RestoreVersion(ctx, args[0], c.version, c.dryRun, c.force)
+	result, err := c.reviewed(c.client()).RestoreVersion(ctx, args[0], c.version, c.dryRun, c.force)
 	if err != nil {
 		return err
 	}

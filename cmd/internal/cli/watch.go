@@ -116,6 +116,12 @@ func (c *watchFileCommand) run(ctx context.Context, args []string) error {
 		}
 	}
 
+	agent := c.client().WithTimeout(watchedImportTimeout)
+	agent.OnReview = func(review api.Review) {
+		if review.Preview == nil {
+			c.warnOfProblems(review)
+		}
+	}
 	watcher := &filewatch.Watcher{
 		Table:     table,
 		Path:      path,
@@ -124,7 +130,7 @@ func (c *watchFileCommand) run(ctx context.Context, args []string) error {
 		Format:    c.format,
 		IsCommand: true,
 		To: client.ChangeLimit{
-			Importer: c.client().WithTimeout(watchedImportTimeout),
+			Importer: agent,
 			Percent:  c.maxChange,
 			Force:    c.force,
 		},

@@ -22,7 +22,10 @@ type EntryRequest struct {
 	// entry. Nil makes the change unconditional.
 	Accept func(current []byte) bool
 
-	OverrideSource bool // see Change
+	// These are passed on to the Change.
+	DryRun         bool
+	OverrideSource bool
+	AcceptProblems bool
 }
 
 // WriteEntry writes or deletes one entry. After a deletion, Result.Found reports whether the entry
@@ -35,6 +38,8 @@ func (s *Session) WriteEntry(ctx context.Context, req EntryRequest) (Result, err
 			Value:  req.Value,
 			Accept: req.Accept,
 		},
+		DryRun:         req.DryRun,
+		AcceptProblems: req.AcceptProblems,
 		OverrideSource: req.OverrideSource,
 	})
 }
@@ -43,12 +48,14 @@ func (s *Session) WriteEntry(ctx context.Context, req EntryRequest) (Result, err
 type BatchRequest struct {
 	Edits          []tables.Edit
 	OverrideSource bool // see Change
+	AcceptProblems bool // see Change
 }
 
 // Batch makes all edits or none. If a condition does not hold, the error has the kind api.Changed.
 func (s *Session) Batch(ctx context.Context, req BatchRequest) (Result, error) {
 	result, err := s.Submit(ctx, Change{
 		Op:             &tables.EditEntries{Edits: req.Edits},
+		AcceptProblems: req.AcceptProblems,
 		OverrideSource: req.OverrideSource,
 	})
 	if errors.Is(err, tables.ErrChanged) {
@@ -79,6 +86,7 @@ func (s *Session) Replace(ctx context.Context, req ReplaceRequest) (Result, erro
 		},
 		DryRun:         req.DryRun,
 		OverrideSource: req.Force,
+		AcceptProblems: req.Force,
 	})
 }
 
@@ -100,16 +108,22 @@ func (s *Session) replaceSkipReason(req ReplaceRequest, table string) string {
 
 // An UndoEntryRequest asks to revert one change of one entry.
 type UndoEntryRequest struct {
-	Table          string
-	Key            []byte
-	Index          uint64 // of the change; 0 means the newest change of the key
-	OverrideSource bool   // see Change
+	Table string
+	Key   []byte
+	Index uint64 // of the change; 0 means the newest change of the key
+
+	// These are passed on to the Change.
+	DryRun         bool
+	OverrideSource bool
+	AcceptProblems bool
 }
 
 // UndoEntry reverts one change of an entry, and reports that change in Result.Reverted.
 func (s *Session) UndoEntry(ctx context.Context, req UndoEntryRequest) (Result, error) {
 	result, err := s.Submit(ctx, Change{
 		Op:             &tables.UndoEntry{Table: req.Table, Key: req.Key, Index: req.Index},
+		DryRun:         req.DryRun,
+		AcceptProblems: req.AcceptProblems,
 		OverrideSource: req.OverrideSource,
 	})
 	if errors.Is(err, tables.ErrNoChange) {
@@ -120,15 +134,24 @@ func (s *Session) UndoEntry(ctx context.Context, req UndoEntryRequest) (Result, 
 
 // An UndoRequest asks to revert everything that was changed at one raft index.
 type UndoRequest struct {
-	Index          uint64
-	OverrideSource bool // see Change
+	Index uint64
+
+	// These are passed on to the Change.
+	DryRun         bool
+	OverrideSource bool
+	AcceptProblems bool
 }
 
 // Undo reverts a whole change atomically, and reports it in Result.Undone. The caller must have the
 // right to change all of it.
 func (s *Session) Undo(ctx context.Context, req UndoRequest) (Result, error) {
 	op := &tables.UndoChange{Index: req.Index}
-	change := Change{Op: op, OverrideSource: req.OverrideSource}
+	change := Change{
+		Op:             op,
+		DryRun:         req.DryRun,
+		OverrideSource: req.OverrideSource,
+		AcceptProblems: req.AcceptProblems,
+	}
 	op.Guard = s.undoGuard(change, req.Index)
 
 	result, err := s.Submit(ctx, change)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 //
 // A guard runs again whenever a concurrent write invalidates the plan, so it must have no side effects.
 // It must read tables only through the plan, which makes the commit conditional on what it has read.
+// It may return fsm.ErrConflict to be run again with current tables.
 type guard func(r *review) error
 
 // A review is what a guard decides on.
@@ -20,6 +22,9 @@ type review struct {
 	session *Session
 	change  Change
 	plan    *tables.Plan
+
+	ctx      context.Context // of the request
+	problems *problemSearch  // outlives the review
 }
 
 // standardGuards returns the guards in the order in which they run.
@@ -31,6 +36,7 @@ func standardGuards() []guard {
 		guardRemovalLimit,
 		guardMaxEntries,
 		guardEmptyAliases,
+		guardProblems,
 	}
 }
 

@@ -26,6 +26,9 @@ type ImportRequest struct {
 	// These are passed on to the Change.
 	OverrideSource   bool
 	MaxChangePercent float64
+
+	// KeepsPolicy applies the table's policy for problems despite Options.Force.
+	KeepsPolicy bool
 }
 
 // change returns the Change that imports the given entries.
@@ -34,6 +37,7 @@ func (req ImportRequest) change(entries iter.Seq2[[]byte, []byte]) Change {
 		Op:               &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries},
 		DryRun:           req.Options.DryRun,
 		OverrideSource:   req.OverrideSource,
+		AcceptProblems:   req.Options.Force && !req.KeepsPolicy,
 		MaxChangePercent: req.MaxChangePercent,
 	}
 }
@@ -129,6 +133,7 @@ func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.
 		Op:             &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step},
 		DryRun:         req.Options.DryRun,
 		OverrideSource: req.OverrideSource,
+		AcceptProblems: req.Options.Force,
 	})
 	// Other steps arrive several times per second.
 	if err == nil && step.Whole {

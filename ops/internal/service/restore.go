@@ -15,6 +15,7 @@ type RestoreRequest struct {
 	Index          uint64
 	DryRun         bool
 	OverrideSource bool // see Change; a dry run does not need it
+	AcceptProblems bool // see Change
 }
 
 // RestoreTable restores a previous version of a table, and reports the counts in Result.Import.
@@ -23,6 +24,7 @@ func (s *Session) RestoreTable(ctx context.Context, req RestoreRequest) (Result,
 		Op:             &tables.RestoreTable{Table: req.Table, Index: req.Index},
 		DryRun:         req.DryRun,
 		OverrideSource: req.OverrideSource || req.DryRun,
+		AcceptProblems: req.AcceptProblems,
 	})
 }
 
@@ -84,11 +86,22 @@ func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
 	return fsm.WriteFormat0(w, state, s.node.SnapshotHeader())
 }
 
+// An AlterRequest asks to create, configure, rename or drop a table.
+type AlterRequest struct {
+	Command fsm.Body // see tables.AlterTable
+
+	// These are passed on to the Change.
+	DryRun         bool
+	AcceptProblems bool
+}
+
 // AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
 // prevent that, because it only owns the entries.
-func (s *Session) AlterTable(ctx context.Context, command fsm.Body) (Result, error) {
+func (s *Session) AlterTable(ctx context.Context, req AlterRequest) (Result, error) {
 	return s.Submit(ctx, Change{
-		Op:             &tables.AlterTable{Command: command},
+		Op:             &tables.AlterTable{Command: req.Command},
+		DryRun:         req.DryRun,
+		AcceptProblems: req.AcceptProblems,
 		OverrideSource: true,
 	})
 }

@@ -22,6 +22,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -58,6 +59,12 @@ type Config struct {
 
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
+
+	// Mirrors has the raft table of each mirror, by its type:path.
+	Mirrors map[string]string
+
+	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
+	CheckSettings func() []error
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
@@ -70,6 +77,14 @@ type Service struct {
 	adopted AdoptedFiles
 	guards  []guard
 	started time.Time
+
+	// These fields serve the search for problems.
+	mirrors          map[string]string
+	checkSettings    func() []error
+	auditSlotCh      chan struct{} // is full while an audit runs
+	configFailure    recentFailure
+	noConfigLogged   sync.Once
+	noConfigReported atomic.Bool
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -83,6 +98,10 @@ func New(config Config) *Service {
 		adopted: config.Adopted,
 		guards:  standardGuards(),
 		started: time.Now(),
+
+		mirrors:       config.Mirrors,
+		checkSettings: config.CheckSettings,
+		auditSlotCh:   make(chan struct{}, 1),
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }

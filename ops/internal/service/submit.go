@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -21,6 +22,9 @@ type Change struct {
 	// sync will overwrite the change.
 	OverrideSource bool
 
+	// AcceptProblems makes the change even if it would break mail and the policy of a table is to refuse that.
+	AcceptProblems bool
+
 	// MaxChangePercent limits the share of a table's entries that may be changed or removed. Zero
 	// means no limit.
 	MaxChangePercent float64
@@ -32,6 +36,9 @@ type Result struct {
 
 	// Warnings reports what will overwrite the change later.
 	Warnings []api.Warning
+
+	// Review has the problems that the change introduces.
+	Review api.Review
 
 	// Refusal is set only after a dry run. It is the error with which a guard would refuse the change.
 	Refusal error
@@ -50,15 +57,23 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 	}
 
 	var result Result
+	problems := &problemSearch{started: time.Now()}
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
 		}
-		refusal := s.runGuards(change, plan)
+		review := &review{session: s, change: change, plan: plan, ctx: ctx, problems: problems}
 		if !change.DryRun {
-			return refusal
+			return s.runGuards(review)
 		}
-		result.Refusal = refusal
+		// No commit will notice that the plan is outdated, or that it cannot be applied.
+		if plan.MayBeStale() {
+			return fsm.ErrConflict
+		}
+		if err := checkApplicable(change.Op, plan); err != nil {
+			return err
+		}
+		result.Refusal = s.runGuards(review)
 		result.Preview = previewOf(plan)
 		return nil
 	}
@@ -69,18 +84,29 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 
 	result.Result = executed
 	result.Warnings = s.overwriteWarnings(change, executed.Tables)
+	result.Review = s.reviewOf(change, problems)
+	if change.DryRun {
+		result.Review.Preview = s.newPreview(result, problems)
+	} else {
+		s.logProblems(executed.Tables, problems.report)
+	}
 	return result, nil
 }
 
-// runGuards returns the refusal of the first guard that objects to a plan.
-func (s *Session) runGuards(change Change, plan *tables.Plan) error {
-	review := &review{session: s, change: change, plan: plan}
+// runGuards returns the refusal of the first guard that objects to a plan. A dry run passes the remaining
+// guards too, so that it reports the problems of a change that is refused for another reason.
+func (s *Session) runGuards(r *review) error {
+	var refusal error
 	for _, guard := range s.service.guards {
-		if err := guard(review); err != nil {
+		err := guard(r)
+		if err != nil && !r.change.DryRun {
 			return err
 		}
+		if refusal == nil {
+			refusal = err
+		}
 	}
-	return nil
+	return refusal
 }
 
 // previewOf yields the entries that a plan would change.

@@ -84,7 +84,9 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 		"snapshot": func(s *Session) error {
 			return failure(s.RestoreSnapshot(ctx, SnapshotRequest{Snapshot: bytes.NewReader(snapshot.Bytes()), Tables: []string{"t"}}))
 		},
-		"drop": func(s *Session) error { return failure(s.AlterTable(ctx, &fsm.Drop{Table: "t"})) },
+		"drop": func(s *Session) error {
+			return failure(s.AlterTable(ctx, AlterRequest{Command: &fsm.Drop{Table: "t"}}))
+		},
 	}
 }
 

@@ -78,7 +78,7 @@ func (s *Session) storeToken(ctx context.Context, token api.Token) error {
 		return api.Errorf(api.Usage, "the expiry of the token is out of range")
 	}
 	writer := s.tokenWriter()
-	if _, err := writer.AlterTable(ctx, &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}); err != nil {
+	if _, err := writer.AlterTable(ctx, AlterRequest{Command: &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}}); err != nil {
 		return err
 	}
 

@@ -15,6 +15,9 @@ type TableUse struct {
 	Parameter string
 	Table     string // as written in main.cf
 	Write     bool   // the daemon updates the table, and creates it if necessary
+
+	Restriction string // such as check_sender_access, for an access table
+	InPipeline  bool   // the table is a member of a pipemap, so its keys or values are not those of the parameter
 }
 
 // tableParameters lists the parameters whose tables each daemon opens. Those of smtpd(8) also include the restriction
@@ -86,7 +89,7 @@ func (s *Service) findTables() {
 			}
 			word = strings.TrimLeft(word, "!")
 			if !isMixed || (strings.Contains(word, ":") && !strings.HasPrefix(word, "[")) {
-				s.addTable(parameter, word)
+				s.addTable(TableUse{Parameter: parameter}, word)
 			}
 		}
 	}
@@ -110,7 +113,7 @@ func (s *Service) findAccessTables() {
 			if r.TakesTable() && !r.LacksArgument() {
 				// A table in braces is followed by its options.
 				table, _ := dict.NextWord(dict.Unbrace(r.Argument))
-				s.addTable(list.Parameter, table)
+				s.addTable(TableUse{Parameter: list.Parameter, Restriction: r.Name}, table)
 			}
 		}
 	}
@@ -130,8 +133,9 @@ func (s *Service) restrictionLists() []restriction.List {
 	return lists
 }
 
-// addTable records one word of a parameter that must be a table.
-func (s *Service) addTable(parameter, table string) {
+// addTable records one word of a parameter that must be a table. use describes where the word stands.
+func (s *Service) addTable(use TableUse, table string) {
+	parameter := use.Parameter
 	typ, name, _ := strings.Cut(table, ":")
 	if typ == "" || name == "" {
 		message := fmt.Sprintf("%q in %s is not of the form type:name", table, parameter)
@@ -140,15 +144,14 @@ func (s *Service) addTable(parameter, table string) {
 	}
 
 	members := Members(table)
+	use.InPipeline = use.InPipeline || typ == "pipemap"
 	for _, member := range members {
-		s.addTable(parameter, member)
+		s.addTable(use, member)
 	}
 	if members == nil {
-		s.tables = append(s.tables, TableUse{
-			Parameter: parameter,
-			Table:     table,
-			Write:     parameter == "postscreen_cache_map" || parameter == "address_verify_map",
-		})
+		use.Table = table
+		use.Write = parameter == "postscreen_cache_map" || parameter == "address_verify_map"
+		s.tables = append(s.tables, use)
 	}
 }
 

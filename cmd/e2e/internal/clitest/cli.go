@@ -50,7 +50,8 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 		}
 		r.Err = strings.Join(lines, "")
 	}
-	if code >= 64 && (strings.Count(r.Err, "\n") != 1 || !strings.HasPrefix(r.Err, "postraft: ")) {
+	problems := strings.Count(r.Err, "]\n") // those of a refused change precede the error, and end with their kind
+	if code >= 64 && (strings.Count(r.Err, "\n")-problems != 1 || !strings.HasPrefix(r.Err, "postraft: ")) {
 		c.t.Errorf("%v: the error is not one line of the form postraft: what: why:\n%s", args, r.Err)
 	}
 	return r

@@ -30,6 +30,7 @@ func importTable(r *gate.Request) (tables.ImportResult, error) {
 	// This API had no guard but max_change, and therefore has no parameter to force an import. The newer guards
 	// apply only to a table on which an operator has explicitly set max-removal.
 	request.Options.Force = current.Info.Settings.MaxRemoval == 0
+	request.KeepsPolicy = true
 
 	entries, err := entriesToImport(r, current, request.Options.Digest)
 	if err != nil {

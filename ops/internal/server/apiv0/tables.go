@@ -68,7 +68,7 @@ func createWithSettings(r *gate.Request, typ string, settings dict.Settings) (in
 }
 
 func alterTable(r *gate.Request, command fsm.Body) (indexReply, error) {
-	if _, err := r.Session.AlterTable(r.Context(), command); err != nil {
+	if _, err := r.Session.AlterTable(r.Context(), service.AlterRequest{Command: command}); err != nil {
 		return indexReply{}, err
 	}
 	return newIndexReply(r), nil

@@ -29,12 +29,13 @@ func applyBatch(r *gate.Request) (api.BatchReply, error) {
 	result, err := r.Session.Batch(r.Context(), service.BatchRequest{
 		Edits:          edits,
 		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
 	})
 	if err != nil {
 		return api.BatchReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return api.BatchReply{Index: result.Index}, nil
+	return api.BatchReply{Index: result.Index, Review: result.Review}, nil
 }
 
 // decodeBatch returns the edits in the body. Their keys are folded, unless the query has "exact".

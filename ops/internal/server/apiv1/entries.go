@@ -88,10 +88,14 @@ func putEntry(r *gate.Request) error {
 	if !ok {
 		return api.Errorf(api.Usage, `want {"value": "..."}, or valid base64 in value_base64`)
 	}
-	if _, err := writeEntry(r, value); err != nil {
+	result, err := writeEntry(r, value)
+	if err != nil {
 		return err
 	}
-	r.Writer.Header().Set("ETag", api.EntryETag(value))
+	if !r.Flag("dry_run") {
+		r.Writer.Header().Set("ETag", api.EntryETag(value))
+	}
+	writeReview(r, result.Review)
 	return nil
 }
 
@@ -104,6 +108,7 @@ func deleteEntry(r *gate.Request) error {
 	if _, isConditional := preconditionOf(r); !result.Found && !isConditional {
 		return entryNotFound(r)
 	}
+	writeReview(r, result.Review)
 	return nil
 }
 
@@ -114,7 +119,9 @@ func writeEntry(r *gate.Request, value []byte) (service.Result, error) {
 		Table:          r.Table,
 		Key:            r.FoldedKey(),
 		Value:          value,
+		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
 	}
 	if err := checkKeyLength(request.Key); err != nil {
 		return service.Result{}, err

@@ -72,48 +72,46 @@ func parseFilter(r *gate.Request) (tables.Filter, error) {
 }
 
 // undoEntry reverts one change of the key in the query, and returns that change.
-func undoEntry(r *gate.Request) (tables.Event, error) {
+func undoEntry(r *gate.Request) (undoEntryReply, error) {
 	if r.Key == nil {
-		return tables.Event{}, api.Errorf(api.Usage, "the parameter key is missing")
+		return undoEntryReply{}, api.Errorf(api.Usage, "the parameter key is missing")
 	}
 	index, err := optionalNumber(r, "index")
 	if err != nil {
-		return tables.Event{}, err
-	}
-	if err := rejectDryRun(r); err != nil {
-		return tables.Event{}, err
+		return undoEntryReply{}, err
 	}
 
 	result, err := r.Session.UndoEntry(r.Context(), service.UndoEntryRequest{
 		Table:          r.Table,
 		Key:            r.FoldedKey(),
 		Index:          index,
+		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
 	})
 	if err != nil {
-		return tables.Event{}, err
+		return undoEntryReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return result.Reverted, nil
+	return undoEntryReply{Event: result.Reverted, Review: result.Review}, nil
 }
 
 // undoChange reverts everything that was changed at one raft index.
-func undoChange(r *gate.Request) (tables.Undone, error) {
+func undoChange(r *gate.Request) (undoChangeReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
-		return tables.Undone{}, err
-	}
-	if err := rejectDryRun(r); err != nil {
-		return tables.Undone{}, err
+		return undoChangeReply{}, err
 	}
 
 	result, err := r.Session.Undo(r.Context(), service.UndoRequest{
 		Index:          index,
+		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
 	})
 	if err != nil {
-		return tables.Undone{}, err
+		return undoChangeReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return result.Undone, nil
+	return undoChangeReply{Undone: result.Undone, Review: result.Review}, nil
 }

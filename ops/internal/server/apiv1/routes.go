@@ -55,8 +55,8 @@ func endpoints() map[string]endpoint {
 		"GET /v1/tables/{table}/entries":             {reader, listEntries},
 		"POST /v1/tables/{table}/entries":            {readerOfKeys, withResult(lookUpKeys)},
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
-		"PUT /v1/tables/{table}/entries/{key...}":    {writer, withoutResult(putEntry)},
-		"DELETE /v1/tables/{table}/entries/{key...}": {writer, withoutResult(deleteEntry)},
+		"PUT /v1/tables/{table}/entries/{key...}":    {writer, putEntry},
+		"DELETE /v1/tables/{table}/entries/{key...}": {writer, deleteEntry},
 
 		"GET /v1/history":                {anyTokenFresh, listChanges},
 		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},
@@ -64,6 +64,7 @@ func endpoints() map[string]endpoint {
 		"POST /v1/undo":                  {anyToken, withResult(undoChange)},
 
 		"GET /v1/route":    {anyTokenFresh, withResult(traceRoute)},
+		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
 		"POST /v1/replace": {replaceKeys, withResult(replaceRecipient)},
 		"POST /v1/batch":   {anyToken, withResult(applyBatch)},
@@ -73,7 +74,7 @@ func endpoints() map[string]endpoint {
 		"DELETE /v1/tokens/{name}": {admin, withoutResult(revokeToken)},
 
 		"GET /v1/tables/{table}/uses": {operator, withResult(getTableUses)},
-		"POST /v1/commands":           {operator, withoutResult(alterTable)},
+		"POST /v1/commands":           {operator, alterTable},
 		"POST /v1/join":               {operator, withoutResult(joinCluster)},
 		"POST /v1/leave":              {operator, withoutResult(leaveCluster)},
 		"DELETE /v1/members/{name}":   {operator, withoutResult(removeMember)},
@@ -112,6 +113,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
+		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun)
 		r := g.NewRequest(w, httpReq)
 		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
 		if err != nil {

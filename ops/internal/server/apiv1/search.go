@@ -22,10 +22,10 @@ func findEntries(r *gate.Request) (tables.Found, error) {
 }
 
 // replaceRecipient replaces or removes a recipient in all aliases that the caller may change.
-func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
+func replaceRecipient(r *gate.Request) (replaceReply, error) {
 	replacement, err := gate.DecodeJSON[tables.Replacement](r)
 	if err != nil {
-		return tables.Replaced{}, err
+		return replaceReply{}, err
 	}
 
 	// Other endpoints take these options in the query. Ignoring them there would make a change that the caller
@@ -36,10 +36,10 @@ func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
 
 	result, err := r.Session.Replace(r.Context(), service.ReplaceRequest{Replacement: replacement})
 	if err != nil {
-		return tables.Replaced{}, err
+		return replaceReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return result.Replaced, nil
+	return replaceReply{Replaced: result.Replaced, Review: result.Review}, nil
 }
 
 // traceRoute reports what this relay's Postfix would do with a message.

@@ -125,7 +125,7 @@ func syncSource(r *gate.Request) error {
 		writeLine(r, api.SyncLine{Error: api.ForOperator(err)})
 		return nil
 	}
-	writeLine(r, api.SyncLine{Result: new(result.ImportReport())})
+	writeLine(r, api.SyncLine{Result: new(result.ImportReport()), Review: &result.Review})
 	return nil
 }
 

@@ -74,7 +74,7 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 	if digest, ok := r.Session.DigestAt(r.Table, result.Import.Version); ok {
 		r.Writer.Header().Set("ETag", strconv.Quote(digest))
 	}
-	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading}, nil
+	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading, Review: result.Review}, nil
 }
 
 func importText(r *gate.Request, request service.ImportRequest) (service.Result, api.Reading, error) {
@@ -190,22 +190,23 @@ func diffText(r *gate.Request) error {
 }
 
 // restoreTable restores the content that a table had at a raft index.
-func restoreTable(r *gate.Request) (tables.ImportResult, error) {
+func restoreTable(r *gate.Request) (api.ImportReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
-		return tables.ImportResult{}, err
+		return api.ImportReply{}, err
 	}
 	result, err := r.Session.RestoreTable(r.Context(), service.RestoreRequest{
 		Table:          r.Table,
 		Index:          index,
 		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
 	})
 	if err != nil {
-		return tables.ImportResult{}, err
+		return api.ImportReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return result.ImportReport(), nil
+	return api.ImportReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
 }
 
 // alterTable applies the encoded fsm.Command in the body.
@@ -214,8 +215,16 @@ func alterTable(r *gate.Request) error {
 	if err != nil {
 		return api.Errorf(api.BadData, "%v", err)
 	}
-	_, err = r.Session.AlterTable(r.Context(), command.Body)
-	return err
+	result, err := r.Session.AlterTable(r.Context(), service.AlterRequest{
+		Command:        command.Body,
+		DryRun:         r.Flag("dry_run"),
+		AcceptProblems: r.Flag("force"),
+	})
+	if err != nil {
+		return err
+	}
+	writeReview(r, result.Review)
+	return nil
 }
 
 // getTableUses reports which Postfix services have recently used a table.

@@ -49,6 +49,7 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonFileFormat:      "Write each key, a space and its value on a line. If the text is right, add the line " + dict.TextDirective,
 	api.ReasonLooksLikeRules:  "Rules need a table of their own, which the person who runs the relays can create.",
 	api.ReasonEmptyAlias:      "Name a successor, or confirm that those aliases are deleted.",
+	api.ReasonProblems:        "Nothing was saved.",
 	api.ReasonUpgradeNeeded:   askOperator,
 	api.ReasonHistoryTooShort: "A relay only remembers recent changes.",
 	api.ReasonNewestEvicted:   "A relay only remembers recent changes.",

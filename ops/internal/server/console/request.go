@@ -21,6 +21,8 @@ const maxFormBytes = 16 << 20
 // A request is a request for a page.
 type request struct {
 	*gate.Request
+
+	problems *problemsView // of the request's last change or dry run; may be nil
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request) *request {
@@ -114,6 +116,7 @@ func (r *request) withQuorum(change func(ctx context.Context) (service.Result, e
 		result, err = change(ctx)
 		return err
 	})
+	r.problems = newProblemsView(result, err)
 	return result, err
 }
 

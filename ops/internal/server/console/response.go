@@ -56,10 +56,13 @@ type view struct {
 	Problem string      // the error to show at the top; may be empty
 	Stale   bool        // this relay may lack recent changes
 	Done    *changeView // the change that the caller has just made; may be nil
+
+	Effects *problemsView // the problems of that change, or of the one that is refused or previewed; may be nil
 }
 
 // respond sends the outcome of a handler.
 func (c *console) respond(r *request, resp response, err error) {
+	c.problems.remember(r.problems)
 	switch {
 	case resp.page != nil:
 		c.render(r, resp.page, err)
@@ -90,6 +93,10 @@ func (c *console) render(r *request, p page, err error) {
 		status = gate.StatusOf(err)
 	} else if v.Token != nil {
 		v.Done = justCompletedChange(r)
+	}
+	v.Effects = r.problems
+	if v.Done != nil {
+		v.Effects = c.problems.at(v.Done.Index)
 	}
 	if status == http.StatusUnauthorized {
 		// That status would oblige the reply to offer HTTP authentication.

@@ -82,6 +82,8 @@ type console struct {
 	logger    *slog.Logger
 	templates *template.Template
 
+	problems recentProblems
+
 	// largeFormCh is a semaphore. It admits one large form of an anonymous client into memory at a time.
 	largeFormCh chan struct{}
 }

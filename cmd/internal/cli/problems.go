@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+const (
+	// checkTimeout replaces the default timeout for an audit, which may have to ask a directory about every alias.
+	checkTimeout = 10 * time.Minute
+
+	// maxWarnedProblems is how many problems of a change are printed on standard error.
+	maxWarnedProblems = 20
+)
+
+// checkCommand implements "postraft check".
+type checkCommand struct {
+	*app
+}
+
+func newCheckCommand(a *app) *cobra.Command {
+	c := &checkCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "check [TABLE...]",
+		Short: "Find entries and settings that break mail; exit 1 if there are any",
+		Long: `Prints one line for each problem in the tables that this relay's Postfix uses: aliases that lead to an unknown recipient
+or form a loop, invalid actions, keys that cannot match, unknown transports, and domains in two address classes. It also checks
+that every Postfix instance can use the raft tables that it names and, without TABLE, that postraft.cf is valid.
+
+Without a problem it prints nothing and exits 0, which suits cron. Run it before an upgrade.`,
+		Example: `  postraft check
+  postraft check virtual_alias --json`,
+		ValidArgsFunction: func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			return a.completeTable(cmd, nil, prefix)
+		},
+		RunE: a.runE(c.run),
+	}
+	a.addLocalFlag(cmd)
+	return cmd
+}
+
+func (c *checkCommand) run(ctx context.Context, tables []string) error {
+	if !c.timeoutGiven {
+		c.timeout = checkTimeout
+	}
+	review, err := c.client().Check(ctx, tables)
+	if err != nil {
+		return err
+	}
+
+	if c.json {
+		if err := c.printJSON(review); err != nil {
+			return err
+		}
+	} else {
+		for _, problem := range review.Problems {
+			c.printf("%s", oneLine(problem.String()))
+		}
+	}
+	for _, notice := range review.Notices {
+		c.warnf("%s", notice)
+	}
+	if review.Unchecked > 0 {
+		c.warnf("too many problems: %s left unchecked", formatEntryCount(review.Unchecked))
+	}
+	if len(review.Problems) > 0 {
+		return silentExit(ExitNotFound)
+	}
+	return nil
+}
+
+// A changeResult is the JSON result of a change that has no other details.
+type changeResult struct {
+	Index  uint64 `json:"index"` // 0 after a dry run
+	DryRun bool   `json:"dry_run,omitempty"`
+	api.Review
+}
+
+// A refusedResult is the JSON result of a change that was refused for its problems.
+type refusedResult struct {
+	Refused string `json:"refused"`
+	api.Review
+}
+
+// reviewed makes a client keep the review of its last change in a.review. runE prints that review.
+func (a *app) reviewed(agent *client.Client) *client.Client {
+	agent.OnReview = func(review api.Review) { a.review = review }
+	return agent
+}
+
+// changeClient returns a client for a change that is a dry run if dryRun is set.
+func (a *app) changeClient(dryRun bool) *client.Client {
+	agent := a.reviewed(a.client())
+	agent.DryRun = dryRun
+	return agent
+}
+
+// reportReview prints the problems of a command's change on standard error. err is the command's result.
+func (a *app) reportReview(err error) {
+	refusal, isClassified := errors.AsType[*api.Error](err)
+	if isClassified && refusal.Review != nil {
+		a.review = *refusal.Review
+		if a.json {
+			a.printJSON(refusedResult{Refused: refusal.Text, Review: a.review}) // The refusal matters more than a failure to print.
+		}
+	}
+	a.warnOfProblems(a.review)
+}
+
+// warnOfProblems prints the problems of a change, and what was not checked, on standard error.
+func (a *app) warnOfProblems(review api.Review) {
+	for i, problem := range review.Problems {
+		if i == maxWarnedProblems {
+			a.warnf("and %d more problems, which --json lists", len(review.Problems)-i)
+			break
+		}
+		a.warnf("%s", problem)
+	}
+	for _, notice := range review.Notices {
+		a.warnf("%s", notice)
+	}
+	if review.Unchecked > 0 {
+		a.warnf("%s left unchecked; to look for problems in all, run: postraft check", formatEntryCount(review.Unchecked))
+	}
+}
+
+// printDryRun prints the result of a dry run: the document with --json, and otherwise the preview.
+func (a *app) printDryRun(document any) error {
+	a.warnOfRefusal()
+	if a.json {
+		return a.printJSON(document)
+	}
+	a.writePreviewEntries(a.stdout)
+	a.writePreviewRoutes(a.stdout)
+	a.printf("dry run: nothing was changed")
+	return nil
+}
+
+// warnOfRefusal says why the change of a dry run would be refused, if it would.
+func (a *app) warnOfRefusal() {
+	if a.review.Preview != nil && a.review.Preview.Refused != "" {
+		a.warnf("without --dry-run this would be refused: %s", a.review.Preview.Refused)
+	}
+}
+
+// writePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview.
+func (a *app) writePreviewEntries(out io.Writer) {
+	preview := a.review.Preview
+	if preview == nil {
+		return
+	}
+	for _, e := range preview.Entries {
+		key := formatField(fsm.ToBytes(e.Key, e.KeyBase64))
+		fmt.Fprintf(out, "%s\t%s\t%s -> %s\n", e.Table, key, previewValue(e.Old, "(none)"), previewValue(e.New, "(deleted)"))
+	}
+	if preview.MoreEntries > 0 {
+		fmt.Fprintf(out, "and %d more\n", preview.MoreEntries)
+	}
+}
+
+func previewValue(value *string, absent string) string {
+	if value == nil {
+		return absent
+	}
+	return formatLastField([]byte(*value))
+}
+
+// writePreviewRoutes writes what becomes of mail for the addresses in the preview.
+func (a *app) writePreviewRoutes(out io.Writer) {
+	if a.review.Preview == nil {
+		return
+	}
+	for _, route := range a.review.Preview.Routes {
+		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n", oneLine(route.Address), oneLine(route.Before), oneLine(route.After))
+	}
+}

@@ -1,0 +1,43 @@
+package agent
+
+import (
+	"github.com/spf13/pflag"
+)
+
+// mirroredTables returns the raft table of each mirror, by the name that main.cf has for the mirror.
+func (s *Settings) mirroredTables() map[string]string {
+	tables := map[string]string{}
+	for _, m := range s.mirrors {
+		tables[m.target.Type+":"+m.target.Map] = m.table
+	}
+	return tables
+}
+
+// fileChecker returns a function that reports the errors with which the agent would fail to start, with the same command
+// line and environment and the current configuration file. The function does not touch s, so any goroutine may call it.
+func (s *Settings) fileChecker() func() []error {
+	environ := s.environ
+	commandLine := map[string]string{}
+	s.Flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed {
+			commandLine[flag.Name] = flag.Value.String()
+		}
+	})
+
+	return func() []error {
+		c := &checker{settings: NewSettings()}
+		for name, value := range commandLine {
+			c.add(c.settings.Flags.Set(name, value))
+		}
+		err := c.settings.Load(environ)
+		joined, isJoined := err.(interface{ Unwrap() []error })
+		if isJoined {
+			return append(c.Errors, joined.Unwrap()...)
+		}
+		c.add(err)
+		for _, table := range c.settings.sources {
+			c.add(table.Source.Check())
+		}
+		return c.Errors
+	}
+}

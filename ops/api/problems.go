@@ -1,0 +1,117 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A ProblemKind classifies a Problem. Its values are part of the API.
+type ProblemKind string
+
+// The kinds of problems.
+const (
+	UnknownRecipient    ProblemKind = "unknown-recipient"     // mail goes to an address that its own domain lacks
+	AliasLoop           ProblemKind = "alias-loop"            // or an expansion that exceeds a limit of Postfix
+	InvalidAddress      ProblemKind = "invalid-address"       // an alias has a malformed member, or none
+	InvalidAction       ProblemKind = "invalid-action"        // Postfix does not understand the value
+	IneffectiveKey      ProblemKind = "ineffective-key"       // Postfix never looks up such a key in this table
+	UnknownTransport    ProblemKind = "unknown-transport"     // master.cf lacks the transport
+	DomainClassConflict ProblemKind = "domain-class-conflict" // two address classes list the domain
+	MissingTable        ProblemKind = "missing-table"         // Postfix uses a table that does not exist
+	UnapprovedTable     ProblemKind = "unapproved-table"      // proxy_read_maps or proxy_write_maps lacks the table
+	UnusableTable       ProblemKind = "unusable-table"        // a daemon cannot use the table where main.cf names it
+	InvalidConfig       ProblemKind = "invalid-config"        // any other fault of postraft.cf, main.cf or master.cf
+)
+
+// A Problem is a fault in the tables or the configuration that makes mail bounce, wait or escape a rule.
+type Problem struct {
+	Kind ProblemKind `json:"kind"`
+
+	// Table and Key name the entry whose mail is affected, which need not be the one that has changed. The key of a rule
+	// is its pattern. Either is empty if the problem is not about one.
+	Table string `json:"table"`
+	Key   string `json:"key"`
+	Line  int    `json:"line,omitempty"` // of a rule
+
+	Message string `json:"message"` // a clause that says what is wrong
+	Hint    string `json:"hint"`    // a clause that says what to do
+}
+
+// String renders the problem for an operator. It quotes entries, so it must not be logged.
+func (p Problem) String() string {
+	place := p.Table
+	if p.Line > 0 {
+		place += fmt.Sprintf(", line %d", p.Line)
+	}
+	if place != "" {
+		place += ": "
+	}
+	return fmt.Sprintf("%s%s; %s [%s]", place, p.Message, p.Hint, p.Kind)
+}
+
+// Problems is a list whose JSON is never null.
+type Problems []Problem
+
+// MarshalJSON implements json.Marshaler.
+func (p Problems) MarshalJSON() ([]byte, error) {
+	return json.Marshal(append([]Problem{}, p...))
+}
+
+// Summary returns a phrase such as "2 problems (alias-loop)". It names no entry, so it may be logged.
+func (p Problems) Summary() string {
+	var kinds []string
+	for _, problem := range p {
+		kinds = append(kinds, string(problem.Kind))
+	}
+	slices.Sort(kinds)
+	noun := "problems"
+	if len(p) == 1 {
+		noun = "problem"
+	}
+	return fmt.Sprintf("%d %s (%s)", len(p), noun, strings.Join(slices.Compact(kinds), ", "))
+}
+
+// A Review is the outcome of looking for problems: those that a change introduces, or all of a site. The reply to a
+// change has its fields beside its own.
+type Review struct {
+	Problems Problems `json:"problems"`
+
+	// Unchecked counts the entries that were left out, because the time or the room for problems ran out.
+	Unchecked int `json:"unchecked,omitempty"`
+
+	// Notices say what could not be checked for other reasons, as on a host without Postfix.
+	Notices []string `json:"notices,omitempty"`
+
+	Preview *Preview `json:"preview,omitempty"` // only after a dry run
+}
+
+// IsEmpty reports whether the review has nothing to say.
+func (r Review) IsEmpty() bool {
+	return len(r.Problems) == 0 && r.Unchecked == 0 && len(r.Notices) == 0 && r.Preview == nil
+}
+
+// A Preview shows a sample of what a change would do.
+type Preview struct {
+	Entries     []PreviewEntry `json:"entries"`
+	MoreEntries int            `json:"more_entries,omitempty"` // that would change, but are not listed
+	Routes      []PreviewRoute `json:"routes"`
+	Refused     string         `json:"refused,omitempty"` // why the change would be refused
+
+	// AffectsMail is true if this relay's Postfix uses one of the tables in a role that can be checked.
+	AffectsMail bool `json:"affects_mail"`
+}
+
+// A PreviewEntry is an entry that would change. The key of a line in a pattern table is its number.
+type PreviewEntry struct {
+	Table string `json:"table"`
+	EntryChange
+}
+
+// A PreviewRoute says what Postfix does with mail for an address before and after a change, in one sentence each.
+type PreviewRoute struct {
+	Address string `json:"address"`
+	Before  string `json:"before"`
+	After   string `json:"after"`
+}

@@ -1,0 +1,308 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/route"
+	"postraft/ops/route/conf"
+)
+
+// An origin says how an entry relates to the change under review.
+type origin int
+
+const (
+	added     origin = iota // in an audit, every entry counts as added
+	modified                // the key had another value before
+	unchanged               // only other entries that it depends on have changed
+)
+
+// An entry is an entry of a table with fixed keys, or a rule.
+type entry struct {
+	table  string
+	key    string // the pattern of a rule
+	value  string
+	line   int // of a rule; 0 for a fixed key
+	origin origin
+}
+
+func (e entry) isRule() bool {
+	return e.line > 0
+}
+
+// A checker looks for the problems of one instance.
+type checker struct {
+	*instance
+	ctx   context.Context
+	found *findings
+
+	before Tables // nil in an audit
+	after  Tables
+	tracer route.Tracer // over after
+
+	screen      *screen
+	pending     []candidate // waiting for flush
+	exactTraces int         // see maxExactTraces
+	suggestions int         // see maxSuggestions
+	seeds       *seeds      // nil in an audit
+	folded      []byte      // a buffer for scans
+}
+
+func newChecker(ctx context.Context, inst *instance, found *findings, before, after Tables) *checker {
+	c := &checker{
+		instance: inst,
+		ctx:      ctx,
+		found:    found,
+		before:   before,
+		after:    after,
+		tracer:   inst.TracerAt(after),
+	}
+	c.tracer.Hidden = nil // See checker.probe for what a restricted caller learns.
+	c.screen = newScreen(inst, c.tracer, after)
+	return c
+}
+
+// mustStop reports whether the remaining entries are to be left unchecked.
+func (c *checker) mustStop() bool {
+	return c.ctx.Err() != nil || c.found.isFull()
+}
+
+// review checks the changed entries of each table, and then the aliases that depend on them.
+func (c *checker) review(changes map[string]iter.Seq[fsm.Change]) {
+	c.seeds = c.newSeeds()
+	for _, table := range slices.Sorted(maps.Keys(changes)) {
+		before := c.before(table)
+		after := c.after(table)
+		switch {
+		case after == nil && before != nil:
+			c.checkDropped(table)
+		case after == nil || len(c.uses[table]) == 0:
+			// Postfix does not notice the change.
+		case dict.IsPattern(after.Type):
+			c.reviewRules(table, before, after)
+		default:
+			c.reviewEntries(table, changes[table])
+		}
+	}
+	c.flush()
+	c.checkDependents()
+}
+
+// reviewEntries checks the changes of a table with fixed keys.
+func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
+	uses := c.uses[table]
+	for change := range changes {
+		if c.mustStop() {
+			c.found.report.Unchecked++
+			continue
+		}
+		e := entry{
+			table: table,
+			key:   string(change.Key),
+			value: string(change.New),
+		}
+		if change.Old != nil {
+			e.origin = modified
+		}
+		c.noteChange(e, uses)
+
+		if change.New == nil {
+			c.reviewRemoval(e, uses)
+		} else {
+			c.checkEntry(e, uses)
+			c.seedWrite(e, uses)
+		}
+	}
+}
+
+// reviewRules checks the rules of a pattern table that its previous version lacks. before is nil if there was none.
+func (c *checker) reviewRules(table string, before, after *fsm.Table) {
+	if before != nil && before.Type == after.Type && before.Digest() == after.Digest() {
+		return
+	}
+	type rule struct{ pattern, result string }
+	existing := map[rule]bool{}
+	if before != nil && dict.IsPattern(before.Type) {
+		for e := range entriesOf(table, before) {
+			existing[rule{pattern: e.key, result: e.value}] = true
+		}
+	}
+
+	uses := c.uses[table]
+	for e := range entriesOf(table, after) {
+		switch {
+		case existing[rule{pattern: e.key, result: e.value}]:
+		case c.mustStop():
+			c.found.report.Unchecked++
+		default:
+			c.checkEntry(e, uses)
+		}
+	}
+
+	// Nobody can tell which addresses a rule concerns.
+	if hasRole(uses, roleAliases) || hasRole(uses, roleRecipients) || hasRole(uses, roleDomains) {
+		c.seeds.addEverything()
+	}
+}
+
+// reviewRemoval follows up on a deleted entry. Deleting it is no problem in itself.
+func (c *checker) reviewRemoval(e entry, uses []use) {
+	c.seedRemoval(e, uses)
+	if hasRole(uses, roleTransport) {
+		// A less specific entry, or a parameter, now chooses the transport.
+		e.origin = unchanged
+		c.enqueue(candidate{entry: e, kind: domainRoute})
+	}
+}
+
+// checkEntry checks an entry or a rule in each of its roles.
+func (c *checker) checkEntry(e entry, uses []use) {
+	if e.origin == added && !e.isRule() && !c.checkKey(e) {
+		return
+	}
+	c.checkValue(e, uses)
+
+	if e.origin == added && !e.isRule() && !strings.Contains(e.key, "@") && hasRole(uses, roleDomains) {
+		c.enqueue(candidate{entry: e, kind: newDomain})
+	}
+	alias, isAlias := asAlias(e, uses)
+	if isAlias {
+		c.enqueue(alias)
+	}
+}
+
+// noteChange remembers an address that shows the effect of a changed entry.
+func (c *checker) noteChange(e entry, uses []use) {
+	if len(c.found.changed) == maxAffected {
+		return
+	}
+	isAboutRecipients := slices.ContainsFunc(uses, func(u use) bool {
+		return u.role == roleAliases || u.role == roleRecipients || u.role == roleDomains || u.role == roleTransport ||
+			u.Restriction == "check_recipient_access"
+	})
+	if isAboutRecipients && !strings.HasSuffix(e.key, "@") && strings.ContainsAny(e.key, "@.") {
+		c.found.noteAddress(&c.found.changed, e, sampleAddress(e.key))
+	}
+}
+
+// checkDropped reports a table that is about to disappear, if Postfix needs it.
+func (c *checker) checkDropped(table string) {
+	parameter := c.parameterThatNeeds(table)
+	if parameter == "" {
+		return
+	}
+	c.found.add(api.Problem{
+		Kind:    api.MissingTable,
+		Table:   table,
+		Message: fmt.Sprintf("%s in %s/main.cf needs the table, so Postfix defers mail without it", parameter, c.config.Dir()),
+		Hint:    "change main.cf on every relay first",
+	})
+}
+
+// auditTable checks all entries of a table that the caller may see.
+func (c *checker) auditTable(table string) {
+	uses := c.uses[table]
+	if c.after(table) == nil || !c.found.site.Checks(table) {
+		return
+	}
+	for e := range entriesOf(table, c.after(table)) {
+		switch {
+		case !c.found.site.canSee(table, e.key):
+		case c.mustStop():
+			c.found.report.Unchecked++
+		default:
+			c.checkEntry(e, uses)
+		}
+	}
+	c.flush()
+}
+
+// auditConfiguration reports the raft tables that a daemon cannot use, and whatever keeps a daemon from starting.
+// isWanted is called with "" for the latter.
+func (c *checker) auditConfiguration(isWanted func(table string) bool) {
+	for _, problem := range c.config.Check(c.tracer.Exists) {
+		table := c.RaftTable(problem.Table)
+		if (table != "" || problem.Fatal) && isWanted(table) {
+			c.addConfigProblem(table, problem)
+		}
+	}
+
+	mentions := c.Mentions()
+	for _, table := range slices.Sorted(maps.Keys(mentions)) {
+		if len(c.uses[table]) == 0 && c.after(table) == nil && isWanted(table) {
+			c.addConfigProblem(table, conf.Problem{
+				Kind:    conf.MissingTable,
+				Message: fmt.Sprintf("the table in %s does not exist", mentions[table]),
+				Hint:    fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, table),
+			})
+		}
+	}
+}
+
+// addConfigProblem reports a problem of the configuration, once for each table and kind.
+func (c *checker) addConfigProblem(table string, problem conf.Problem) {
+	kind := api.ProblemKind(problem.Kind)
+	prefix := c.config.Dir() + ": "
+	isKnown := slices.ContainsFunc(c.found.report.Problems, func(p api.Problem) bool {
+		return table != "" && p.Table == table && p.Kind == kind && strings.HasPrefix(p.Message, prefix)
+	})
+	if !isKnown {
+		c.found.add(api.Problem{
+			Kind:    kind,
+			Table:   table,
+			Message: prefix + problem.Message,
+			Hint:    problem.Hint,
+		})
+	}
+}
+
+// report records a problem of an entry.
+func (c *checker) report(e entry, kind api.ProblemKind, message, hint string) {
+	if len(c.found.site.instances) > 1 && c.found.site.sees == nil {
+		message += " (" + c.config.Dir() + ")"
+	}
+	c.found.add(api.Problem{
+		Kind:    kind,
+		Table:   e.table,
+		Key:     e.key,
+		Line:    e.line,
+		Message: message,
+		Hint:    hint,
+	})
+}
+
+// entriesOf yields the entries or the rules of a table.
+func entriesOf(name string, table *fsm.Table) iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		if dict.IsPattern(table.Type) {
+			for rule := range pattern.RuleTexts(table.Type, pattern.Text(table.After(nil))) {
+				if !yield(entry{table: name, key: rule.Pattern, value: rule.Result, line: rule.Line}) {
+					return
+				}
+			}
+			return
+		}
+		for key, value := range table.After(nil) {
+			if !yield(entry{table: name, key: string(key), value: string(value)}) {
+				return
+			}
+		}
+	}
+}
+
+// shorten cuts a key or value that is too long for a message.
+func shorten(text string) string {
+	const maxLength = 120
+	if len(text) <= maxLength {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxLength], "") + "…"
+}

@@ -1,0 +1,234 @@
+package check
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+)
+
+// A flaw says what is wrong with a key or a value, and what to do. The zero value means that nothing is.
+type flaw struct {
+	why  string
+	hint string
+}
+
+// checkKey reports a key that no lookup can match, in any role of its table and in any instance. It returns whether the key
+// is effective.
+func (c *checker) checkKey(e entry) bool {
+	if isOrdinaryAddress(e.key) && takesAddresses(c.uses[e.table]) {
+		return true
+	}
+	var first flaw
+	for _, u := range c.found.site.uses[e.table] {
+		found := c.keyFlaw(e, u)
+		if found.why == "" {
+			return true
+		}
+		if first.why == "" {
+			first = found
+		}
+	}
+	c.report(e, api.IneffectiveKey, fmt.Sprintf("the key %s never matches, because %s", shorten(e.key), first.why), first.hint)
+	return false
+}
+
+// isOrdinaryAddress reports whether a key is user@domain, in lower case and without special characters.
+func isOrdinaryAddress(key string) bool {
+	at := strings.IndexByte(key, '@')
+	return at > 0 && isPlain(key[:at]) && isPlain(key[at+1:])
+}
+
+// isPlain reports whether text is not empty, and has only lower-case letters, digits and harmless punctuation.
+func isPlain(text string) bool {
+	for i := range len(text) {
+		b := text[i]
+		isAlphanumeric := ('a' <= b && b <= 'z') || ('0' <= b && b <= '9')
+		if !isAlphanumeric && b != '.' && b != '-' && b != '_' && b != '+' && b != '=' {
+			return false
+		}
+	}
+	return text != ""
+}
+
+// takesAddresses is a shortcut for the roles of most large tables.
+func takesAddresses(uses []use) bool {
+	return hasRole(uses, roleAliases) || hasRole(uses, roleRecipients)
+}
+
+// keyFlaw returns why a key cannot match in one use of its table.
+func (c *checker) keyFlaw(e entry, u use) flaw {
+	var found flaw
+	switch u.role {
+	case roleAliases, roleRecipients:
+		found = addressKeyFlaw(e.key, u)
+	case roleDomains:
+		found = c.domainKeyFlaw(e, u)
+	case roleTransport:
+		found = c.patternKeyFlaw(e, u, "transport_maps")
+	case roleAccess:
+		found = c.accessKeyFlaw(e, u)
+	case roleNetworks, rolePostscreen:
+		found = networkKeyFlaw(e.key)
+	default:
+		return flaw{}
+	}
+
+	hasUpperCase := strings.ContainsFunc(e.key, func(r rune) bool { return 'A' <= r && r <= 'Z' })
+	if found.why == "" && hasUpperCase {
+		return flaw{why: "Postfix looks up keys in lower case", hint: "store it without --no-fold"}
+	}
+	return found
+}
+
+// addressKeyFlaw checks a key of virtual(5), or of a table with the same keys.
+func addressKeyFlaw(key string, u use) flaw {
+	domain, isWildcard := strings.CutPrefix(key, "*@")
+	switch {
+	case isWildcard && !strings.Contains(domain, "*"):
+		return wildcardFlaw("write @" + shorten(domain))
+	case hasWildcard(key):
+		return wildcardFlaw("list each domain, or use a regexp table")
+	case strings.HasSuffix(key, "@"):
+		return flaw{why: u.Parameter + " has no keys of the form user@", hint: "add the domain"}
+	default:
+		return bracketFlaw(key)
+	}
+}
+
+// domainKeyFlaw checks a key in the list of domains of an address class.
+func (c *checker) domainKeyFlaw(e entry, u use) flaw {
+	at := strings.LastIndexByte(e.key, '@')
+	switch {
+	case at >= 0:
+		return flaw{why: u.Parameter + " lists domains, not addresses", hint: "write " + shorten(e.key[at+1:])}
+	case u.Parameter == relayDomains && e.key != "*":
+		return c.patternKeyFlaw(e, u, relayDomains)
+	case strings.Contains(e.key, "*"):
+		return wildcardFlaw("list each domain, or use a regexp table")
+	case strings.HasPrefix(e.key, ".") && !c.hasKey(e.table, e.key[1:]):
+		return flaw{why: u.Parameter + " does not match subdomains", hint: "list each domain, or use a regexp table"}
+	default:
+		return flaw{}
+	}
+}
+
+// accessKeyFlaw checks a key of an access(5) table.
+func (c *checker) accessKeyFlaw(e entry, u use) flaw {
+	const feature = "smtpd_access_maps"
+	switch u.Restriction {
+	case "check_sender_access", "check_recipient_access":
+		if e.key == strings.ToLower(u.service.Value("smtpd_null_access_lookup_key")) {
+			return flaw{}
+		}
+	case "check_client_access", "check_reverse_client_hostname_access":
+		if strings.Contains(e.key, "@") {
+			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table for check_sender_access"}
+		}
+		found := networkKeyFlaw(e.key)
+		if found.why != "" {
+			return found
+		}
+	default:
+		// A HELO name or a login can be any text.
+		if !strings.HasPrefix(e.key, "*.") || strings.Count(e.key, "*") > 1 {
+			return flaw{}
+		}
+	}
+	if e.key == "*" {
+		return wildcardFlaw("put the action into the restriction list in main.cf")
+	}
+	return c.patternKeyFlaw(e, u, feature)
+}
+
+// patternKeyFlaw checks a key of a table in which a domain can stand for its addresses and subdomains. feature is the name
+// of such tables in parent_domain_matches_subdomains.
+func (c *checker) patternKeyFlaw(e entry, u use, feature string) flaw {
+	domain := strings.TrimPrefix(e.key, "*")
+	if strings.HasPrefix(domain, "@") && !strings.Contains(domain, "*") {
+		return flaw{why: "this table takes a whole domain without @ or *", hint: "write " + shorten(domain[1:])}
+	}
+	if !strings.HasPrefix(domain, ".") {
+		if e.key != "*" && hasWildcard(e.key) {
+			return wildcardFlaw("write the domain or the network alone, or use a regexp table")
+		}
+		return bracketFlaw(e.key)
+	}
+
+	matchesParents := hasWord(u.service, "parent_domain_matches_subdomains", feature)
+	switch {
+	case domain != e.key && matchesParents:
+		return wildcardFlaw("write " + shorten(domain[1:]) + ", which includes its subdomains")
+	case domain != e.key:
+		return wildcardFlaw("write " + shorten(domain))
+	case matchesParents && !c.hasKey(e.table, domain[1:]):
+		// Many lists have both forms, so that they work with either setting.
+		return flaw{
+			why:  "parent_domain_matches_subdomains includes " + feature,
+			hint: "write " + shorten(domain[1:]) + ", which then includes its subdomains",
+		}
+	default:
+		return flaw{}
+	}
+}
+
+// networkKeyFlaw checks a key that stands for a client.
+func networkKeyFlaw(key string) flaw {
+	if !strings.Contains(key, "/") {
+		return flaw{}
+	}
+	_, err := netip.ParsePrefix(key)
+	if err != nil {
+		return flaw{}
+	}
+	return flaw{why: "only a cidr table understands network/length", hint: "put it into a cidr table"}
+}
+
+// hasWildcard reports whether a key has a * in its domain, or as its whole local part. Elsewhere it is a valid character.
+func hasWildcard(key string) bool {
+	at := strings.LastIndexByte(key, '@')
+	return strings.HasPrefix(key, "*@") || strings.Contains(key[at+1:], "*")
+}
+
+func wildcardFlaw(hint string) flaw {
+	return flaw{why: "* is not a wildcard in this table", hint: hint}
+}
+
+// bracketFlaw checks for an address that was copied from a log or a header.
+func bracketFlaw(key string) flaw {
+	if !strings.HasPrefix(key, "<") || !strings.HasSuffix(key, ">") || !strings.Contains(key, "@") {
+		return flaw{}
+	}
+	return flaw{why: "Postfix looks up addresses without angle brackets", hint: "write " + shorten(strings.Trim(key, "<>"))}
+}
+
+// hasKey reports whether a table has a key after the change.
+func (c *checker) hasKey(table, key string) bool {
+	_, found := c.after(table).Get([]byte(key))
+	return found
+}
+
+// classesOf returns the address classes that list a domain, if that is a conflict. As in Postfix, mydestination may overlap
+// with relay_domains, which used to be the default.
+func (c *checker) classesOf(e entry) []string {
+	const unlikelyDomain = "any-domain.invalid"
+	var classes []string
+	for _, class := range domainClasses {
+		// A list that matches every domain is meant as a fallback.
+		if c.tracer.Lists(class, e.key) && !c.tracer.Lists(class, unlikelyDomain) {
+			classes = append(classes, class)
+		}
+	}
+	if len(classes) < 2 || slices.Equal(classes, []string{myDestination, relayDomains}) {
+		return nil
+	}
+	return classes
+}
+
+// reportConflict reports a domain that several address classes list.
+func (c *checker) reportConflict(e entry, classes []string) {
+	message := fmt.Sprintf("%s is listed in %s, and Postfix uses only the first", shorten(e.key), strings.Join(classes, " and "))
+	c.report(e, api.DomainClassConflict, message, "keep the domain in one of them")
+}

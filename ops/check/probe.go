@@ -1,0 +1,207 @@
+package check
+
+import (
+	"errors"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/route"
+)
+
+// anyLocalPart stands for all addresses of a domain. It has no character that is used as a recipient_delimiter.
+const anyLocalPart = "anyaddress"
+
+// errNotConsulted is the answer of the tables that a quick probe does not read.
+var errNotConsulted = errors.New("the table was not consulted")
+
+// A fault is the failure of one copy of a message, for a reason that lies in the tables.
+type fault struct {
+	kind    api.ProblemKind
+	address string
+	reason  string
+}
+
+func (f fault) isSameAs(other fault) bool {
+	return f.kind == other.kind && strings.EqualFold(f.address, other.address)
+}
+
+// An outcome is what becomes of the mail of a candidate in one version of the tables.
+type outcome struct {
+	address   string // the first one that was traced
+	faults    []fault
+	delivered map[string]bool // the copies that arrive, by address in lower case
+	undecided string          // see verdict
+	isPrivate bool            // see verdict
+}
+
+// isWorseThan reports whether mail that arrived before a change fails after it. One fault that replaces another is not worse.
+func (o outcome) isWorseThan(before outcome) bool {
+	if len(before.delivered) == 0 {
+		return false
+	}
+	for address := range before.delivered {
+		if !o.delivered[address] {
+			return true
+		}
+	}
+	return len(o.faults) > len(before.faults) && before.undecided == ""
+}
+
+// probe traces the mail of a candidate through a version of the tables.
+//
+// For a caller that is restricted to domains, the trace of its own entries does not enter other domains. It could
+// otherwise find out which addresses exist there.
+func (c *checker) probe(cand *candidate, tables Tables) outcome {
+	result := outcome{delivered: map[string]bool{}}
+	site := c.found.site
+	tracer := c.TracerAt(tables)
+	tracer.Hidden = nil
+	if !site.canSee(cand.table, cand.key) {
+		tracer.Foreign = nil
+	}
+
+	usesEntry := cand.kind != virtualAlias && cand.kind != localAlias
+	lookup := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		table := c.RaftTable(query.Table)
+		// Other tables take milliseconds for each key, which an alias that has passed the screen is not worth.
+		if table == "" && cand.weight != suspect {
+			return route.Answer{}, errNotConsulted
+		}
+		answer, err := lookup(query)
+		if answer.Found {
+			usesEntry = usesEntry || (table == cand.table && isSameKey(query.Key, cand.key))
+			result.isPrivate = result.isPrivate || (site.sees != nil && (table == "" || !site.sees(table, query.Key)))
+		}
+		return answer, err
+	}
+
+	for _, address := range c.addressesOf(cand) {
+		if result.address == "" {
+			result.address = address
+		}
+		for _, dest := range tracer.Destinations(address) {
+			c.addDestination(&result, cand, dest)
+		}
+	}
+	if !usesEntry {
+		// An earlier table or a canonical mapping takes the mail elsewhere.
+		result.faults = nil
+	}
+	return result
+}
+
+func isSameKey(looked, stored string) bool {
+	return looked == stored || strings.EqualFold(looked, stored) || string(dict.Fold([]byte(looked))) == stored
+}
+
+// addressesOf returns the addresses that stand for the mail of a candidate.
+func (c *checker) addressesOf(cand *candidate) []string {
+	switch {
+	case cand.kind == recipientList:
+		return route.ParseAddresses(cand.members)
+	case cand.kind == localAlias:
+		for _, domain := range dict.Words(c.config.Value(myDestination)) {
+			if isPlain(domain) {
+				return []string{cand.key + "@" + domain}
+			}
+		}
+		return []string{cand.key}
+	case cand.kind == virtualAlias && strings.HasPrefix(cand.key, `"`):
+		return route.ParseAddresses(cand.key)
+	case cand.kind == virtualAlias && !strings.HasPrefix(cand.key, "@"):
+		return []string{cand.key}
+	default:
+		return []string{sampleAddress(cand.key)}
+	}
+}
+
+// sampleAddress returns an address that matches a key of the form user@domain, @domain, domain, .domain or *.
+func sampleAddress(key string) string {
+	switch {
+	case key == "*":
+		return anyLocalPart + "@any-domain.invalid"
+	case strings.HasPrefix(key, "@"):
+		return anyLocalPart + key
+	case strings.Contains(key, "@"):
+		return key
+	case strings.HasPrefix(key, "."):
+		return anyLocalPart + "@any" + key
+	default:
+		return anyLocalPart + "@" + key
+	}
+}
+
+// addDestination adds the fate of one copy to an outcome.
+func (c *checker) addDestination(result *outcome, cand *candidate, dest route.Destination) {
+	kind := c.faultKind(dest)
+	localPart, _ := splitAddress(dest.Address)
+	isAboutDomain := cand.kind == newDomain || cand.kind == domainRoute
+	switch {
+	case isAboutDomain && kind != api.UnknownTransport && kind != "", kind == api.UnknownRecipient && localPart == anyLocalPart:
+		// The address is made up, so it need not exist.
+		if dest.Status == route.StatusDelivered {
+			result.delivered[strings.ToLower(dest.Address)] = true
+		}
+	case kind != "":
+		result.addFault(fault{kind: kind, address: dest.Address, reason: dest.Reason})
+	case dest.Status == route.StatusDelivered:
+		result.delivered[strings.ToLower(dest.Address)] = true
+	case dest.Cause == route.CauseLookupFailure && !isAboutDomain && len(route.ParseAddresses(cand.members)) == 0:
+		result.addFault(fault{kind: api.InvalidAddress})
+	case dest.Cause == route.CauseLookupFailure, dest.Status == route.StatusUnknown && !c.isForeign(dest.Address):
+		result.undecided = dest.Reason
+	}
+}
+
+func (o *outcome) addFault(added fault) {
+	for _, f := range o.faults {
+		if f.isSameAs(added) {
+			return
+		}
+	}
+	o.faults = append(o.faults, added)
+}
+
+func (c *checker) isForeign(address string) bool {
+	return c.tracer.Foreign != nil && c.tracer.Foreign(address)
+}
+
+// faultKind returns the kind of problem that a destination shows, or "" if the copy arrives or is refused on purpose.
+func (c *checker) faultKind(dest route.Destination) api.ProblemKind {
+	switch dest.Cause {
+	case route.CauseUnknownRecipient:
+		return api.UnknownRecipient
+	case route.CauseUnlistedRecipient:
+		if c.goesToSpecialCommand(dest) {
+			return ""
+		}
+		return api.UnknownRecipient
+	case route.CauseAliasLoop:
+		return api.AliasLoop
+	case route.CauseInvalidAddress:
+		return api.InvalidAddress
+	case route.CauseUnknownTransport:
+		return api.UnknownTransport
+	default:
+		return ""
+	}
+}
+
+// goesToSpecialCommand reports whether transport_maps diverts a copy to a command, such as a list manager or an
+// autoresponder. The recipient tables say nothing about the addresses that such a command knows.
+func (c *checker) goesToSpecialCommand(dest route.Destination) bool {
+	transport, _, _ := strings.Cut(dest.Transport, ":")
+	service := c.config.Transport(transport)
+	if service == nil || service.Command() != "pipe" {
+		return false
+	}
+	for _, parameter := range []string{"virtual_transport", "relay_transport"} {
+		standard, _, _ := strings.Cut(c.config.Value(parameter), ":")
+		if standard == transport {
+			return false
+		}
+	}
+	return true
+}

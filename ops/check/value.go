@@ -1,0 +1,186 @@
+package check
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/route/restriction"
+)
+
+// The actions that each kind of table knows.
+var (
+	accessActions = strings.Fields(`OK REJECT DEFER DUNNO DISCARD HOLD INFO WARN FILTER REDIRECT BCC PREPEND
+		DEFER_IF_PERMIT DEFER_IF_REJECT RELAY HANGUP`)
+	postscreenActions = strings.Fields(`PERMIT REJECT DUNNO PERMIT_MYNETWORKS`)
+	outboundActions   = strings.Fields(`OK DUNNO IGNORE STRIP INFO WARN PREPEND REPLACE`)
+	contentActions    = slices.Concat(outboundActions, strings.Fields(`REJECT DISCARD HOLD PASS FILTER REDIRECT BCC`))
+)
+
+var (
+	// replyAction matches the values of access(5) that start with a digit: an SMTP reply, or a number, which means OK.
+	replyAction = regexp.MustCompile(`^([45]\d\d[ \t]+[^ \t]|\d+$)`)
+
+	// headerLine matches the start of a message header.
+	headerLine = regexp.MustCompile(`^[!-9;-~]+[ \t]*:`)
+)
+
+// checkValue checks a value in the roles in which it is an action or a transport.
+func (c *checker) checkValue(e entry, uses []use) {
+	for i := range uses {
+		u := &uses[i]
+		switch u.role {
+		case roleAccess:
+			c.checkAccessAction(e, u)
+		case rolePostscreen:
+			keyword, _ := dict.NextWord(e.value)
+			c.checkKeyword(e, u, keyword, postscreenActions)
+		case roleContent:
+			c.checkContentAction(e, u, contentActions)
+		case roleOutboundContent:
+			c.checkContentAction(e, u, outboundActions)
+		case roleTransport:
+			c.checkTransport(e, e.value)
+		case roleTransportChoice:
+			if !strings.EqualFold(e.value, "DUNNO") {
+				c.checkTransport(e, e.value)
+			}
+		}
+	}
+}
+
+// splitAction splits a value at its first space or tab.
+func splitAction(value string) (keyword, argument string) {
+	end := strings.IndexAny(value, " \t")
+	if end < 0 {
+		return value, ""
+	}
+	return value[:end], strings.TrimLeft(value[end:], " \t")
+}
+
+// dependsOnKey reports whether a part of a rule's result may be replaced by text that the pattern has matched.
+func dependsOnKey(e entry, text string) bool {
+	return e.isRule() && strings.Contains(text, "$")
+}
+
+// checkAccessAction checks a value of access(5), as check_table_result in smtpd_check.c reads it.
+func (c *checker) checkAccessAction(e entry, u *use) {
+	keyword, argument := splitAction(e.value)
+	switch {
+	case slices.Contains(accessActions, strings.ToUpper(keyword)):
+		c.checkArgument(e, keyword, argument, true)
+	case replyAction.MatchString(e.value) || dependsOnKey(e, keyword):
+	case e.value == "":
+		c.reportAction(e, "is empty, so Postfix defers mail", "give it an action of access(5)")
+	default:
+		c.checkRestrictions(e, u)
+	}
+}
+
+// checkRestrictions checks a value of access(5) that is not an action, and so must be a list of restrictions.
+func (c *checker) checkRestrictions(e entry, u *use) {
+	classes := dict.Words(u.service.Value("smtpd_restriction_classes"))
+	for _, r := range restriction.DataList.Parse(e.value) {
+		isKnown := r.Kind != restriction.NotBuiltIn || slices.Contains(classes, r.Spelling) || u.service.MayHaveRestriction(r.Name)
+		switch {
+		case !isKnown && !dependsOnKey(e, r.Spelling):
+			why := fmt.Sprintf("has %q, which is neither an action nor a restriction, so Postfix defers mail", shorten(r.Spelling))
+			c.reportAction(e, why, hintForKeyword(r.Spelling, slices.Concat(accessActions, classes), "access(5)"))
+			return
+		case r.LacksArgument() || strings.Contains(e.value, ":"):
+			c.reportAction(e, "names a table or a server, so Postfix defers mail", "use a class from smtpd_restriction_classes")
+			return
+		case !r.WarnOnly && (r.Name == "permit" || r.Name == "reject" || r.Name == "defer"):
+			return // Postfix does not read the rest.
+		}
+	}
+}
+
+// checkContentAction checks a value of header_checks(5).
+func (c *checker) checkContentAction(e entry, u *use, actions []string) {
+	keyword, argument := splitAction(e.value)
+	if keyword != "" && c.checkKeyword(e, u, keyword, actions) {
+		c.checkArgument(e, keyword, argument, false)
+	}
+}
+
+// checkKeyword reports an action that a daemon ignores, and returns whether the action is valid.
+func (c *checker) checkKeyword(e entry, u *use, keyword string, actions []string) bool {
+	if slices.Contains(actions, strings.ToUpper(keyword)) || dependsOnKey(e, keyword) {
+		return true
+	}
+	manual := "header_checks(5)"
+	if u.role == rolePostscreen {
+		manual = "postscreen_access_list in postconf(5)"
+	}
+	why := fmt.Sprintf("has the action %q, which %s ignores", shorten(keyword), u.Parameter)
+	c.reportAction(e, why, hintForKeyword(keyword, actions, manual))
+	return false
+}
+
+// checkArgument checks what follows an action. Postfix ignores an action whose argument is malformed.
+func (c *checker) checkArgument(e entry, keyword, argument string, prependsHeader bool) {
+	if dependsOnKey(e, argument) {
+		return
+	}
+	action := strings.ToUpper(keyword)
+	var want string
+	switch {
+	case action == "FILTER" && strings.Contains(argument, ":"):
+		c.checkTransport(e, argument)
+	case action == "FILTER":
+		want = "transport:nexthop"
+	case (action == "REDIRECT" || action == "BCC") && !strings.Contains(argument, "@"):
+		want = "user@domain"
+	case action == "REDIRECT":
+		c.enqueue(candidate{entry: e, kind: recipientList, members: argument})
+	case action == "PREPEND" && prependsHeader && !headerLine.MatchString(argument):
+		want = "Name: text"
+	}
+	if want != "" {
+		c.reportAction(e, "has "+action+" without a valid argument, which Postfix ignores", "write "+action+" "+want)
+	}
+}
+
+// checkTransport checks a value of the form transport:nexthop.
+func (c *checker) checkTransport(e entry, value string) {
+	transport, _, hasColon := strings.Cut(value, ":")
+	if transport == "" || dependsOnKey(e, transport) || c.config.Transport(transport) != nil {
+		return
+	}
+
+	hint := "add the service to master.cf, or correct the name"
+	var names []string
+	for _, service := range c.config.Services() {
+		name, _, _ := strings.Cut(service.String(), "/")
+		if c.config.Transport(name) != nil {
+			names = append(names, name)
+		}
+	}
+	closest := closestWord(transport, names)
+	switch {
+	case closest != "":
+		hint = "did you mean " + closest + "?"
+	case !hasColon || strings.ContainsAny(transport, ".["):
+		hint = "write transport:nexthop, such as smtp:[mail.example.com]"
+	}
+	message := fmt.Sprintf("%s names the transport %q, which master.cf lacks, so mail stays in the queue", shorten(e.key), shorten(transport))
+	c.report(e, api.UnknownTransport, message, hint)
+}
+
+// reportAction reports an invalid action. why completes the sentence "The value for KEY ...".
+func (c *checker) reportAction(e entry, why, hint string) {
+	c.report(e, api.InvalidAction, "the value for "+shorten(e.key)+" "+why, hint)
+}
+
+// hintForKeyword suggests the valid word that was probably meant, or else refers to the manual.
+func hintForKeyword(keyword string, valid []string, manual string) string {
+	closest := closestWord(keyword, valid)
+	if closest == "" {
+		return "see " + manual + " for the actions"
+	}
+	return "did you mean " + closest + "?"
+}
