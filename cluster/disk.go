@@ -13,6 +13,10 @@ import (
 // If a write takes longer than this many leader leases, the leader stops sending, so that another node is elected.
 const stuckLeases = 4
 
+// minStuckTime is how long a write may take in any case before the disk counts as stuck. A short heartbeat timeout says that
+// the network is fast, not that the disk is.
+const minStuckTime = 1500 * time.Millisecond
+
 // A disk is the open data directory of a node: its own files and raft's stores. It also tells whether the node can write there.
 type disk struct {
 	*nodeBase
@@ -82,7 +86,7 @@ func (d *disk) explain(failure string, h store.Health) error {
 			h.Since.Format(time.TimeOnly))
 	case h.Failing != nil:
 		return fmt.Errorf("%s on %s since %s: %w", failure, d.cfg.Name, h.Since.Format(time.TimeOnly), h.Failing)
-	case h.Busy > stuckLeases*d.cfg.leaderLease():
+	case h.Busy > max(stuckLeases*d.cfg.leaderLease(), minStuckTime):
 		return fmt.Errorf("%s on %s: a write in %s takes %v so far", failure, d.cfg.Name, d.cfg.DataDir,
 			h.Busy.Round(100*time.Millisecond))
 	}

@@ -117,7 +117,7 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 	t.Parallel()
 	var sent atomic.Bool
 	diskCh := make(chan struct{})
-	local, r := serveRemote(t, opstest.NewNode(t, func(cfg *cluster.Config) {
+	node := opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.LevelOf = func(command []byte) int {
 			sent.CompareAndSwap(false, bytes.Contains(command, []byte("my-words")))
 			return fsm.CommandLevel(command)
@@ -128,7 +128,8 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 			}
 			return nil
 		}
-	}), nil)
+	})
+	local, r := serveRemote(t, node, nil)
 	r.token = token(t, local, api.Token{Name: "desk", Write: true})
 	status, page, _ := r.do("POST", "/tables/t/entry", "key=k&value=my-words",
 		form("", api.TimeoutHeader, fmt.Sprint(testkit.Busy*time.Second))...)
@@ -136,5 +137,7 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 	if status != 504 || !strings.Contains(page, "may have been saved") || !strings.Contains(page, "my-words") {
 		t.Errorf("%d %s", status, page)
 	}
+	// The node refuses writes until it has noticed that its disk works again.
+	testkit.Eventually(t, "the node accepts writes", func() error { return node.Barrier(t.Context()) })
 	r.send(303, "my-words", "/tables/t/entry", "key", "k", "value", "my-words")
 }
