@@ -27,6 +27,7 @@ const (
 	ClusterFile   = "cluster"      // id of the cluster, as its leaders have told it
 	KnownMembers  = "peers"        // gossip addresses of the other members
 	PledgeFile    = "pledge"       // server id of the node with which this one is to form a cluster
+	KeyringFile   = "keyring"      // changes of keys that the agent could not write to its secret file
 	ReadyMark     = "ready"        // the node has caught up with its cluster at least once
 	LeftMark      = "left"         // the node has left its cluster or was removed: its tables are outdated and must not be used
 	DiscardMark   = "discard"      // why the data must be discarded at the next start

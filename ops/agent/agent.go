@@ -134,7 +134,11 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		log:      log,
 		warnings: warnings,
 		monitor:  monitor.New(monitor.Config{Version: options.Version, Logger: log}),
-		keyring:  &keyring.Ring{File: settings.secretFile, Logger: log},
+		keyring: &keyring.Ring{
+			File:      settings.secretFile,
+			StateFile: store.Dir(settings.Node.DataDir).Path(store.KeyringFile),
+			Logger:    log,
+		},
 		sources: sourcesync.New(sourcesync.Config{
 			Tables:           settings.sourceTables(),
 			Logger:           log,

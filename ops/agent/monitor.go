@@ -37,6 +37,9 @@ func (a *agent) Status() api.Status {
 	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings()) {
 		status.AddWarning(warning)
 	}
+	if text := a.keyring.Warning(); text != "" {
+		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: text})
+	}
 
 	aliases := a.proxy.Aliases()
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {

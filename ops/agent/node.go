@@ -18,7 +18,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
-	"postraft/ops/keyring"
 	"postraft/ops/tables"
 )
 
@@ -88,7 +87,7 @@ func RefuseFormat0(dir string) error {
 // a running node would wait.
 func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 	for attempt := 0; ; attempt++ {
-		secrets, err := keyring.ReadFile(a.settings.secretFile)
+		secrets, err := a.keyring.Load()
 		if err != nil {
 			return configError("%v", err)
 		}

@@ -30,6 +30,7 @@ const (
 	WarnTables       // about the memory or the freshness of the tables
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
+	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
 
 	WarnStale       // the reply may lack recent changes

@@ -20,7 +20,10 @@ func CompareFile(member Member) (state, advice string) {
 		return "unusable", ""
 	case member.InFile[0] == member.Uses && sameKeys(member.InFile, member.Accepts):
 		return "same", ""
-	case member.OldFile:
+	case member.OldFile && slices.Equal(member.restartsWith(), member.Accepts):
+		return "differs", fmt.Sprintf("the agent cannot write %s and keeps the change in its data directory; to update the file, %s",
+			member.File, updateAdvice(member.Uses))
+	case member.OldFile && slices.Equal(member.restartsWith(), member.InFile):
 		return "differs", fmt.Sprintf("in %s %s: the agent could not, and its next start or reload would undo this",
 			member.File, strings.Join(pendingEdits(member), " and "))
 	}
@@ -133,7 +136,7 @@ func objection(self, member Member, action, key string) string {
 		return "it is still used by"
 	case !slices.Contains(member.Accepts, self.Uses):
 		return self.Uses + ", the key in use here, is not accepted by"
-	case len(member.InFile) > 0 && member.InFile[0] == key:
+	case len(member.restartsWith()) > 0 && member.restartsWith()[0] == key:
 		return "after a restart it would be used again, as the first in the secret file, by"
 	}
 	return ""

@@ -86,6 +86,17 @@ func AddToFile(path string) (fingerprint string, err error) {
 	return trust.Fingerprint(secret), err
 }
 
+// KeepOnly removes all secrets but one from a secret file.
+func KeepOnly(path, fingerprint string) error {
+	return editFile(path, func(secrets trust.Secrets) (trust.Secrets, error) {
+		index := slices.Index(secrets.Fingerprints(), fingerprint)
+		if index < 0 {
+			return nil, fmt.Errorf("edit secret file %s: %w: %s", path, errUnknownKey, fingerprint)
+		}
+		return trust.Secrets{secrets[index]}, nil
+	})
+}
+
 // editFile changes the secrets in a secret file. Comments, owner and mode stay. The file is replaced atomically. If path is a
 // symbolic link, the file that it points to is replaced. A lock on the directory keeps two edits apart.
 func editFile(path string, change func(trust.Secrets) (trust.Secrets, error)) error {

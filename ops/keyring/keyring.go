@@ -1,7 +1,8 @@
 // Package keyring reads and edits the file with the cluster's secrets, and replaces a secret while all nodes run.
 //
 // First, the operator adds the new secret to each host's file. Then all members must read that file, use the new secret, and
-// remove the old one. Order sends them these three orders.
+// remove the old one. Order sends them one of these requests, and Rotate all three in turn. An agent that cannot write its
+// secret file keeps the outcome in its data directory instead, so that it survives a restart.
 package keyring
 
 import (
@@ -27,13 +28,25 @@ type Member struct {
 	Uses    string   `json:"uses"`                // in use for new connections
 	Accepts []string `json:"accepts"`             // all accepted secrets, the one in use first
 	File    string   `json:"file,omitempty"`      // path of its secret file
-	InFile  []string `json:"in_file"`             // the secrets in that file, which it will use after a restart
+	InFile  []string `json:"in_file"`             // the secrets in that file
 	Lines   []int    `json:"lines,omitempty"`     // the line of each secret in that file
 	OldFile bool     `json:"old_file,omitempty"`  // it could not write its last change to that file
 	Warning string   `json:"warning,omitempty"`   // why the file cannot be used
 	Refused string   `json:"refused,omitempty"`   // why it did not carry out the request
 	Silent  string   `json:"no_answer,omitempty"` // why it did not answer
 	Server  bool     `json:"server"`              // it is in the raft configuration, not only in gossip
+
+	// AfterRestart lists the secrets that it will accept after a restart, the one in use first. It
+	// differs from InFile if the agent could not write its file. Older agents do not report it.
+	AfterRestart []string `json:"after_restart,omitempty"`
+}
+
+// restartsWith returns the secrets that the member will have after a restart.
+func (m Member) restartsWith() []string {
+	if len(m.AfterRestart) > 0 {
+		return m.AfterRestart
+	}
+	return m.InFile
 }
 
 // What Order can make a member do.
@@ -89,6 +102,10 @@ type Ring struct {
 	File   string
 	Logger *slog.Logger
 
+	// StateFile records the changes that could not be written to File. If it is empty, they last
+	// only until the next reload.
+	StateFile string
+
 	mu           sync.Mutex // held while the secrets are changed
 	staleSecrets string     // the secrets in the file when a change could not be written to it, else empty
 }
@@ -124,7 +141,7 @@ func (r *Ring) Reload(n *cluster.Node) error {
 	if err := n.Keys().ReloadCertificates(); err != nil {
 		return err
 	}
-	secrets, err := ReadFile(r.File)
+	secrets, err := r.loadLocked()
 	if err != nil {
 		return fmt.Errorf("read secrets again: %w", err)
 	}
@@ -144,8 +161,15 @@ func (r *Ring) change(n *cluster.Node, o order) error {
 		return err
 	}
 	r.staleSecrets = ""
-	if err := editFile(r.File, o.apply); err != nil && !errors.Is(err, errUnknownKey) {
-		r.Logger.Warn("secret file not changed: see keyring list for what to write there", "err", err)
+	editErr := editFile(r.File, o.apply)
+	if errors.Is(editErr, errUnknownKey) {
+		// The operator has taken the key out of the file since the last reload.
+		return nil
+	}
+	stateErr := r.recordLocked(o)
+	if editErr != nil && stateErr != nil {
+		r.Logger.Warn("cannot save the change of keys, so a restart would revert it; see: postraft keyring list",
+			"err", errors.Join(editErr, stateErr))
 		inFile, _ := ReadFile(r.File)
 		r.staleSecrets = inFile.String()
 	}
@@ -156,18 +180,35 @@ func (r *Ring) change(n *cluster.Node, o order) error {
 func (r *Ring) describe(n *cluster.Node) Member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	has := n.Keys().Secrets().Fingerprints()
-	m := Member{Name: n.Name(), ID: n.Status().ID, Uses: has[0], Accepts: has, File: r.File}
-	inFile, err := ReadFile(m.File)
-	if err != nil {
-		m.Warning = err.Error()
+	accepted := n.Keys().Secrets().Fingerprints()
+	member := Member{
+		Name:    n.Name(),
+		ID:      n.Status().ID,
+		Uses:    accepted[0],
+		Accepts: accepted,
+		File:    r.File,
+		InFile:  []string{},
 	}
-	m.InFile, m.OldFile = inFile.Fingerprints(), err == nil && inFile.String() == r.staleSecrets
-	text, _ := os.ReadFile(m.File)
+	inFile, afterRestart, err := r.readLocked()
+	if err != nil {
+		member.Warning = err.Error()
+		return member
+	}
+	member.InFile = inFile.Fingerprints()
+	member.Lines = secretLines(r.File)
+	member.AfterRestart = afterRestart.Fingerprints()
+	member.OldFile = inFile.String() == r.staleSecrets || !slices.Equal(inFile, afterRestart)
+	return member
+}
+
+// secretLines returns the numbers of the lines of a file that contain a secret.
+func secretLines(path string) []int {
+	text, _ := os.ReadFile(path)
+	var numbers []int
 	for i, line := range bytes.Split(text, []byte("\n")) {
-		if _, err := parseFile(line); err == nil {
-			m.Lines = append(m.Lines, i+1)
+		if secretIn(line) != "" {
+			numbers = append(numbers, i+1)
 		}
 	}
-	return m
+	return numbers
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -62,6 +63,16 @@ func TestKeyring(t *testing.T) {
 	if err != nil || len(after) != 1 || after.Fingerprints()[0] != newKey {
 		t.Fatalf("file: %v %v", after, err)
 	}
+	lastKey := strings.TrimSpace(n.OK("keygen", "--add", file))
+	for range 2 {
+		out += n.OK("keyring", "rotate", lastKey)
+		if err := uses(lastKey); err != nil {
+			t.Error(err)
+		}
+	}
+	if last, err := keyring.ReadFile(file); err != nil || last.String() != lastKey {
+		t.Errorf("file after rotate: %v %v", last, err)
+	}
 	n.OK("table", "create", "a")
 	n.Failed(n.Run("keygen", "--add", file+".none"), cli.ExitData, []string{"no such file"})
 	if code, _ := n.End(syscall.SIGTERM); code != 0 {
@@ -74,7 +85,7 @@ func TestKeyring(t *testing.T) {
 	}
 }
 
-// TestKeyring_OfThreeRelays replaces the secret of a cluster as the manual says, with agents that may write their secret files
+// TestKeyring_OfThreeRelays replaces the secret of a cluster step by step, with agents that may write their secret files
 // and with some that may not. It ensures that the output names those that disagree, and that it never advises what would undo
 // the last step.
 func TestKeyring_OfThreeRelays(t *testing.T) {
@@ -126,12 +137,10 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			used := n1.OK("keyring", "use", newKey)
 			says(used, 1, "all members agree")
 			if byHand {
-				for _, out := range []string{used, relays[1].OK("keyring", "list")} {
-					says(out, 3, " move line 2 ("+newKey+") to the top: the agent could not, ")
+				for _, out := range []string{used, relays[1].OK("keyring", "reload")} {
+					says(out, 3, "keeps the change in its data directory")
 					says(out, 0, "keyring reload")
 				}
-				n1.Fails(cli.ExitUsage, []string{"it would be used again, as the first in the secret file, by n1, n2, n3"}, "keyring",
-					"remove", oldKey)
 				write(swapped, relays...)
 			}
 			says(n1.OK("keyring", "list"), 3, " same\n")
@@ -139,7 +148,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			says(removed, 1, "all members agree")
 			if byHand {
 				for _, out := range []string{removed, relays[1].OK("keyring", "list")} {
-					says(out, 3, " delete line 2 ("+oldKey+"): the agent could not, ")
+					says(out, 3, "keeps the change in its data directory")
 					says(out, 0, "keyring reload")
 				}
 				write(next+"\n", relays...)
@@ -149,6 +158,73 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			says(out, 0, oldKey)
 			n1.OK("table", "create", "t")
 		})
+	}
+}
+
+// TestKeyring_Rotate rotates the secret twice in a cluster whose agents cannot write their secret files. It ensures
+// that an interrupted rotation can be finished from another node, and that a restart does not bring an old key back.
+func TestKeyring_Rotate(t *testing.T) {
+	t.Parallel()
+	// The name is too long for a temporary file beside it, even for root.
+	relays := clitest.StartRelaysWith(t, 3, strings.Repeat("s", 250))
+	n1, n2, n3 := relays[0], relays[1], relays[2]
+	addSecret := func(secret string, relays ...*clitest.Relay) {
+		for _, relay := range relays {
+			clitest.WriteFile(t, relay.Secret, append(clitest.ReadFile(t, relay.Secret), secret+"\n"...))
+		}
+	}
+	restart := func(relay *clitest.Relay) {
+		relay.Kill()
+		relay.Start()
+		relay.WaitFor(relay.Name+" is back", func(status map[string]any) bool {
+			return status["ready"] == true && status["leader"] != ""
+		})
+	}
+	wantOnly := func(key string) {
+		t.Helper()
+		testkit.Eventually(t, "all members have only the new key", func() error {
+			members, err := n1.Admin().Keyring(t.Context(), keyring.List, "")
+			if err != nil {
+				return err
+			}
+			for _, member := range members {
+				if !slices.Equal(member.Accepts, []string{key}) {
+					return fmt.Errorf("%+v", member)
+				}
+			}
+			return nil
+		})
+	}
+
+	second := trust.NewSecret()
+	secondKey := trust.Fingerprint(second)
+	addSecret(second, n1, n2)
+	n1.Fails(cli.ExitUsage, []string{"missing on n3", "copy the secret file"}, "keyring", "rotate", secondKey)
+	addSecret(second, n3)
+
+	// This is the state after a rotation that was interrupted halfway.
+	n1.OK("keyring", "reload")
+	n1.OK("keyring", "use", secondKey)
+	restart(n3)
+	testkit.Eventually(t, "the rotation is finished", func() error {
+		if result := n2.Run("keyring", "rotate", secondKey); result.Code != cli.ExitOK {
+			return fmt.Errorf("%+v", result)
+		}
+		return nil
+	})
+	wantOnly(secondKey)
+	clitest.Has(t, n3.OK("status"), "still contains a removed key", "keyring rotate "+secondKey)
+
+	third := trust.NewSecret()
+	thirdKey := trust.Fingerprint(third)
+	addSecret(third, relays...)
+	n3.Run("keyring", "rotate", thirdKey)
+	restart(n2)
+	wantOnly(thirdKey)
+
+	clitest.WriteFile(t, n3.Secret, []byte(third+"\n"))
+	if status := n3.OK("status"); strings.Contains(status, "removed key") {
+		t.Errorf("the warning outlives the update of the file: %s", status)
 	}
 }
 

@@ -24,18 +24,14 @@ func newKeyringCommand(a *app) *cobra.Command {
 		Use:   "keyring",
 		Short: "Rotate the secret of a running cluster",
 		Long: `Rotates the secret of a running cluster. Keys are identified by their fingerprints; a secret is never shown or sent.
-Each host's secret file is authoritative: its agent uses what the file says at the next start.
 
-  postraft keygen --add /etc/postraft/secret   on one host; then copy the file to all others
-  postraft keyring reload                      every agent reloads its file
-  postraft keyring list                        check that all members accept the new key
-  postraft keyring use NEW                     all members switch to it
-  postraft keyring remove OLD                  all members stop accepting the old key
-
-If an agent cannot write its secret file, use and remove say what to edit by hand. reload, use and remove exit 1 if the
-members do not agree afterwards.`,
+Add a new secret to the file on one host, copy the file to all others, and run "keyring rotate". The subcommands reload,
+use and remove are its individual steps; they exit 1 if the members do not agree afterwards.`,
+		Example: `  postraft keygen --add /etc/postraft/secret
+  postraft keyring rotate f54bfdbeb61d5989`,
 	}
 	cmd.AddCommand(
+		newKeyringRotateCommand(a),
 		newKeyringSubcommand(a, keyring.List, "list", "Show which keys each member uses and accepts"),
 		newKeyringSubcommand(a, keyring.Reload, "reload", "Make every member reload its secret file and certificates"),
 		newKeyringSubcommand(a, keyring.Use, "use FINGERPRINT", "Make every member use a key that all members accept"),
