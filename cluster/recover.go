@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -31,9 +32,13 @@ type Recovery struct {
 	self   raft.Server
 }
 
-// OpenRecovery opens the data directory of the stopped node with this name. The caller must call Close.
+// OpenRecovery opens the data directory of a stopped node. If name is not empty, the directory must belong to the
+// node with that name. The caller must call Close.
 func OpenRecovery(dir, name string) (r *Recovery, err error) {
 	r = &Recovery{dir: store.Dir(dir)}
+	if name == "" {
+		name = r.storedName()
+	}
 	r.ID, err = r.dir.RequireID(name)
 	switch {
 	case errors.Is(err, store.ErrDamaged) && !r.dir.Has(store.IDFile) && !r.dir.Has(store.ReadyMark):
@@ -50,6 +55,21 @@ func OpenRecovery(dir, name string) (r *Recovery, err error) {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
+}
+
+// storedName returns the node name in the ID file. If that is unusable, RequireID reports why, and the
+// result serves only for its message.
+func (r *Recovery) storedName() string {
+	id, err := r.dir.Read(store.IDFile)
+	if err != nil || !strings.Contains(id, "/") {
+		return "this node"
+	}
+	return nameOf(id)
+}
+
+// Name returns the name of the node.
+func (r *Recovery) Name() string {
+	return nameOf(r.ID)
 }
 
 // inspect reads what the directory contains.

@@ -17,20 +17,20 @@ func TestRecover(t *testing.T) {
 	n := clitest.StartAgent(t)
 	n.RunIn("k 1\n", "table", "import", "a", "-")
 	data := filepath.Join(n.Dir, "data")
-	here := []string{"recover", "--data-dir", data, "--name", "n1"}
+	here := []string{"recover", "--data-dir", data}
 	n.Fails(cli.ExitData, []string{"another agent uses this data directory"}, append(here, "--yes")...)
 	if code, _ := n.Child.End(syscall.SIGTERM); code != cli.ExitOK {
 		t.Fatalf("agent ended with %d", code)
 	}
 	n.Fails(cli.ExitUsage, []string{"belongs to the node n1, not to n2"}, "recover", "--data-dir", data, "--name", "n2", "--yes")
-	n.Fails(cli.ExitData, []string{"no state of a cluster"}, "recover", "--data-dir", t.TempDir(), "--name", "n1", "--yes")
+	n.Fails(cli.ExitData, []string{"no state of a cluster"}, "recover", "--data-dir", t.TempDir(), "--yes")
 	if r := n.RunIn("no\n", here...); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "nothing was changed") {
 		t.Errorf("not confirmed: %+v", r)
 	}
 	if r := n.RunIn("yes\n", here...); r.Code != cli.ExitOK || !strings.Contains(r.Out, "n1 is a cluster of its own now") {
 		t.Errorf("confirmed: %+v", r)
 	}
-	info := n.Object(append(here, "--yes")...)
+	info := n.Object(append(here, "--name", "n1", "--yes")...)
 	if clitest.Fields(info) != "applied_index id last_log_index name recovered servers snapshot_index tables" || info["recovered"] != true {
 		t.Errorf("recover --json: %v", info)
 	}

@@ -51,7 +51,7 @@ owner of the data directory.`,
 	}
 	defaults := agent.NewSettings().Node
 	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data directory of the stopped agent")
-	cmd.Flags().StringVar(&c.name, "name", defaults.Name, "node name of the stopped agent")
+	cmd.Flags().StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this name")
 	addYesFlag(cmd, &c.yes)
 	return cmd
 }
@@ -86,7 +86,7 @@ func (c *recoverCommand) explainOpenError(err error) error {
 
 func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
 	result := recoverResult{
-		Name:     c.name,
+		Name:     recovery.Name(),
 		ID:       recovery.ID,
 		Servers:  recovery.Servers,
 		Last:     recovery.Last,
@@ -110,7 +110,7 @@ func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
 	if c.json {
 		return c.printJSON(result)
 	}
-	c.printf("%s is a cluster of its own now; start its agent", c.name)
+	c.printf("%s is a cluster of its own now; start its agent", result.Name)
 	c.printGrid(tablesGrid(tables))
 	return nil
 }
