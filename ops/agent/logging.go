@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"log/syslog"
+	"regexp"
 	"sync"
 )
 
@@ -21,6 +22,9 @@ func newLogging(settings *Settings, stderr io.Writer) *logging {
 	l := &logging{}
 	l.level.Set(settings.logLevel)
 	options := &slog.HandlerOptions{Level: &l.level}
+	if isJournal(stderr, settings.environ) {
+		stderr = journalWriter{stream: stderr}
+	}
 	out := stderr
 	if settings.syslog {
 		l.syslog = &syslogWriter{fallback: stderr}
@@ -92,21 +96,40 @@ func (w *syslogWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// sendLocked sends a line with the priority of its level. Without a timestamp, each line starts
-// with the level, as in level=WARN or {"level":"WARN".
+// sendLocked sends a line with the priority of its level.
 func (w *syslogWriter) sendLocked(line []byte) error {
-	const longestLevel = len(`{"level":"ERROR`)
-	level := line[:min(len(line), longestLevel)]
 	message := string(bytes.TrimSpace(line))
-	switch {
-	case bytes.Contains(level, []byte("ERROR")):
+	switch priorityOf(line) {
+	case syslog.LOG_ERR:
 		return w.conn.Err(message)
-	case bytes.Contains(level, []byte("WARN")):
+	case syslog.LOG_WARNING:
 		return w.conn.Warning(message)
-	case bytes.Contains(level, []byte("DEBUG")):
+	case syslog.LOG_DEBUG:
 		return w.conn.Debug(message)
 	default:
 		return w.conn.Info(message)
+	}
+}
+
+// levelPattern captures the level of a line in the text or the JSON format. Only the time can precede
+// the level, so the first match is never a part of the message.
+var levelPattern = regexp.MustCompile(`level(?:=|":")([A-Z]+)`)
+
+// priorityOf returns the syslog priority for a line of the log.
+func priorityOf(line []byte) syslog.Priority {
+	match := levelPattern.FindSubmatch(line)
+	if match == nil {
+		return syslog.LOG_INFO
+	}
+	switch string(match[1]) {
+	case slog.LevelError.String():
+		return syslog.LOG_ERR
+	case slog.LevelWarn.String():
+		return syslog.LOG_WARNING
+	case slog.LevelDebug.String():
+		return syslog.LOG_DEBUG
+	default:
+		return syslog.LOG_INFO
 	}
 }
 

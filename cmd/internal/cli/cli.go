@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/ops/agent"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -43,7 +44,7 @@ func Run(ctx context.Context, args []string, config Config) int {
 	}
 	message, code := describeError(cmd, err)
 	if message != "" {
-		fmt.Fprintln(config.Stderr, oneLine(message))
+		fmt.Fprintln(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+oneLine(message))
 	}
 	return code
 }
