@@ -15,6 +15,8 @@ type Status struct {
 	Aliases       []Alias       `json:"aliases"`
 	Mirrors       []MirrorState `json:"mirrors"`
 
+	Snapshots *SnapshotState `json:"snapshots,omitempty"` // nil if automatic snapshots are off
+
 	// APIFingerprint is the fingerprint that remote clients can pin. APICertificate is nil unless
 	// the agent uses a self-signed certificate. Both are empty if the HTTPS listener is off.
 	APIFingerprint string            `json:"api_fingerprint,omitempty"`
@@ -25,11 +27,10 @@ type Status struct {
 	TablesIndex        uint64  `json:"tables_index"`
 
 	// The remaining fields are available only inside the agent, for metrics and the console.
-	TypedWarnings []Warning      `json:"-"` // what Warnings was rendered from; see AddWarning
-	Proxymap      proxy.Counts   `json:"-"`
-	Missing       []string       `json:"-"` // tables that Postfix looks up but that do not exist
-	Snapshots     *SnapshotState `json:"-"` // nil if automatic snapshots are off
-	Sources       []SourceState  `json:"-"` // nil unless this node is the leader
+	TypedWarnings []Warning     `json:"-"` // what Warnings was rendered from; see AddWarning
+	Proxymap      proxy.Counts  `json:"-"`
+	Missing       []string      `json:"-"` // tables that Postfix looks up but that do not exist
+	Sources       []SourceState `json:"-"` // nil unless this node is the leader
 }
 
 // NewStatus returns the status of a node. The agent fills in the fields that describe its other
@@ -98,14 +99,18 @@ type SourceState struct {
 
 // SnapshotState describes the automatic snapshots of a node.
 type SnapshotState struct {
-	Saved  uint64 // number of successful attempts
-	Failed uint64 // number of failed attempts
-	Every  time.Duration
+	Dir    string        `json:"dir"`
+	Saved  uint64        `json:"-"` // number of successful attempts
+	Failed uint64        `json:"-"` // number of failed attempts
+	Every  time.Duration `json:"-"`
+
+	// Newest is when the newest snapshot in Dir was saved. Both fields are unset if there is none.
+	Newest     time.Time `json:"newest,omitzero"`
+	AgeSeconds *float64  `json:"age_seconds,omitempty"`
 
 	// Current is the last time at which the newest snapshot was known to contain all changes:
-	// when it was saved, or when the tables were last found unchanged. It is zero if this node has
-	// not been the leader yet.
-	Current time.Time
+	// when it was saved, or when the tables were last found unchanged.
+	Current time.Time `json:"current,omitzero"`
 }
 
 // CertificateState describes the newest self-signed certificate of the HTTPS listener.

@@ -148,8 +148,19 @@ func (c *statusCommand) printNode(status api.Status) {
 	g.add("voters", strings.Join(status.Voters, " "))
 	g.add("members", members)
 	g.add("address", status.Address+", gossip "+status.Gossip)
+	if status.Snapshots != nil {
+		g.add("snapshots", describeSnapshots(*status.Snapshots))
+	}
 	addCertificateRows(g, status)
 	c.printGrid(g)
+}
+
+func describeSnapshots(snapshots api.SnapshotState) string {
+	if snapshots.AgeSeconds == nil {
+		return "none yet in " + snapshots.Dir
+	}
+	age := time.Duration(*snapshots.AgeSeconds) * time.Second
+	return fmt.Sprintf("the newest in %s is %v old", snapshots.Dir, age)
 }
 
 func describeLeader(status api.Status) string {

@@ -158,12 +158,12 @@ groups:
           description: 'Renew the files, then: systemctl reload postraft.'
 
       - alert: PostraftSnapshotTooOld
-        expr: time() - max without (instance) (postraft_snapshot_current_timestamp_seconds) > 3 * max without (instance) (postraft_snapshot_interval_seconds)
+        expr: time() - postraft_snapshot_current_timestamp_seconds > 3 * postraft_snapshot_interval_seconds
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The newest automatic snapshot is {{ $value | humanizeDuration }} old'
-          description: 'Only the leader saves them: is snapshot_dir set on all nodes?'
+          summary: 'The newest automatic snapshot of {{ $labels.instance }} has been out of date for {{ $value | humanizeDuration }}'
+          description: 'Run postraft status on that node: snapshot_dir may be full or not writable, or the node may have no leader.'
 
       - alert: PostraftTaskFails
         expr: postraft_tasks_failing > 0

@@ -1,14 +1,17 @@
 // Package autosave periodically saves snapshots of all tables to a directory and prunes old ones.
 //
-// Only the leader saves, so a cluster produces one series of snapshots even if every node has the
-// feature enabled. Nothing is saved while the tables are unchanged. The time of each snapshot and a
-// fingerprint of the tables are part of its file name, so the schedule survives a restart.
+// Every node with the feature enabled saves its own series, so that losing one disk does not lose the
+// backups. Nothing is saved while the tables are unchanged. The time of each snapshot and a fingerprint
+// of the tables are part of its file name, so the schedule survives a restart, and nodes that share a
+// directory produce one series together.
 package autosave
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -25,6 +28,9 @@ import (
 const (
 	// maxCheckInterval is the longest time between two checks whether a snapshot is due.
 	maxCheckInterval = time.Minute
+
+	// readyCheckInterval replaces maxCheckInterval while the node is not ready, as after its start.
+	readyCheckInterval = time.Second
 
 	// saveTimeout limits the saving of one snapshot.
 	saveTimeout = 10 * time.Minute
@@ -44,8 +50,7 @@ type Saver struct {
 	Source Source
 	Logger *slog.Logger
 
-	// Warnings reports why snapshots cannot be saved. Followers report an unusable directory too,
-	// so that it is noticed before they become the leader.
+	// Warnings reports why snapshots cannot be saved.
 	Warnings *task.Warnings
 
 	mu    sync.Mutex // guards state
@@ -57,7 +62,11 @@ func (s *Saver) State() api.SnapshotState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := s.state
+	state.Dir = s.Dir
 	state.Every = s.Every
+	if !state.Newest.IsZero() {
+		state.AgeSeconds = new(time.Since(state.Newest).Seconds())
+	}
 	return state
 }
 
@@ -67,40 +76,55 @@ func (s *Saver) Run(ctx context.Context) {
 	os.Remove(s.tempPath())
 
 	failure := task.Failure{Setting: "snapshot_dir", Effect: "no snapshots are saved in " + s.Dir}
-	task.Every(ctx, min(s.Every, maxCheckInterval), func() {
+	for ctx.Err() == nil {
 		status := s.Source.Status()
-		isLeader := status.State == "leader" && status.Ready
-		err := fsutil.CheckWritable(s.Dir)
-		if err == nil && isLeader {
-			err = s.saveIfDue(ctx, tablesFingerprint(status.Tables))
-		}
+		err := s.check(ctx, status)
 		if ctx.Err() != nil {
 			return
 		}
-		if err != nil && isLeader {
+		if err != nil && status.Ready {
 			s.recordFailure()
 		}
 		s.Warnings.Report(failure, err)
-	})
+
+		interval := maxCheckInterval
+		if !status.Ready {
+			interval = readyCheckInterval
+		}
+		task.Sleep(ctx, min(s.Every, interval))
+	}
 }
 
-// saveIfDue saves a snapshot if the newest one is old enough and has another fingerprint.
-func (s *Saver) saveIfDue(ctx context.Context, fingerprint string) error {
-	files, err := listSnapshots(s.Dir)
-	if err != nil {
+// check saves a snapshot if the newest one is old enough and has another fingerprint.
+func (s *Saver) check(ctx context.Context, status cluster.Status) error {
+	files, listErr := listSnapshots(s.Dir)
+	var newest snapshotFile
+	if len(files) > 0 {
+		newest = files[len(files)-1]
+	}
+	s.recordNewest(newest.savedAt)
+	if err := fsutil.CheckWritable(s.Dir); err != nil {
 		return err
 	}
+	if listErr != nil {
+		return listErr
+	}
+
+	// The tables of a node that is still catching up must not displace good snapshots.
+	if !status.Ready {
+		return nil
+	}
 	now := time.Now()
-	if len(files) > 0 && !files[len(files)-1].savedAt.IsZero() {
-		newest := files[len(files)-1]
-		if newest.fingerprint == fingerprint {
+	fingerprint := tablesFingerprint(status.Tables)
+	if !newest.savedAt.IsZero() && newest.fingerprint == fingerprint {
+		// Without a leader, this node cannot know whether the cluster has changed the tables.
+		if status.Leader != "" {
 			s.recordCurrent(now)
-			return nil
 		}
-		s.recordCurrent(newest.savedAt)
-		if now.Sub(newest.savedAt) < s.Every {
-			return nil
-		}
+		return nil
+	}
+	if now.Sub(newest.savedAt) < s.Every {
+		return nil
 	}
 
 	if err := s.save(ctx, now, fingerprint); err != nil {
@@ -108,8 +132,14 @@ func (s *Saver) saveIfDue(ctx context.Context, fingerprint string) error {
 	}
 	// The new snapshot is not in files, and counts towards Keep.
 	surplus := max(0, len(files)+1-s.Keep)
-	for _, file := range files[:surplus] {
-		if err := os.Remove(file.path); err != nil {
+	return removeSnapshots(files[:surplus])
+}
+
+func removeSnapshots(files []snapshotFile) error {
+	for _, file := range files {
+		// Another node that shares the directory may have been faster.
+		err := os.Remove(file.path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove old snapshot: %w", err)
 		}
 	}
@@ -142,7 +172,18 @@ func (s *Saver) recordSaved(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state.Saved++
+	s.state.Newest = at
 	s.state.Current = at
+}
+
+// recordNewest records the time of the newest file in the directory, which is zero if there is none.
+func (s *Saver) recordNewest(savedAt time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.state.Newest = savedAt
+	if savedAt.After(s.state.Current) {
+		s.state.Current = savedAt
+	}
 }
 
 func (s *Saver) recordCurrent(at time.Time) {

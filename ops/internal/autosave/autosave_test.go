@@ -20,7 +20,7 @@ import (
 // source is a node with a table of that version, and one that does not change until it is dropped.
 type source struct {
 	mu      sync.Mutex
-	leads   bool
+	ready   bool
 	version uint64
 	dropped bool
 	err     error
@@ -30,16 +30,12 @@ type source struct {
 func (s *source) Status() cluster.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	state := "follower"
-	if s.leads {
-		state = "leader"
-	}
 	s.asked++
 	tables := []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: "u", Version: 1}}
 	if s.dropped {
 		tables = tables[:1]
 	}
-	return cluster.Status{Name: "n1", State: state, Ready: true, Tables: tables}
+	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready, Tables: tables}
 }
 
 func (s *source) SaveSnapshot(_ context.Context, w io.Writer) error {
@@ -59,8 +55,8 @@ func (s *source) set(f func(*source)) {
 	f(s)
 }
 
-// TestAutoSnapshots ensures that a leader, and nobody else, saves snapshots while there is something new, keeps
-// as many as it shall, and leaves nothing of one that failed. A follower removes what a killed process has left.
+// TestAutoSnapshots ensures that a follower, once it is ready, saves snapshots while there is something new, keeps
+// as many as it shall, and leaves nothing of one that failed. It removes what a killed process has left.
 func TestAutoSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, ".postraft-n1.tmp"), []byte("half"), 0o600); err != nil {
@@ -89,7 +85,7 @@ func TestAutoSnapshots(t *testing.T) {
 	}
 	saved := func() uint64 { return a.State().Saved }
 	until("nothing is there", func() bool { return len(files()) == 0 })
-	s.set(func(s *source) { s.leads = true })
+	s.set(func(s *source) { s.ready = true })
 	until("one is saved", func() bool { return saved() == 1 && len(files()) == 1 })
 	for v := uint64(2); v <= 4; v++ {
 		s.set(func(s *source) { s.version = v })
@@ -103,7 +99,7 @@ func TestAutoSnapshots(t *testing.T) {
 	}
 	s.set(func(s *source) { s.err, s.version = errors.New("no leader"), 5 })
 	until("a failure is counted", func() bool { return a.State().Failed > 2 })
-	s.set(func(s *source) { s.leads = false })
+	s.set(func(s *source) { s.ready = false })
 	until("nothing of it is left", func() bool { return len(files()) == 2 })
 }
 
@@ -121,7 +117,7 @@ func TestAutoSnapshots_Names(t *testing.T) {
 	stay := []string{put("postraft-before-upgrade.snapshot"), put("postraft-1.snapshot"), put(".postraft-n2.tmp")}
 	leave := []string{put(".postraft-n1.tmp"),
 		put("postraft-20991231T000000Z-7.snapshot"), put("postraft-20260101T000000Z-7.snapshot")}
-	s := &source{version: 7, leads: true}
+	s := &source{version: 7, ready: true}
 	a := &autosave.Saver{Dir: dir, Every: time.Millisecond, Keep: 2, Source: s, Logger: slog.New(slog.DiscardHandler),
 		Warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
 	ctx, stop := context.WithCancel(context.Background())

@@ -111,6 +111,10 @@ func (m *Mirror) Run(ctx context.Context) {
 			return
 		}
 		table, err := m.findTable(ctx)
+		if m.state.Load() == nil && api.HasKind(err, api.Retry) {
+			// The node is still starting, which its own status explains.
+			return
+		}
 		if err == nil && (written == nil || !written.isCurrent(m.Target.Map, table)) {
 			written, err = m.write(ctx, table)
 			if err != nil {

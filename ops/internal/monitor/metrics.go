@@ -96,9 +96,14 @@ func writeSnapshotMetrics(w metricWriter, snapshots api.SnapshotState) {
 	w.counter("snapshots_total", totalHelp, snapshots.Saved, label{"result", "saved"})
 	w.counter("snapshots_total", totalHelp, snapshots.Failed, label{"result", "failed"})
 	w.gauge("snapshot_interval_seconds", "Interval between automatic snapshots. Only with snapshot_dir.", snapshots.Every.Seconds())
+	if snapshots.AgeSeconds != nil {
+		w.gauge("snapshot_age_seconds",
+			"Age of this node's newest automatic snapshot. None is saved while the tables are unchanged. Only with snapshot_dir.",
+			*snapshots.AgeSeconds)
+	}
 	if !snapshots.Current.IsZero() {
 		w.gauge("snapshot_current_timestamp_seconds",
-			"When this node, as the leader, last knew its newest automatic snapshot to contain all changes. Only with snapshot_dir.",
+			"When this node last knew its newest automatic snapshot to contain all changes. Only with snapshot_dir.",
 			float64(snapshots.Current.Unix()))
 	}
 }
