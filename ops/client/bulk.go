@@ -105,24 +105,6 @@ func importQuery(opts tables.ImportOptions) url.Values {
 	}
 }
 
-// SaveSnapshot writes a snapshot of all tables to w. After an error, the data is incomplete.
-func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) error {
-	return c.download(ctx, request{path: apiPath("snapshot")}, w)
-}
-
-// RestoreSnapshot restores the named tables from a snapshot, or all tables if names is empty, and
-// returns the names of the restored tables. Naming a table that is synchronized from a source
-// requires force.
-func (c *Client) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, force bool) ([]string, error) {
-	return call[[]string](ctx, c, request{
-		method: http.MethodPut,
-		path:   apiPath("snapshot"),
-		query:  url.Values{"table": names, "force": {strconv.FormatBool(force)}},
-		upload: snapshot,
-		effect: changesTables,
-	})
-}
-
 // SourceStates returns the leader's view of all tables that are synchronized from a source.
 func (c *Client) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	return call[[]api.SourceState](ctx, c, request{path: apiPath("sources")})

@@ -62,6 +62,8 @@ type Result struct {
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
 	Undone   Undone       // UndoChange
+
+	Restored []RestoredTable // LoadSnapshot
 }
 
 // Execute carries out an operation atomically. It retries after conflicts with concurrent writers
@@ -208,7 +210,14 @@ func (e Effect) EntriesBefore() int {
 
 // Inspect returns the effect of the change on the current content of the table. It pins the table.
 func (t *TableChange) Inspect() Effect {
-	effect := Effect{Before: t.plan.Read(t.Name)}
+	effect := t.count()
+	effect.Before = t.plan.Read(t.Name)
+	return effect
+}
+
+// count returns the numbers of an Effect, without pinning the table.
+func (t *TableChange) count() Effect {
+	var effect Effect
 	for change := range t.changes {
 		switch {
 		case sameValue(change.Old, change.New):

@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 )
 
 // RestoreTable is the Operation that replaces the content of a table with its content as of a
@@ -156,27 +157,59 @@ func (op *LoadSnapshot) validate() error {
 	return nil
 }
 
-func (op *LoadSnapshot) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
-	if attempt > 1 {
-		if err := n.Barrier(ctx); err != nil {
-			return nil, err
-		}
+func (op *LoadSnapshot) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
+	// The counts must include every write that was acknowledged before the request.
+	if err := n.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("restore snapshot: %w", err)
 	}
 	plan := newPlan(n.FSM().State())
 	plan.Forced = true
-	plan.mayBeStale = attempt == 1
 	for _, name := range op.restored {
-		plan.addWholeTable(name, op.loads[name].table)
+		plan.addRestoredTable(name, op.loads[name].table)
 	}
 	if len(op.Tables) == 0 {
 		for _, info := range plan.state.Tables() {
 			if !slices.Contains(op.restored, info.Name) {
-				plan.addWholeTable(info.Name, nil)
+				plan.addRestoredTable(info.Name, nil)
 			}
 		}
 	}
 	plan.commit = func(ctx context.Context) error { return op.commit(ctx, n, plan) }
 	return plan, nil
+}
+
+// A RestoredTable describes the effect of a snapshot on one table.
+type RestoredTable struct {
+	Table   string `json:"table"`
+	Added   int    `json:"added"`
+	Changed int    `json:"changed"`
+	Removed int    `json:"removed"`
+	Created bool   `json:"created"` // the table exists only in the snapshot
+	Dropped bool   `json:"dropped"` // the table is not in the snapshot
+
+	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
+	PreviousVersion uint64 `json:"previous_version"`
+}
+
+// addRestoredTable adds a table to the plan of a LoadSnapshot. content is nil for a table that is dropped.
+//
+// The counts do not pin the table. Postfix writes to its caches all the time, so a restore that
+// depended on their versions might never be committed.
+func (p *Plan) addRestoredTable(name string, content *packed.Table) {
+	p.addWholeTable(name, content)
+	table := p.Tables[len(p.Tables)-1]
+	effect := table.count()
+	previous, _ := p.state.Table(name)
+	p.result.Restored = append(p.result.Restored, RestoredTable{
+		Table:   name,
+		Added:   effect.Added,
+		Changed: effect.Changed,
+		Removed: effect.Removed,
+		Created: table.Creates,
+		Dropped: content == nil,
+
+		PreviousVersion: versionOf(previous),
+	})
 }
 
 func (op *LoadSnapshot) commit(ctx context.Context, n Node, plan *Plan) error {

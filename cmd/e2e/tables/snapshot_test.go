@@ -74,7 +74,7 @@ func TestSnapshot_Commands(t *testing.T) {
 		t.Errorf("a refused restore changed the table: %q", out)
 	}
 
-	if out := n.OK("snapshot", "restore", file, "--table", "a"); out != "a: restored\n" {
+	if out := n.Restore(file, "--table", "a"); out != "a: restored\n" {
 		t.Errorf("restore --table: %q", out)
 	}
 	if a, b := n.OK("get", "a", "k"), n.OK("get", "b", "k"); a != "1\n" || b != "new\n" {
@@ -123,5 +123,58 @@ func TestSnapshot_RestoresAll(t *testing.T) {
 		if got := tables(); r.Code != cli.ExitOK || got != want {
 			t.Errorf("restored with %q: exit %d: %s\n%swant\n%s", args, r.Code, r.Err, got, want)
 		}
+	}
+}
+
+// TestSnapshot_DryRunAndUndo ensures that a dry run predicts the counts of a restore without changing anything, and
+// that the commands printed by the restore bring the previous tables back.
+func TestSnapshot_DryRunAndUndo(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	file := filepath.Join(t.TempDir(), "all.snap")
+	n.RunIn("a 1\nb 1\nc 1\nd 1\ne 1\nf 1\n", "table", "import", "edited", "-")
+	n.RunIn("k 1\n", "table", "import", "lost", "-")
+	n.RunIn("k 1\n", "table", "import", "same", "-")
+	n.OK("snapshot", "save", file)
+	n.RunIn("a 2\nb 2\nc 1\nx 1\n", "table", "import", "edited", "-", "--force")
+	n.OK("table", "drop", "lost")
+	n.RunIn("k 1\nl 1\n", "table", "import", "recent", "-")
+	content := func() string {
+		var rows []struct{ Name string }
+		n.Document(&rows, "table", "list")
+		text := ""
+		for _, row := range rows {
+			text += row.Name + "\n" + n.OK("table", "export", row.Name)
+		}
+		return text
+	}
+	before := content()
+	counts := []string{
+		"edited: 3 added, 2 changed, 1 removed\n",
+		"lost: 1 added, 0 changed, 0 removed (new table)\n",
+		"same: 0 added, 0 changed, 0 removed\n",
+		"recent: 0 added, 0 changed, 2 removed (not in the snapshot",
+	}
+
+	clitest.Has(t, n.Restore(file, "--dry-run"), counts...)
+	if out := n.Restore(file, "--dry-run", "--table", "edited"); strings.Contains(out, "recent") {
+		t.Errorf("the dry run for one table mentions another: %s", out)
+	}
+	if after := content(); after != before {
+		t.Fatalf("the dry run has changed the tables to:\n%s", after)
+	}
+
+	restore := n.Run("snapshot", "restore", file)
+	clitest.Has(t, restore.Err, counts...)
+	if content() == before {
+		t.Fatalf("nothing was restored: %+v", restore)
+	}
+	for line := range strings.Lines(restore.Err) {
+		if command, ok := strings.CutPrefix(line, "  postraft "); ok {
+			n.OK(strings.Fields(command)...)
+		}
+	}
+	if after := content(); after != before {
+		t.Errorf("after the undo:\n%swant:\n%s", after, before)
 	}
 }

@@ -88,7 +88,7 @@ max staleness   14d
 	file := filepath.Join(t.TempDir(), "snapshot")
 	n.OK("snapshot", "save", file)
 	n.OK("table", "drop", "cache")
-	n.OK("snapshot", "restore", file, "--table", "cache")
+	n.Restore(file, "--table", "cache")
 	if out := n.OK("table", "info", "cache"); !strings.Contains(out, "max staleness   14d\n") {
 		t.Errorf("table info after a restore: %q", out)
 	}

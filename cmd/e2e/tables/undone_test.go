@@ -35,7 +35,7 @@ func TestRestore_Source(t *testing.T) {
 	n.OK("table", "restore", "t", "--at-version", version, "--force")
 	n.Finds("t", "c", "d")
 	n.OK("delete", "t", "c", "--force")
-	n.OK("snapshot", "restore", file, "--table", "t", "--force")
+	n.Restore(file, "--table", "t", "--force")
 	n.Finds("t", "c", "d")
 	n.OK("delete", "t", "c", "--force")
 	r := n.Run("snapshot", "restore", file)

@@ -23,7 +23,7 @@ func TestFormat0_Snapshot(t *testing.T) {
 	if got := n.Object("snapshot", "inspect", format0+"snapshot"); got["node"] != "n1" || len(got["tables"].([]any)) != 5 {
 		t.Errorf("inspect: %v", got)
 	}
-	n.OK("snapshot", "restore", format0+"snapshot")
+	n.Restore(format0+"snapshot")
 	got := strings.Replace(n.Everything(), "# no entries\n", "", 1) // the old export had no such comment
 	if want := string(clitest.ReadFile(t, format0+"tables")); got != want {
 		t.Errorf("tables:\n%s\nwant\n%s", got, want)
@@ -103,7 +103,7 @@ func TestFormat0_CacheOrder(t *testing.T) {
 	t.Parallel()
 	n := clitest.StartAgent(t)
 	for range 2 {
-		n.OK("snapshot", "restore", "../../../fsm/testdata/format0.snapshot")
+		n.Restore("../../../fsm/testdata/format0.snapshot")
 		for _, step := range [][2]string{{"x", "abx"}, {"a", "abx"}, {"y", "axy"}, {"b", "aby"}, {"a", "aby"}, {"c", "abc"}} {
 			n.OK("put", "cache", step[0], "seen")
 			if got := strings.ReplaceAll(n.OK("list", "cache"), "\tseen\n", ""); got != step[1] {

@@ -50,7 +50,7 @@ func TestUpgrade(t *testing.T) {
 			if got := n.OK("get", "virtual", "later"); got != "by request\n" {
 				t.Errorf("after the request: %q", got)
 			}
-			n.OK("snapshot", "restore", filepath.Join(from, "snapshot"))
+			n.Restore(filepath.Join(from, "snapshot"))
 			if got := n.Everything(); got != want {
 				t.Errorf("tables in the snapshot:\n%s\nwant\n%s", got, want)
 			}

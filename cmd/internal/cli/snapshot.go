@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -127,78 +126,4 @@ func (a *app) runSnapshotInspect(_ context.Context, args []string) error {
 		return err
 	}
 	return a.printSnapshotInfo(info)
-}
-
-// snapshotRestoreCommand implements "postraft snapshot restore".
-type snapshotRestoreCommand struct {
-	*app
-	tables []string
-	force  bool
-}
-
-// A snapshotRestoreResult is the JSON result of "snapshot restore".
-type snapshotRestoreResult struct {
-	Index  uint64   `json:"index"`
-	Tables []string `json:"tables"`
-}
-
-func newSnapshotRestoreCommand(a *app) *cobra.Command {
-	c := &snapshotRestoreCommand{app: a}
-	cmd := &cobra.Command{
-		Use:   "restore FILE|-",
-		Short: "Restore the tables of a snapshot file on all nodes",
-		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
-
-Without --table, tables that are not in the snapshot are dropped, and a warning names those that a source or a watched file
-will overwrite. With --table, restoring a table that is synchronized from a source requires --force.`,
-		Args: exactArgs(1),
-		RunE: a.runE(c.run),
-	}
-	addOverrideSourceFlag(cmd, &c.force)
-	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "restore only the table with this `name` (repeatable)")
-	return cmd
-}
-
-func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
-	before, err := c.client().Tables(ctx)
-	if err != nil {
-		return err
-	}
-	result, err := c.upload(ctx, args[0])
-	if err != nil {
-		return err
-	}
-	if c.json {
-		return c.printJSON(result)
-	}
-
-	for _, name := range result.Tables {
-		c.printf("%s: restored", name)
-	}
-	if len(c.tables) > 0 {
-		return nil
-	}
-	for _, table := range before {
-		if !slices.Contains(result.Tables, table.Name) {
-			c.printDropped(table.Name, table.Version)
-		}
-	}
-	return nil
-}
-
-func (c *snapshotRestoreCommand) upload(ctx context.Context, name string) (snapshotRestoreResult, error) {
-	in, err := c.openInput(name)
-	if err != nil {
-		return snapshotRestoreResult{}, err
-	}
-	defer in.Close()
-	bar := c.startProgress("sending", in.size, countBytes)
-	defer bar.finish()
-
-	agent := c.bulkClient(max(in.size, 0))
-	restored, err := agent.RestoreSnapshot(ctx, io.TeeReader(in, bar), c.tables, c.force)
-	if err != nil {
-		return snapshotRestoreResult{}, err
-	}
-	return snapshotRestoreResult{Index: agent.Index(), Tables: restored}, nil
 }

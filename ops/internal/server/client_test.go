@@ -126,6 +126,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("restore of a version", r.Removed, 2, err)
 	var snapshot bytes.Buffer
 	check("save", nil, nil, c.SaveSnapshot(ctx, &snapshot))
+	report, err := c.DiffSnapshot(ctx, bytes.NewReader(snapshot.Bytes()), []string{"t"})
+	check("dry run of a restore", report.Tables, "[t]", err)
 	names, err := c.RestoreSnapshot(ctx, &snapshot, []string{"t"}, false)
 	check("restore", names, "[t]", err)
 	errEnough := errors.New("enough")

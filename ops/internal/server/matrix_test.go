@@ -113,6 +113,7 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
 	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
+	"POST /v1/snapshot/diff":      {"/v1/snapshot/diff", "", apiOperator},
 	"PUT /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 
 	"GET /style.css": {"/style.css", "", pagePublic},

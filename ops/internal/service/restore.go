@@ -34,23 +34,29 @@ type SnapshotRequest struct {
 	// does not have.
 	Tables []string
 
-	OverrideSource bool // see Change; only needed for named tables
+	DryRun         bool
+	OverrideSource bool // see Change; only needed for named tables, and not for a dry run
 }
 
-// RestoreSnapshot restores tables atomically. Result.Tables lists the restored tables.
+// RestoreSnapshot restores tables atomically. Result.Tables lists the restored tables, and
+// Result.Restored has the counts.
 //
 // Restoring all tables is the last resort after a disaster, so it goes ahead even if sources will
 // overwrite some of them. Result.Warnings then names those.
 func (s *Session) RestoreSnapshot(ctx context.Context, req SnapshotRequest) (Result, error) {
 	restoresAll := len(req.Tables) == 0
 	op := &tables.LoadSnapshot{Snapshot: req.Snapshot, Tables: req.Tables}
-	result, err := s.Submit(ctx, Change{Op: op, OverrideSource: req.OverrideSource || restoresAll})
+	result, err := s.Submit(ctx, Change{
+		Op:             op,
+		DryRun:         req.DryRun,
+		OverrideSource: req.OverrideSource || req.DryRun || restoresAll,
+	})
 	if err != nil {
 		return Result{}, err
 	}
 
 	result.Tables = op.Restored()
-	if restoresAll {
+	if restoresAll || req.DryRun {
 		for _, table := range result.Tables {
 			if warning, ok := s.service.sourceWarning(table); ok {
 				result.Warnings = append(result.Warnings, warning)

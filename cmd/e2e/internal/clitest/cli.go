@@ -58,6 +58,17 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 
 func (c CLI) Run(args ...string) Result { c.t.Helper(); return c.RunIn("", args...) }
 
+// Restore runs "snapshot restore", which must succeed without a warning, and returns its standard output. Unlike OK, it
+// allows the report on standard error.
+func (c CLI) Restore(args ...string) string {
+	c.t.Helper()
+	r := c.Run(append([]string{"snapshot", "restore"}, args...)...)
+	if r.Code != cli.ExitOK || strings.Contains(r.Err, "warning") {
+		c.t.Fatalf("postraft snapshot restore %v: exit %d: %s", args, r.Code, r.Err)
+	}
+	return r.Out
+}
+
 // OK runs a command that must succeed and say nothing on standard error, and returns its output.
 func (c CLI) OK(args ...string) string {
 	c.t.Helper()

@@ -83,7 +83,8 @@ func endpoints() map[string]endpoint {
 		"POST /v1/sources/{table}":    {operatorFresh, syncSource},
 		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
 		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
-		"PUT /v1/snapshot":            {operatorUpload, withResult(restoreSnapshot)},
+		"PUT /v1/snapshot":            {operatorUpload, restoreSnapshot},
+		"POST /v1/snapshot/diff":      {operatorUpload, withResult(diffSnapshot)},
 	}
 }
 

@@ -231,22 +231,3 @@ func recordAdoptedFiles(r *gate.Request) (map[string]string, error) {
 	}
 	return r.Session.RecordAdoptedFiles(files)
 }
-
-// saveSnapshot streams a snapshot of all tables.
-func saveSnapshot(r *gate.Request) error {
-	return r.Session.SaveSnapshot(r.Context(), r.Writer)
-}
-
-// restoreSnapshot restores tables from the snapshot in the body, and returns their names.
-func restoreSnapshot(r *gate.Request) ([]string, error) {
-	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{
-		Snapshot:       r.Body,
-		Tables:         r.URL.Query()["table"],
-		OverrideSource: r.Flag("force"),
-	})
-	if err != nil {
-		return nil, err
-	}
-	r.SetWarnings(result.Warnings)
-	return result.Tables, nil
-}

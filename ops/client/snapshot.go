@@ -1,0 +1,58 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"postraft/ops/api"
+)
+
+// SaveSnapshot writes a snapshot of all tables to w. After an error, the data is incomplete.
+func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) error {
+	return c.download(ctx, request{path: apiPath("snapshot")}, w)
+}
+
+// RestoreSnapshot is RestoreSnapshotReport for callers that need only the names of the restored tables.
+func (c *Client) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, force bool) ([]string, error) {
+	report, err := c.RestoreSnapshotReport(ctx, snapshot, names, force)
+	return report.Tables, err
+}
+
+// RestoreSnapshotReport restores the named tables from a snapshot, or all tables if names is empty.
+// Naming a table that is synchronized from a source requires force.
+func (c *Client) RestoreSnapshotReport(ctx context.Context, snapshot io.Reader, names []string, force bool) (api.RestoreReport, error) {
+	reply, err := call[json.RawMessage](ctx, c, request{
+		method: http.MethodPut,
+		path:   apiPath("snapshot"),
+		query:  url.Values{"table": names, "force": {strconv.FormatBool(force)}, "report": {"true"}},
+		upload: snapshot,
+		effect: changesTables,
+	})
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+
+	// An older agent answers with the list of names.
+	report := api.RestoreReport{Index: c.Index()}
+	if bytes.HasPrefix(reply, []byte("{")) {
+		err = json.Unmarshal(reply, &report)
+	} else {
+		err = json.Unmarshal(reply, &report.Tables)
+	}
+	return report, err
+}
+
+// DiffSnapshot reports what RestoreSnapshotReport would change.
+func (c *Client) DiffSnapshot(ctx context.Context, snapshot io.Reader, names []string) (api.RestoreReport, error) {
+	return call[api.RestoreReport](ctx, c, request{
+		method: http.MethodPost,
+		path:   apiPath("snapshot", "diff"),
+		query:  url.Values{"table": names},
+		upload: snapshot,
+	})
+}

@@ -1,0 +1,55 @@
+package apiv1
+
+import (
+	"postraft/ops/api"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+)
+
+// saveSnapshot streams a snapshot of all tables.
+func saveSnapshot(r *gate.Request) error {
+	return r.Session.SaveSnapshot(r.Context(), r.Writer)
+}
+
+// restoreSnapshot restores tables from the snapshot in the body. It returns their names, or an
+// api.RestoreReport if the query asks for one.
+func restoreSnapshot(r *gate.Request) error {
+	report, err := submitSnapshot(r, false)
+	if err != nil {
+		return err
+	}
+	if r.Flag("report") {
+		writeJSON(r, report)
+	} else {
+		writeJSON(r, report.Tables)
+	}
+	return nil
+}
+
+// diffSnapshot reports what restoreSnapshot would change. It has a path of its own, because an older
+// agent would ignore a parameter for a dry run and restore the tables.
+func diffSnapshot(r *gate.Request) (api.RestoreReport, error) {
+	return submitSnapshot(r, true)
+}
+
+func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
+	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{
+		Snapshot:       r.Body,
+		Tables:         r.URL.Query()["table"],
+		DryRun:         dryRun,
+		OverrideSource: r.Flag("force"),
+	})
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+	if result.Refusal != nil {
+		return api.RestoreReport{}, result.Refusal
+	}
+	r.SetWarnings(result.Warnings)
+	return api.RestoreReport{
+		Index:   result.Index,
+		DryRun:  dryRun,
+		Tables:  result.Tables,
+		Changes: result.Restored,
+	}, nil
+}
