@@ -77,6 +77,7 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /v1/members":      {"/v1/members", "", apiAnyToken},
 	"GET /v1/tables":       {"/v1/tables", "", apiAnyToken},
 	"GET /v1/history":      {"/v1/history?table=m&key=a@my.org", "", apiReadKey},
+	"GET /v1/check":        {"/v1/check?table=m", "", apiReadTable},
 	"GET /v1/find":         {"/v1/find?text=a&table=m", "", apiReadTable},
 	"GET /v1/route":        {"/v1/route?address=a@my.org", "", "401 401  200 200  200 200  200 200 200  200 200 403"},
 
@@ -113,6 +114,7 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
 	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
+	"POST /v1/snapshot/diff":      {"/v1/snapshot/diff", "", apiOperator},
 	"PUT /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 
 	"GET /style.css": {"/style.css", "", pagePublic},

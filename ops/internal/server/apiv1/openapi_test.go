@@ -49,6 +49,8 @@ type (
 		Ref        string `json:"$ref"`
 		Properties map[string]*schema
 		Items      *schema
+		AllOf      []*schema
+		OneOf      []*schema
 	}
 )
 
@@ -96,20 +98,21 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/tables/{table}":                     {reply: fsm.TableInfo{}},
 		"PUT /v1/tables/{table}":                     {reply: api.ImportReply{}},
 		"POST /v1/tables/{table}/diff":               {reply: diffReply{}},
-		"POST /v1/tables/{table}/restore":            {reply: tables.ImportResult{}},
+		"POST /v1/tables/{table}/restore":            {reply: restoreReply{}},
 		"GET /v1/tables/{table}/watch":               {reply: api.WatchLine{}},
 		"GET /v1/tables/{table}/steps":               {},
 		"GET /v1/tables/{table}/entries":             {reply: []fsm.Entry{}},
 		"GET /v1/tables/{table}/entries/{key...}":    {reply: tables.Explanation{}},
-		"PUT /v1/tables/{table}/entries/{key...}":    {request: putBody{}},
-		"DELETE /v1/tables/{table}/entries/{key...}": {},
+		"PUT /v1/tables/{table}/entries/{key...}":    {request: putBody{}, reply: api.Review{}},
+		"DELETE /v1/tables/{table}/entries/{key...}": {reply: api.Review{}},
+		"GET /v1/check":                              {reply: api.Review{}},
 		"GET /v1/history":                            {reply: []fsm.TableRecord{}},
 		"GET /v1/tables/{table}/history":             {reply: tables.History{}},
-		"POST /v1/tables/{table}/undo":               {reply: tables.Event{}},
-		"POST /v1/undo":                              {reply: tables.Undone{}},
+		"POST /v1/tables/{table}/undo":               {reply: undoEntryReply{}},
+		"POST /v1/undo":                              {reply: undoChangeReply{}},
 		"GET /v1/route":                              {reply: route.Result{}},
 		"GET /v1/find":                               {reply: tables.Found{}},
-		"POST /v1/replace":                           {request: tables.Replacement{}, reply: tables.Replaced{}},
+		"POST /v1/replace":                           {request: tables.Replacement{}, reply: replaceReply{}},
 		"POST /v1/batch":                             {request: api.BatchRequest{}, reply: api.BatchReply{}},
 		"GET /v1/tokens":                             {reply: []api.Token{}},
 		"POST /v1/tokens":                            {request: createTokenBody{}},
@@ -146,6 +149,9 @@ func (d document) fieldsOf(prefix string, s *schema) []string {
 		return d.fieldsOf(prefix, d.Components.Schemas[path.Base(s.Ref)])
 	}
 	fields := d.fieldsOf(prefix, s.Items)
+	for _, part := range slices.Concat(s.AllOf, s.OneOf) {
+		fields = append(fields, d.fieldsOf(prefix, part)...)
+	}
 	for name, property := range s.Properties {
 		fields = append(fields, prefix+"."+name)
 		fields = append(fields, d.fieldsOf(prefix+"."+name, property)...)
@@ -160,6 +166,8 @@ func fieldsOfType(t *testing.T, prefix string, typ reflect.Type) []string {
 		return fieldsOfType(t, prefix, typ.Elem())
 	case typ.Kind() != reflect.Struct, typ == reflect.TypeFor[time.Time]():
 		return nil
+	case typ == reflect.TypeFor[undoEntryReply]():
+		return append(fieldsOfType(t, prefix, typ.Field(0).Type), fieldsOfType(t, prefix, typ.Field(1).Type)...)
 	case typ.Implements(reflect.TypeFor[json.Marshaler]()):
 		return fieldsOfSample(t, prefix, typ)
 	}
@@ -186,7 +194,7 @@ func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 		Origin: fsm.Origin{Node: "n", Token: "t", Way: fsm.WayImport},
 		Change: fsm.Change{Key: binary, Old: binary, New: binary},
 	}
-	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true}}} {
+	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {
 		if reflect.TypeOf(sample) != typ {
 			continue
 		}

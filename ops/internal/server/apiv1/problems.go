@@ -1,6 +1,10 @@
 package apiv1
 
 import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/tables"
@@ -12,15 +16,33 @@ type (
 		tables.Replaced
 		api.Review
 	}
+	restoreReply struct {
+		tables.ImportResult
+		api.Review
+	}
 	undoChangeReply struct {
 		tables.Undone
 		api.Review
 	}
 	undoEntryReply struct {
-		tables.Event
-		api.Review
+		Event  tables.Event
+		Review api.Review
 	}
 )
+
+// MarshalJSON returns one object with the fields of both parts. Embedding cannot do that, because an Event has an encoding
+// of its own.
+func (r undoEntryReply) MarshalJSON() ([]byte, error) {
+	event, err := json.Marshal(r.Event)
+	if err != nil {
+		return nil, err
+	}
+	review, err := json.Marshal(r.Review)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(bytes.TrimSuffix(event, []byte("}")), []byte(","), bytes.TrimPrefix(review, []byte("{"))), nil
+}
 
 // checkSite returns the problems of the tables in the query, or of the whole site.
 func checkSite(r *gate.Request) (api.Review, error) {

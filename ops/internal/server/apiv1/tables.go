@@ -190,10 +190,10 @@ func diffText(r *gate.Request) error {
 }
 
 // restoreTable restores the content that a table had at a raft index.
-func restoreTable(r *gate.Request) (api.ImportReply, error) {
+func restoreTable(r *gate.Request) (restoreReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
-		return api.ImportReply{}, err
+		return restoreReply{}, err
 	}
 	result, err := r.Session.RestoreTable(r.Context(), service.RestoreRequest{
 		Table:          r.Table,
@@ -203,10 +203,10 @@ func restoreTable(r *gate.Request) (api.ImportReply, error) {
 		AcceptProblems: r.Flag("force"),
 	})
 	if err != nil {
-		return api.ImportReply{}, err
+		return restoreReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return api.ImportReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
+	return restoreReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
 }
 
 // alterTable applies the encoded fsm.Command in the body.
@@ -239,23 +239,4 @@ func recordAdoptedFiles(r *gate.Request) (map[string]string, error) {
 		return nil, err
 	}
 	return r.Session.RecordAdoptedFiles(files)
-}
-
-// saveSnapshot streams a snapshot of all tables.
-func saveSnapshot(r *gate.Request) error {
-	return r.Session.SaveSnapshot(r.Context(), r.Writer)
-}
-
-// restoreSnapshot restores tables from the snapshot in the body, and returns their names.
-func restoreSnapshot(r *gate.Request) ([]string, error) {
-	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{
-		Snapshot:       r.Body,
-		Tables:         r.URL.Query()["table"],
-		OverrideSource: r.Flag("force"),
-	})
-	if err != nil {
-		return nil, err
-	}
-	r.SetWarnings(result.Warnings)
-	return result.Tables, nil
 }
