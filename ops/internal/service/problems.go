@@ -106,7 +106,7 @@ func (p *problemSearch) run(r *review) {
 			entries[table.Name] = table.PeekChanges()
 		}
 	}
-	if len(entries) == 0 {
+	if len(entries) == 0 || changesNoEntries(r.change.Op) {
 		return
 	}
 
@@ -132,6 +132,20 @@ func (p *problemSearch) run(r *review) {
 	p.report = site.Review(ctx, change)
 	if r.change.DryRun {
 		p.routes = r.session.previewRoutes(r.ctx, change, p.report.Affected)
+	}
+}
+
+// changesNoEntries reports whether an operation only creates an empty table or configures one, which breaks no mail.
+func changesNoEntries(op tables.Operation) bool {
+	alter, isAlter := op.(*tables.AlterTable)
+	if !isAlter {
+		return false
+	}
+	switch alter.Command.(type) {
+	case *fsm.Create, *fsm.Set:
+		return true
+	default:
+		return false
 	}
 }
 

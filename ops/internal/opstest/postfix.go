@@ -1,0 +1,69 @@
+package opstest
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"postraft/proxy"
+)
+
+// SiteMainCF is a main.cf that gives each role to a raft table of that name.
+const SiteMainCF = `compatibility_level = 3.6
+myhostname = mx.example.com
+myorigin = example.com
+mydestination =
+mynetworks = 127.0.0.0/8
+alias_maps =
+local_recipient_maps =
+recipient_delimiter = +
+virtual_alias_maps = proxy:raft:aliases
+relay_domains = proxy:raft:domains
+relay_recipient_maps = proxy:raft:recipients
+transport_maps = proxy:raft:transport
+smtpd_restriction_classes = insiders
+insiders = permit_mynetworks, reject
+smtpd_client_restrictions = check_client_access proxy:raft:clients
+smtpd_sender_restrictions = check_sender_access proxy:raft:access
+header_checks = proxy:raft:headers
+proxy_read_maps = $virtual_alias_maps $relay_domains $relay_recipient_maps $transport_maps $header_checks
+  proxy:raft:clients proxy:raft:access
+`
+
+// SiteMasterCF is the master.cf for SiteMainCF.
+const SiteMasterCF = `smtp inet n - n - - smtpd
+pickup unix n - n 60 1 pickup
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+proxymap unix - - n - 1 postraft_proxymap
+smtp unix - - n - - smtp
+relay unix - - n - - smtp
+error unix - - n - - error
+retry unix - - n - - error
+mailman unix - n n - - pipe user=nobody argv=/bin/true
+`
+
+// PostfixConfig returns a configuration directory with these files. It skips a test that cannot run because this machine
+// has no Postfix, except in CI.
+func PostfixConfig(t testing.TB, mainCF, masterCF string) string {
+	t.Helper()
+	_, err := os.Stat(proxy.PostfixCommand("postconf"))
+	if err != nil && os.Getenv("CI") != "true" {
+		t.Skip("NOT RUN: test without Postfix")
+	}
+
+	dir := ShortDir(t)
+	old := time.Now().Add(-time.Hour) // postconf(1) waits for a file that has just been written.
+	for name, text := range map[string]string{"main.cf": mainCF, "master.cf": masterCF} {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chtimes(path, old, old); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}

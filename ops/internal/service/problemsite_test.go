@@ -1,0 +1,165 @@
+package service
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/tables"
+)
+
+// A site is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
+type site struct {
+	*Session
+	t    testing.TB
+	node tables.Node
+	log  *opstest.Log
+}
+
+// siteTables is the content of a new site, which has no problems.
+var siteTables = map[string]string{
+	"aliases": `
+alias.example anything
+sales@example.com ann@example.com, Bob@Example.com
+team@example.com sales@example.com, friend@far.test
+all@alias.example team@example.com
+tagged@example.com carol+tag@example.com
+short@example.com carol
+partner@other.example dave@example.com
+@old.example @example.com
+moved@example.com erin@old.example`,
+	"recipients": `
+ann@example.com OK
+bob@example.com OK
+carol@example.com OK
+dave@example.com OK
+erin@example.com OK
+unused@example.com OK
+secret@other.example OK`,
+	"domains":   "example.com OK\nother.example OK",
+	"transport": "example.com smtp:[inside]\nlist@example.com mailman:",
+	"access":    "spam.test REJECT",
+	"clients":   "192.0.2.0/24 REJECT",
+	"headers":   "/^Subject: spam/ REJECT",
+}
+
+// newSite returns a site whose main.cf ends with the given lines.
+func newSite(t testing.TB, moreMainCF string) *site {
+	host := &postfix.Host{}
+	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
+	s := &site{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}}
+	s.Session = New(Config{
+		Node:    s.node.Node,
+		Sources: noSources{},
+		Logger:  slog.New(slog.NewTextHandler(s.log, nil)),
+		Postfix: host,
+	}).Session(Operator())
+
+	types := map[string]string{"clients": dict.TypeCIDR, "headers": dict.TypePCRE}
+	for name, text := range siteTables {
+		s.must(s.importText(name, text, tables.ImportOptions{Type: types[name]}))
+	}
+	return s
+}
+
+// as returns the site as the holder of a token sees it.
+func (s *site) as(token api.Token) *site {
+	token.Name = "token"
+	token.Write = true
+	other := *s
+	other.Session = s.service.Session(Caller{kind: tokenHolder, token: token})
+	return &other
+}
+
+func (s *site) must(result Result, err error) Result {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return result
+}
+
+func (s *site) importText(table, text string, opts tables.ImportOptions) (Result, error) {
+	request := ImportRequest{Table: table, Options: opts}
+	parsed, err := s.ParseText(s.t.Context(), request, strings.NewReader(text+"\n"))
+	if err != nil {
+		return Result{}, err
+	}
+	return s.ImportText(s.t.Context(), request, parsed)
+}
+
+// write carries out "TABLE KEY VALUE", or the deletion "TABLE KEY". For a pattern table, KEY VALUE replaces all rules.
+func (s *site) write(line string, dryRun bool) (Result, error) {
+	table, entry, _ := strings.Cut(line, " ")
+	if dict.IsPattern(s.node.TypeOf(table, "")) {
+		return s.importText(table, entry, tables.ImportOptions{DryRun: dryRun})
+	}
+	key, value, hasValue := strings.Cut(entry, " ")
+	request := EntryRequest{Table: table, Key: []byte(key), DryRun: dryRun}
+	if hasValue {
+		request.Value = []byte(value)
+	}
+	return s.WriteEntry(s.t.Context(), request)
+}
+
+func (s *site) setPolicy(table string, policy dict.ProblemPolicy) {
+	opstest.Execute(s.t, s.node, &tables.AlterTable{Command: &fsm.Set{Table: table, Change: dict.SettingsChange{OnProblem: &policy}}})
+}
+
+// audit returns the problems of the whole site.
+func (s *site) audit() api.Review {
+	s.t.Helper()
+	review, err := s.Check(s.t.Context(), nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return review
+}
+
+// addFiller adds sound aliases and their recipients, without any check.
+func (s *site) addFiller(count int) {
+	for table, format := range map[string][2]string{
+		"aliases":    {"f%07d@example.com", "u%07d@example.com, far%[1]d@far.test"},
+		"recipients": {"u%07d@example.com", "OK%.0[1]d"},
+	} {
+		opstest.Execute(s.t, s.node, &tables.ImportTable{
+			Table:   table,
+			Options: tables.ImportOptions{Merge: true},
+			Entries: fillerEntries(count, format[0], format[1]),
+		})
+	}
+}
+
+// fillerEntries yields numbered entries. The values refer to scattered numbers, as real aliases do.
+func fillerEntries(count int, keyFormat, valueFormat string) func(func(key, value []byte) bool) {
+	const prime = 7919
+	return func(yield func(key, value []byte) bool) {
+		for i := range count {
+			if !yield(fmt.Appendf(nil, keyFormat, i), fmt.Appendf(nil, valueFormat, i*prime%count)) {
+				return
+			}
+		}
+	}
+}
+
+// summarize returns "KIND KEY" for each problem, in sorted order and separated by commas.
+func summarize(review api.Review) string {
+	var lines []string
+	for _, problem := range review.Problems {
+		lines = append(lines, strings.TrimSpace(string(problem.Kind)+" "+problem.Key))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, ", ")
+}
+
+// unknown returns the summary of unknown recipients in the given aliases, which are in sorted order.
+func unknown(keys ...string) string {
+	return "unknown-recipient " + strings.Join(keys, ", unknown-recipient ")
+}
