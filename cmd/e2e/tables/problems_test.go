@@ -21,6 +21,7 @@ const mailSiteMainCF = `compatibility_level = 3.6
 myhostname = mx.example.com
 mydestination =
 alias_maps =
+local_recipient_maps =
 virtual_alias_maps = proxy:raft:aliases
 relay_domains = example.com
 relay_recipient_maps = proxy:raft:recipients
@@ -68,8 +69,8 @@ func TestProblems_Commands(t *testing.T) {
 	writeOldFile(t, config, "")
 	n := startMailSite(t, dir, "--config", config)
 	n.OK("table", "create", "aliases")
-	if out := n.OK("check") + n.OK("check", "--json"); !strings.Contains(out, `"problems": []`) {
-		t.Errorf("a sound site gives %s", out)
+	if r := n.Run("check", "--json"); r.Code != 0 || r.Err != "" || !strings.Contains(r.Out, `"problems": []`) {
+		t.Errorf("a sound site gives %+v", r)
 	}
 
 	r := n.Run("put", "aliases", "sales@example.com", "bbo@example.com")
@@ -81,7 +82,7 @@ func TestProblems_Commands(t *testing.T) {
 	}
 	snapshot, text := filepath.Join(dir, "snapshot"), filepath.Join(dir, "text")
 	n.OK("snapshot", "save", snapshot)
-	n.OK("table", "export", "aliases", text)
+	writeOldFile(t, text, n.OK("table", "export", "aliases"))
 	var broken struct{ Version json.Number }
 	n.Document(&broken, "table", "info", "aliases")
 	n.OK("put", "aliases", "sales@example.com", "bob@example.com")
