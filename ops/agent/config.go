@@ -46,7 +46,18 @@ func settingName(flag string) string {
 // file, in that order of precedence. It returns all errors, joined.
 func (s *Settings) Load(environ []string) error {
 	s.environ = environ
-	variables := settingVariables(environ)
+	errs := s.loadFlags(settingVariables(environ))
+
+	// The remaining steps need the final values, whatever their origin.
+	s.warnOfOddities()
+	slices.Sort(s.warnings)
+	s.deriveDefaults()
+	s.adoptStoredName()
+	return errors.Join(append(errs, s.validate()...)...)
+}
+
+// loadFlags gives each flag its value from the environment or the file, unless the command line has set it.
+func (s *Settings) loadFlags(variables map[string]string) []error {
 	s.config = cmp.Or(s.config, variables[EnvPrefix+"CONFIG"], defaultConfigFile)
 	file, errs := s.readFile(s.config)
 
@@ -58,16 +69,17 @@ func (s *Settings) Load(environ []string) error {
 	for name := range variables {
 		s.warn("environment variable %s is not a setting of the agent", name)
 	}
-	s.warnOfOddities()
-	slices.Sort(s.warnings)
+	return errs
+}
 
-	s.deriveDefaults()
+// validate returns the errors that do not belong to the syntax of a single value. Some may be nil.
+func (s *Settings) validate() []error {
+	var nameErr error
 	if s.Node.Name == "" {
-		errs = append(errs, configError("this host has no name; choose one with --name"))
+		nameErr = configError("this host has no name; choose one with --name")
 	}
-	_, err := s.proxyAliases()
-	errs = append(errs, err, s.checkTableSettings())
-	return errors.Join(errs...)
+	_, aliasErr := s.proxyAliases()
+	return []error{nameErr, aliasErr, s.checkTableSettings()}
 }
 
 // settingVariables returns the environment variables that start with EnvPrefix.
@@ -129,9 +141,12 @@ func (s *Settings) deriveDefaults() {
 		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
 	}
 	s.Node.Rejoin = s.leaveOnStop || s.Node.RemoveAfter > 0
+}
 
-	// A container that is recreated on an existing volume gets a new host name, but must keep the
-	// name of its node. If the file is unreadable, the start of the node reports that.
+// adoptStoredName takes the node's name from the data directory, unless one is configured. A container
+// that is recreated on an existing volume gets a new host name, but must keep the name of its node.
+func (s *Settings) adoptStoredName() {
+	// If the file is unreadable, the start of the node reports that.
 	id, _ := store.Dir(s.Node.DataDir).Read(store.IDFile)
 	if id != "" && s.origin["name"] == "" && !s.reset && trust.NameOf(id) != s.Node.Name {
 		s.Flags.Lookup("name").Value.Set(trust.NameOf(id))

@@ -21,47 +21,56 @@ import (
 func (c *Client) Watch(ctx context.Context, table string, from *uint64, emit func(tables.Event) error, onLost func(error)) error {
 	w := &watcher{client: c, table: table, emit: emit}
 	if from != nil {
-		w.position = watchPosition{known: true, index: *from}
+		w.position = watchPosition{known: true, complete: *from}
 	}
 
-	var lostAt time.Time // zero until a connection has been lost
-	for {
-		connected, err := w.watchOnce(ctx)
-		if !connected && lostAt.IsZero() {
-			return err
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		failure, ok := errors.AsType[*api.Error](err)
-		if !ok || (failure.Kind != api.Retry && failure.Kind != api.NoAgent) {
-			return err
-		}
-
-		if connected {
-			lostAt = time.Now()
-			onLost(err)
-		} else if time.Since(lostAt) >= c.timeout {
-			return api.Errorf(api.Retry, "%s", failure.Text).
-				Advise("resume with: postraft watch %s --from %d", table, w.position.index)
-		}
-		pause(ctx, retryInterval)
+	connected, err := w.watchOnce(ctx)
+	if !connected {
+		return err
 	}
+	for ctx.Err() == nil {
+		if !isTransient(err) {
+			return err
+		}
+		onLost(err)
+		connected, err = w.resume(ctx)
+		if !connected && ctx.Err() == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isTransient reports whether an error may go away when the agent has restarted or caught up.
+func isTransient(err error) bool {
+	failure, ok := errors.AsType[*api.Error](err)
+	return ok && (failure.Kind == api.Retry || failure.Kind == api.NoAgent)
 }
 
 // A watchPosition records how far a watch has come. Many changes can share one raft index, so a
 // connection can end in the middle of an index.
 type watchPosition struct {
-	known bool   // false until the agent has reported where a watch without a start index begins
-	index uint64 // all changes up to this index have been emitted
-	extra int    // so many changes of the following index have been emitted too
+	known    bool   // false until the agent has reported where a watch without a start index begins
+	complete uint64 // all changes up to this index have been emitted
+	partial  int    // the number of emitted changes with the index complete+1
 }
 
-// advanceTo records that all changes up to index have been emitted.
-func (p *watchPosition) advanceTo(index uint64) {
-	if !p.known || index > p.index {
-		*p = watchPosition{known: true, index: index}
+// completeUpTo records that all changes up to an index have been emitted. An index that is already
+// complete changes nothing.
+func (p *watchPosition) completeUpTo(index uint64) {
+	if p.known && index <= p.complete {
+		return
 	}
+	p.known = true
+	p.complete = index
+	p.partial = 0
+}
+
+// countChange records that a change has been emitted. Changes arrive in the order of their indexes,
+// so all earlier indexes are complete.
+func (p *watchPosition) countChange(index uint64) {
+	p.completeUpTo(index - 1)
+	p.partial++
 }
 
 // A watcher holds the state of a watch across connections.
@@ -72,16 +81,33 @@ type watcher struct {
 	position watchPosition
 }
 
+// resume is like watchOnce, but keeps trying to connect until the client's timeout has passed.
+func (w *watcher) resume(ctx context.Context) (connected bool, err error) {
+	deadline := time.Now().Add(w.client.timeout)
+	for {
+		pause(ctx, retryInterval)
+		connected, err = w.watchOnce(ctx)
+		if connected || ctx.Err() != nil || !isTransient(err) {
+			return connected, err
+		}
+		if time.Now().After(deadline) {
+			// A new watch repeats the changes of a partial index rather than miss the rest of them.
+			return false, api.Errorf(api.Retry, "%s", api.Classify(err).Text).
+				Advise("resume with: postraft watch %s --from %d", w.table, w.position.complete)
+		}
+	}
+}
+
 // watchOnce follows the table over one connection until that ends, so err is never nil. connected
 // reports whether the agent had started the watch.
 func (w *watcher) watchOnce(ctx context.Context) (connected bool, err error) {
 	req := request{path: apiPath("tables", w.table, "watch"), noTimeout: true}
 	if w.position.known {
-		req.query = url.Values{"from": {formatUint(w.position.index)}}
+		req.query = url.Values{"from": {formatUint(w.position.complete)}}
 	}
 	// The agent sends the interrupted index again from its beginning.
-	repeatedIndex := w.position.index + 1
-	repeated := w.position.extra
+	repeatedIndex := w.position.complete + 1
+	repeated := w.position.partial
 
 	err = w.client.stream(ctx, req, func(body io.Reader) error {
 		decoder := json.NewDecoder(body)
@@ -94,15 +120,14 @@ func (w *watcher) watchOnce(ctx context.Context) (connected bool, err error) {
 			case line.Error != nil:
 				return line.Error
 			case line.Event == nil:
-				w.position.advanceTo(line.At)
+				w.position.completeUpTo(line.At)
 			case repeated > 0 && line.Event.Index == repeatedIndex:
 				repeated--
 			default:
 				if err := w.emit(*line.Event); err != nil {
 					return err
 				}
-				w.position.advanceTo(line.Event.Index - 1)
-				w.position.extra++
+				w.position.countChange(line.Event.Index)
 			}
 			connected = true
 		}

@@ -33,12 +33,12 @@ func (c *checker) checkAddressAccess(r rule, resolved resolvedAddress) verdict {
 // checkAccess searches the table of a check_*_access restriction, and applies the action of the first matching key.
 func (c *checker) checkAccess(r rule, keys []lookupKey) verdict {
 	m, err := c.searcher.findVisible(search{
-		parameter:   r.list.Parameter,
-		check:       r.Name,
-		tables:      []string{r.Argument},
-		keys:        keys,
-		matchFormat: "For the %[1]s the access table says %[2]q.",
-		subject:     describeSubject(r.subject),
+		parameter:     r.list.Parameter,
+		conditionName: r.Name,
+		tables:        []string{r.Argument},
+		keys:          keys,
+		matchFormat:   "For the %[1]s the access table says %[2]q.",
+		subject:       describeSubject(r.subject),
 	})
 	if err != nil {
 		return c.accessTableFailed(r)

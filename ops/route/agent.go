@@ -12,8 +12,9 @@ import (
 type agent struct {
 	*services // the recorder, config and other services of the trace
 
-	trace   *trace
-	message message
+	trace    *trace
+	instance *conf.Config // main.cf and master.cf as a whole
+	message  message
 }
 
 // runAgent hands a batch of deliveries, which share a transport and next hop, to the daemon of that transport.
@@ -24,8 +25,8 @@ func (t *trace) runAgent(msg message, batch []delivery) []Destination {
 		if first.failure != nil {
 			return sameFate(batch, StatusDeferred, *first.failure)
 		}
-		t.recorder.explainCause(CauseUnknownTransport, first.parameter, "master.cf has no transport %q.", first.transport)
-		return sameFate(batch, StatusDeferred, t.recorder.finding)
+		why := t.recorder.explainCause(CauseUnknownTransport, first.parameter, "master.cf has no transport %q.", first.transport)
+		return sameFate(batch, StatusDeferred, why)
 	}
 	failure := t.start(service)
 	if failure != nil {
@@ -35,13 +36,14 @@ func (t *trace) runAgent(msg message, batch []delivery) []Destination {
 	a := &agent{
 		services: t.daemon(service),
 		trace:    t,
+		instance: t.tracer.Config,
 		message:  msg,
 	}
 	switch service.Command() {
 	case "smtp", "lmtp":
-		return a.sendSMTP(batch)
+		return a.deliverSMTP(batch)
 	case "error":
-		return forEach(batch, a.fail)
+		return forEach(batch, a.refuse)
 	case "discard":
 		return forEach(batch, a.discard)
 	case "local":
@@ -49,7 +51,7 @@ func (t *trace) runAgent(msg message, batch []delivery) []Destination {
 	case "virtual":
 		return forEach(batch, a.deliverVirtual)
 	default:
-		return a.runCommand(batch)
+		return a.deliverToCommand(batch)
 	}
 }
 
@@ -74,7 +76,7 @@ func delivered(d delivery, reason string) Destination {
 
 // bounced returns the destination of a copy that the agent refuses permanently. With soft_bounce, it stays in the queue.
 func (a *agent) bounced(d delivery, why finding) Destination {
-	dest := failedDestination(d.address, d.hop(), StatusBounced, why)
+	dest := explainedDestination(d.address, d.hop(), StatusBounced, why)
 	if a.config.enabled("soft_bounce") {
 		dest.Status = StatusDeferred
 		dest.Reason += ", and soft_bounce prevents the bounce"
@@ -82,33 +84,43 @@ func (a *agent) bounced(d delivery, why finding) Destination {
 	return dest
 }
 
-// deferred returns the destination of a copy that stays in the queue for the reason that has just been recorded.
-func (a *agent) deferred(d delivery) Destination {
-	return failedDestination(d.address, d.hop(), StatusDeferred, a.recorder.finding)
+// deferred returns the destination of a copy that stays in the queue.
+func deferred(d delivery, why finding) Destination {
+	return explainedDestination(d.address, d.hop(), StatusDeferred, why)
 }
 
-// fail models error(8), which defers mail under the name retry and bounces it under any other.
-func (a *agent) fail(d delivery) []Destination {
-	_, text := smtp.SplitStatus(d.nexthop, "")
-	switch {
-	case d.failure != nil:
-		a.recorder.finding = *d.failure
-	case d.isUnknownAlias():
-		a.recorder.explainCause(CauseUnknownRecipient, d.parameter, "%s is not a known alias.", d.address)
-	default:
-		a.recorder.explain(d.parameter, "Mail for %s cannot be delivered: %s.", d.address, text)
-	}
+// lookupFailure returns the reason for the lookup that has just failed. A searcher records it before it returns the error.
+func (a *agent) lookupFailure() finding {
+	return a.recorder.finding
+}
 
+// refuse models error(8), which defers mail under the name retry and bounces it under any other.
+func (a *agent) refuse(d delivery) []Destination {
+	why := a.explainRefusal(d)
 	if d.transport == transportRetry {
-		return []Destination{a.deferred(d)}
+		return []Destination{deferred(d, why)}
 	}
-	return []Destination{a.bounced(d, a.recorder.finding)}
+	return []Destination{a.bounced(d, why)}
+}
+
+// explainRefusal returns why a delivery has been routed to error(8).
+func (a *agent) explainRefusal(d delivery) finding {
+	if d.failure != nil {
+		return *d.failure // The resolver has recorded it.
+	}
+	if d.isUnknownAlias() {
+		return a.recorder.explainCause(CauseUnknownRecipient, d.parameter, "%s is not a known alias.", d.address)
+	}
+	_, text := smtp.SplitStatus(d.nexthop, "")
+	why := newFinding(d.parameter, "Mail for %s cannot be delivered: %s.", d.address, text)
+	a.recorder.recordRoutine(Step{}, why)
+	return why
 }
 
 // discard models discard(8), which reports success.
 func (a *agent) discard(d delivery) []Destination {
-	a.recorder.explainCause(CauseDiscarded, d.parameter, "Mail for %s goes to discard(8).", d.address)
-	return []Destination{failedDestination(d.address, d.hop(), StatusDelivered, a.recorder.finding)}
+	why := a.recorder.explainCause(CauseDiscarded, d.parameter, "Mail for %s goes to discard(8).", d.address)
+	return []Destination{explainedDestination(d.address, d.hop(), StatusDelivered, why)}
 }
 
 // deliverVirtual models virtual(8).
@@ -118,100 +130,122 @@ func (a *agent) deliverVirtual(d delivery) []Destination {
 
 	mailbox, err := a.finder.find(virtualMailboxClass.recipientMaps(), address)
 	if err != nil {
-		return []Destination{a.deferred(d)}
+		return []Destination{deferred(d, a.lookupFailure())}
 	}
 	if !mailbox.found {
-		a.recorder.explainCause(CauseUnknownRecipient, "virtual_mailbox_maps", "%s has no virtual mailbox.", d.address)
-		return []Destination{a.bounced(d, a.recorder.finding)}
+		why := a.recorder.explainCause(CauseUnknownRecipient, "virtual_mailbox_maps", "%s has no virtual mailbox.", d.address)
+		return []Destination{a.bounced(d, why)}
 	}
 
 	minimumUID, _ := strconv.Atoi(a.config.value("virtual_minimum_uid")) // The daemon has started, so the value is valid.
-	if !a.hasOwnerID("virtual_uid_maps", address, minimumUID) || !a.hasOwnerID("virtual_gid_maps", address, 1) {
-		return []Destination{a.deferred(d)}
+	if why, ok := a.checkOwnerID("virtual_uid_maps", address, minimumUID); !ok {
+		return []Destination{deferred(d, why)}
+	}
+	if why, ok := a.checkOwnerID("virtual_gid_maps", address, 1); !ok {
+		return []Destination{deferred(d, why)}
 	}
 	return []Destination{delivered(d, "delivered to its virtual mailbox")}
 }
 
-// hasOwnerID reports whether the tables in a parameter give a mailbox an acceptable user or group ID. If not, it records
-// the reason.
-func (a *agent) hasOwnerID(parameter, address string, minimum int) bool {
-	unmute := a.recorder.mute()
-	defer unmute()
-
+// checkOwnerID reports whether the tables in a parameter give a mailbox an acceptable user or group ID, and if not, why.
+func (a *agent) checkOwnerID(parameter, address string, minimum int) (why finding, ok bool) {
 	maps := addressMaps{
 		parameter: parameter,
 		kind:      existenceSearch,
 	}
-	m, err := a.finder.find(maps, address)
+	owner, err := a.findQuietly(maps, address)
 	if err != nil {
-		return false
+		return a.lookupFailure(), false
 	}
 
 	// Like atol(3), Postfix ignores what follows the digits.
-	digits := strings.TrimSuffix(m.value, strings.TrimLeft(m.value, "0123456789"))
+	digits := strings.TrimSuffix(owner.value, strings.TrimLeft(owner.value, "0123456789"))
 	id, err := strconv.Atoi(digits)
 	if err != nil || id < minimum {
-		a.recorder.explainCause(CauseInvalidConfig, parameter, "%s has no valid ID for %s.", parameter, address)
-		return false
+		return a.recorder.explainCause(CauseInvalidConfig, parameter, "%s has no valid ID for %s.", parameter, address), false
 	}
-	return true
+	return finding{}, true
 }
 
-// runCommand models pipe(8) and any other agent. A command that is a content filter is assumed to return the message.
-func (a *agent) runCommand(batch []delivery) []Destination {
-	first := batch[0]
-	if !first.toFilter {
-		a.recorder.explain(first.parameter, "Mail for %s goes to the command of %s.", first.address, a.service)
-		return []Destination{a.handOver(first, "handed over to the command of the transport "+first.transport)}
-	}
+// findQuietly looks up an address, and records the lookup only if it fails.
+func (a *agent) findQuietly(maps addressMaps, address string) (match, error) {
+	unmute := a.recorder.mute()
+	defer unmute()
+	return a.finder.find(maps, address)
+}
 
-	// Such a command usually runs sendmail(1). If that would filter the message again, it must use SMTP.
-	cfg := a.trace.tracer.Config
-	way := conf.Reinjection{Service: cfg.Pickup()}
-	pickupFilter, _, _ := strings.Cut(cfg.Pickup().Value("content_filter"), ":")
-	if pickupFilter == first.transport {
-		bySMTP := cfg.Reinjection("")
+// deliverToCommand models pipe(8) and any other agent. A command that is a content filter is assumed to return the message.
+func (a *agent) deliverToCommand(batch []delivery) []Destination {
+	first := batch[0]
+	if first.toFilter {
+		way := a.commandReinjection(first.transport)
+		a.trace.assumePassesOn(first.transport, way.Service)
+		return a.sendBack(way, a.message.sender, batch)
+	}
+	return forEach(batch, func(d delivery) []Destination {
+		a.recorder.explain(d.parameter, "Mail for %s goes to the command of %s.", d.address, a.service)
+		return []Destination{a.handOver(d, "handed over to the command of the transport "+d.transport)}
+	})
+}
+
+// commandReinjection returns how the command of a filter transport returns a message. Such a command usually runs
+// sendmail(1). If that would filter the message again, it must use SMTP.
+func (a *agent) commandReinjection(transport string) conf.Reinjection {
+	pickup := a.instance.Pickup()
+	pickupFilter, _, _ := strings.Cut(pickup.Value("content_filter"), ":")
+	if pickupFilter == transport {
+		bySMTP := a.instance.Reinjection("")
 		if bySMTP.Service != nil {
-			way = bySMTP
+			return bySMTP
 		}
 	}
-	a.trace.assumePassesOn(first.transport, way.Service)
-	return a.sendBack(way, a.message.sender, batch)
+	return conf.Reinjection{Service: pickup}
 }
 
-// sendSMTP models smtp(8) and lmtp(8), up to the point where another server has the message.
-func (a *agent) sendSMTP(batch []delivery) []Destination {
+// deliverSMTP models smtp(8) and lmtp(8), up to the point where another server has the message.
+func (a *agent) deliverSMTP(batch []delivery) []Destination {
 	first := batch[0]
 	protocol := a.service.Command()
-	cfg := a.trace.tracer.Config
-
-	way := conf.Reinjection{}
-	if first.toFilter || cfg.ServerAt(first.nexthop) != nil {
-		way = a.trace.findReinjection(first.nexthop)
-	}
-	if protocol == "smtp" && cfg.LoopsBack(first.nexthop) {
-		a.recorder.explainCause(CauseMailLoop, first.parameter, "The next hop %s is this host itself.", first.nexthop)
-		return forEach(batch, func(d delivery) []Destination {
-			return []Destination{a.bounced(d, a.recorder.finding)}
-		})
+	way := a.smtpReinjection(first)
+	if protocol == "smtp" && a.instance.LoopsBack(first.nexthop) {
+		return a.bounceLoop(batch)
 	}
 
 	sender, mapped, err := a.prepareSMTP(protocol, batch)
 	if err != nil {
-		return sameFate(batch, StatusDeferred, a.recorder.finding)
+		return sameFate(batch, StatusDeferred, a.lookupFailure())
 	}
 	if way.Service != nil {
 		return a.sendBack(way, sender, mapped)
 	}
+	return forEach(mapped, a.handToNextHop)
+}
 
-	return forEach(mapped, func(d delivery) []Destination {
-		reason := "handed over by " + strings.ToUpper(protocol) + " to " + d.nexthop
-		if d.toFilter {
-			return []Destination{delivered(d, reason+", a filter for which master.cf has no re-injection service")}
-		}
-		a.recorder.explain(d.parameter, "Mail for %s goes by %s to %s.", d.address, d.transport, d.nexthop)
-		return []Destination{a.handOver(d, reason)}
+// smtpReinjection returns how a delivery comes back to this instance. Its Service is nil if it does not.
+func (a *agent) smtpReinjection(d delivery) conf.Reinjection {
+	if d.toFilter || a.instance.ServerAt(d.nexthop) != nil {
+		return a.trace.findReinjection(d.nexthop)
+	}
+	return conf.Reinjection{}
+}
+
+// bounceLoop models the error "mail loops back to myself".
+func (a *agent) bounceLoop(batch []delivery) []Destination {
+	first := batch[0]
+	why := a.recorder.explainCause(CauseMailLoop, first.parameter, "The next hop %s is this host itself.", first.nexthop)
+	return forEach(batch, func(d delivery) []Destination {
+		return []Destination{a.bounced(d, why)}
 	})
+}
+
+// handToNextHop returns the destination of a copy that another SMTP or LMTP server receives.
+func (a *agent) handToNextHop(d delivery) []Destination {
+	reason := "handed over by " + strings.ToUpper(a.service.Command()) + " to " + d.nexthop
+	if d.toFilter {
+		return []Destination{delivered(d, reason+", a filter for which master.cf has no re-injection service")}
+	}
+	a.recorder.explain(d.parameter, "Mail for %s goes by %s to %s.", d.address, d.transport, d.nexthop)
+	return []Destination{a.handOver(d, reason)}
 }
 
 // prepareSMTP returns the sender and the deliveries as the generic(5) tables rewrite them. It fails if one of the tables
@@ -222,7 +256,7 @@ func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, m
 		needed = append(needed, "_sasl_password_maps")
 	}
 	for _, suffix := range needed {
-		if err := a.searcher.checkTables(protocol + suffix); err != nil {
+		if err := a.searcher.requireUsableTables(protocol + suffix); err != nil {
 			return "", nil, err
 		}
 	}
@@ -255,10 +289,8 @@ func (a *agent) handOver(d delivery, reason string) Destination {
 	// Postfix makes no such lookup, so a failure changes nothing.
 	unlisted := false
 	a.recorder.isolate(func() {
-		unmute := a.recorder.mute()
-		defer unmute()
-		m, err := a.finder.find(d.class.recipientMaps(), a.config.fold(d.resolved))
-		unlisted = err == nil && !m.found
+		listing, err := a.findQuietly(d.class.recipientMaps(), a.config.fold(d.resolved))
+		unlisted = err == nil && !listing.found
 	})
 	if unlisted {
 		a.recorder.explainCause(CauseUnlistedRecipient, parameter, "%s is not a known address, so its delivery may fail.", d.resolved)
@@ -276,7 +308,7 @@ func (a *agent) sendBack(way conf.Reinjection, sender string, batch []delivery) 
 	msg.recipients = nil
 	for _, d := range batch {
 		// An external filter is assumed to drop the DSN options, which distinguish the copies for one address.
-		if way.Service != a.trace.tracer.Config.ServerAt(d.nexthop) {
+		if way.Service != a.instance.ServerAt(d.nexthop) {
 			d.origin = ""
 		}
 		msg.recipients = append(msg.recipients, d.recipient)
@@ -290,7 +322,7 @@ func (a *agent) sendBack(way conf.Reinjection, sender string, batch []delivery) 
 		if rejected.rejection.isPermanent() {
 			destinations = append(destinations, a.bounced(d, rejected.rejection.finding))
 		} else {
-			destinations = append(destinations, failedDestination(d.address, d.hop(), StatusDeferred, rejected.rejection.finding))
+			destinations = append(destinations, deferred(d, rejected.rejection.finding))
 		}
 	}
 	_, onward := a.trace.deliver(received)

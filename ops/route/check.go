@@ -222,7 +222,7 @@ func (c *checker) lookupFailed(subj smtp.Subject) verdict {
 func (c *checker) skipUnspecified(r rule, reason string) verdict {
 	needsNoDNS := r.Name == "check_client_access" || r.Name == "check_reverse_client_hostname_access" ||
 		r.Name == "check_helo_access" || r.Name == "check_sender_access"
-	if needsNoDNS && c.searcher.checkTable(r.list.Parameter, r.Argument) != nil {
+	if needsNoDNS && c.searcher.requireUsableTable(r.list.Parameter, r.Argument) != nil {
 		return c.accessTableFailed(r)
 	}
 	return c.skip(r, reason)

@@ -229,9 +229,9 @@ func (c *checker) rejectLoginMismatch(r rule, sender resolvedAddress) verdict {
 	}
 
 	maps := addressMaps{
-		parameter:   "smtpd_sender_login_maps",
-		matchFormat: "%[1]s belongs to the login %[2]s.",
-		check:       r.Name,
+		parameter:     "smtpd_sender_login_maps",
+		matchFormat:   "%[1]s belongs to the login %[2]s.",
+		conditionName: r.Name,
 	}
 	owners, err := c.finder.find(maps, sender.address)
 	if err != nil {

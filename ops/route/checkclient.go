@@ -44,7 +44,7 @@ func (c *checker) permitMynetworks(r rule) verdict {
 		return permit
 	}
 	if !client.specified() {
-		if c.searcher.checkTables("mynetworks") != nil {
+		if c.searcher.requireUsableTables("mynetworks") != nil {
 			return c.lookupFailed(c.session.clientSubject())
 		}
 		return dunno

@@ -142,11 +142,11 @@ func (c *cleanup) mapSender() {
 	if !c.request.hasSender {
 		for _, pass := range canonicalPasses(envelopeSender) {
 			if c.config.hasWord(pass.classesParameter, string(envelopeSender)) {
-				c.fail(c.searcher.checkTables(pass.maps.parameter))
+				c.fail(c.searcher.requireUsableTables(pass.maps.parameter))
 			}
 		}
 		if c.config.isSet(bccParameter) && !c.request.isForwarded {
-			c.fail(c.searcher.checkTables(bccParameter))
+			c.fail(c.searcher.requireUsableTables(bccParameter))
 			c.recorder.skipParameter(bccParameter, reasonNoSender)
 		}
 		return
@@ -264,7 +264,7 @@ func (c *cleanup) skipContentChecks() {
 	}
 	for _, parameter := range []string{"header_checks", "body_checks"} {
 		if c.config.isSet(parameter) {
-			c.fail(c.searcher.checkTables(parameter))
+			c.fail(c.searcher.requireUsableTables(parameter))
 			c.recorder.skipParameter(parameter, "it depends on the content of the message")
 		}
 	}

@@ -15,7 +15,7 @@ const commandFilter = "smtpd_command_filter"
 func (s *smtpServer) helo() *rejection {
 	s.session.sawHelo = true
 	if s.session.helo == "" {
-		if s.searcher.checkTables(commandFilter) != nil {
+		if s.searcher.requireUsableTables(commandFilter) != nil {
 			return s.commandFilterFailed()
 		}
 		return nil

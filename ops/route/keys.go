@@ -149,10 +149,10 @@ func isMailingListRole(localPart string) bool {
 
 // addressMaps describes a parameter whose tables are keyed by email address, such as virtual_alias_maps.
 type addressMaps struct {
-	parameter   string
-	kind        searchKind
-	matchFormat string // see search.matchFormat; the subject is the address
-	check       string // see search.check
+	parameter     string
+	kind          searchKind
+	matchFormat   string // see search.matchFormat; the subject is the address
+	conditionName string // see search.conditionName
 }
 
 // An addressFinder searches for an email address in all the forms that Postfix tries. It models mail_addr_find.c.
@@ -172,12 +172,12 @@ type addressFinder struct {
 //	@domain
 func (f *addressFinder) find(maps addressMaps, address string) (match, error) {
 	req := search{
-		kind:        maps.kind,
-		parameter:   maps.parameter,
-		tables:      f.config.words(maps.parameter),
-		matchFormat: maps.matchFormat,
-		check:       maps.check,
-		subject:     cmp.Or(address, nullSender),
+		kind:          maps.kind,
+		parameter:     maps.parameter,
+		tables:        f.config.words(maps.parameter),
+		matchFormat:   maps.matchFormat,
+		conditionName: maps.conditionName,
+		subject:       cmp.Or(address, nullSender),
 	}
 	if len(req.tables) == 0 {
 		return match{}, nil

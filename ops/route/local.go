@@ -91,7 +91,7 @@ func (a *agent) pass(d delivery) []Destination {
 	msg.passes = append(slices.Clip(msg.passes), pass{service: a.service})
 	if len(msg.passes) > maxPasses {
 		a.recorder.explainCause(CauseMailLoop, "", "The delivery agents pass mail for %s to each other.", d.address)
-		return []Destination{a.deferred(d)}
+		return []Destination{deferred(d, a.recorder.finding)}
 	}
 	return a.trace.runAgent(msg, []delivery{d})
 }

@@ -82,7 +82,7 @@ func (m *addressMapper) canonicalize(address string, role addressRole) (string, 
 		}
 		var err error
 		if role == envelopeSender && !m.senderDecidesRoute() {
-			pass.maps.check = pass.maps.parameter
+			pass.maps.conditionName = pass.maps.parameter
 		}
 		address, err = m.mapRecursively(pass.maps, address)
 		if err != nil {

@@ -98,12 +98,12 @@ func (p *postscreen) evaluateMynetworks(client smtpClient) listing {
 func (p *postscreen) evaluateTable(table string, client smtpClient) listing {
 	address := client.addr.String()
 	m, err := p.searcher.findVisible(search{
-		parameter:   postscreenAccessList,
-		check:       "postscreen",
-		tables:      []string{table},
-		keys:        []lookupKey{fullKey(address)},
-		matchFormat: "For the client %[1]s the table says %[2]q.",
-		subject:     address,
+		parameter:     postscreenAccessList,
+		conditionName: "postscreen",
+		tables:        []string{table},
+		keys:          []lookupKey{fullKey(address)},
+		matchFormat:   "For the client %[1]s the table says %[2]q.",
+		subject:       address,
 	})
 	if err != nil {
 		return listFailed

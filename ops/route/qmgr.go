@@ -234,13 +234,13 @@ func (q *queueManager) dispatchBatch(batch []delivery) []Destination {
 func sameFate(batch []delivery, status Status, why finding) []Destination {
 	destinations := make([]Destination, 0, len(batch))
 	for _, d := range batch {
-		destinations = append(destinations, failedDestination(d.address, d.hop(), status, why))
+		destinations = append(destinations, explainedDestination(d.address, d.hop(), status, why))
 	}
 	return destinations
 }
 
-// failedDestination returns the destination of a copy that does not arrive.
-func failedDestination(address, hop string, status Status, why finding) Destination {
+// explainedDestination returns a destination whose reason and cause are those of a finding.
+func explainedDestination(address, hop string, status Status, why finding) Destination {
 	return Destination{
 		Address:   address,
 		Transport: hop,

@@ -129,7 +129,7 @@ func (t *trace) pickUp(service *conf.Service, msg message) receipt {
 
 	var received receipt
 	for _, rcpt := range msg.recipients {
-		received.handedOver = append(received.handedOver, failedDestination(rcpt.address, "", StatusDeferred, refusal.finding))
+		received.handedOver = append(received.handedOver, explainedDestination(rcpt.address, "", StatusDeferred, refusal.finding))
 	}
 	return received
 }

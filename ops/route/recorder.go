@@ -157,11 +157,12 @@ func (r *recorder) explainDetail(parameter, format string, args ...any) {
 	r.recordRoutine(Step{Detail: true}, newFinding(parameter, format, args...))
 }
 
-// explainCause records a step that makes a message fail, even while the recorder is muted.
-func (r *recorder) explainCause(cause Cause, parameter, format string, args ...any) {
+// explainCause records a step that makes a message fail, even while the recorder is muted. It returns the finding.
+func (r *recorder) explainCause(cause Cause, parameter, format string, args ...any) finding {
 	why := newFinding(parameter, format, args...)
 	why.cause = cause
 	r.record(Step{}, why)
+	return why
 }
 
 // assume adds a sentence to Result.Assumes.

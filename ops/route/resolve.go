@@ -254,7 +254,7 @@ func (r *resolver) senderDependentValue(parameter, sender string) (string, error
 		if r.config.isSet(maps.parameter) && !r.recorder.muted {
 			r.recorder.skipParameter(maps.parameter, reasonNoSender)
 		}
-		return r.config.value(parameter), r.searcher.checkTables(maps.parameter)
+		return r.config.value(parameter), r.searcher.requireUsableTables(maps.parameter)
 	}
 
 	nullSenderKey := r.config.value("empty_address_" + parameter + "_maps_lookup_key")

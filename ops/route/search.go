@@ -13,8 +13,8 @@ import (
 // errEmptyValue is the temporary error that Postfix reports when a lookup finds an empty value (maps_find).
 var errEmptyValue = fmt.Errorf("the value is empty: %w", dict.ErrRetry)
 
-// errSkipped ends a search that has become a condition; see search.check.
-var errSkipped = errors.New("table skipped")
+// errUnreadable ends a search that has become a condition; see search.conditionName.
+var errUnreadable = errors.New("table cannot be read")
 
 // A searchKind says how Postfix uses the result of a search.
 type searchKind int
@@ -39,9 +39,9 @@ type search struct {
 	keys      []lookupKey
 	noRegSub  bool // see Query.NoRegSub
 
-	// check is set if the tables do not decide where the message goes. If one is unreadable, the search then counts as
+	// conditionName is set if the tables do not decide where the message goes. If one is unreadable, the search then counts as
 	// a miss, and becomes a condition with this name.
-	check string
+	conditionName string
 
 	// A match is explained by fmt.Sprintf(matchFormat, subject, value). The format must use the explicit argument
 	// indexes %[1] and %[2], so that it can omit either one.
@@ -55,71 +55,63 @@ type match struct {
 	value      string
 	extension  string // the address extension that the matching key lacks; see lookupKey
 	home       string // see Answer.Home
-	unreadable bool   // a table could not be read; see search.check
+	unreadable bool   // a table could not be read; see search.conditionName
 	hidden     bool   // the caller may not see the entry, so value must not appear in the Result
 }
 
 // A searcher runs searches and records them as steps. It models maps_find in maps.c.
+//
+// Keys and values reach the Result only through recordMatch, recordMisses and recordFailure, each of which consults privacy.
 type searcher struct {
 	recorder *recorder
 	privacy  *privacy
 	tables   *tableReader
 
-	service *conf.Service // the daemon that searches
-	exists  conf.ExistsFunc
-	faults  map[conf.TableUse]*conf.Problem // caches the results of fault
+	service       *conf.Service // the daemon that searches
+	exists        conf.ExistsFunc
+	tableProblems map[conf.TableUse]*conf.Problem // caches the results of tableProblem
 }
 
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either
 // wraps dict.ErrRetry, for a lookup that fails in Postfix too, or is errAborted.
 func (s *searcher) find(req search) (match, error) {
-	direct := s.service.OpensDirectly(req.parameter)
-	recordsMisses := req.kind != listSearch && !s.recorder.brief && !s.recorder.muted
-	var missedKeys map[string][]string // by table
-	if recordsMisses {
-		missedKeys = make(map[string][]string)
-	}
-
+	var misses []Query
 	for _, key := range req.keys {
 		for _, table := range req.tables {
-			query := Query{
-				Table:    table,
-				Key:      key.text,
-				Partial:  !key.full,
-				NoRegSub: req.noRegSub || direct,
-				Direct:   direct,
-			}
+			query := s.newQuery(req, table, key)
 			answer, err := s.lookup(req, query)
-			if errors.Is(err, errSkipped) {
+			switch {
+			case errors.Is(err, errUnreadable):
 				return match{unreadable: true}, nil
-			}
-			if err != nil {
+			case err != nil:
 				return match{}, err
-			}
-
-			hidden := s.privacy.hides(query)
-			if answer.Found {
-				if !hidden {
-					s.recordMatch(req, query, answer)
-				}
+			case answer.Found:
+				s.recordMatch(req, query, answer)
 				return match{
 					found:     true,
 					value:     answer.Value,
 					extension: key.extension,
 					home:      answer.Home,
-					hidden:    hidden,
+					hidden:    s.privacy.hides(query),
 				}, nil
-			}
-			if recordsMisses && !hidden && !answer.Skipped {
-				missedKeys[table] = append(missedKeys[table], key.text)
+			case !answer.Skipped && s.recordsMisses(req):
+				misses = append(misses, query)
 			}
 		}
 	}
-
-	if recordsMisses {
-		s.recordMisses(req, missedKeys)
-	}
+	s.recordMisses(req, misses)
 	return match{}, nil
+}
+
+func (s *searcher) newQuery(req search, table string, key lookupKey) Query {
+	direct := s.service.OpensDirectly(req.parameter)
+	return Query{
+		Table:    table,
+		Key:      key.text,
+		Partial:  !key.full,
+		NoRegSub: req.noRegSub || direct,
+		Direct:   direct,
+	}
 }
 
 // findVisible is like find, for callers that will reveal the value. It aborts the trace if the match is hidden.
@@ -133,7 +125,7 @@ func (s *searcher) findVisible(req search) (match, error) {
 
 // lookup runs one query of a search, and records it if it fails.
 func (s *searcher) lookup(req search, query Query) (Answer, error) {
-	if err := s.checkTable(req.parameter, query.Table); err != nil {
+	if err := s.requireUsableTable(req.parameter, query.Table); err != nil {
 		return Answer{}, err
 	}
 	answer, err := s.tables.lookup(query)
@@ -146,24 +138,24 @@ func (s *searcher) lookup(req search, query Query) (Answer, error) {
 	return answer, nil
 }
 
-// checkTables returns an error if a table in a parameter fails for every key. It stands in for a search whose keys are
+// requireUsableTables returns an error if a table in a parameter fails for every key. It stands in for a search whose keys are
 // not known.
-func (s *searcher) checkTables(parameter string) error {
+func (s *searcher) requireUsableTables(parameter string) error {
 	for _, word := range dict.Words(s.service.Value(parameter)) {
 		pattern := listPattern{text: strings.TrimLeft(word, "!")}
 		if !pattern.isTable() {
 			continue
 		}
-		if err := s.checkTable(parameter, pattern.text); err != nil {
+		if err := s.requireUsableTable(parameter, pattern.text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkTable records that every lookup in a table fails, and returns dict.ErrRetry. It returns nil for a table that works.
-func (s *searcher) checkTable(parameter, table string) error {
-	problem := s.fault(conf.TableUse{
+// requireUsableTable records that every lookup in a table fails, and returns dict.ErrRetry. It returns nil for a table that works.
+func (s *searcher) requireUsableTable(parameter, table string) error {
+	problem := s.tableProblem(conf.TableUse{
 		Parameter: parameter,
 		Table:     table,
 	})
@@ -174,9 +166,9 @@ func (s *searcher) checkTable(parameter, table string) error {
 	return dict.ErrRetry
 }
 
-// fault returns the reason why every lookup in a table fails, or nil.
-func (s *searcher) fault(use conf.TableUse) *conf.Problem {
-	problem, ok := s.faults[use]
+// tableProblem returns the configuration problem that makes every lookup in a table fail, or nil.
+func (s *searcher) tableProblem(use conf.TableUse) *conf.Problem {
+	problem, ok := s.tableProblems[use]
 	if ok {
 		return problem
 	}
@@ -186,7 +178,7 @@ func (s *searcher) fault(use conf.TableUse) *conf.Problem {
 		problem = s.service.CheckTable(use, s.exists)
 	}
 	for _, member := range members {
-		problem = s.fault(conf.TableUse{
+		problem = s.tableProblem(conf.TableUse{
 			Parameter: use.Parameter,
 			Table:     member,
 		})
@@ -195,12 +187,12 @@ func (s *searcher) fault(use conf.TableUse) *conf.Problem {
 			break
 		}
 	}
-	s.faults[use] = problem
+	s.tableProblems[use] = problem
 	return problem
 }
 
 // recordFailure records a failed lookup, and returns the error for the caller of find. If the lookup would not fail in
-// Postfix, it aborts the trace or, for the tables of a check, returns errSkipped.
+// Postfix, it aborts the trace or, if the search has a conditionName, returns errUnreadable.
 func (s *searcher) recordFailure(req search, query Query, err error) error {
 	if s.recorder.aborted() {
 		return errAborted
@@ -223,22 +215,25 @@ func (s *searcher) recordFailure(req search, query Query, err error) error {
 		}
 		s.recorder.record(step, why)
 		return err
-	case req.check != "":
+	case req.conditionName != "":
 		s.recorder.skip(condition{
 			parameter: req.parameter,
-			check:     req.check,
+			check:     req.conditionName,
 			reason:    fmt.Sprintf("%s cannot be read: %v", query.Table, err),
 		})
 		s.recorder.markInconclusive()
-		return errSkipped
+		return errUnreadable
 	default:
 		s.recorder.abortAt(step, newFinding(req.parameter, "What %s has for %s is not known: %v.", query.Table, query.Key, err))
 		return errAborted
 	}
 }
 
-// recordMatch records the lookup that found a key.
+// recordMatch records the lookup that found a key, unless the caller may not see it.
 func (s *searcher) recordMatch(req search, query Query, answer Answer) {
+	if s.privacy.hides(query) {
+		return
+	}
 	step := Step{
 		Table: query.Table,
 		Key:   query.Key,
@@ -251,7 +246,7 @@ func (s *searcher) recordMatch(req search, query Query, answer Answer) {
 	if req.kind == valueSearch || answer.Entry != nil {
 		step.Value = answer.Value
 	}
-	s.recorder.recordRoutine(step, newFinding(req.parameter, req.matchFormat, req.subject, abbreviate(answer.Value)))
+	s.recorder.recordRoutine(step, newFinding(req.parameter, req.matchFormat, req.subject, abbreviate(step.Value)))
 }
 
 // abbreviate shortens a value that is too long for a sentence, such as the members of a large alias.
@@ -266,10 +261,20 @@ func abbreviate(value string) string {
 	return strings.ToValidUTF8(value[:maxLength], "") + "…"
 }
 
-// recordMisses records one step for each table, which lists the keys that it does not contain.
-func (s *searcher) recordMisses(req search, missedKeys map[string][]string) {
+// recordsMisses reports whether the reader of the trace gets to see the misses of a search.
+func (s *searcher) recordsMisses(req search) bool {
+	return req.kind != listSearch && !s.recorder.brief && !s.recorder.muted
+}
+
+// recordMisses records one step for each table, which lists the visible keys that it does not contain.
+func (s *searcher) recordMisses(req search, misses []Query) {
 	for _, table := range req.tables {
-		keys := missedKeys[table]
+		var keys []string
+		for _, miss := range misses {
+			if miss.Table == table && !s.privacy.hides(miss) {
+				keys = append(keys, miss.Key)
+			}
+		}
 		if len(keys) == 0 {
 			continue
 		}

@@ -232,12 +232,12 @@ func (t *trace) daemon(service *conf.Service) *services {
 		overridden: t.tracer.overridden,
 	}
 	s.searcher = &searcher{
-		recorder: t.recorder,
-		privacy:  t.privacy,
-		tables:   t.tables,
-		service:  service,
-		exists:   t.tracer.Exists,
-		faults:   make(map[conf.TableUse]*conf.Problem),
+		recorder:      t.recorder,
+		privacy:       t.privacy,
+		tables:        t.tables,
+		service:       service,
+		exists:        t.tracer.Exists,
+		tableProblems: make(map[conf.TableUse]*conf.Problem),
 	}
 	s.lists = &listMatcher{
 		recorder: t.recorder,

@@ -23,7 +23,7 @@ func TestFormat0_Snapshot(t *testing.T) {
 	if got := n.Object("snapshot", "inspect", format0+"snapshot"); got["node"] != "n1" || len(got["tables"].([]any)) != 5 {
 		t.Errorf("inspect: %v", got)
 	}
-	n.Restore(format0+"snapshot")
+	n.Restore(format0 + "snapshot")
 	got := strings.Replace(n.Everything(), "# no entries\n", "", 1) // the old export had no such comment
 	if want := string(clitest.ReadFile(t, format0+"tables")); got != want {
 		t.Errorf("tables:\n%s\nwant\n%s", got, want)

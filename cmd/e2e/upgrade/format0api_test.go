@@ -95,7 +95,7 @@ func TestFormat0_API(t *testing.T) {
 func TestFormat0_SaveSnapshot(t *testing.T) {
 	t.Parallel()
 	n := clitest.StartAgent(t)
-	n.Restore(format0+"snapshot")
+	n.Restore(format0 + "snapshot")
 	n.OK("table", "set", "virtual", "--max-removal", "10%")
 	former, tables := replyText(n.Request("GET", "/v1/snapshot", "", "10s")), n.Everything()
 	const kindAt = len("postraft snapshot\n") + 5
