@@ -34,7 +34,18 @@ var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
 	"client": {ops: []string{"api", "tables", "route", "keyring"}, forbidden: flags},
 	"tables": {forbidden: slices.Concat(web, flags)},
-	"route":  {forbidden: slices.Concat(web, flags, clusters)},
+
+	"route": {
+		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/macro", "route/internal/mailaddr",
+			"route/internal/smtp"},
+		forbidden: slices.Concat(web, flags, clusters),
+	},
+	"route/conf":              {ops: []string{"route/restriction", "route/internal/mailaddr"}, forbidden: slices.Concat(web, flags, clusters)},
+	"route/internal/local":    {ops: []string{"route/internal/macro", "route/internal/mailaddr"}, forbidden: clusters},
+	"route/restriction":       {forbidden: clusters},
+	"route/internal/macro":    {},
+	"route/internal/mailaddr": {},
+	"route/internal/smtp":     {},
 
 	"internal/service": {
 		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task"},
@@ -53,7 +64,7 @@ var layers = map[string]layerRule{
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/postfix": {ops: []string{"api", "route"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix": {ops: []string{"api", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
 	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
 	"internal/monitor": {ops: []string{"api"}},
 	"internal/apicert": {ops: []string{"api"}},

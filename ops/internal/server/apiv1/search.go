@@ -46,8 +46,12 @@ func replaceRecipient(r *gate.Request) (tables.Replaced, error) {
 func traceRoute(r *gate.Request) (route.Result, error) {
 	r.SetWarnings(r.Session.AdoptedFileWarnings())
 	return r.Session.Route(r.Context(), route.Mail{
-		To:     r.Query("address"),
-		From:   r.Query("from"),
-		Client: r.Query("client"),
+		To:        r.Query("address"),
+		From:      r.Query("from"),
+		Client:    r.Query("client"),
+		Helo:      r.Query("helo"),
+		Login:     r.Query("login"),
+		Service:   r.Query("service"),
+		ConfigDir: r.Query("config_dir"),
 	})
 }
