@@ -39,7 +39,7 @@ help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
-	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
+	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
 	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
@@ -76,7 +76,7 @@ cross:
 	@$(AS_BUILT) $(GO) run .ci/typecheck/main.go '$(GO)' linux/arm64 freebsd/amd64 darwin/arm64
 
 run: build
-	@exec bin/postraft dev
+	@exec bin/postraft dev --demo
 
 # The compiler works while Debian's packages are installed. The source is checked in the time that the tests leave.
 test:

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -88,7 +89,7 @@ func askPostfix(ctx context.Context, configDir string) (proxy.Instance, error) {
 	if err == nil {
 		return instance, nil
 	}
-	if configDir == "" {
+	if configDir == "" || postfix.UsesDefaultsFile(configDir) {
 		return proxy.Instance{}, nil
 	}
 	return proxy.Instance{}, configError("%v", err)

@@ -97,7 +97,7 @@ func TestDev_Cluster(t *testing.T) {
 	}
 	out := c.Out.String()
 	for _, want := range []string{"3 nodes are up after", " --run-dir '" + at(2).RunDir + "' list virtual_alias\n",
-		"pr get virtual_alias info@example.com", "Ctrl-C ends all"} {
+		"prdemo get virtual_alias info@example.com", "Ctrl-C stops the cluster"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("dev did not say %q:\n%s", want, out)
 		}

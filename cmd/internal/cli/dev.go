@@ -18,6 +18,9 @@ import (
 
 const maxDevNodes = 9
 
+// devAlias is the suggested shell alias. It must not shadow a real command, least of all the postraft of a production host.
+const devAlias = "prdemo"
+
 // devCommand implements "postraft dev".
 type devCommand struct {
 	*app
@@ -28,27 +31,36 @@ func newDevCommand(a *app) *cobra.Command {
 	c := &devCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a trial cluster with a sample table on this machine, until Ctrl-C",
-		Long: `Starts the agents n1 to nN as child processes on the loopback interface. It needs no root, Postfix or configuration.
+		Short: "Run a trial cluster on this machine",
+		Long: `Starts the agents n1 to nN as child processes on the loopback interface, and runs until Ctrl-C. It needs no root
+privileges, Postfix or configuration. The cluster starts with one sample table, virtual_alias.
 
-All files are below DIR: one secret, and for each node nI/data, nI/agent.log, and nI/run with the sockets admin.sock,
-handoff.sock, proxymap and proxywrite. All raft tables are approved on these sockets. Without --dir, a temporary directory is
-used and deleted afterwards.
+With --demo, the cluster holds a small sample site: aliases, recipients, transports, access lists and some history. "postraft
+route" follows the site's own main.cf instead of this host's. The command prints a link that opens the web console already
+logged in. The link works only on this machine, and only until the command exits.
 
-With the base port P, node I listens on the ports P+2I-2 and P+2I-1, and serves its metrics and status page on P+2N+I-1.`,
+All files are in DIR: the cluster secret, the demo's postfix/main.cf, and for each node nI/data, nI/agent.log and nI/run. The
+latter has the sockets admin.sock, handoff.sock, proxymap and proxywrite, on which all raft tables are approved. Use the same
+--dir again to continue with the same tables. Without --dir, the files are deleted on exit.
+
+With the base port P, node I uses the ports P+2I-2 (Raft), P+2I-1 (gossip) and P+2N+I-1 (metrics and status page). A demo also
+uses P+3N+I-1 (HTTPS API) and P+4N (console).`,
+		Example: `  postraft dev --demo
+  postraft dev --nodes 5 --dir /tmp/trial`,
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
 	}
-	cmd.Flags().IntVar(&c.cluster.Nodes, "nodes", 3, "number of nodes")
+	cmd.Flags().IntVar(&c.cluster.Nodes, "nodes", 3, "`number` of nodes, from 1 to 9")
+	cmd.Flags().BoolVar(&c.cluster.Demo, "demo", false, "add a sample site and the web console")
 	cmd.Flags().StringVar(&c.cluster.Dir, "dir", "", "`directory` for all files (default: a temporary one)")
 	cmd.Flags().IntVar(&c.cluster.BasePort, "base-port", 0,
-		fmt.Sprintf("first port (default %d, or the next free range)", devcluster.DefaultBasePort))
+		fmt.Sprintf("first `port` to use (default %d, or the next free range)", devcluster.DefaultBasePort))
 	return cmd
 }
 
 func (c *devCommand) run(ctx context.Context, _ []string) error {
 	if c.cluster.Nodes < 1 || c.cluster.Nodes > maxDevNodes {
-		return api.Errorf(api.Usage, "--nodes %d: want 1 to %d", c.cluster.Nodes, maxDevNodes)
+		return api.Errorf(api.Usage, "--nodes %d: must be between 1 and %d", c.cluster.Nodes, maxDevNodes)
 	}
 	c.cluster.Environ = c.config.Environ
 	cluster, err := devcluster.New(c.cluster)
@@ -66,34 +78,74 @@ func (c *devCommand) run(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	c.printExamples(cluster, time.Since(started))
+	c.printGreeting(cluster, time.Since(started))
+	c.printExamples(cluster)
+	c.printNodes(cluster)
 	return c.supervise(ctx, cluster)
 }
 
-// printExamples prints commands to try, and where the nodes are.
-func (c *devCommand) printExamples(cluster *devcluster.Cluster, startTime time.Duration) {
+// printGreeting prints the line that scripts wait for, and how to reach the console.
+func (c *devCommand) printGreeting(cluster *devcluster.Cluster, startTime time.Duration) {
+	content := "a sample table " + devcluster.SampleTable
+	if c.cluster.Demo {
+		content = "a sample site"
+	}
+	c.printf("%d nodes are up after %v, with %s. Files: %s",
+		len(cluster.Nodes), startTime.Round(10*time.Millisecond), content, cluster.Dir)
+	c.printBlankLine()
+	if c.cluster.Demo {
+		c.printf("Open the console. This link logs you in, and works only on this machine during this run:")
+		c.printBlankLine()
+		c.printf("  %s", cluster.LoginLink())
+	} else {
+		c.printf("For a sample site and the web console, add --demo.")
+	}
+	c.printBlankLine()
+}
+
+// printExamples prints commands to try.
+func (c *devCommand) printExamples(cluster *devcluster.Cluster) {
 	const table = devcluster.SampleTable
 	first := cluster.Nodes[0]
 	second := cluster.Nodes[min(1, len(cluster.Nodes)-1)]
 
-	c.printf("%d nodes are up after %v, with a sample table %s. Files: %s",
-		len(cluster.Nodes), startTime.Round(10*time.Millisecond), table, cluster.Dir)
+	examples := []string{
+		"members",
+		"table list",
+		"get " + table + " info@example.com",
+		"put " + table + " help@example.com bob@example.com",
+		"history",
+	}
+	if c.cluster.Demo {
+		examples = append(examples,
+			"route info@example.com",
+			"route dave@example.com",
+			"route info@example.com --from offers@spam.example")
+	}
+
+	c.printf("Try these commands in another terminal:")
 	c.printBlankLine()
-	c.printf("  alias pr=%s", adopt.Quote(first.ClientCommand()))
-	c.printf("  pr status")
-	c.printf("  pr members")
-	c.printf("  pr get %s info@example.com", table)
-	c.printf("  pr put %s hans@example.com hans@example.org", table)
+	c.printf("  alias %s=%s", devAlias, adopt.Quote(first.ClientCommand()))
+	for _, example := range examples {
+		c.printf("  %s %s", devAlias, example)
+	}
 	c.printf("  %s list %s", second.ClientCommand(), table)
-	c.printf("  pr table export %s", table)
-	c.printf("  curl -s http://%s/metrics            # and http://%[1]s/ in a browser", first.HTTPAddress)
+	c.printf("  curl -s http://%s/metrics", first.HTTPAddress)
 	c.printBlankLine()
+	if c.cluster.Demo {
+		c.printf("The route command follows %s, which you can edit.", filepath.Join(cluster.PostfixDir(), "main.cf"))
+		c.printBlankLine()
+	}
+}
+
+// printNodes prints the process ID, the sockets and the log of each node.
+func (c *devCommand) printNodes(cluster *devcluster.Cluster) {
 	for _, node := range cluster.Nodes {
 		c.printf("  %s  pid %d  %s/{admin.sock,proxymap,proxywrite}  http://%s/  log %s",
 			node.Name, node.PID(), node.RunDir, node.HTTPAddress, node.LogFile)
 	}
 	c.printBlankLine()
-	c.printf("Kill one with kill -9 and see what the others do. Ctrl-C ends all.")
+	c.printf("To see a failover, kill -9 the leader. Ctrl-C stops the cluster.")
 }
 
 // supervise reports each node that exits, until ctx ends or none is left.
@@ -109,5 +161,5 @@ func (c *devCommand) supervise(ctx context.Context, cluster *devcluster.Cluster)
 			c.printf("  %s", node.AgentCommand())
 		}
 	}
-	return api.Errorf(api.NoAgent, "all nodes have exited").Advise("their logs: %s", filepath.Join(cluster.Dir, "n*", "agent.log"))
+	return api.Errorf(api.NoAgent, "all nodes have exited").Advise("see %s", filepath.Join(cluster.Dir, "n*", "agent.log"))
 }

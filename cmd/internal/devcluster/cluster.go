@@ -1,4 +1,4 @@
-// Package devcluster runs the trial cluster of "postraft dev". Its agents are child processes of
+// Package devcluster runs the local cluster of "postraft dev". Its agents are child processes of
 // the current executable, listen on the loopback interface, and keep all files in one directory.
 package devcluster
 
@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/dict"
 	"postraft/ops/agent"
 	"postraft/ops/api"
-	"postraft/ops/tables"
 )
 
 const (
@@ -23,16 +21,6 @@ const (
 	startTimeout = 30 * time.Second
 
 	pollInterval = 50 * time.Millisecond
-
-	// SampleTable is the table that a new cluster starts with.
-	SampleTable = "virtual_alias"
-
-	sampleText = `# virtual_alias_maps, as postmap(1) reads them
-postmaster@example.com  root@localhost
-info@example.com        alice@example.com, bob@example.com
-sales@example.com       carol@example.com
-@example.net            @example.com
-`
 )
 
 // Config is the configuration of a Cluster.
@@ -45,6 +33,10 @@ type Config struct {
 	// BasePort is the first port. Zero means that of the earlier run, or else any free range.
 	BasePort int
 
+	// Demo adds the sample site with its Postfix configuration, and the console. Without it, the cluster
+	// has only SampleTable and no token, which scripts rely on.
+	Demo bool
+
 	// Environ is the environment for the agents. Settings of another agent are removed from it.
 	Environ []string
 }
@@ -54,6 +46,9 @@ type Cluster struct {
 	Dir   string // absolute
 	Nodes []*Node
 
+	ports       portRange
+	isDemo      bool
+	console     *console // nil until a demo has started
 	isTemporary bool
 	exitedCh    chan *Node
 }
@@ -62,6 +57,7 @@ type Cluster struct {
 func New(config Config) (*Cluster, error) {
 	c := &Cluster{
 		Dir:      config.Dir,
+		isDemo:   config.Demo,
 		exitedCh: make(chan *Node, config.Nodes),
 	}
 	if c.Dir == "" {
@@ -94,8 +90,13 @@ func (c *Cluster) prepare(config Config) error {
 	if err := ensureSecret(secretFile(dir)); err != nil {
 		return configError(err)
 	}
+	if c.isDemo {
+		if err := writePostfixConfig(c.PostfixDir()); err != nil {
+			return configError(err)
+		}
+	}
 
-	ports, err := choosePorts(dir, config.BasePort, config.Nodes)
+	c.ports, err = choosePorts(dir, config)
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,10 @@ func (c *Cluster) prepare(config Config) error {
 		return configError(err)
 	}
 	for i := range config.Nodes {
-		node := newNode(program, dir, ports, i)
+		node := newNode(program, dir, c.ports, i)
+		if c.isDemo {
+			node.enableDemo(c.ports.apiAddress(i), c.PostfixDir())
+		}
 		node.environ = agentEnviron(config.Environ)
 		if err := os.MkdirAll(node.RunDir, 0o755); err != nil {
 			return configError(err)
@@ -112,6 +116,11 @@ func (c *Cluster) prepare(config Config) error {
 		c.Nodes = append(c.Nodes, node)
 	}
 	return nil
+}
+
+// PostfixDir returns the directory in which a demo has its main.cf and master.cf.
+func (c *Cluster) PostfixDir() string {
+	return filepath.Join(c.Dir, "postfix")
 }
 
 func secretFile(dir string) string {
@@ -138,7 +147,8 @@ func agentEnviron(environ []string) []string {
 	return append(kept, agent.EnvPrefix+"CONFIG="+os.DevNull)
 }
 
-// Start starts the agents, waits until all are ready, and creates the sample table if necessary.
+// Start starts the agents, waits until all are ready, and creates the sample tables if necessary.
+// A demo also starts serving the console.
 func (c *Cluster) Start(ctx context.Context) error {
 	for _, node := range c.Nodes {
 		if err := node.start(c.exitedCh); err != nil {
@@ -152,7 +162,25 @@ func (c *Cluster) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.ensureSampleTable(ctx)
+
+	client := c.Nodes[0].client(startTimeout)
+	if !c.isDemo {
+		return ensureTables(ctx, client, []siteTable{sampleTable()})
+	}
+	if err := ensureTables(ctx, client, siteTables()); err != nil {
+		return err
+	}
+	console, err := startConsole(ctx, c.ports.consoleAddress(), c.Nodes)
+	if err != nil {
+		return err
+	}
+	c.console = console
+	return nil
+}
+
+// LoginLink returns the URL that opens the console of a started demo, already logged in.
+func (c *Cluster) LoginLink() string {
+	return c.console.loginLink
 }
 
 // waitReady waits until a node serves lookups and knows a leader. It fails if any node exits.
@@ -164,27 +192,12 @@ func (c *Cluster) waitReady(ctx context.Context, node *Node) error {
 		}
 		select {
 		case exited := <-c.exitedCh:
-			return api.Errorf(api.Config, "node %s has exited: %s", exited.Name, exited.lastLogLine()).Advise("its log: %s", exited.LogFile)
+			return api.Errorf(api.Config, "node %s has exited: %s", exited.Name, exited.lastLogLine()).Advise("see %s", exited.LogFile)
 		case <-ctx.Done():
-			return api.Errorf(api.Retry, "node %s is not ready after %v: %v", node.Name, startTimeout, notReady).Advise("its log: %s", node.LogFile)
+			return api.Errorf(api.Retry, "node %s is not ready after %v: %v", node.Name, startTimeout, notReady).Advise("see %s", node.LogFile)
 		case <-time.After(pollInterval):
 		}
 	}
-}
-
-// ensureSampleTable imports the sample table, unless an earlier run has left it.
-func (c *Cluster) ensureSampleTable(ctx context.Context) error {
-	client := c.Nodes[0].client(startTimeout)
-	_, err := client.Table(ctx, SampleTable)
-	if !api.HasKind(err, api.NotFound) {
-		return err
-	}
-	content, _, err := dict.LoadSource(strings.NewReader(sampleText), dict.SourceOptions{})
-	if err != nil {
-		return err
-	}
-	_, err = client.Import(ctx, SampleTable, tables.ImportOptions{}, content.All())
-	return err
 }
 
 // Exited returns the channel that receives each node once its process has exited.
@@ -194,6 +207,9 @@ func (c *Cluster) Exited() <-chan *Node {
 
 // Close stops all agents, waits for them, and deletes a temporary directory.
 func (c *Cluster) Close() {
+	if c.console != nil {
+		c.console.close()
+	}
 	for _, node := range c.Nodes {
 		node.terminate()
 	}

@@ -33,6 +33,8 @@ type Node struct {
 	HTTPAddress string // of the metrics and the status page
 	LogFile     string
 
+	apiAddress string // of the HTTPS API and the console; empty except in a demo
+
 	program string
 	args    []string
 	environ []string
@@ -74,6 +76,12 @@ func newNode(program, clusterDir string, ports portRange, index int) *Node {
 		}
 	}
 	return n
+}
+
+// enableDemo makes the agent serve its console on apiAddress, and read the Postfix configuration in postfixDir.
+func (n *Node) enableDemo(apiAddress, postfixDir string) {
+	n.apiAddress = apiAddress
+	n.args = append(n.args, "--api", apiAddress, "--postfix-config", postfixDir)
 }
 
 // start starts the agent. The node is sent to exitedCh when the process exits.

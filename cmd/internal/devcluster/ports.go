@@ -16,7 +16,7 @@ const (
 	DefaultBasePort = 17950
 
 	lastBasePort = 30000
-	basePortStep = 30 // leaves room for the largest cluster
+	basePortStep = 30
 
 	portsPerNode = 3 // raft, gossip and HTTP
 	maxPort      = 65535
@@ -29,6 +29,9 @@ const (
 type portRange struct {
 	base  int
 	nodes int
+
+	// withConsole appends a port for each node's HTTPS API, and one for the console.
+	withConsole bool
 }
 
 func (r portRange) raftAddress(node int) string {
@@ -43,7 +46,18 @@ func (r portRange) httpAddress(node int) string {
 	return loopback(r.base + 2*r.nodes + node)
 }
 
+func (r portRange) apiAddress(node int) string {
+	return loopback(r.base + portsPerNode*r.nodes + node)
+}
+
+func (r portRange) consoleAddress() string {
+	return loopback(r.base + r.size() - 1)
+}
+
 func (r portRange) size() int {
+	if r.withConsole {
+		return (portsPerNode+1)*r.nodes + 1
+	}
 	return portsPerNode * r.nodes
 }
 
@@ -68,22 +82,26 @@ func (r portRange) checkFree() error {
 	return nil
 }
 
-// choosePorts returns the ports of the cluster in dir, and records them there. If base is zero, it
-// uses the recorded range, or else searches for a free one.
-func choosePorts(dir string, base, nodes int) (portRange, error) {
+// choosePorts returns the ports of the cluster in dir, and records them there. Without a base port in
+// the configuration, it uses the recorded one, or else searches for a free range.
+func choosePorts(dir string, config Config) (portRange, error) {
+	ports := portRange{
+		base:        config.BasePort,
+		nodes:       config.Nodes,
+		withConsole: config.Demo,
+	}
 	file := filepath.Join(dir, basePortFile)
-	if base == 0 {
-		// A missing or damaged file leaves base at zero.
+	if ports.base == 0 {
+		// A missing or damaged file leaves the base at zero.
 		recorded, _ := os.ReadFile(file)
-		base, _ = strconv.Atoi(strings.TrimSpace(string(recorded)))
+		ports.base, _ = strconv.Atoi(strings.TrimSpace(string(recorded)))
 	}
 
-	var ports portRange
 	var err error
-	if base == 0 {
-		ports, err = findFreePorts(nodes)
+	if ports.base == 0 {
+		ports, err = findFreePorts(ports)
 	} else {
-		ports, err = usePorts(base, nodes)
+		err = ports.checkUsable()
 	}
 	if err != nil {
 		return portRange{}, err
@@ -94,24 +112,25 @@ func choosePorts(dir string, base, nodes int) (portRange, error) {
 	return ports, nil
 }
 
-// usePorts returns the range that starts at base, if it is valid and free.
-func usePorts(base, nodes int) (portRange, error) {
-	ports := portRange{base: base, nodes: nodes}
-	if base < 1 || base+ports.size()-1 > maxPort {
-		return portRange{}, api.Errorf(api.Usage, "--base-port %d: want room for %d ports below 65536", base, ports.size())
+// checkUsable returns an error unless the range is valid and free.
+func (r portRange) checkUsable() error {
+	if r.base < 1 || r.base > maxPort-r.size()+1 {
+		return api.Errorf(api.Usage, "--base-port %d: the cluster needs %d consecutive ports between 1 and %d",
+			r.base, r.size(), maxPort)
 	}
-	if err := ports.checkFree(); err != nil {
-		return portRange{}, configError(err).Advise("choose other ports with --base-port")
+	if err := r.checkFree(); err != nil {
+		return configError(err).Advise("choose other ports with --base-port")
 	}
-	return ports, nil
+	return nil
 }
 
-func findFreePorts(nodes int) (portRange, error) {
-	for base := DefaultBasePort; base <= lastBasePort; base += basePortStep {
-		ports := portRange{base: base, nodes: nodes}
+// findFreePorts returns the given range with the first base port at which it is free.
+func findFreePorts(ports portRange) (portRange, error) {
+	for ports.base = DefaultBasePort; ports.base <= lastBasePort; ports.base += basePortStep {
 		if ports.checkFree() == nil {
 			return ports, nil
 		}
 	}
-	return portRange{}, api.Errorf(api.Config, "no free ports from %d on", DefaultBasePort).Advise("choose some with --base-port")
+	return portRange{}, api.Errorf(api.Config, "no range of free ports between %d and %d", DefaultBasePort, lastBasePort).
+		Advise("choose one with --base-port")
 }

@@ -102,6 +102,9 @@ func (c *configCache) load(ctx context.Context, settings Settings) (*conf.Config
 
 // loadConfig asks postconf(1) for the parameters of an instance and of its services.
 func loadConfig(ctx context.Context, files configFiles, settings Settings) (*conf.Config, error) {
+	if UsesDefaultsFile(files.dir) {
+		return loadWithDefaultsFile(files, settings)
+	}
 	expand := func(options []string) (map[string]string, error) {
 		args := []string{"-x"}
 		for _, option := range options {
@@ -109,21 +112,28 @@ func loadConfig(ctx context.Context, files configFiles, settings Settings) (*con
 		}
 		return runPostconf(ctx, files.dir, args...)
 	}
-	parameters, err := expand(nil)
-	if err != nil {
-		return nil, err
-	}
 	tableTypes, err := runPostconf(ctx, files.dir, "-m")
 	if err != nil {
 		return nil, err
 	}
+	return newConfig(files, settings, expand, slices.Collect(maps.Keys(tableTypes)))
+}
 
+// An expandFunc returns all parameters as they are with the given name=value options.
+type expandFunc func(options []string) (map[string]string, error)
+
+// newConfig builds the configuration of an instance. If tableTypes is nil, every type is available.
+func newConfig(files configFiles, settings Settings, expand expandFunc, tableTypes []string) (*conf.Config, error) {
+	parameters, err := expand(nil)
+	if err != nil {
+		return nil, err
+	}
 	return conf.Load(conf.Source{
 		Dir:            files.dir,
 		Parameters:     parameters,
 		MasterCF:       files.masterCF,
 		Expand:         expand,
-		TableTypes:     slices.Collect(maps.Keys(tableTypes)),
+		TableTypes:     tableTypes,
 		Interfaces:     interfaceAddresses(),
 		Aliases:        settings.Aliases,
 		OwnSockets:     settings.OwnSockets,
