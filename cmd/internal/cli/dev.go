@@ -123,7 +123,7 @@ func (c *devCommand) printExamples(cluster *devcluster.Cluster) {
 			"route info@example.com --from offers@spam.example")
 	}
 
-	c.printf("Try these commands in another terminal:")
+	c.printf("Try these commands in another terminal (%s connects to %s):", devAlias, first.Name)
 	c.printBlankLine()
 	c.printf("  alias %s=%s", devAlias, adopt.Quote(first.ClientCommand()))
 	for _, example := range examples {
