@@ -94,6 +94,9 @@ type Change struct {
 	Before Tables
 	After  Tables
 
+	// Dropped has the tables that the change removes. After, which may be expensive, is not called for a table without a role.
+	Dropped map[string]bool
+
 	// Entries yields the entries that differ, for each table whose change is to be checked.
 	Entries map[string]iter.Seq[fsm.Change]
 }
@@ -103,7 +106,7 @@ func (s *Site) Review(ctx context.Context, change Change) Report {
 	found := newFindings(s, maxChangeProblems)
 	for _, inst := range s.instances {
 		c := newChecker(ctx, inst, found, change.Before, change.After)
-		c.review(change.Entries)
+		c.review(change)
 	}
 	return found.finish()
 }

@@ -76,20 +76,18 @@ func (c *checker) mustStop() bool {
 }
 
 // review checks the changed entries of each table, and then the aliases that depend on them.
-func (c *checker) review(changes map[string]iter.Seq[fsm.Change]) {
+func (c *checker) review(change Change) {
 	c.seeds = c.newSeeds()
-	for _, table := range slices.Sorted(maps.Keys(changes)) {
-		before := c.before(table)
-		after := c.after(table)
+	for _, table := range slices.Sorted(maps.Keys(change.Entries)) {
 		switch {
-		case after == nil && before != nil:
+		case change.Dropped[table]:
 			c.checkDropped(table)
-		case after == nil || len(c.uses[table]) == 0:
-			// Postfix does not notice the change.
-		case dict.IsPattern(after.Type):
-			c.reviewRules(table, before, after)
+		case !c.found.site.Checks(table) || len(c.uses[table]) == 0 || c.after(table) == nil:
+			// The entries have no role in this instance.
+		case dict.IsPattern(c.after(table).Type):
+			c.reviewRules(table, c.before(table), c.after(table))
 		default:
-			c.reviewEntries(table, changes[table])
+			c.reviewEntries(table, change.Entries[table])
 		}
 	}
 	c.flush()
@@ -170,13 +168,23 @@ func (c *checker) checkEntry(e entry, uses []use) {
 	}
 	c.checkValue(e, uses)
 
-	if e.origin == added && !e.isRule() && !strings.Contains(e.key, "@") && hasRole(uses, roleDomains) {
+	if isNewDomain(e, uses) {
 		c.enqueue(candidate{entry: e, kind: newDomain})
 	}
 	alias, isAlias := asAlias(e, uses)
 	if isAlias {
 		c.enqueue(alias)
 	}
+}
+
+// isNewDomain reports whether an entry adds a domain to an address class. A table of aliases is by default a list of domains
+// too, but most of its keys without "@" are local parts.
+func isNewDomain(e entry, uses []use) bool {
+	if e.origin != added || e.isRule() || strings.Contains(e.key, "@") || !hasRole(uses, roleDomains) {
+		return false
+	}
+	_, isAlias := asAlias(e, uses)
+	return !isAlias
 }
 
 // noteChange remembers an address that shows the effect of a changed entry.

@@ -122,8 +122,7 @@ func (c *checker) seedRemoval(e entry, uses []use) {
 
 // seedWrite follows up on a written entry that is not an alias. A new recipient harms nobody.
 func (c *checker) seedWrite(e entry, uses []use) {
-	isNewDomain := e.origin == added && !strings.Contains(e.key, "@") && hasRole(uses, roleDomains)
-	if isNewDomain || (c.seeds.isSmallSite && hasRole(uses, roleTransport)) {
+	if isNewDomain(e, uses) || (c.seeds.isSmallSite && hasRole(uses, roleTransport)) {
 		c.seedRoute(e.key)
 	}
 }

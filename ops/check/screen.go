@@ -26,6 +26,7 @@ type screen struct {
 	tables   Tables
 
 	delimiters string // recipient_delimiter
+	origin     string // "@" and the domain that Postfix appends to a member without one; empty if it is not known
 	limit      int    // the smaller one of Postfix's limits
 
 	sources map[string][]source    // by parameter
@@ -55,7 +56,12 @@ func newScreen(inst *instance, tracer route.Tracer, tables Tables) *screen {
 	cleanup := inst.config.Master().Cleanup()
 	size, _ := strconv.Atoi(cleanup.Value("virtual_alias_expansion_limit"))
 	depth, _ := strconv.Atoi(cleanup.Value("virtual_alias_recursion_limit"))
+	origin := ""
+	if cleanup.Value("append_at_myorigin") == "yes" && isPlain(cleanup.Value("myorigin")) {
+		origin = "@" + cleanup.Value("myorigin")
+	}
 	return &screen{
+		origin:     origin,
 		instance:   inst,
 		tracer:     tracer,
 		tables:     tables,
@@ -83,6 +89,9 @@ func (s *screen) weighList(alias, members string, depth int) int {
 	weight := 1
 	for member := range strings.FieldsFuncSeq(members, isListSeparator) {
 		member = strings.ToLower(member)
+		if !strings.Contains(member, "@") {
+			member += s.origin
+		}
 		weight += s.weighMember(member, member == alias, depth)
 		if weight >= s.limit || s.failed {
 			return suspect

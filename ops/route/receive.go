@@ -75,10 +75,10 @@ func (tracer Tracer) Destinations(address string) []Destination {
 	if refusal == nil {
 		_, destinations = t.deliver(receipt{file: file})
 	} else {
-		destinations = append(destinations, failedDestination(address, "", StatusDeferred, refusal.finding))
+		destinations = append(destinations, explainedDestination(address, "", StatusDeferred, refusal.finding))
 	}
 	if t.recorder.aborted() {
-		return []Destination{failedDestination(address, "", StatusUnknown, newFinding("", "%s", t.recorder.abortReason))}
+		return []Destination{explainedDestination(address, "", StatusUnknown, newFinding("", "%s", t.recorder.abortReason))}
 	}
 	return destinations
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -49,6 +50,9 @@ type Host struct {
 	frontEnds map[string]*master.FrontEnd // the newest for each configuration directory, even if it has exited
 
 	configs configCache
+
+	// lacksDefault keeps each change of a table from running postconf(1) on a host without a default instance.
+	lacksDefault atomic.Bool
 }
 
 // Configure replaces the settings.
@@ -57,6 +61,7 @@ func (h *Host) Configure(settings Settings) {
 	defer h.mu.Unlock()
 	h.settings = settings
 	h.configs.clear()
+	h.lacksDefault.Store(false)
 }
 
 // AddFrontEnd records a front end that has connected. Only those of the read-only proxymap service

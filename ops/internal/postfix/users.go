@@ -28,12 +28,15 @@ func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Insta
 		dirs = append(dirs, filepath.Clean(settings.ConfigDir))
 	}
 	var errs []error
-	defaultDir, err := h.configs.defaultDirectory(ctx)
-	switch {
-	case err == nil:
-		dirs = append(dirs, filepath.Clean(defaultDir))
-	case len(dirs) == 0:
-		return nil, err
+	if len(dirs) == 0 || !h.lacksDefault.Load() {
+		defaultDir, err := h.configs.defaultDirectory(ctx)
+		h.lacksDefault.Store(err != nil && ctx.Err() == nil)
+		switch {
+		case err == nil:
+			dirs = append(dirs, defaultDir)
+		case len(dirs) == 0:
+			return nil, err
+		}
 	}
 
 	var instances []*Instance

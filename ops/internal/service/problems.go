@@ -116,7 +116,14 @@ func (p *problemSearch) run(r *review) {
 	site := r.session.openSite(ctx)
 	defer site.close()
 	p.noConfig = site.noConfig
-	if len(site.instances) == 0 {
+	dropped := map[string]bool{}
+	for _, table := range r.plan.Tables {
+		p.affectsMail = p.affectsMail || site.Checks(table.Name)
+		if table.Structural && !table.Creates && table.After() == nil {
+			dropped[table.Name] = true
+		}
+	}
+	if len(site.instances) == 0 || (!p.affectsMail && len(dropped) == 0) {
 		return
 	}
 	if r.strictTable() == "" {
@@ -124,11 +131,9 @@ func (p *problemSearch) run(r *review) {
 		defer timer.Stop()
 	}
 
-	for name := range entries {
-		p.affectsMail = p.affectsMail || site.Checks(name)
-	}
 	change := p.describe(r.plan)
 	change.Entries = entries
+	change.Dropped = dropped
 	p.report = site.Review(ctx, change)
 	if r.change.DryRun {
 		p.routes = r.session.previewRoutes(r.ctx, change, p.report.Affected)

@@ -106,6 +106,9 @@ func New(config Config) *Service {
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
 	}
+	if s.logger == nil {
+		s.logger = slog.New(slog.DiscardHandler)
+	}
 	if s.postfix == nil {
 		s.postfix = &postfix.Host{}
 	}
