@@ -18,11 +18,12 @@ import (
 
 const (
 	// configTimeout limits how long a change waits for the configuration of Postfix.
-	configTimeout = 3 * time.Second
+	configTimeout = 5 * time.Second
 
 	// failurePauseFactor bounds the time that changes spend on a configuration that cannot be read. After a failure, the
 	// next attempt waits this many times as long as the failed one took.
 	failurePauseFactor = 20
+	maxFailurePause    = 30 * time.Second
 )
 
 // Check returns the problems that the named tables have, as far as the caller may see them. Without names, it covers all
@@ -158,13 +159,13 @@ func (s *Service) openRaftUsers(ctx context.Context) ([]*postfix.Instance, error
 	if err := s.configFailure.recent(); err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, configTimeout)
+	limited, cancel := context.WithTimeout(ctx, withinDeadline(ctx, configTimeout))
 	defer cancel()
 
 	start := time.Now()
 	instances, err := s.postfix.OpenRaftUsers(limited, slices.Collect(maps.Keys(s.mirrors)))
 	if err != nil && len(instances) == 0 && ctx.Err() == nil {
-		s.configFailure.record(err, time.Since(start)*failurePauseFactor)
+		s.configFailure.record(err, min(time.Since(start)*failurePauseFactor, maxFailurePause))
 	}
 	return instances, err
 }

@@ -18,7 +18,7 @@ import (
 const (
 	// A check that cannot refuse the change must not hold it up for long. An upload of many entries gets a share of the time
 	// that it has taken so far, and any other change a fixed time, which it needs only if other tables are slow to answer.
-	editBudget      = time.Second
+	editBudget      = 2 * time.Second
 	bulkBudgetShare = 6
 	minBulkBudget   = 100 * time.Millisecond
 	bulkEntries     = 100_000
@@ -213,8 +213,12 @@ func (r *review) timeBudget(elapsed time.Duration) time.Duration {
 	case r.isBulk() && r.session.caller.kind != job:
 		budget = max(minBulkBudget, elapsed/bulkBudgetShare)
 	}
+	return withinDeadline(r.ctx, budget)
+}
 
-	deadline, hasDeadline := r.ctx.Deadline()
+// withinDeadline reduces a budget so that most of a request's time remains for the change itself.
+func withinDeadline(ctx context.Context, budget time.Duration) time.Duration {
+	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline {
 		return min(budget, time.Until(deadline)/3)
 	}
@@ -276,7 +280,7 @@ func (s *Session) previewRoutes(ctx context.Context, change check.Change, addres
 	if len(addresses) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*editBudget)
+	ctx, cancel := context.WithTimeout(ctx, withinDeadline(ctx, editBudget))
 	defer cancel()
 	site := s.openSite(ctx)
 	defer site.close()
