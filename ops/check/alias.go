@@ -149,6 +149,9 @@ func (c *checker) traceBatch(batch []candidate, exact int) int {
 
 // trace returns the faults that a candidate has after the change, and did not have before.
 func (c *checker) trace(cand *candidate) verdict {
+	if cand.weight != suspect && !c.mayHaveFault(cand) {
+		return verdict{}
+	}
 	after := c.probe(cand, c.after)
 	result := verdict{
 		address:   after.address,

@@ -1,7 +1,7 @@
 package check
 
 import (
-	"errors"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -11,9 +11,6 @@ import (
 
 // anyLocalPart stands for all addresses of a domain. It has no character that is used as a recipient_delimiter.
 const anyLocalPart = "anyaddress"
-
-// errNotConsulted is the answer of the tables that a quick probe does not read.
-var errNotConsulted = errors.New("the table was not consulted")
 
 // A fault is the failure of one copy of a message, for a reason that lies in the tables.
 type fault struct {
@@ -53,9 +50,22 @@ func (o outcome) isWorseThan(before outcome) bool {
 // For a caller that is restricted to domains, the trace of its own entries does not enter other domains. It could
 // otherwise find out which addresses exist there.
 func (c *checker) probe(cand *candidate, tables Tables) outcome {
+	return c.probeWith(cand, c.TracerAt(tables))
+}
+
+// mayHaveFault reports whether an alias that has passed the screen is worth a probe. It takes the tables outside postraft
+// for empty, because they need milliseconds for each key.
+func (c *checker) mayHaveFault(cand *candidate) bool {
+	raftOnly := c.Instance
+	raftOnly.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
+	return slices.ContainsFunc(c.probeWith(cand, raftOnly.TracerAt(c.after)).faults, func(f fault) bool {
+		return f.kind != api.UnknownRecipient // The screen has found the recipients.
+	})
+}
+
+func (c *checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 	result := outcome{delivered: map[string]bool{}}
 	site := c.found.site
-	tracer := c.TracerAt(tables)
 	tracer.Hidden = nil
 	if !site.canSee(cand.table, cand.key) {
 		tracer.Foreign = nil
@@ -65,10 +75,6 @@ func (c *checker) probe(cand *candidate, tables Tables) outcome {
 	lookup := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		table := c.RaftTable(query.Table)
-		// Other tables take milliseconds for each key, which an alias that has passed the screen is not worth.
-		if table == "" && cand.weight != suspect {
-			return route.Answer{}, errNotConsulted
-		}
 		answer, err := lookup(query)
 		if answer.Found {
 			usesEntry = usesEntry || (table == cand.table && isSameKey(query.Key, cand.key))

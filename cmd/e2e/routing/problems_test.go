@@ -170,7 +170,7 @@ func (e *experiment) judge(edits []edit, before, after map[string]experience) st
 // the daemons cache the route for each pair of sender and recipient.
 func (e *experiment) questions() map[string]route.Mail {
 	from := fmt.Sprintf("round%d@sender.test", e.round)
-	mails := map[string]route.Mail{}
+	mails := map[string]route.Mail{"@old.test": {From: from, To: "keep@old.test"}}
 	for key := range e.site.tables["aliases"] {
 		if isAliasAddress(key) {
 			mails[key] = route.Mail{From: from, To: key}

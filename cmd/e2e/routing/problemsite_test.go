@@ -32,6 +32,7 @@ smtpd_restriction_classes = insiders
 insiders = permit_mynetworks, reject
 smtpd_sender_restrictions = check_sender_access proxy:raft:access
 proxy_read_maps = $virtual_alias_maps $relay_domains $relay_recipient_maps proxy:raft:transport proxy:raft:access
+  $local_recipient_maps
 `
 
 // The vocabulary of a changingSite.
