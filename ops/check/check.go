@@ -11,7 +11,7 @@
 //
 //   - A screen proves with a few lookups that an ordinary alias is sound. Only the others are traced (screen.go).
 //   - Besides the changed aliases, only those are examined that name an address which may have become undeliverable. They
-//     are found by scanning the values, one level of nesting at a time (dependents.go).
+//     are found by scanning the values, one level of nesting at a time (dependents.go, wanted.go).
 //
 // # Certainty
 //

@@ -53,7 +53,6 @@ type checker struct {
 	exactTraces int         // see maxExactTraces
 	suggestions int         // see maxSuggestions
 	seeds       *seeds      // nil in an audit
-	folded      []byte      // a buffer for scans
 }
 
 func newChecker(ctx context.Context, inst *instance, found *findings, before, after Tables) *checker {

@@ -2,12 +2,9 @@ package check
 
 import (
 	"bytes"
-	"encoding/binary"
-	"iter"
 	"strings"
 
 	"postraft/dict"
-	"postraft/fsm"
 )
 
 const (
@@ -21,26 +18,16 @@ const (
 
 	// maxSeeds is the number of seeds beyond which it is cheaper to screen all aliases.
 	maxSeeds = 50_000
-
-	// maxNeedles is the number of local parts up to which a scan skips the blocks that contain none of them.
-	maxNeedles = 8
 )
 
 // seeds are the addresses and domains whose mail may fail because of the change. Each is searched for once.
 type seeds struct {
 	isSmallSite bool
 	known       map[string]bool // all keys so far
-	next        wanted          // what the next scan has to find
+	next        *wanted         // what the next scan has to find
 	exhausted   bool            // a scan has examined all aliases
-}
 
-// wanted describes the members that a scan looks for. Local parts have no extension.
-type wanted struct {
-	everything  bool
-	users       map[string][]string // the domains by local part; "" stands for any domain
-	domains     map[string]bool     // including their subdomains
-	userDomains map[string]bool     // the domains in users
-	count       int
+	aliasDomains map[string][]string // caches the results of aliasDomainsOf
 }
 
 func (c *checker) newSeeds() *seeds {
@@ -51,6 +38,7 @@ func (c *checker) newSeeds() *seeds {
 	return &seeds{
 		isSmallSite: aliases <= smallSite,
 		known:       map[string]bool{},
+		next:        newWanted(c.screen),
 	}
 }
 
@@ -66,7 +54,8 @@ func (c *checker) aliasTables() []string {
 }
 
 func (s *seeds) addEverything() {
-	s.next = wanted{everything: true, count: s.next.count + 1}
+	s.next.everything = true
+	s.next.count++
 }
 
 // seed asks for the aliases that name a key of the form user@domain, user or @domain.
@@ -80,21 +69,17 @@ func (c *checker) seed(key string) {
 		return
 	}
 	s.known[key] = true
-	if s.next.count == 0 {
-		s.next.users = map[string][]string{}
-		s.next.userDomains = map[string]bool{}
-		s.next.domains = map[string]bool{}
-	}
 	s.next.count++
 
 	localPart, domain := splitAddress(key)
 	if localPart == "" {
-		s.next.domains[domain] = true
-		return
+		s.next.addDomain(domain)
+	} else {
+		s.next.addUser(c.screen.withoutExtension(strings.Trim(localPart, `"`)), domain)
 	}
-	user := c.screen.withoutExtension(strings.Trim(localPart, `"`))
-	s.next.users[user] = append(s.next.users[user], domain)
-	s.next.userDomains[domain] = true
+	for _, alias := range c.aliasDomainsOf(domain) {
+		c.seed(localPart + "@" + alias)
+	}
 }
 
 // seedRoute is like seed, for a key in which a bare name is a domain.
@@ -135,7 +120,7 @@ func (c *checker) seedAlias(cand *candidate) {
 		size = cand.verdict.copies
 	}
 	isLarge := size*largeAliasShare >= c.screen.limit
-	isCatchAll := strings.HasPrefix(cand.key, "@")
+	isCatchAll := strings.HasPrefix(cand.key, "@") && cand.origin != unchanged
 	if isBroken && cand.origin == added && !c.seeds.isSmallSite && !isCatchAll {
 		// If the address did not work before either, the aliases that name it are no worse off.
 		isBroken = c.ctx.Err() != nil || len(c.probe(cand, c.before).delivered) > 0
@@ -149,10 +134,10 @@ func (c *checker) seedAlias(cand *candidate) {
 func (c *checker) checkDependents() {
 	for c.seeds.next.count > 0 {
 		sought := c.seeds.next
-		c.seeds.next = wanted{}
+		c.seeds.next = newWanted(c.screen)
 		c.seeds.exhausted = sought.everything
 		for _, table := range c.aliasTables() {
-			if !c.scan(table, &sought) {
+			if !c.scan(table, sought) {
 				c.flush()
 				c.found.report.Unchecked += sought.count + c.seeds.next.count
 				return
@@ -171,7 +156,7 @@ func (c *checker) scan(name string, sought *wanted) bool {
 	after := c.after(name)
 	if dict.IsPattern(after.Type) {
 		for e := range entriesOf(name, after) {
-			if c.namesWanted([]byte(e.value), sought) {
+			if sought.isNamedIn([]byte(e.value)) {
 				c.enqueueDependent(e)
 			}
 		}
@@ -181,11 +166,13 @@ func (c *checker) scan(name string, sought *wanted) bool {
 		return true // All its entries are new.
 	}
 
-	for key, value := range likelyEntries(after, sought) {
-		if c.mustStop() {
+	visited := 0
+	for key, value := range sought.likelyEntries(after) {
+		visited++
+		if visited%batchSize == 0 && c.mustStop() {
 			return false
 		}
-		if !c.namesWanted(value, sought) {
+		if !sought.isNamedIn(value) {
 			continue
 		}
 		if before != after {
@@ -207,105 +194,23 @@ func (c *checker) enqueueDependent(e entry) {
 	}
 }
 
-// likelyEntries yields at least those entries of a table whose values contain a wanted local part, and the entries for
-// whole domains, whose values need not have one.
-func likelyEntries(table *fsm.Table, sought *wanted) iter.Seq2[[]byte, []byte] {
-	if sought.everything || len(sought.domains) > 0 || len(sought.users) > maxNeedles || table.Len() <= smallSite {
-		return table.After(nil)
+// aliasDomainsOf returns the domains with an entry "@alias @target", which gives each address in the target domain a second
+// name. An empty target stands for any.
+func (c *checker) aliasDomainsOf(target string) []string {
+	if c.seeds.aliasDomains != nil {
+		return c.seeds.aliasDomains[target]
 	}
-	var needles [][]byte
-	for user := range sought.users {
-		if !dict.IsASCII([]byte(user)) {
-			return table.After(nil)
-		}
-		needles = append(needles, foldRoughly(nil, []byte(user)))
-	}
-
-	var folded []byte
-	return table.Search(nil, func(prefix, _, rest []byte) bool {
-		if len(prefix) == 0 || prefix[0] == '@' {
-			return true
-		}
-		folded = foldRoughly(folded[:0], rest)
-		for _, needle := range needles {
-			if bytes.Contains(folded, needle) {
-				return true
+	byTarget := map[string][]string{}
+	for _, name := range c.aliasTables() {
+		for key, value := range c.after(name).Prefix([]byte("@")) {
+			domain, isAliasDomain := bytes.CutPrefix(value, []byte("@"))
+			if isAliasDomain {
+				folded := string(dict.Fold(domain))
+				byTarget[folded] = append(byTarget[folded], string(key[1:]))
+				byTarget[""] = append(byTarget[""], string(key[1:]))
 			}
 		}
-		return false
-	})
-}
-
-// foldRoughly appends text with the case bit set in every byte. Texts that differ only in the case of ASCII letters become
-// equal, as do a few others. That suffices for a filter, and takes one step for eight bytes.
-func foldRoughly(dst, text []byte) []byte {
-	const caseBit, caseBits = 0x20, 0x2020202020202020
-	for len(text) >= 8 {
-		dst = binary.LittleEndian.AppendUint64(dst, binary.LittleEndian.Uint64(text)|caseBits)
-		text = text[8:]
 	}
-	for _, b := range text {
-		dst = append(dst, b|caseBit)
-	}
-	return dst
-}
-
-// namesWanted reports whether a list of members may include a wanted address.
-func (c *checker) namesWanted(members []byte, sought *wanted) bool {
-	if sought.everything {
-		return true
-	}
-	c.folded = dict.AppendFold(c.folded[:0], members)
-	start := 0
-	for i := 0; i <= len(c.folded); i++ {
-		if i < len(c.folded) && !endsMember(c.folded[i]) {
-			continue
-		}
-		if i > start && sought.includes(c.folded[start:i], c.screen.delimiters) {
-			return true
-		}
-		start = i + 1
-	}
-	return false
-}
-
-func endsMember(b byte) bool {
-	return b <= ' ' || b == ',' || b == ';' || b == '<' || b == '>' || b == '(' || b == ')' || b == ':'
-}
-
-// includes reports whether a member is wanted, or may be once Postfix has completed it.
-func (w *wanted) includes(member []byte, delimiters string) bool {
-	user := member
-	var domain []byte
-	at := bytes.LastIndexByte(member, '@')
-	if at >= 0 {
-		user = member[:at]
-		domain = bytes.TrimSuffix(member[at+1:], []byte("."))
-	}
-	if len(user) == 0 {
-		return w.userDomains[string(domain)] || w.domains[string(domain)] // @domain keeps the local part, which could be any.
-	}
-	if user[0] == '"' || user[0] == '\\' {
-		user = bytes.Trim(user, `"\`)
-	}
-	extension := bytes.IndexAny(user, delimiters)
-	if extension > 0 {
-		user = user[:extension]
-	}
-
-	for _, wantedDomain := range w.users[string(user)] {
-		if wantedDomain == "" || at < 0 || wantedDomain == string(domain) {
-			return true
-		}
-	}
-	if len(w.domains) == 0 {
-		return false
-	}
-	for len(domain) > 0 {
-		if w.domains[string(domain)] {
-			return true
-		}
-		_, domain, _ = bytes.Cut(domain, []byte("."))
-	}
-	return at < 0
+	c.seeds.aliasDomains = byTarget
+	return byTarget[target]
 }

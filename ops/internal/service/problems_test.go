@@ -42,6 +42,9 @@ var problemCases = []struct{ change, want, hint string }{
 	{"recipients new@example.com OK", "", ""},
 	{"recipients bob@example.com", unknown("all@alias.example", "sales@example.com", "team@example.com"), ""},
 	{"recipients carol@example.com", unknown("short@example.com", "tagged@example.com"), ""},
+	{"aliases @old.example", "", ""},
+	{"aliases @old.example @alias.example", unknown("moved@example.com"), ""},
+	{"domains far.test OK", unknown("all@alias.example", "team@example.com"), ""},
 	{"recipients erin@example.com", unknown("moved@example.com"), ""},
 
 	{"domains new.example OK", "", ""},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -17,6 +18,7 @@ func BenchmarkProblems(b *testing.B) {
 	const aliases = 1_000_000
 	s := newSite(b, "")
 	s.addFiller(aliases)
+	s.addPopularRecipients(300, 20)
 
 	// compare returns the median times of a change without and with the check. The change gets a new number each time.
 	number := 0
@@ -26,6 +28,9 @@ func BenchmarkProblems(b *testing.B) {
 			for _, current := range []dict.ProblemPolicy{dict.IgnoreProblems, policy} {
 				s.setPolicy(table, current)
 				number++
+				if rounds < 10 {
+					runtime.GC() // The garbage of one import must not slow down the next.
+				}
 				start := time.Now()
 				change(number)
 				times[current] = append(times[current], time.Since(start))
@@ -45,13 +50,14 @@ func BenchmarkProblems(b *testing.B) {
 		{"put-existing", "aliases", "f%07d@example.com u%07[1]d@example.com, sales@example.com", 0, 2 * time.Millisecond},
 		{"put-mistyped", "aliases", "new%d@example.com v%07[1]d@example.com", 1, 2 * time.Millisecond},
 		{"delete-alias", "aliases", "f%07d@example.com", 0, 250 * time.Millisecond},
+		{"delete-popular", "recipients", "popular%d@example.com", 20, 250 * time.Millisecond},
 		{"delete-recipient", "recipients", "u09%05d@example.com", 1, 250 * time.Millisecond},
 	}
 	for _, edit := range edits {
 		b.Run(edit.name, func(b *testing.B) {
 			found := 0
 			without, with := compare(edit.table, dict.WarnOfProblems, 21, func(number int) {
-				found = len(s.must(s.write(fmt.Sprintf(edit.format, number), false)).Review.Problems)
+				found = len(s.must(s.write(edit.table+" "+fmt.Sprintf(edit.format, number), false)).Review.Problems)
 			})
 			b.ReportMetric(float64((with-without).Microseconds())/1000, "extra-ms")
 			if with-without > edit.limit || found != edit.problems {
@@ -68,7 +74,6 @@ func BenchmarkProblems(b *testing.B) {
 		}
 	})
 
-	s.addFiller(aliases)
 	for _, policy := range []dict.ProblemPolicy{dict.WarnOfProblems, dict.RefuseProblems} {
 		b.Run("import-"+string(policy), func(b *testing.B) {
 			unchecked := 0
@@ -76,7 +81,6 @@ func BenchmarkProblems(b *testing.B) {
 				entries := fillerEntries(aliases, "f%07d@example.com", "u%07d@example.com, "+fmt.Sprint(number)+"@far.test")
 				request := ImportRequest{Table: "aliases", Options: tables.ImportOptions{}}
 				unchecked = s.must(s.ImportEntries(b.Context(), request, entries)).Review.Unchecked
-				runtime.GC()
 			})
 			b.ReportMetric(with.Seconds(), "s")
 			b.ReportMetric(float64(with)/float64(without), "ratio")
@@ -89,4 +93,17 @@ func BenchmarkProblems(b *testing.B) {
 			}
 		})
 	}
+}
+
+// addPopularRecipients adds the recipients popular0@example.com and so on, each of which is named by several aliases.
+func (s *site) addPopularRecipients(count, aliasesEach int) {
+	var edits []tables.Edit
+	for i := range count {
+		recipient := fmt.Appendf(nil, "popular%d@example.com", i)
+		edits = append(edits, tables.Edit{Table: "recipients", Key: recipient, Value: []byte("OK")})
+		for j := range aliasesEach {
+			edits = append(edits, tables.Edit{Table: "aliases", Key: fmt.Appendf(nil, "list%d-%d@example.com", i, j), Value: recipient})
+		}
+	}
+	opstest.Execute(s.t, s.node, &tables.EditEntries{Edits: edits})
 }

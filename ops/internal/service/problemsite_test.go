@@ -126,7 +126,7 @@ func (s *site) audit() api.Review {
 // addFiller adds sound aliases and their recipients, without any check.
 func (s *site) addFiller(count int) {
 	for table, format := range map[string][2]string{
-		"aliases":    {"f%07d@example.com", "u%07d@example.com, far%[1]d@far.test"},
+		"aliases":    {"f%07d@example.com", "u%07d@example.com, far%[1]d@away.test"},
 		"recipients": {"u%07d@example.com", "OK%.0[1]d"},
 	} {
 		opstest.Execute(s.t, s.node, &tables.ImportTable{
