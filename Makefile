@@ -33,10 +33,11 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
+	@echo 'docs     the reference of commands and settings in ops/docs, and the man pages'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
@@ -58,6 +59,10 @@ build: bin/NOTICES
 # What the licences of the linked modules ask for. It fails at a licence that does not suit.
 bin/NOTICES: go.mod .ci/licenses
 	@mkdir -p bin && sh .ci/licenses '$(GO)' >$@.new && mv $@.new $@
+
+# See cmd/internal/gendocs, whose tests fail if this would change anything.
+docs:
+	$(GO) run ./cmd/internal/gendocs
 
 packages: build
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/packages '$(GO)' '$(NFPM)' '$(VERSION)'
@@ -154,7 +159,10 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
 	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
-	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example ops/dist/console/*.png $(DOCDIR)
+	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example $(DOCDIR)
+	install -d $(DOCDIR)/ops/docs/images
+	set -e; for page in ops/docs/*.md; do sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $(DOCDIR)/$$page; chmod 644 $(DOCDIR)/$$page; done
+	install -m 644 ops/docs/images/* $(DOCDIR)/ops/docs/images
 	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(ZSHDIR) $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 	bin/postraft completion bash > $(DESTDIR)$(PREFIX)/share/bash-completion/completions/postraft
 	bin/postraft completion zsh > $(DESTDIR)$(ZSHDIR)/_postraft

@@ -162,12 +162,12 @@ func TestImage_Examples(t *testing.T) {
 		}
 		return string(b)
 	}
-	page := strings.ReplaceAll(read("ops/dist/man/postraft-containers.7"), `\-`, "-")
+	page := read("ops/docs/containers.md")
 	version := regexp.MustCompile(`\n## (\d\S*)`).FindStringSubmatch(read("CHANGELOG.md"))[1]
 	for _, name := range []string{"compose.yaml", "statefulset.yaml"} {
 		_, text, _ := strings.Cut(read("ops/dist/containers/"+name), "\n") // the first line points to the manual
 		if !strings.Contains(page, text) || !strings.Contains(text, "localhost/postraft:"+version) {
-			t.Errorf("%s differs from postraft-containers(7), or lacks the image of version %s", name, version)
+			t.Errorf("%s differs from containers.md, or lacks the image of version %s", name, version)
 		}
 		settings := regexp.MustCompile(`(POSTRAFT_\w+)(?:, value)?: "(.*)"`).FindAllStringSubmatch(text, -1)
 		if len(settings) == 0 || len(settings) != strings.Count(text, agent.EnvPrefix) {

@@ -19,6 +19,7 @@ import (
 
 var (
 	metricName = regexp.MustCompile(`postraft_[a-z_]+`)
+	metricRow  = regexp.MustCompile("(?m)^\\| `(postraft_[a-z_]+)` \\|")
 	parts      = regexp.MustCompile(`_(bucket|sum|count)$`)
 	equalLabel = regexp.MustCompile(`[a-z]+=~?"([a-z_|]+)"`)
 )
@@ -28,19 +29,17 @@ var (
 func TestMetrics_Described(t *testing.T) {
 	t.Parallel()
 	exposed, body := everyMetric(t)
-	man := distFile(t, "man/postraft-metrics.7")
+	page := distFile(t, "../docs/metrics.md")
 	described := map[string]bool{}
-	for line := range strings.Lines(man) {
-		if name, ok := strings.CutPrefix(strings.TrimSpace(line), ".B "); ok && strings.HasPrefix(name, "postraft_") {
-			described[name] = true
-		}
+	for _, match := range metricRow.FindAllStringSubmatch(page, -1) {
+		described[match[1]] = true
 	}
 	if a, b := slices.Sorted(maps.Keys(exposed)), slices.Sorted(maps.Keys(described)); !slices.Equal(a, b) {
-		t.Errorf("exposed are\n%v\nin postraft-metrics(7) are\n%v", a, b)
+		t.Errorf("exposed are\n%v\nin metrics.md are\n%v", a, b)
 	}
 	for event := range eventsOf(body) {
-		if !strings.Contains(man, "\n.B "+event+"\n") {
-			t.Errorf("postraft-metrics(7) does not describe the event %s", event)
+		if !strings.Contains(page, "\n| `"+event+"` |") {
+			t.Errorf("metrics.md does not describe the event %s", event)
 		}
 	}
 	for _, file := range []string{"prometheus/postraft.rules.yml", "grafana/postraft.json"} {
