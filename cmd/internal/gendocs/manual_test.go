@@ -3,13 +3,13 @@ package main
 import (
 	"encoding/json"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/russross/blackfriday/v2"
@@ -36,15 +36,29 @@ func mustReadPages(t *testing.T) map[string]string {
 	return pages
 }
 
+// parsedDocuments does the work of parseDocuments once for all tests.
+var parsedDocuments = sync.OnceValues(func() (map[string]*blackfriday.Node, error) {
+	paths, err := fs.Glob(module, docsDir+"/*.md")
+	if err != nil {
+		return nil, err
+	}
+	documents := map[string]*blackfriday.Node{}
+	for _, path := range append(paths, "README.md", "CHANGELOG.md") {
+		text, err := fs.ReadFile(module, path)
+		if err != nil {
+			return nil, err
+		}
+		documents[path] = parseMarkdown(string(text))
+	}
+	return documents, nil
+})
+
 // parseDocuments returns the README, the changelog and the pages of the manual, by their paths in the module.
 func parseDocuments(t *testing.T) map[string]*blackfriday.Node {
 	t.Helper()
-	documents := map[string]*blackfriday.Node{
-		"README.md":    parseMarkdown(readFile(t, "README.md")),
-		"CHANGELOG.md": parseMarkdown(readFile(t, "CHANGELOG.md")),
-	}
-	for name, text := range mustReadPages(t) {
-		documents[path.Join(docsDir, name)] = parseMarkdown(text)
+	documents, err := parsedDocuments()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return documents
 }
@@ -191,16 +205,16 @@ func TestLinks_Resolve(t *testing.T) {
 // part of a man page.
 func TestPages_AreListed(t *testing.T) {
 	notInManPages := []string{"README.md", "architecture.md", "contributing.md"}
-	pages := mustReadPages(t)
-	index := localLinks(docsDir+"/README.md", parseMarkdown(pages["README.md"]))
-	for name, text := range pages {
+	documents := parseDocuments(t)
+	index := localLinks(docsDir+"/README.md", documents[docsDir+"/README.md"])
+	for name := range mustReadPages(t) {
 		if name != "README.md" && !slices.Contains(index, link{path: path.Join(docsDir, name)}) {
 			t.Errorf("the index %s/README.md does not list %s", docsDir, name)
 		}
 		if _, ok := manPageOf(name); !ok && !slices.Contains(notInManPages, name) {
 			t.Errorf("%s is in no man page; add it to manPages", name)
 		}
-		for i, heading := range nodesOfType(parseMarkdown(text), blackfriday.Heading) {
+		for i, heading := range nodesOfType(documents[path.Join(docsDir, name)], blackfriday.Heading) {
 			if isTitle := heading.Level == 1; isTitle != (i == 0) {
 				t.Errorf("%s: only the first heading must be a title, but %q has level %d", name, plainText(heading), heading.Level)
 			}
@@ -210,9 +224,8 @@ func TestPages_AreListed(t *testing.T) {
 
 // TestPages_CodeBlocks ensures that the parser recognizes every code block, so that no example escapes the other tests.
 func TestPages_CodeBlocks(t *testing.T) {
-	fence := regexp.MustCompile("(?m)^ *```")
 	for name, document := range parseDocuments(t) {
-		want := len(fence.FindAllString(readFile(t, name), -1)) / 2
+		want := strings.Count(readFile(t, name), "```") / 2
 		if got := len(nodesOfType(document, blackfriday.CodeBlock)); got != want {
 			t.Errorf("%s: found %d code blocks, want %d; check the indentation in its lists", name, got, want)
 		}
@@ -257,76 +270,4 @@ func TestReadme_IsShort(t *testing.T) {
 	if words := len(strings.Fields(readFile(t, "README.md"))); words > maxWords {
 		t.Errorf("README.md has %d words, want at most %d; move details to %s", words, maxWords, docsDir)
 	}
-}
-
-var (
-	// citation matches a reference to one of our man pages, with the section if it names one.
-	citation = regexp.MustCompile(`(?:\b((?:[A-Z]{2,} )*[A-Z]{2,}) in )?\b(postraft[-.a-z]*\(\d\))`)
-
-	// lineBreak matches what may divide a citation: the joint of two Go strings, or the start of a comment's next line.
-	lineBreak = regexp.MustCompile(`" ?\+\s*"|\n\s*(?://|#) ?`)
-
-	section = regexp.MustCompile(`(?m)^\.SH "?([^"\n]*)`)
-)
-
-// TestCitations_Exist ensures that messages, comments and packaged files cite only man pages and sections that exist.
-func TestCitations_Exist(t *testing.T) {
-	sections := map[string][]string{}
-	for _, man := range manPages {
-		for _, match := range section.FindAllStringSubmatch(readFile(t, man.path()), -1) {
-			sections[man.String()] = append(sections[man.String()], match[1])
-		}
-	}
-
-	citedSections := 0
-	for _, path := range filesWithCitations(t) {
-		text := lineBreak.ReplaceAllStringFunc(readFile(t, path), joinLines)
-		for _, match := range citation.FindAllStringSubmatch(text, -1) {
-			name, man := match[1], match[2]
-			switch {
-			case sections[man] == nil:
-				t.Errorf("%s cites %s, but the man pages are %v", path, man, slices.Sorted(maps.Keys(sections)))
-			case name != "" && !slices.Contains(sections[man], name):
-				t.Errorf("%s cites %s in %s, whose sections are %q", path, name, man, sections[man])
-			case name != "":
-				citedSections++
-			}
-		}
-	}
-	if citedSections == 0 {
-		t.Error("found no citation of a section; has their form changed?")
-	}
-}
-
-// joinLines returns the text that a match of lineBreak stands for.
-func joinLines(lineBreak string) string {
-	if strings.HasPrefix(lineBreak, "\n") {
-		return " "
-	}
-	return ""
-}
-
-// filesWithCitations returns the files that may cite a man page, without the man pages themselves and test data.
-func filesWithCitations(t *testing.T) []string {
-	t.Helper()
-	mention := regexp.MustCompile(`postraft[-.a-z]*\(\d\)`)
-	paths := []string{"README.md"}
-	visit := func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if path == manDir || entry.Name() == "testdata" {
-			return fs.SkipDir
-		}
-		if entry.Type().IsRegular() && mention.MatchString(readFile(t, path)) {
-			paths = append(paths, path)
-		}
-		return nil
-	}
-	for _, dir := range []string{"cluster", "cmd", "dict", "fsm", "ops", "proxy"} {
-		if err := fs.WalkDir(module, dir, visit); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return paths
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 
@@ -8,7 +9,7 @@ import (
 )
 
 // extensions are the features of GitHub's Markdown that the manual uses.
-const extensions = blackfriday.NoIntraEmphasis | blackfriday.Tables | blackfriday.FencedCode | blackfriday.SpaceHeadings
+const extensions = blackfriday.NoIntraEmphasis | blackfriday.Tables | blackfriday.SpaceHeadings
 
 var (
 	// inlineCode matches what help texts mean as code: a quoted command, or a flag.
@@ -20,28 +21,59 @@ var (
 )
 
 // parseMarkdown returns the syntax tree of a page.
+//
+// go-md2man needs a tree from blackfriday, which predates CommonMark and misreads code blocks and indentation in lists. So
+// code blocks are taken out of the text, and put into the tree afterwards.
 func parseMarkdown(text string) *blackfriday.Node {
-	return blackfriday.New(blackfriday.WithExtensions(extensions)).Parse([]byte(reindentLists(text)))
+	text, blocks := extractCodeBlocks(text)
+	root := blackfriday.New(blackfriday.WithExtensions(extensions)).Parse([]byte(reindentLists(text)))
+	for _, paragraph := range nodesOfType(root, blackfriday.Paragraph) {
+		if block := blocks[plainText(paragraph)]; block != nil {
+			paragraph.InsertBefore(block)
+			paragraph.Unlink()
+		}
+	}
+	return root
 }
 
-// reindentLists indents the content of list items by four spaces, which blackfriday requires. CommonMark aligns it with the
-// text after the item's marker instead.
+// extractCodeBlocks replaces each fenced code block by a placeholder. It returns the blocks by their placeholders.
+func extractCodeBlocks(text string) (string, map[string]*blackfriday.Node) {
+	var out strings.Builder
+	blocks := map[string]*blackfriday.Node{}
+	var block *blackfriday.Node
+	var blockIndent string
+	for line := range strings.Lines(text) {
+		indent, info, hasFence := strings.Cut(line, "```")
+		isFence := hasFence && strings.TrimSpace(indent) == ""
+		switch {
+		case isFence && block == nil:
+			block = blackfriday.NewNode(blackfriday.CodeBlock)
+			block.Info = []byte(strings.TrimSpace(info))
+			blockIndent = indent
+			placeholder := fmt.Sprintf("CODEBLOCK%d", len(blocks))
+			blocks[placeholder] = block
+			out.WriteString("\n" + indent + placeholder + "\n\n")
+		case isFence:
+			block = nil
+		case block != nil:
+			block.Literal = append(block.Literal, strings.TrimPrefix(line, blockIndent)...)
+		default:
+			out.WriteString(line)
+		}
+	}
+	return out.String(), blocks
+}
+
+// reindentLists indents the content of list items by four spaces. CommonMark aligns it with the text after the marker instead.
 func reindentLists(text string) string {
 	var out strings.Builder
 	padding := ""
-	inCodeBlock := false
 	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "```") {
-			inCodeBlock = !inCodeBlock
-		}
-		marker := listMarker.FindString(line)
-		switch {
-		case strings.HasPrefix(line, " "):
-			out.WriteString(padding)
-		case marker != "" && !inCodeBlock:
+		if marker := listMarker.FindString(line); marker != "" {
 			padding = strings.Repeat(" ", 4-len(marker))
-		case line != "\n":
-			padding = ""
+		}
+		if strings.HasPrefix(line, " ") {
+			out.WriteString(padding)
 		}
 		out.WriteString(line)
 	}

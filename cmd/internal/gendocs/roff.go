@@ -13,7 +13,7 @@ import (
 // blankLines matches empty lines before a macro, which would add vertical space.
 var blankLines = regexp.MustCompile(`\n\n+\.`)
 
-// A roffWriter renders Markdown pages with go-md2man. It takes over the nodes for which that has no suitable result: the
+// A roffWriter renders Markdown pages with go-md2man. It handles the nodes for which that has no suitable result: the
 // headings of combined pages, links between pages, and tables with long cells.
 type roffWriter struct {
 	man         manPage
@@ -29,7 +29,9 @@ func renderManPage(man manPage, pages map[string]string) (string, error) {
 		md2man: md2man.NewRoffRenderer(),
 	}
 	fmt.Fprintf(&w.out, ".\\\" Generated from %s by \"make docs\". DO NOT EDIT.\n", docsDir)
-	fmt.Fprintf(&w.out, ".TH %s %d \"\" postraft %q\n.nh\n.ad l\n", strings.ToUpper(man.name), man.section, man.volume)
+	fmt.Fprintf(&w.out, ".TH %s %d \"\" postraft %q\n", strings.ToUpper(man.name), man.section, man.volume)
+	// Hyphenation and justification would tear the many commands and paths apart.
+	w.out.WriteString(".nr HY 0\n.nh\n.ds AD l\n.ad l\n")
 	fmt.Fprintf(&w.out, ".SH NAME\n%s\n", escapeHyphens(man.whatis))
 	for i, name := range man.pages {
 		text, ok := pages[name]
