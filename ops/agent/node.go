@@ -64,7 +64,7 @@ func (a *agent) openNode(ctx context.Context) error {
 func (a *agent) newerDataError(writer string) error {
 	err := configError("postraft %s has written the data in %s, and this version %s cannot read them",
 		writer, a.settings.Node.DataDir, a.options.Version)
-	return err.Advise("reinstall %s, or see UPGRADING AND DOWNGRADING in postraft-operations(7)", writer)
+	return err.Advise("install %s again, or see GO BACK in postraft-operations(7)", writer)
 }
 
 // RefuseFormat0 returns an error if a release before 1.0 has written the data directory. Those
