@@ -88,7 +88,7 @@ func (s *Settings) addBool(target *bool, name, usage string) {
 
 func (s *Settings) addProcessFlags() {
 	s.Flags.Var(single(&s.config, "FILE", "", text()), "config",
-		"configuration file (default "+defaultConfigFile+", if it exists)")
+		"configuration file (default: "+defaultConfigFile+", if it exists)")
 	s.Flags.Var(single(&s.Node.DataDir, "DIR", defaultDataDir, text(notEmpty)), "data-dir",
 		"directory for the raft log, snapshots and node ID")
 	s.Flags.Var(single(&s.runDir, "DIR", api.DefaultRunDir, text(notEmpty, CheckSocketDir)), "run-dir",
@@ -99,9 +99,9 @@ func (s *Settings) addProcessFlags() {
 		"check the configuration, print the effective settings, and exit (command line only)")
 
 	s.Flags.Var(single(&s.logLevel, "LEVEL", "info", parseLogLevel), "log-level",
-		"debug, info, warn or error")
-	s.Flags.Var(single(&s.logFormat, "text|json", "text", text(oneOf("text", "json"))), "log-format",
-		"format of the log")
+		"minimum level of log messages: debug, info, warn or error")
+	s.Flags.Var(single(&s.logFormat, "FORMAT", "text", text(oneOf("text", "json"))), "log-format",
+		"format of the log: text or json")
 	s.addBool(&s.syslog, "syslog",
 		"log to the mail facility of syslog instead of standard error")
 }
@@ -115,7 +115,7 @@ func (s *Settings) addNetworkFlags() {
 	s.Flags.Var(single(&node.Advertise, "ADDR", "", text(checkHost)), "advertise",
 		"address at which other nodes reach this one (default: the source address towards the join hosts)")
 	s.Flags.Var(single(&node.HeartbeatTimeout, "DURATION", "500ms", duration(50*time.Millisecond)), "heartbeat-timeout",
-		"how long a follower waits for its leader; at least three times the longest round trip")
+		"how long a follower waits for the leader before it starts an election; use at least three times the longest round-trip time")
 
 	s.Flags.Var(single(&s.secretFile, "FILE", "/etc/postraft/secret", text(notEmpty)), "secret-file",
 		"file with the cluster secret (see postraft keygen)")
@@ -158,7 +158,7 @@ func (s *Settings) addMembershipFlags() {
 func (s *Settings) addTableFlags() {
 	node := &s.Node
 	s.Flags.Var(single(&node.MaxStaleness, "DURATION", "0", duration(0)), "max-staleness",
-		"defer lookups after this long without a leader (0: never)")
+		"defer lookups after this long without contact with a leader (default: 0, no limit)")
 	s.Flags.Var(single(&node.MaxTableBytes, "SIZE", "", parseSize), "max-table-bytes",
 		"memory limit for all tables (default: a quarter of the memory of the host or cgroup)")
 	s.Flags.Var(single(&node.CheckEvery, "DURATION", "1m", duration(time.Second)), "check-every",
@@ -174,13 +174,13 @@ func (s *Settings) addTableFlags() {
 	s.Flags.Var(list(&s.mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
 	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
-		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default hash; repeatable)")
+		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default: hash; repeatable)")
 	s.Flags.Var(list(&s.watchOptions, "TABLE:OPTION=VALUE", parseWatchOption), "watch-option",
-		"how to read the watched file of TABLE: format, or columns, value, separator, header or encoding of CSV (repeatable)")
-	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:WHAT", parseSource), "source",
+		"option for the watched file of TABLE: format, or for CSV columns, value, separator, header or encoding (repeatable)")
+	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:PATH", parseSource), "source",
 		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
-		"interval between syncs of all sources, or of the source of TABLE (default 1m; repeatable)")
+		"interval between syncs of all sources, or of the source of TABLE (default: 1m; repeatable)")
 }
 
 func (s *Settings) addPostfixFlags() {
@@ -203,7 +203,7 @@ func (s *Settings) addPostfixFlags() {
 		"socket of the stock proxymap(8), which serves non-raft tables for the proxymap sockets")
 	s.Flags.Var(single(&s.passthroughWrite, "SOCKET", "", text()), "passthrough-write",
 		"socket of the stock proxywrite, which serves non-raft tables for the proxywrite sockets")
-	s.Flags.Var(single(&s.mailVersion, "V", "", text(checkMailVersion)), "mail-version",
+	s.Flags.Var(single(&s.mailVersion, "VERSION", "", text(checkMailVersion)), "mail-version",
 		"Postfix version whose protocol the sockets speak (default: the installed one, or 3.7)")
 }
 

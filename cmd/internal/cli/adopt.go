@@ -83,16 +83,16 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	addConfigDirFlag(cmd, &c.configDir)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
-	flags.StringVar(&c.options.Prefix, "prefix", "", "prefix for the names of the raft tables")
+	flags.StringVar(&c.options.Prefix, "prefix", "", "`prefix` for the names of the raft tables")
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
 	flags.BoolVar(&c.options.Caches, "caches", false, "also share the caches of verify(8), postscreen(8) and smtp(8); they start empty")
-	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables that have other entries, on all relays")
+	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
 	flags.BoolVar(&c.yes, "yes", false, "import and verify the tables; with --leave, write and verify the files")
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
-	flags.StringVar(&c.lines, "lines", "", "print only the shell commands: `change or back`")
+	flags.StringVar(&c.lines, "lines", "", "print only the shell `commands`: \"change\" for the switch, or \"back\" to revert it")
 
 	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
 	for _, name := range []string{"yes", "lines", "alias", "leave"} {
@@ -186,7 +186,7 @@ func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (
 func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings, error) {
 	settings, err := adopt.Read(ctx, c.postfix)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, api.Errorf(api.Config, "%v", err).Advise("it needs Postfix on this host")
+		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
 	}
 	if err != nil {
 		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")

@@ -90,7 +90,7 @@ func leaveGrid(plan *adopt.Plan) *grid {
 func describeFiles(table *adopt.Table) string {
 	switch {
 	case table.Cache:
-		return "it goes on with what it has"
+		return "keeps its current entries"
 	case table.State == adopt.Equal:
 		return "have all entries"
 	case table.Source == nil:

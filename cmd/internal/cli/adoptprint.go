@@ -124,7 +124,7 @@ func (c *adoptCommand) printOverview(m *migration) {
 	if m.status != nil {
 		agent = fmt.Sprintf("agent %s with %d raft tables", m.status.Name, len(m.status.Tables))
 	} else {
-		agent = "the raft tables were not looked at: " + api.Classify(m.agentErr).Text
+		agent = "the raft tables were not checked: " + api.Classify(m.agentErr).Text
 	}
 	postfix := m.postfixInfo()
 	c.printf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent)
@@ -239,7 +239,7 @@ func tableNotes(table *adopt.Table) []string {
 
 	warnings := table.Source.Warnings
 	for _, warning := range warnings[:min(len(warnings), maxShownSourceWarnings)] {
-		notes = append(notes, fmt.Sprintf("%s (taken as Postfix takes it)", warning))
+		notes = append(notes, fmt.Sprintf("%s (handled as Postfix does)", warning))
 	}
 	if len(warnings) > maxShownSourceWarnings {
 		notes = append(notes, fmt.Sprintf("%d more such lines", len(warnings)-maxShownSourceWarnings))
@@ -284,14 +284,14 @@ func (c *adoptCommand) printSteps(m *migration) {
 	}
 	if !m.copied {
 		c.printBlankLine()
-		c.printf("Nothing was changed. --yes %s and verifies them; then come these steps.", action)
+		c.printf("Nothing was changed. --yes %s and verifies them. The following steps come after that.", action)
 	}
-	c.printSection("In postraft.cf on each relay, and then SIGHUP to its agent, or a restart for source:", steps.PostraftCF)
-	c.printSection("To bring Postfix onto "+target+" (all of it also with --lines change):", change)
+	c.printSection("Add this to postraft.cf on each relay, then reload its agent (restart it for a source):", steps.PostraftCF)
+	c.printSection("To switch Postfix to "+target+" (--lines change prints only these commands):", change)
 	if steps.Verify != "" {
-		c.printSection("To compare the answers then:", []string{steps.Verify})
+		c.printSection("To verify the lookups afterwards:", []string{steps.Verify})
 	}
-	c.printSection("The way back while the former tables are up to date (also with --lines back; later: postraft adopt --leave):",
+	c.printSection("To revert while the original tables are still current (--lines back; later, use postraft adopt --leave):",
 		c.script(steps.Back))
 
 	notes := c.generalNotes(m)
@@ -321,8 +321,8 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
 	if c.leave {
 		return append(notes,
-			"what changes in a raft table from now on is not in the files: postraft table diff NAME FILE shows it",
-			"after the change nothing on this host asks postraft any more: postraft leave ends its membership in the cluster")
+			"later changes of the raft tables are not written to the files; to see them, run: postraft table diff NAME FILE",
+			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: postraft leave")
 	}
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
 
@@ -333,7 +333,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 		}
 	}
 	if len(watchFiles) > 0 {
-		notes = append(notes, "the files can go on being the source, if one relay has in postraft.cf: watch_file = "+
+		notes = append(notes, "to keep maintaining the tables as files, add this to postraft.cf on one relay: watch_file = "+
 			strings.Join(watchFiles, ", "))
 	}
 	return notes

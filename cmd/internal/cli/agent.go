@@ -27,6 +27,8 @@ func newAgentCommand(a *app) *cobra.Command {
 Each flag can also be set as the environment variable POSTRAFT_FLAG_NAME, or as a line "flag_name = value" in the
 configuration file, which has the syntax of main.cf. The command line overrides the environment, which overrides the file.
 SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which of them need a restart.`,
+		Example: `  postraft agent --bootstrap-expect 3 --join mx1.example.com,mx2.example.com
+  postraft agent --check-config`,
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
 	}

@@ -28,6 +28,7 @@ func newDiffCommand(a *app) *cobra.Command {
 		Short: "Show what an import would change",
 		Long: `Prints what an import of FILE would change, in key order. "-" marks an entry that would be deleted, and "+" one that would
 be added. A changed value has both lines. Exits 1 if there are differences. A table that does not exist counts as empty.`,
+		Example:           "  postraft table diff virtual_alias /etc/postfix/virtual",
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),

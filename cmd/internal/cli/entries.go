@@ -44,8 +44,11 @@ type writeCommand struct {
 func newPutCommand(a *app) *cobra.Command {
 	c := &writeCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "put TABLE KEY VALUE",
-		Short:             "Add or replace one entry",
+		Use:   "put TABLE KEY VALUE",
+		Short: "Add or replace one entry",
+		Long:  `Adds or replaces one entry of a hash table. The command returns once a quorum has stored the change.`,
+		Example: `  postraft put virtual_alias info@example.com alice@example.com
+  postraft put sender_access spam.example "REJECT no thanks" --wait-all`,
 		Args:              exactArgs(3),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runPut),
@@ -58,7 +61,9 @@ func newDeleteCommand(a *app) *cobra.Command {
 	c := &writeCommand{app: a}
 	cmd := &cobra.Command{
 		Use:               "delete TABLE KEY",
-		Short:             "Delete one entry; exit 1 if it is not found",
+		Short:             "Delete one entry",
+		Long:              `Deletes one entry of a hash table. Exits 1 if the key is not found.`,
+		Example:           "  postraft delete virtual_alias info@example.com",
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runDelete),
@@ -98,7 +103,7 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 		return err
 	}
 	if !found {
-		return api.Errorf(api.NotFound, "there is no key %q", args[1])
+		return api.Errorf(api.NotFound, "key %q not found", args[1])
 	}
 	return c.finish(ctx, agent.Index())
 }
@@ -124,12 +129,13 @@ func newListCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "list TABLE",
 		Short:             "Print the entries of a table in key order",
+		Example:           "  postraft list virtual_alias --prefix info@",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
-	cmd.Flags().StringVar(&c.prefix, "prefix", "", "list only keys that start with these exact bytes")
+	cmd.Flags().StringVar(&c.prefix, "prefix", "", "list only keys that start with this `text` (case-sensitive)")
 	return cmd
 }
 

@@ -36,7 +36,7 @@ as @example.com, starts with an apostrophe.`,
 		RunE:              a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
-	addFormatFlag(cmd, &c.format, "format", "`text or csv` (default: text)")
+	addFormatFlag(cmd, &c.format, "format", "`format` of the output: text or csv (default: text)")
 	addFormatFlag(cmd, &c.format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: comma)")
 	return cmd
 }

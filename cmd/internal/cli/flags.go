@@ -62,7 +62,7 @@ func addTextFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
 
 // addFormatFlags adds the flags that select between source text and CSV, and describe a CSV file.
 func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
-	addFormatFlag(cmd, format, "format", "`text or csv` (default: csv for a file named *.csv or *.tsv, else text)")
+	addFormatFlag(cmd, format, "format", "`format` of the file: text or csv (default: csv for a file named *.csv or *.tsv, else text)")
 	addFormatFlag(cmd, format, "columns", "CSV: the columns `KEY[,VALUE[,NOTE[,EXPIRES]]]`, by header name or number")
 	addFormatFlag(cmd, format, "value", "CSV: the `value` of every key (default with one column: OK)")
 	addFormatFlag(cmd, format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: detected)")

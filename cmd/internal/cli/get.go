@@ -22,8 +22,11 @@ type getCommand struct {
 func newGetCommand(a *app) *cobra.Command {
 	c := &getCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "get TABLE KEY",
-		Short:             "Print the value of a key; exit 1 if it is not found",
+		Use:   "get TABLE KEY",
+		Short: "Print the value of a key",
+		Long:  `Looks up a key as Postfix does, and prints its value. Exits 1 if the key is not found, and 65 if the table does not exist.`,
+		Example: `  postraft get virtual_alias info@example.com
+  postraft get client_access 192.0.2.7 --explain`,
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -85,7 +88,7 @@ func describeLookupKey(lookup tables.Explanation) string {
 	key := formatField([]byte(lookup.Asked))
 	switch {
 	case dict.IsPattern(lookup.Type):
-		return key + " (as it is: rules see to the case)"
+		return key + " (not folded: each rule decides whether case matters)"
 	case lookup.Asked != lookup.Key:
 		return key + " (folded)"
 	default:
@@ -107,6 +110,6 @@ func describeAge(lookup tables.Explanation) string {
 	case lookup.Node:
 		return fmt.Sprintf("as of index %d, on the leader", lookup.Index)
 	default:
-		return fmt.Sprintf("as of index %d, heard of the leader %d ms ago", lookup.Index, lookup.AgeMS)
+		return fmt.Sprintf("as of index %d, last contact with the leader %d ms ago", lookup.Index, lookup.AgeMS)
 	}
 }

@@ -23,13 +23,15 @@ func newHistoryCommand(a *app) *cobra.Command {
 	c := &historyCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "history [TABLE [KEY]]",
-		Short: "Print the changes of all tables or of a key, or the versions of a table",
+		Short: "Show recent changes, or the versions of a table",
 		Long: `With a table and a key, prints the changes of that key that are in this node's history.
 
 With only a table, lists its previous versions: one for each import, restore, rename or drop. It also prints the index from
 which every version is available. "postraft table restore" can restore all of these.
 
 Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.`,
+		Example: `  postraft history --since 7d --no-caches
+  postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),

@@ -44,7 +44,7 @@ func newImportCommand(a *app) *cobra.Command {
 	c := &importCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "import NAME FILE|-",
-		Short: "Replace the content of a table with postmap source text, rules or CSV",
+		Short: "Replace the content of a table from a file",
 		Long: `Atomically replaces the content of a table with the postmap source text in FILE, and creates the table if necessary.
 Keys are folded to lower case, as by postmap(1). The whole import is refused if a line is invalid, or if a key appears twice
 with different values. A cidr, regexp or pcre table stores its rules as written, and the import is refused if Postfix would
@@ -54,10 +54,15 @@ A file named *.csv or *.tsv is read as CSV, as is any file with --format csv or 
 value, unless the header or --columns says otherwise. The columns that were used and the lines that were skipped are printed on
 standard error. The columns note and expires are ignored. Source text that looks like CSV is refused without --format text.
 
-These imports are refused without --force:
-  - one that would delete all entries, or more than half of a table with at least 20 (see "postraft table set --max-removal");
-  - one into a hash table if most lines look like rules (use --type for those);
-  - one that would create a table from a text with neither entries nor comments, since whatever wrote it may have failed.
+Without --force, an import is refused if it would:
+
+  - delete all entries, or more than the table's --max-removal (by default
+    half) from a table of at least 20;
+  - add entries with an empty key or value;
+  - fill a hash table with lines that look like rules (use --type for those);
+  - create a table from a text with neither entries nor comments;
+  - change a table that is synchronized from a source, whose next sync
+    reverts the import.
 
 The import is retried if the leader or this host's agent restarts. After --timeout it exits 75. The table then has either its
 old or its new content, and it is safe to import again.`,
@@ -77,7 +82,7 @@ old or its new content, and it is safe to import again.`,
 	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
 	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
 	c.flags.BoolVar(&c.options.Force, "force", false,
-		"import despite --max-removal, empty values, keys that look like rules, or a source that will revert it")
+		"import despite --max-removal, empty keys or values, keys that look like rules, an empty text, or a source that will revert it")
 	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
@@ -149,7 +154,7 @@ func (c *importCommand) importWithRetries(ctx context.Context, name string, cont
 		if firstErr == nil {
 			firstErr = failure
 			if failure.Kind == api.UnknownOutcome {
-				firstErr = failure.Advise("import it again: that either completes it, or finds nothing left to do")
+				firstErr = failure.Advise("it is safe to repeat the import")
 			}
 		}
 		if !time.Now().Before(deadline) || !sleep(ctx, importRetryInterval) {

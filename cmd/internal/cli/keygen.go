@@ -34,6 +34,8 @@ func newKeygenCommand(a *app) *cobra.Command {
 
 With --add, it appends the secret to an existing secret file and prints its fingerprint instead. This is the first step of
 rotating the secret of a running cluster. See: postraft keyring --help`,
+		Example: `  postraft keygen
+  postraft keygen --add /etc/postraft/secret`,
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
 	}

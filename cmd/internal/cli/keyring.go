@@ -26,14 +26,15 @@ func newKeyringCommand(a *app) *cobra.Command {
 		Long: `Rotates the secret of a running cluster. Keys are identified by their fingerprints; a secret is never shown or sent.
 Each host's secret file is authoritative: its agent uses what the file says at the next start.
 
-  postraft keygen --add /etc/postraft/secret   on one host; then copy the file to all others
-  postraft keyring reload                      every agent reloads its file
-  postraft keyring list                        check that all members accept the new key
-  postraft keyring use NEW                     all members switch to it
-  postraft keyring remove OLD                  all members stop accepting the old key
+  postraft keygen --add FILE    on one host; then copy FILE to all others
+  postraft keyring reload       every agent reloads its secret file
+  postraft keyring list         check that all members accept the new key
+  postraft keyring use NEW      all members switch to the new key
+  postraft keyring remove OLD   all members stop accepting the old key
 
 If an agent cannot write its secret file, use and remove say what to edit by hand. reload, use and remove exit 1 if the
 members do not agree afterwards.`,
+		Example: "  postraft keyring list",
 	}
 	cmd.AddCommand(
 		newKeyringSubcommand(a, keyring.List, "list", "Show which keys each member uses and accepts"),
@@ -47,10 +48,11 @@ members do not agree afterwards.`,
 func newKeyringSubcommand(a *app, operation, use, short string) *cobra.Command {
 	c := &keyringCommand{app: a, operation: operation}
 	cmd := &cobra.Command{
-		Use:   use,
-		Short: short,
-		Args:  exactArgs(0),
-		RunE:  a.runE(c.run),
+		Use:     use,
+		Short:   short,
+		Example: "  postraft keyring " + strings.Replace(use, "FINGERPRINT", "3f9c1a7be04d5268", 1),
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
 	}
 	if c.takesKey() {
 		cmd.Args = exactArgs(1)

@@ -28,10 +28,11 @@ type (
 
 func newMembersCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "members",
-		Short: "List the members of the cluster",
-		Args:  exactArgs(0),
-		RunE:  a.runE(a.runMembers),
+		Use:     "members",
+		Short:   "List the members of the cluster",
+		Example: "  postraft members",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runMembers),
 	}
 }
 
@@ -85,8 +86,9 @@ func newJoinCommand(a *app) *cobra.Command {
 		Short: "Join this node to a cluster",
 		Long: `Joins the node on this host to the cluster of the members at these gossip addresses, and waits until it is ready.
 The default port is 7951. One reachable member is enough.`,
-		Args: rangeArgs(1, math.MaxInt),
-		RunE: a.runE(a.runJoin),
+		Example: "  postraft join mx1.example.com mx2.example.com",
+		Args:    rangeArgs(1, math.MaxInt),
+		RunE:    a.runE(a.runJoin),
 	}
 }
 
@@ -115,9 +117,13 @@ func newLeaveCommand(a *app) *cobra.Command {
 		Use:   "leave",
 		Short: "Permanently remove this node from the cluster",
 		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
-and only starts again with --reset. To take a node down temporarily, just stop its agent: it remains a member.`,
-		Args: exactArgs(0),
-		RunE: a.runE(a.runLeave),
+and only starts again with --reset. Postfix defers mail that needs a raft table from then on, so first stop Postfix, or switch
+it to local tables by running the commands that "postraft adopt --leave --yes" prints.
+
+To take a node down temporarily, just stop its agent: it remains a member.`,
+		Example: "  postraft leave",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runLeave),
 	}
 }
 
@@ -136,9 +142,12 @@ func (a *app) runLeave(ctx context.Context, _ []string) error {
 func newRemoveCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "remove NAME|ID",
-		Short: "Remove a node that is permanently down from the cluster",
-		Args:  exactArgs(1),
-		RunE:  a.runE(a.runRemove),
+		Short: "Remove a node that is permanently down",
+		Long: `Removes a node that is permanently down from the cluster. If several members have the same name, give the ID that
+"postraft members" shows. To remove a running node, run "postraft leave" on it.`,
+		Example: "  postraft remove mx3",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runRemove),
 	}
 }
 
@@ -152,10 +161,12 @@ func (a *app) runRemove(ctx context.Context, args []string) error {
 
 func newTransferLeaderCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "transfer-leader [NAME|ID]",
-		Short: "Transfer the leadership to the given voter, or to any other",
-		Args:  rangeArgs(0, 1),
-		RunE:  a.runE(a.runTransferLeader),
+		Use:     "transfer-leader [NAME|ID]",
+		Short:   "Transfer the leadership to another voter",
+		Long:    `Transfers the leadership to the given voter. Without an argument, the leader chooses its successor.`,
+		Example: "  postraft transfer-leader mx2",
+		Args:    rangeArgs(0, 1),
+		RunE:    a.runE(a.runTransferLeader),
 	}
 }
 

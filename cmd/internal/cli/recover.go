@@ -38,7 +38,7 @@ func newRecoverCommand(a *app) *cobra.Command {
 	c := &recoverCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "Turn this node's data into a new cluster after quorum is permanently lost",
+		Short: "Recover from a permanent loss of quorum",
 		Long: `Turns the data directory of a stopped agent into a cluster of one node. It shows what it has found, and asks before it
 changes anything. Use it only if a majority of the voters will never return.
 
@@ -46,12 +46,13 @@ Run it on exactly one surviving node, the one with the highest last entry, and t
 kept, including those after the applied index, which may never have been acknowledged. Start every other node with an empty
 data directory and --join, because their data belongs to the previous cluster. If run as root, the command switches to the
 owner of the data directory.`,
-		Args: exactArgs(0),
-		RunE: a.runE(c.run),
+		Example: "  postraft recover --data-dir /var/lib/postraft --name mx1",
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
 	}
 	defaults := agent.NewSettings().Node
-	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data directory of the stopped agent")
-	cmd.Flags().StringVar(&c.name, "name", defaults.Name, "node name of the stopped agent")
+	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data `directory` of the stopped agent")
+	cmd.Flags().StringVar(&c.name, "name", defaults.Name, "node `name` of the stopped agent")
 	addYesFlag(cmd, &c.yes)
 	return cmd
 }
@@ -124,6 +125,6 @@ func (c *recoverCommand) requireConsent() error {
 	case c.json:
 		return notConfirmedError()
 	default:
-		return c.confirm("Make it a cluster of its own? The other nodes must not come back with their data.")
+		return c.confirm("Turn it into a single-node cluster? The other nodes must not be restarted with their old data.")
 	}
 }

@@ -31,10 +31,23 @@ func NewRootCommand(config Config) *cobra.Command {
 		Use:   "postraft",
 		Short: "Replicated lookup tables for Postfix",
 		Long: `postraft keeps Postfix lookup tables in the memory of every mail host, replicated with Raft.
-"postraft agent" runs on each host. The other commands talk to the agent on this host.
 
-Exit codes: 0 success; 1 not found, or differences found; 64 usage error; 65 invalid input;
-69 agent unreachable; 70 internal error; 75 temporary failure; 77 permission denied; 78 configuration error.`,
+"postraft agent" runs on each host. The other commands talk to the agent on this host, or with --api to one on another host.
+
+Exit codes:
+
+  0   success
+  1   not found, differences found, or changed by somebody else
+  64  usage error, or the operation was refused or not confirmed
+  65  invalid input, or the table does not exist
+  69  the agent is unreachable
+  70  internal error
+  75  temporary failure, or the tables are full
+  77  permission denied
+  78  configuration error`,
+		Example: `  postraft status
+  postraft table import virtual_alias /etc/postfix/virtual
+  postraft get virtual_alias info@example.com`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		Args:              exactArgs(0),
@@ -44,6 +57,7 @@ Exit codes: 0 success; 1 not found, or differences found; 64 usage error; 65 inv
 	root.SetIn(config.Stdin)
 	root.SetOut(config.Stdout)
 	root.SetErr(config.Stderr)
+	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root.PersistentFlags())
 
 	addGroup(root, "cluster", "Node and cluster:",
@@ -80,7 +94,7 @@ func (a *app) addGlobalFlags(flags *pflag.FlagSet) {
 func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
 	a.timeoutGiven = cmd.Flags().Changed("timeout")
 	if a.timeout <= 0 {
-		return fmt.Errorf("--timeout %v: want more than 0", a.timeout)
+		return fmt.Errorf("--timeout %v: must be greater than 0", a.timeout)
 	}
 	if a.apiURL == "" {
 		return nil
@@ -115,6 +129,9 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 	root.SetHelpCommandGroupID(groupID)
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})
+	help.Short = "Show the help of a command"
+	help.Long = ""
+	help.Example = "  postraft help table import"
 	help.Args = func(_ *cobra.Command, args []string) error {
 		cmd, rest, err := root.Find(args)
 		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
@@ -127,6 +144,10 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 	root.InitDefaultCompletionCmd()
 	completion, _, _ := root.Find([]string{"completion"})
 	completion.RunE = showHelp // cobra checks the arguments only of a runnable command
+	completion.Example = "  postraft completion bash >/etc/bash_completion.d/postraft"
+	for _, shell := range completion.Commands() {
+		shell.Example = fmt.Sprintf("  postraft completion %s >postraft.%[1]s", shell.Name())
+	}
 }
 
 func showHelp(cmd *cobra.Command, _ []string) error {
@@ -170,14 +191,14 @@ func rangeArgs(minimum, maximum int) cobra.PositionalArgs {
 			return unknownCommandError(args[0])
 		}
 		if len(args) < minimum || len(args) > maximum {
-			return fmt.Errorf("%d arguments, want: %s", len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+			return fmt.Errorf("wrong number of arguments (%d); usage: %s", len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
 		}
 		return nil
 	}
 }
 
 func unknownCommandError(name string) error {
-	return fmt.Errorf("there is no command %q", name)
+	return fmt.Errorf("unknown command %q", name)
 }
 
 // completeTable completes the first argument of a command with the names of the tables.

@@ -29,9 +29,13 @@ func newRouteCommand(a *app) *cobra.Command {
 	c := &routeCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "route ADDRESS",
-		Short: "Trace how this relay's Postfix would handle a recipient; exit 0 if accepted, 1 if rejected, else 75",
-		Args:  exactArgs(1),
-		RunE:  a.runE(c.run),
+		Short: "Trace how Postfix would handle a recipient",
+		Long: `Traces how this relay's Postfix would handle a message for ADDRESS: restrictions, address rewriting, aliases and transports.
+No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 75 if it is deferred or the outcome is unknown.`,
+		Example: `  postraft route info@example.com
+  postraft route info@example.com --from bob@example.net --client 192.0.2.7`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
 	flags := cmd.Flags()

@@ -20,10 +20,12 @@ type findCommand struct {
 func newFindCommand(a *app) *cobra.Command {
 	c := &findCommand{app: a}
 	cmd := &cobra.Command{
-		Use:   "find TEXT",
-		Short: "Print all entries whose key or value contains TEXT, ignoring case; exit 1 if there are none",
-		Args:  exactArgs(1),
-		RunE:  a.runE(c.run),
+		Use:     "find TEXT",
+		Short:   "Search the keys and values of all tables",
+		Long:    `Prints all entries whose key or value contains TEXT, ignoring case. Exits 1 if there are none.`,
+		Example: "  postraft find alice@example.com",
+		Args:    exactArgs(1),
+		RunE:    a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
 	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "search only the table with this `name` (repeatable)")
@@ -58,15 +60,26 @@ func newReplaceCommand(a *app) *cobra.Command {
 	c := &replaceCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "replace OLD NEW|--remove",
-		Short: "Atomically replace or remove a recipient in the values of all hash tables",
-		Args:  c.checkArgs,
-		RunE:  a.runE(c.run),
+		Short: "Replace or remove a recipient in all aliases",
+		Long: `Atomically replaces or removes the recipient OLD in the values of all hash tables. Keys are not changed. Exits 1 if there is
+nothing to change.
+
+Access actions, transports, pattern tables and caches are skipped. So is a table that is imported from a watched file or
+synchronized from a source, unless --table names it.
+
+Without --force, the command is refused if an alias would have no recipient left, or if it would change a table that is
+synchronized from a source.`,
+		Example: `  postraft replace alice@example.com bob@example.com --dry-run
+  postraft replace alice@example.com --remove`,
+		Args: c.checkArgs,
+		RunE: a.runE(c.run),
 	}
 	a.addWaitAllFlag(cmd)
 	addDryRunFlag(cmd, &c.request.DryRun)
 	cmd.Flags().BoolVar(&c.request.Remove, "remove", false, "remove the recipient OLD instead of replacing it")
 	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
-	cmd.Flags().BoolVar(&c.request.Force, "force", false, "delete aliases that would have no recipient left")
+	cmd.Flags().BoolVar(&c.request.Force, "force", false,
+		"delete aliases that would have no recipient left, and change a --table that is synchronized from a source")
 	return cmd
 }
 

@@ -17,10 +17,11 @@ import (
 
 func newSnapshotCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "snapshot",
-		Short: "Save, inspect and restore snapshots of all tables",
-		Args:  exactArgs(0),
-		RunE:  showHelp,
+		Use:     "snapshot",
+		Short:   "Save, inspect and restore snapshots of all tables",
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(newSnapshotSaveCommand(a), newSnapshotInspectCommand(a), newSnapshotRestoreCommand(a))
 	return cmd
@@ -69,8 +70,9 @@ func newSnapshotSaveCommand(a *app) *cobra.Command {
 		Short: "Save all tables to a file",
 		Long: `Saves a snapshot of all tables to FILE, or to standard output. FILE only appears once it is complete, synced to disk
 and verified.`,
-		Args: exactArgs(1),
-		RunE: a.runE(a.runSnapshotSave),
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotSave),
 	}
 }
 
@@ -108,10 +110,11 @@ func (a *app) downloadSnapshot(ctx context.Context, name string, file *os.File) 
 
 func newSnapshotInspectCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "inspect FILE|-",
-		Short: "Verify a snapshot file and list its tables",
-		Args:  exactArgs(1),
-		RunE:  a.runE(a.runSnapshotInspect),
+		Use:     "inspect FILE|-",
+		Short:   "Verify a snapshot file and list its tables",
+		Example: "  postraft snapshot inspect /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotInspect),
 	}
 }
 
@@ -151,8 +154,9 @@ func newSnapshotRestoreCommand(a *app) *cobra.Command {
 
 Without --table, tables that are not in the snapshot are dropped, and a warning names those that a source or a watched file
 will overwrite. With --table, restoring a table that is synchronized from a source requires --force.`,
-		Args: exactArgs(1),
-		RunE: a.runE(c.run),
+		Example: "  postraft snapshot restore /var/backups/postraft.snap --table virtual_alias",
+		Args:    exactArgs(1),
+		RunE:    a.runE(c.run),
 	}
 	addOverrideSourceFlag(cmd, &c.force)
 	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "restore only the table with this `name` (repeatable)")

@@ -25,8 +25,9 @@ func newSourceCommand(a *app) *cobra.Command {
 		Short: "Inspect and synchronize tables that come from a source",
 		Long: `A source is an SQL or LDAP server, another cluster or a program from which a table is synchronized. Sources are configured
 with "source" in postraft.cf, and the leader synchronizes them periodically.`,
-		Args: exactArgs(0),
-		RunE: showHelp,
+		Example: "  postraft source list",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(newSourceListCommand(a), newSourceSyncCommand(a), newSourceCheckCommand(a))
 	return cmd
@@ -34,10 +35,11 @@ with "source" in postraft.cf, and the leader synchronizes them periodically.`,
 
 func newSourceListCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the tables that have a source, and the state of each sync",
-		Args:  exactArgs(0),
-		RunE:  a.runE(a.runSourceList),
+		Use:     "list",
+		Short:   "List the tables that have a source, and the state of each sync",
+		Example: "  postraft source list",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runSourceList),
 	}
 }
 
@@ -86,6 +88,7 @@ func newSourceSyncCommand(a *app) *cobra.Command {
 		Short: "Synchronize a table from its source now",
 		Long: `Reads the source of a table on this host, and imports the result as "table import" does. The source must be configured
 in this host's postraft.cf.`,
+		Example:           "  postraft source sync virtual_alias --dry-run",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -122,8 +125,9 @@ func newSourceCheckCommand(a *app) *cobra.Command {
 		Use:   "check KIND:FILE [KEY...]",
 		Short: "Compare the entries of a source with Postfix's own lookups",
 		Long: `Reads all entries from the SQL or LDAP server that FILE describes, as a sync would. Then postmap(1) looks up these keys:
-  - as many as 5000 of the entries, and similar keys;
-  - as many as 10000 other values of the columns or attributes that Postfix's own query compares;
+  - up to 5000 of the entries, and similar keys;
+  - up to 10000 other values of the columns or attributes that Postfix's
+    own query compares;
   - each KEY.
 
 Exits 1 if an answer differs, even in the order of its values, or if no key returns a value. It needs no agent and changes nothing.

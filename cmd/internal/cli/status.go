@@ -27,15 +27,15 @@ func newStatusCommand(a *app) *cobra.Command {
 	c := &statusCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the status of this node, or wait until a change is applied",
+		Short: "Show the status of this node",
 		Long: `Shows the status of the node on this host, starting with its warnings. In the list of tables, EARLIEST is the earliest
 version that "postraft table restore" can restore.
 
 With --wait-index, it first waits until this node has applied that raft index, and with --all until every live member has.
 After --timeout it lists the members that lag and exits 75. Commands that change tables print the index with --json.
 --all alone shows how far each member is behind.`,
-		Example: `  I=$(postraft --json put virtual_alias info@example.com alice@example.com | jq .index)
-  postraft status --wait-index $I --all`,
+		Example: `  postraft status
+  postraft status --wait-index 1234 --all`,
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
 	}
@@ -73,7 +73,7 @@ func (c *statusCommand) checkReady(ctx context.Context) error {
 		return err
 	}
 	if !status.Ready {
-		return api.Errorf(api.Retry, "this node does not answer lookups").Advise("for the reason, run: postraft status")
+		return api.Errorf(api.Retry, "this node is not serving lookups").Advise("for the reason, run: postraft status")
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (c *statusCommand) printNode(status api.Status) {
 	g.add("role", fmt.Sprintf("%s, term %d", role, status.Term))
 	g.add("leader", describeLeader(status))
 	g.add("lookups", lookups)
-	g.add("behind", fmt.Sprintf("%d entries (tables show %d, committed %d, in the log %d)",
+	g.add("behind", fmt.Sprintf("%d entries (applied %d, committed %d, last in the log %d)",
 		status.Behind, status.AppliedIndex, status.CommitIndex, status.LastLogIndex))
 	g.add("voters", strings.Join(status.Voters, " "))
 	g.add("members", members)
@@ -160,7 +160,7 @@ func describeLeader(status api.Status) string {
 	case status.State == "leader":
 		return status.Leader
 	default:
-		return fmt.Sprintf("%s, heard of %v ago", status.Leader, lastContact)
+		return fmt.Sprintf("%s, last contact %v ago", status.Leader, lastContact)
 	}
 }
 

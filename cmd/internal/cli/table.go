@@ -12,10 +12,11 @@ import (
 
 func newTableCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "table",
-		Short: "Create, inspect, import, rename and drop tables",
-		Args:  exactArgs(0),
-		RunE:  showHelp,
+		Use:     "table",
+		Short:   "Create, inspect, import, rename and drop tables",
+		Example: "  postraft table list",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(
 		newTableCreateCommand(a),
@@ -54,8 +55,10 @@ func newTableCreateCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create an empty table",
-		Args:  exactArgs(1),
-		RunE:  a.runE(c.run),
+		Example: `  postraft table create client_access --type cidr
+  postraft table create verify_cache --max-entries 100000 --expire-after 31d`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
 	}
 	cmd.Flags().StringVar(&c.tableType, "type", dict.TypeHash, "`type` of the table: "+tableTypesHelp)
 	c.settings.addTo(cmd.Flags())
@@ -95,10 +98,11 @@ func postfixName(table string) string {
 
 func newTableListCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List all tables",
-		Args:  exactArgs(0),
-		RunE:  a.runE(a.runTableList),
+		Use:     "list",
+		Short:   "List all tables",
+		Example: "  postraft table list",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runTableList),
 	}
 	a.addLocalFlag(cmd)
 	return cmd
@@ -126,6 +130,7 @@ func newTableInfoCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "info NAME",
 		Short:             "Show the size and settings of a table",
+		Example:           "  postraft table info virtual_alias",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(a.runTableInfo),

@@ -33,6 +33,7 @@ func newTableDropCommand(a *app) *cobra.Command {
 		Long: `Deletes a table and all its entries. Lookups in it then return a temporary error, so Postfix defers mail.
 
 ` + inUseHelp,
+		Example:           "  postraft table drop old_aliases",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runDrop),
@@ -79,6 +80,7 @@ func newTableRenameCommand(a *app) *cobra.Command {
 Lookups under the old name then return a temporary error, so Postfix defers mail until main.cf and postraft.cf are updated.
 
 ` + inUseHelp,
+		Example:           "  postraft table rename virtual virtual_alias",
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runRename),

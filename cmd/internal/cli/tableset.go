@@ -29,6 +29,8 @@ func newTableSetCommand(a *app) *cobra.Command {
 		Short: "Change the settings of a table",
 		Long: `Changes the given settings of a table on all nodes. The value "off" clears a setting. When --expire-after is set, existing
 entries count as written at that moment. "postraft table info" shows the current settings.`,
+		Example: `  postraft table set relay_recipients --max-removal 10% --max-staleness 1h
+  postraft table set verify_cache --expire-after off`,
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -103,13 +105,14 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 		"delete entries that were not written for this `duration`, such as 12h or 7d (\"off\": never)",
 		durationSetter(&f.change.ExpireAfter))
 	flags.Func("write-deadline",
-		"answer Postfix's updates and deletes within this `duration` (\"off\": 100ms with --max-entries or --expire-after, else 5s)",
+		"answer Postfix's updates and deletes within this `duration`, from 10ms to 5s (default or \"off\": 100ms with "+
+			"--max-entries or --expire-after, else 5s; a table that Postfix creates starts with 100ms)",
 		durationSetter(&f.change.WriteDeadline))
 	flags.Func("max-staleness",
 		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter (\"off\": never)",
 		durationSetter(&f.change.MaxStaleness))
 	flags.Func("max-removal",
-		"refuse an import without --force that would delete more than this `percentage` of the entries (default 50%); "+
+		"refuse an import without --force that would delete more than this `percentage` of the entries (default: 50%); "+
 			"only 100% allows deleting all of them",
 		f.setMaxRemoval)
 }

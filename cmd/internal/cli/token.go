@@ -28,8 +28,9 @@ func newTokenCommand(a *app) *cobra.Command {
 		Short: "Manage tokens for the API and the console",
 		Long: `Creates, lists and revokes tokens. A token gives people and scripts on other hosts access to the API and the console,
 within its rights. It is valid on all relays at once. The setting "api" in postraft.cf opens the port.`,
-		Args: exactArgs(0),
-		RunE: showHelp,
+		Example: "  postraft token list",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(newTokenCreateCommand(a), newTokenListCommand(a), newTokenRevokeCommand(a))
 	return cmd
@@ -80,10 +81,11 @@ func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 
 func newTokenListCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list",
-		Short: "List the tokens and their rights",
-		Args:  exactArgs(0),
-		RunE:  a.runE(a.runTokenList),
+		Use:     "list",
+		Short:   "List the tokens and their rights",
+		Example: "  postraft token list",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runTokenList),
 	}
 }
 
@@ -125,10 +127,11 @@ func describeScope(names []string) string {
 
 func newTokenRevokeCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "revoke NAME",
-		Short: "Revoke a token immediately on all relays",
-		Args:  exactArgs(1),
-		RunE:  a.runE(a.runTokenRevoke),
+		Use:     "revoke NAME",
+		Short:   "Revoke a token immediately on all relays",
+		Example: "  postraft token revoke help-desk",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runTokenRevoke),
 	}
 }
 

@@ -33,8 +33,14 @@ type undoEntryResult struct {
 func newUndoCommand(a *app) *cobra.Command {
 	c := &undoCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "undo [TABLE KEY]",
-		Short:             "Revert a change, for one key or as a whole; exit 1 if an entry has changed since",
+		Use:   "undo [TABLE KEY]",
+		Short: "Revert a change",
+		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
+the whole change: a replace, batch, import, restore or drop.
+
+Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.`,
+		Example: `  postraft undo virtual_alias info@example.com
+  postraft undo --index 1234`,
 		Args:              c.checkArgs,
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -112,8 +118,11 @@ type tableRestoreCommand struct {
 func newTableRestoreCommand(a *app) *cobra.Command {
 	c := &tableRestoreCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "restore NAME --at-version V",
-		Short:             "Restore a previous version of a table from this node's history",
+		Use:   "restore NAME --at-version V",
+		Short: "Restore a previous version of a table",
+		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
+of the table. "postraft history TABLE" lists the available versions.`,
+		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),

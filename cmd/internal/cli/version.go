@@ -17,10 +17,11 @@ type versionResult struct {
 
 func newVersionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this program",
-		Args:  exactArgs(0),
-		RunE:  a.runE(a.runVersion),
+		Use:     "version",
+		Short:   "Print the version of this program",
+		Example: "  postraft version",
+		Args:    exactArgs(0),
+		RunE:    a.runE(a.runVersion),
 	}
 }
 

@@ -35,6 +35,7 @@ func newWatchCommand(a *app) *cobra.Command {
 		Short: "Print the changes of a table as they are applied",
 		Long: `Prints one line for each change of a table as this node applies it, until interrupted. If the agent restarts, the watch
 resumes where it stopped. If the agent is still down after --timeout, the command exits and prints the --from to resume with.`,
+		Example:           "  postraft watch virtual_alias",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -90,6 +91,7 @@ func newWatchFileCommand(a *app) *cobra.Command {
 		Long: `Imports the file as "table import" does, and again whenever it changes, until interrupted. Imports and errors are logged
 to standard error. The command runs in the foreground. To make the agent do this permanently, add the line
 "watch_file = NAME=FILE" to postraft.cf.`,
+		Example:           "  postraft table watch-file virtual_alias /etc/postfix/virtual",
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),

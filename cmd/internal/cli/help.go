@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// The layout of the help, in columns.
+const (
+	helpWidth     = 80
+	commandIndent = 20 // where the description of a command starts
+	flagIndent    = 28 // where the description of a flag starts
+)
+
+// printHelp replaces cobra's help, which does not wrap lines and prints "[=true|false]" after every switch.
+func printHelp(cmd *cobra.Command, _ []string) {
+	out := cmd.OutOrStdout()
+	printDescription(out, cmd)
+
+	fmt.Fprintln(out, "\nUsage:")
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(out, "  %s COMMAND [flags]\n", cmd.CommandPath())
+	} else {
+		fmt.Fprintf(out, "  %s\n", cmd.UseLine())
+	}
+	if cmd.HasExample() {
+		fmt.Fprintf(out, "\nExamples:\n%s\n", cmd.Example)
+	}
+
+	printCommands(out, cmd, &cobra.Group{Title: "Commands:"})
+	for _, group := range cmd.Groups() {
+		printCommands(out, cmd, group)
+	}
+	printFlags(out, "Flags:", cmd.LocalFlags())
+	printFlags(out, "Global Flags:", cmd.InheritedFlags())
+
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(out, "\nRun \"%s COMMAND --help\" for more information about a command.\n", cmd.CommandPath())
+	}
+}
+
+// printDescription wraps the paragraphs of a command's description. Indented lines are printed as they are.
+func printDescription(out io.Writer, cmd *cobra.Command) {
+	description := strings.TrimSpace(cmd.Long)
+	if description == "" {
+		description = cmd.Short + "."
+	}
+
+	var paragraph string
+	flush := func() {
+		for _, line := range wrap(paragraph, helpWidth) {
+			fmt.Fprintln(out, line)
+		}
+		paragraph = ""
+	}
+	for line := range strings.SplitSeq(description, "\n") {
+		if line == "" || line[0] == ' ' || line[0] == '\t' {
+			flush()
+			fmt.Fprintln(out, line)
+		} else {
+			paragraph += " " + line
+		}
+	}
+	flush()
+}
+
+// printCommands lists the subcommands in a group. It prints nothing if there are none.
+func printCommands(out io.Writer, parent *cobra.Command, group *cobra.Group) {
+	var items strings.Builder
+	for _, cmd := range parent.Commands() {
+		if cmd.GroupID == group.ID && !cmd.Hidden {
+			printItem(&items, cmd.Name(), cmd.Short, commandIndent)
+		}
+	}
+	if items.Len() > 0 {
+		fmt.Fprintf(out, "\n%s\n%s", group.Title, &items)
+	}
+}
+
+// printFlags lists the flags that are not hidden. It prints nothing if there are none.
+func printFlags(out io.Writer, title string, flags *pflag.FlagSet) {
+	if !flags.HasAvailableFlags() {
+		return
+	}
+	fmt.Fprintf(out, "\n%s\n", title)
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Hidden {
+			return
+		}
+		placeholder, usage := pflag.UnquoteUsage(flag)
+		label := "--" + flag.Name
+		if flag.Shorthand != "" {
+			label = "-" + flag.Shorthand + ", " + label
+		}
+		if flag.NoOptDefVal == "" {
+			label += " " + strings.ToUpper(placeholder)
+		}
+		if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, flag.DefValue) {
+			usage += " (default: " + flag.DefValue + ")"
+		}
+		printItem(out, label, usage, flagIndent)
+	})
+}
+
+// printItem prints a label, and its description from column indent on. A long label gets a line of its own.
+func printItem(out io.Writer, label, description string, indent int) {
+	label = "  " + label
+	if len(label)+len("  ") > indent {
+		fmt.Fprintln(out, label)
+		label = ""
+	}
+	for _, line := range wrap(description, helpWidth-indent) {
+		fmt.Fprintf(out, "%-*s%s\n", indent, label, line)
+		label = ""
+	}
+}
+
+// wrap splits a text into lines of at most width bytes. A longer word gets a line of its own.
+func wrap(text string, width int) []string {
+	var lines []string
+	for word := range strings.FieldsSeq(text) {
+		last := len(lines) - 1
+		if last >= 0 && len(lines[last])+len(" ")+len(word) <= width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// allCommands returns a command and all its descendants.
+func allCommands(cmd *cobra.Command) []*cobra.Command {
+	commands := []*cobra.Command{cmd}
+	for _, sub := range cmd.Commands() {
+		commands = append(commands, allCommands(sub)...)
+	}
+	return commands
+}
+
+// TestHelp ensures that the help of every command has an example and all flags, and names no Go types.
+func TestHelp(t *testing.T) {
+	noise := regexp.MustCompile(`(?im)\[=|^  (-\w, )?--[\w-]+ (string\w*|u?int\w*|bool\w*|func)\b`)
+	for _, cmd := range allCommands(NewRootCommand(Config{})) {
+		var out bytes.Buffer
+		args := append(strings.Fields(commandName(cmd)), "--help")
+		if code := Run(t.Context(), args, Config{Stdout: &out, Stderr: &out}); code != ExitOK {
+			t.Fatalf("%v: exit %d: %s", args, code, &out)
+		}
+		help := out.String()
+
+		if !strings.Contains(cmd.Example, cmd.CommandPath()) || !strings.Contains(help, cmd.Example) {
+			t.Errorf("%s has no example", cmd.CommandPath())
+		}
+		if match := noise.FindString(help); match != "" {
+			t.Errorf("the help of %s contains %q", cmd.CommandPath(), match)
+		}
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			if !flag.Hidden && !strings.Contains(help, " --"+flag.Name) {
+				t.Errorf("the help of %s lacks --%s", cmd.CommandPath(), flag.Name)
+			}
+		})
+		for _, sub := range cmd.Commands() {
+			if !strings.Contains(help, "\n  "+sub.Name()+" ") {
+				t.Errorf("the help of %s lacks the command %s", cmd.CommandPath(), sub.Name())
+			}
+		}
+	}
+}
