@@ -42,6 +42,7 @@ type Status struct {
 	Alive        []string `json:"alive"`         // names of the servers that gossip calls alive
 	Failed       []string `json:"failed"`        // names of the other servers
 	VoterIDs     []string `json:"-"`             // server ids, in the order of Voters
+	FailedIDs    []string `json:"-"`             // server ids, in the order of Failed
 	GossipHealth int      `json:"-"`             // memberlist's health score of this node: 0 is healthy, 8 is the worst
 
 	// Faults are what the leader has found wrong with members, by server id.
@@ -97,6 +98,7 @@ func (n *Node) addServers(s *Status) {
 			s.Alive = append(s.Alive, nameOf(id))
 		} else {
 			s.Failed = append(s.Failed, nameOf(id))
+			s.FailedIDs = append(s.FailedIDs, id)
 		}
 		if n.raft.isVoter(id) {
 			s.Voters = append(s.Voters, nameOf(id))

@@ -45,9 +45,9 @@ func nodeWarnings(status cluster.Status) []Warning {
 func membershipWarnings(status cluster.Status) []Warning {
 	switch {
 	case status.Rejoins:
-		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and waits for a member of its cluster to answer")}
+		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and is waiting to reach a member of its cluster")}
 	case len(status.Voters) == 0:
-		return []Warning{newWarning(WarnNoCluster, "this node belongs to no cluster yet")}
+		return []Warning{newWarning(WarnNoCluster, "this node has not joined a cluster yet")}
 	case status.Leader == "":
 		return []Warning{newWarning(WarnNoLeader, "no leader: writes are deferred")}
 	}
@@ -63,7 +63,7 @@ func storageWarnings(status cluster.Status) []Warning {
 	discardedByItself := status.Discarded != "" && !strings.HasPrefix(status.Discarded, ResetMarkPrefix)
 	if discardedByItself && time.Since(status.Started) < discardWarningPeriod {
 		warnings = append(warnings, newWarning(WarnDiscarded,
-			"at %s this node discarded its data, to get all tables from the cluster again: %s",
+			"at %s this node discarded its data to fetch all tables from the cluster again: %s",
 			status.Started.Format(time.DateTime), status.Discarded))
 	}
 	return warnings
@@ -79,7 +79,7 @@ func memberWarnings(status cluster.Status) []Warning {
 		warnings = append(warnings, Warning{Kind: WarnFault, Text: status.Faults[id]})
 	}
 	if len(status.Failed) > 0 {
-		warning := newWarning(WarnUnreachable, "members that do not answer: %s", strings.Join(status.Failed, ", "))
+		warning := newWarning(WarnUnreachable, "unreachable members: %s", strings.Join(status.Failed, ", "))
 		warning.Nodes = status.Failed
 		warnings = append(warnings, warning)
 	}
@@ -88,12 +88,7 @@ func memberWarnings(status cluster.Status) []Warning {
 
 // voterWarnings reports the main reason why the cluster tolerates fewer failures than it could.
 func voterWarnings(status cluster.Status) []Warning {
-	var down []string
-	for _, name := range status.Voters {
-		if slices.Contains(status.Failed, name) {
-			down = append(down, name)
-		}
-	}
+	down := downVoters(status)
 	voters := len(status.Voters)
 	up := voters - len(down)
 	quorum := voters/2 + 1
@@ -101,20 +96,41 @@ func voterWarnings(status cluster.Status) []Warning {
 	var warning Warning
 	switch {
 	case len(down) > 0 && up == quorum:
-		warning = newWarning(WarnQuorumAtRisk, "one more failure stops all changes: only %d of %d voters answer", up, voters)
+		warning = newWarning(WarnQuorumAtRisk, "one more failure will cause quorum loss: only %d of %d voters are reachable", up, voters)
 		warning.Nodes = down
 	case voters < status.VotersWanted:
-		warning = newWarning(WarnFewVoters, "%d voters, %d are wanted: the cluster waits for a healthy nonvoter to promote",
+		warning = newWarning(WarnFewVoters, "only %d of %d configured voters: waiting for a healthy non-voter to promote",
 			voters, status.VotersWanted)
 	case voters == 2:
-		warning = newWarning(WarnEvenVoters, "2 voters: no change is possible while one of them is down")
+		warning = newWarning(WarnEvenVoters, "2 voters: quorum is lost if either one fails")
 	case voters > 0 && voters%2 == 0:
-		warning = newWarning(WarnEvenVoters, "%d voters: they tolerate no more failures than %d", voters, voters-1)
+		warning = newWarning(WarnEvenVoters, "%d voters tolerate no more failures than %d", voters, voters-1)
 	default:
 		return nil
 	}
 	warning.Voters = voters
 	return []Warning{warning}
+}
+
+// downVoters names the voters that are unreachable. It uses the ID of a voter whose name is not unique,
+// as "postraft remove" requires.
+func downVoters(status cluster.Status) []string {
+	members := map[string]int{}
+	for _, name := range slices.Concat(status.Alive, status.Failed) {
+		members[name]++
+	}
+	var down []string
+	for i, id := range status.FailedIDs {
+		if !slices.Contains(status.VoterIDs, id) {
+			continue
+		}
+		name := status.Failed[i]
+		if members[name] > 1 {
+			name = id
+		}
+		down = append(down, name)
+	}
+	return down
 }
 
 func newWarning(kind WarningKind, format string, args ...any) Warning {
