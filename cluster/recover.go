@@ -15,10 +15,13 @@ import (
 )
 
 // ErrNoState says that a data directory contains no raft state.
-var ErrNoState = errors.New("no state of a cluster")
+var ErrNoState = errors.New("no cluster state found")
+
+// ErrInUse says that a running agent has the data directory open.
+var ErrInUse = store.ErrInUse
 
 // A Recovery is the open data directory of a stopped agent. Run makes it a new cluster with a single voter. This is needed
-// when a majority of the voters is lost for good.
+// when quorum is lost permanently.
 type Recovery struct {
 	ID           string   // raft server id
 	Servers      []string // names in the last known configuration
@@ -73,7 +76,7 @@ func (r *Recovery) inspect() (err error) {
 		}
 	}
 	if r.self.ID == "" {
-		return fmt.Errorf("%w: %s was not a server of its cluster", ErrRefused, r.ID)
+		return fmt.Errorf("%w: %s was not a member of its cluster", ErrRefused, r.ID)
 	}
 	snapshots, err := r.stores.Snapshots.List()
 	if err != nil {

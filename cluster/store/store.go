@@ -21,6 +21,9 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
+// ErrInUse says that another process has the stores open.
+var ErrInUse = errors.New("another agent uses this data directory")
+
 // Stores are the open stores of one data directory.
 type Stores struct {
 	Log       *Log
@@ -51,7 +54,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	stablePath := filepath.Join(dir, "stable.db")
 	db, err := boltdb.New(boltdb.Options{Path: stablePath, BoltOptions: &bbolt.Options{Timeout: openTimeout}})
 	if errors.Is(err, berrors.ErrTimeout) {
-		return s, fmt.Errorf("open %s: another agent uses this data directory", stablePath)
+		return s, fmt.Errorf("open %s: %w", stablePath, ErrInUse)
 	}
 	if err != nil {
 		return s, fmt.Errorf("open %s: %w", stablePath, err)

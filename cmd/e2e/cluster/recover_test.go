@@ -18,12 +18,12 @@ func TestRecover(t *testing.T) {
 	n.RunIn("k 1\n", "table", "import", "a", "-")
 	data := filepath.Join(n.Dir, "data")
 	here := []string{"recover", "--data-dir", data, "--name", "n1"}
-	n.Fails(cli.ExitData, []string{"another agent uses this data directory"}, append(here, "--yes")...)
+	n.Fails(cli.ExitData, []string{"another agent uses this data directory; stop the agent first"}, append(here, "--yes")...)
 	if code, _ := n.Child.End(syscall.SIGTERM); code != cli.ExitOK {
 		t.Fatalf("agent ended with %d", code)
 	}
 	n.Fails(cli.ExitUsage, []string{"belongs to the node n1, not to n2"}, "recover", "--data-dir", data, "--name", "n2", "--yes")
-	n.Fails(cli.ExitData, []string{"no state of a cluster"}, "recover", "--data-dir", t.TempDir(), "--name", "n1", "--yes")
+	n.Fails(cli.ExitData, []string{"no cluster state found"}, "recover", "--data-dir", t.TempDir(), "--name", "n1", "--yes")
 	if r := n.RunIn("no\n", here...); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "nothing was changed") {
 		t.Errorf("not confirmed: %+v", r)
 	}

@@ -80,8 +80,10 @@ func (c *recoverCommand) explainOpenError(err error) error {
 		return api.Errorf(api.Refused, "%v", err)
 	case errors.Is(err, fs.ErrPermission):
 		return api.Errorf(api.Denied, "%v", err).Advise("everything in %s must belong to one user; run it as that user, or as root", c.dataDir)
+	case errors.Is(err, cluster.ErrInUse):
+		return api.Errorf(api.BadData, "%v", err).Advise("stop the agent first")
 	default:
-		return api.Errorf(api.BadData, "%v", err).Advise("is the agent stopped?")
+		return api.Errorf(api.BadData, "%v", err)
 	}
 }
 
