@@ -36,20 +36,20 @@ BENCH       ?=
 .PHONY: help build packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
-	@echo 'build    bin/postraft and bin/postraft_proxymap'
-	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
-	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
-	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
-	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
-	@echo 'test     every check, with the race detector and a genuine Postfix'
-	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
-	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
-	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
-	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
-	@echo 'explore  SCENARIOS (default 2000) random membership changes and failures on a simulated network, from SEED on'
-	@echo 'growth   25, 50 and 100 agents, 20 ms apart: forming, an import, a killed leader, a restart of half'
-	@echo 'fuzz     each fuzz target for FUZZTIME (default 60s)'
-	@echo 'install  into DESTDIR and PREFIX (default /usr/local)'
+	@echo 'build    build bin/postraft and bin/postraft_proxymap'
+	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
+	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
+	@echo 'run      build and start a three-node demo cluster on loopback; stop it with Ctrl-C'
+	@echo 'quick    run the unit tests in under a minute: one node at a time, no race detector, no servers'
+	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
+	@echo 'long     run the tests at full size, without the race detector and without a time limit'
+	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
+	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
+	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
+	@echo 'explore  run SCENARIOS (default 2000) random membership changes and failures on a simulated network, starting at SEED'
+	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
+	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
+	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
 
 build: bin/NOTICES
 	CGO_ENABLED=0 $(GO) build $(BUILDFLAGS) -o $(BIN)/ ./cmd/postraft ./cmd/postraft-proxymap

@@ -9,7 +9,7 @@ import (
 )
 
 // A node that has just started asks the leader for its first proof, which is quicker than to wait for the leader's next request.
-// A leader proves nothing by itself if it, or at least half of the voters, have version 1.0. Then all nodes keep asking it.
+// A leader sends no proofs unasked if it, or at least half of the voters, have version 1.0. Then all nodes keep asking it.
 
 // untoldAfter is how old the newest proof may become before a node asks the leader.
 const untoldAfter = 2 * time.Second

@@ -79,7 +79,7 @@ func (b *bootstrapper) run() {
 // checkMayBootstrap returns ErrRefused if this node knows that a cluster exists.
 func (b *bootstrapper) checkMayBootstrap() error {
 	if b.raft.formed() || b.dir.Has(store.RejoinMark) {
-		return fmt.Errorf("%w: %s belongs to a cluster, or waits for the one that it was a member of", ErrRefused, b.cfg.Name)
+		return fmt.Errorf("%w: %s already belongs to a cluster, or is waiting to rejoin one", ErrRefused, b.cfg.Name)
 	}
 	for _, m := range b.members.Alive() {
 		if m.Formed {
@@ -116,7 +116,7 @@ func (b *bootstrapper) attempt() error {
 		return nil // A leader has reached this node meanwhile.
 	}
 	if err != nil {
-		return fmt.Errorf("write the first configuration: %w", err)
+		return fmt.Errorf("write the initial configuration: %w", err)
 	}
 	b.logger.Info("cluster formed", "servers", len(first.Servers))
 	return nil
@@ -163,7 +163,7 @@ func (b *bootstrapper) firstConfiguration(pledged map[string]gossip.Member) (raf
 	byName := groupByName(slices.Collect(maps.Keys(pledged)))
 	founders := slices.DeleteFunc(b.candidates(pledged), func(id string) bool { return len(byName[nameOf(id)]) > 1 })
 	if len(founders) < b.cfg.BootstrapExpect || founders[0] != b.id {
-		return raft.Configuration{}, fmt.Errorf("only %d of %d nodes answer at their raft port and have a unique name",
+		return raft.Configuration{}, fmt.Errorf("only %d of %d nodes are reachable on their raft port and have a unique name",
 			len(founders), b.cfg.BootstrapExpect)
 	}
 	var first raft.Configuration

@@ -269,7 +269,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 	if err := tryStart(leader); err == nil || !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "--reset") {
 		t.Fatalf("a node that has left starts with its old tables: %v", err)
 	}
-	if err := store.Dir(leader.Config.DataDir).Discard("to join again"); err != nil {
+	if err := store.Dir(leader.Config.DataDir).Discard("to rejoin"); err != nil {
 		t.Fatal(err)
 	}
 	leader.Config.Join = []string{n4.Config.Gossip}

@@ -36,7 +36,7 @@ type Config struct {
 	DeadAfter, StableFor time.Duration
 
 	// RemoveAfter is how long a server may be silent before the leader removes it; 0 is for ever. With Rejoin, a node that finds
-	// itself removed discards its data and joins anew.
+	// itself removed discards its data and joins again.
 	RemoveAfter time.Duration
 	Rejoin      bool
 
@@ -90,7 +90,7 @@ var ErrClosed = fmt.Errorf("node is closed: %w", dict.ErrRetry)
 var ErrNoMember = errors.New("no such member")
 
 // ErrRestart says that the node has ended because of a fault that a restart repairs. The caller should open it again.
-var ErrRestart = errors.New("node has to start again")
+var ErrRestart = errors.New("node must be restarted")
 
 // setDefaults replaces zero values by their defaults and checks the others.
 func (c *Config) setDefaults() error {

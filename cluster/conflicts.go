@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file decides whether a node may go on running. Once a second, the node asks other agents for their claims, and compares
+// This file decides whether a node may keep running. Once a second, the node asks other agents for their claims, and compares
 // each claim with its own. A node only ever stops itself: the other agent applies the same rules to its own node. All functions
 // here are pure.
 //
@@ -20,14 +20,14 @@ var (
 	errRemoved = errors.New("this node was removed from its cluster")
 
 	// A leader began to add the node, and the next leader knows nothing of that. The node discards its data and joins again.
-	errAdmissionLost = errors.New("the leader that added this new node was lost before the others knew")
+	errAdmissionLost = errors.New("the leader failed before it had finished adding this node")
 
 	// Two agents have the same server id. Together they could vote twice in one election.
-	errCopiedData = errors.New("has the same server id, so one of the two data directories is a copy")
+	errCopiedData = errors.New("has the same node ID, so one of the two data directories is a copy")
 
 	// Two agents with different data directories have the same name. Commands could not tell them apart.
-	errSameName = errors.New("node names must be unique, and default to the short host name: set another name for this node " +
-		"in postraft.cf or with --name, such as the full host name, and start it again")
+	errSameName = errors.New("node names must be unique, and default to the short host name: " +
+		"set another name for this node in postraft.cf or with --name, such as the full host name, and restart it")
 )
 
 // A claim is what an agent says about its place in a cluster.
@@ -52,7 +52,7 @@ type ownClaim struct {
 	neverReady bool // the node has never caught up with its cluster
 }
 
-// conflictWith returns why this node must stop because of another live agent, or nil if the node may go on.
+// conflictWith returns why this node must stop because of another live agent, or nil if the node may continue.
 func (own ownClaim) conflictWith(other claim) error {
 	switch {
 	case other.id == own.id:
@@ -65,7 +65,7 @@ func (own ownClaim) conflictWith(other claim) error {
 	case own.isDisownedBy(other) && own.neverReady:
 		return errAdmissionLost
 	case own.isDisownedBy(other):
-		return fmt.Errorf("%w, as the leader %s says; to join again, start it once with: postraft agent --reset",
+		return fmt.Errorf("%w, according to the leader %s; to rejoin, start it once with: postraft agent --reset",
 			errRemoved, nameOf(other.id))
 	case nameOf(other.id) == nameOf(own.id) && own.losesNameTo(other):
 		return fmt.Errorf("the agent at %s is also named %s (ID %s); %w", other.address, nameOf(other.id), other.id, errSameName)
@@ -74,7 +74,7 @@ func (own ownClaim) conflictWith(other claim) error {
 }
 
 // isDisownedBy reports whether other leads this node's cluster and no longer counts this node as a server. This node believes only
-// a leader that it knows as a server, or that has the same cluster id. While this node hears a leader, it believes
+// a leader that it knows as a server, or that has the same cluster id. While this node is in contact with a leader, it believes
 // no such claim: the claim may come from a deposed leader.
 func (own ownClaim) isDisownedBy(other claim) bool {
 	sameCluster := own.lists(other.id) || (own.formed && own.cluster != "" && own.cluster == other.cluster)

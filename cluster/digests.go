@@ -55,20 +55,20 @@ func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
 	reason := fmt.Sprintf("tables of %s differ from those of the majority at index %d", nameOf(id), index)
 	l.events.add(EventDigestMismatch)
 	l.setWrongTables(id, reason)
-	l.logger.Error("tables differ", "member", nameOf(id), "id", id, "index", index)
+	l.logger.Error("tables have diverged", "member", nameOf(id), "id", id, "index", index)
 	if id == l.id {
 		l.lookups.setWrong()
-		l.handOver(ctx, "own tables are wrong")
+		l.handOver(ctx, "this node's tables have diverged")
 		return
 	}
 	var err error
 	if l.raft.isVoter(id) {
-		err = l.reconfigure(ctx, change{kind: demote, id: id, why: "its tables are wrong"})
+		err = l.reconfigure(ctx, change{kind: demote, id: id, why: "its tables have diverged"})
 	}
 	if err == nil {
 		err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)
 	}
 	if err != nil {
-		l.logger.Error("server keeps its wrong tables until the next check", "member", nameOf(id), "err", err)
+		l.logger.Error("cannot repair a member's diverged tables; retrying at the next check", "member", nameOf(id), "err", err)
 	}
 }

@@ -30,8 +30,8 @@ func openDisk(p *nodeBase) (d *disk, err error) {
 		return nil, err
 	}
 	if d.dir.Has(store.LeftMark) {
-		return nil, fmt.Errorf("%w: it has left its cluster or was removed, and what is in %s stays behind; to join again, start "+
-			"it once with: postraft agent --reset", ErrRefused, d.dir)
+		return nil, fmt.Errorf("%w: it has left its cluster or was removed, so the data in %s is no longer used; to rejoin, "+
+			"start it once with: postraft agent --reset", ErrRefused, d.dir)
 	}
 	if d.discarded != "" {
 		d.events.add(EventHealed)
@@ -72,18 +72,18 @@ func (d *disk) loadServerID() (string, error) {
 }
 
 // err returns why this node cannot write, or nil if it can.
-func (d *disk) err() error { return d.explain("disk fails", d.Disk.Health()) }
+func (d *disk) err() error { return d.explain("disk failure", d.Disk.Health()) }
 
 // explain returns an error that begins with failure if h is not good.
 func (d *disk) explain(failure string, h store.Health) error {
 	switch {
 	case store.IsFull(h.Failing):
-		return fmt.Errorf("%s on %s: no room in %s since %s: make room, nothing needs a restart", failure, d.cfg.Name, d.cfg.DataDir,
+		return fmt.Errorf("%s on %s: no space left in %s since %s: free some space; no restart is needed", failure, d.cfg.Name, d.cfg.DataDir,
 			h.Since.Format(time.TimeOnly))
 	case h.Failing != nil:
 		return fmt.Errorf("%s on %s since %s: %w", failure, d.cfg.Name, h.Since.Format(time.TimeOnly), h.Failing)
 	case h.Busy > stuckLeases*d.cfg.leaderLease():
-		return fmt.Errorf("%s on %s: a write in %s takes %v so far", failure, d.cfg.Name, d.cfg.DataDir,
+		return fmt.Errorf("%s on %s: a write in %s has been blocked for %v", failure, d.cfg.Name, d.cfg.DataDir,
 			h.Busy.Round(100*time.Millisecond))
 	}
 	return nil
@@ -96,12 +96,12 @@ func (d *disk) watch() {
 		switch {
 		case failing == (err != nil): // no change
 		case err == nil:
-			d.logger.Info("this node can write again")
+			d.logger.Info("disk writes have resumed")
 		case d.Disk.Health().Failing != nil: // package store has logged it
 			d.events.add(EventDiskFailing)
 		default:
 			d.events.add(EventDiskStuck)
-			d.logger.Error("disk hangs: this node neither leads nor stands for election until it works again", "err", err)
+			d.logger.Error("disk is unresponsive; this node will not lead or start elections until it recovers", "err", err)
 		}
 		failing = err != nil
 	}
@@ -110,20 +110,19 @@ func (d *disk) watch() {
 // raiseWatermark notes that an entry is applied.
 func (d *disk) raiseWatermark(index uint64) {
 	if err := d.Watermark.Raise(index); err != nil {
-		d.logger.Error("applied index not written", "index", index, "err", err)
+		d.logger.Error("cannot save the applied index", "index", index, "err", err)
 	}
 }
 
 // repairAdvice adds to an error about damaged files how to repair them.
 func repairAdvice(err error) error {
-	return fmt.Errorf("%w; to discard this node's data and get it from the cluster again, start it once with: postraft agent "+
-		"--reset", err)
+	return fmt.Errorf("%w; to discard this node's data and fetch it from the cluster again, start it once with: postraft agent --reset", err)
 }
 
 // markLeft prevents that this node starts again with its old tables.
 func (d *disk) markLeft() {
 	if err := d.dir.Write(store.LeftMark, time.Now().UTC().Format(time.RFC3339)); err != nil {
-		d.logger.Error("do not start this node again with its old data: it is no longer a member, and the data cannot be marked",
+		d.logger.Error("cannot mark the data directory as obsolete; this node is no longer a member, so do not restart it with its old data",
 			"err", err)
 	}
 }

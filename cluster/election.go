@@ -78,7 +78,7 @@ func (r *raftNode) callElection(leader string, leaderTerm uint64) {
 		case now != term: // another voter has called an election: wait for its result
 			term, due = now, time.Now().Add(electionStep)
 		default:
-			r.logger.Info("the leader's process has ended: calling an election", "leader", nameOf(leader))
+			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(leader))
 			r.transport.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 			return
 		}

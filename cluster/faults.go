@@ -45,7 +45,7 @@ func (l *leader) publishFaults(found map[string]string) {
 	for _, id := range l.faulty.longerThan(faultAfter) {
 		r.Faults[id] = found[id]
 		if _, known := l.report.Load().Faults[id]; !known {
-			l.logger.Warn("a member has a fault", "member", nameOf(id), "fault", found[id])
+			l.logger.Warn("member is unhealthy", "member", nameOf(id), "fault", found[id])
 		}
 	}
 	for _, id := range l.raft.serverIDs() {
@@ -103,19 +103,19 @@ func (l *leader) faultOf(id string, unheard bool) string {
 	case s.wrongTables != "":
 		return s.wrongTables
 	case s.err != nil && alive:
-		return fmt.Sprintf("%s gets no entries: %s", name, l.peers.describeLink(m.Address, s.err))
+		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(m.Address, s.err))
 	case s.err != nil:
 		return ""
 	case s.status.Disk != "":
 		return s.status.Disk
 	case s.stalled || !s.status.Led:
-		return fmt.Sprintf("%s gets no entries: %s", name, l.peers.describeLink(l.peers.address(id), peer.ErrStalled))
+		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(l.peers.address(id), peer.ErrStalled))
 	case s.status.LeaderFault != "":
 		return s.status.LeaderFault
 	case s.status.LeaderSilent: // Earlier versions send no LeaderFault.
 		return describeLeaderFault(id, l.id, describeBlockedPort(l.peers.port.Address()))
 	case unheard && m.Gossip != "":
-		return fmt.Sprintf("%s gets no gossip: %s", name, describeBlockedPort(m.Gossip))
+		return fmt.Sprintf("%s is not receiving gossip: %s", name, describeBlockedPort(m.Gossip))
 	case s.behind > maxLag:
 		return fmt.Sprintf("%s is %d entries behind", name, s.behind)
 	}
@@ -140,12 +140,12 @@ func (p *peers) describeLink(address string, err error) string {
 	case isBlocked(err):
 		return describeBlockedPort(address)
 	}
-	return fmt.Sprintf("its port at %s fails: %v", address, err)
+	return fmt.Sprintf("cannot connect to its port at %s: %v", address, err)
 }
 
 func describeBlockedPort(address string) string {
 	host, port, _ := net.SplitHostPort(address)
-	return fmt.Sprintf("its port %s does not answer at %s; does a firewall block it?", port, host)
+	return fmt.Sprintf("its port %s is unreachable at %s; check the firewall", port, host)
 }
 
 // isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets.

@@ -28,7 +28,7 @@ func (s serverHealth) isHealthyFor(d time.Duration) bool {
 	return !s.healthySince.IsZero() && time.Since(s.healthySince) >= d
 }
 
-// isSteady reports whether the server has been healthy for so long that gossip must have found it.
+// isSteady reports whether the server has been healthy long enough for gossip to have found it.
 func (s serverHealth) isSteady() bool { return s.isHealthyFor(2 * gossipSettles) }
 
 // silentAfter is how long a server must not answer to count as silent.
@@ -95,7 +95,7 @@ func (l *leader) setWrongTables(id, how string) {
 // checkSupport returns an error if some server of the cluster may not support commands of a level.
 //
 // The error is ErrRefused if a server is known not to support them. It is peer.ErrNotDone, so that the caller tries again,
-// if a server is alive but has not reported its level yet. A server that is away and has never reported is ignored: if it
+// if a server is alive but has not reported its level yet. A server that is down and has never reported is ignored: if it
 // does not support the command, it stops with a clear error when it comes back.
 func (l *leader) checkSupport(level int) error {
 	for _, id := range l.raft.serverIDs() {

@@ -52,7 +52,7 @@ func (n *Node) gossipMeta() gossip.Meta {
 func (n *Node) logMemberChange(what, id string) {
 	if what == gossip.Gone && n.raft.isServer(id) && n.raft.leaderID() != "" {
 		name := n.raft.uniqueName(id)
-		n.logger.Warn("member does not answer; if it is down permanently, run: postraft remove "+name, "member", name)
+		n.logger.Warn("member is unreachable; if it is down permanently, run: postraft remove "+name, "member", name)
 		return
 	}
 	n.logger.Info(what, "member", nameOf(id), "id", id)

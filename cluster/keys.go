@@ -33,7 +33,7 @@ func (k Keys) SetSecrets(secrets trust.Secrets) error {
 		return err
 	}
 	if closed := k.distrust(); !slices.Equal(before, secrets) {
-		k.logger.Info("keys changed", "uses", secrets.Fingerprints()[0], "accepts", secrets, "connections_closed", closed)
+		k.logger.Info("cluster keys changed", "uses", secrets.Fingerprints()[0], "accepts", secrets, "connections_closed", closed)
 	}
 	return k.members.SetKeys(k.identity.GossipKeys())
 }
@@ -41,7 +41,7 @@ func (k Keys) SetSecrets(secrets trust.Secrets) error {
 // ReloadCertificates reads the operator's certificates again. If they cannot be used, the old ones stay in use.
 func (k Keys) ReloadCertificates() error {
 	if err := k.identity.Reload(); err != nil {
-		return fmt.Errorf("read certificates again: %w", err)
+		return fmt.Errorf("reload certificates: %w", err)
 	}
 	k.distrust()
 	return nil

@@ -63,22 +63,22 @@ func (n *Node) lead(ctx context.Context) {
 		work.Wait()
 		n.leader.Store(nil)
 	}
-	n.logger.Info("leadership ended")
+	n.logger.Info("lost leadership")
 }
 
 // commitFirst commits the first entry of the term, which tells every state machine who leads. Then this leader knows what
 // was committed before (raft paper, section 8).
 func (l *leader) commitFirst(ctx context.Context) error {
-	l.logger.Info("leadership begins", "term", l.raft.CurrentTerm())
+	l.logger.Info("became the leader", "term", l.raft.CurrentTerm())
 	for {
 		err := l.commitEmpty(ctx)
 		if err == nil {
 			l.events.add(EventElection)
 			return nil
 		}
-		// This can fail while the leadership goes on: the disk may fail for a while, or a leadership transfer may not
+		// This can fail while the leadership continues: the disk may fail for a while, or a leadership transfer may not
 		// succeed. So try again.
-		l.logger.Warn("first entry of the term not committed", "err", err)
+		l.logger.Warn("cannot commit the first entry of the term", "err", err)
 		if err := l.raft.backOff(ctx); err != nil {
 			return err
 		}
@@ -107,9 +107,9 @@ func (l *leader) run(ctx context.Context) {
 		// A new leader waits before it judges its disk. So the leadership does not go round all the time if all disks are slow.
 		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
 			l.events.add(EventDiskSlow)
-			l.handOver(ctx, "own disk is slower than the lease")
+			l.handOver(ctx, "disk writes take longer than the leader lease")
 		} else if l.isUnreachable() {
-			l.handOver(ctx, "own port does not answer most voters")
+			l.handOver(ctx, "most voters cannot reach this node's port")
 		}
 		if slices.Equal(before, l.raft.servers()) { // after a change, the next one may be due
 			sleep(ctx, leaderRound*time.Duration(1+len(before)/50))
@@ -159,7 +159,7 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 		v.servers = l.raft.servers() // with the members admitted so far: two may have the same name
 		c, err := v.admit(m, a.value, func(id string) bool { return l.peers.isAlive(ctx, id) })
 		if err == nil && otherCluster() != "" {
-			err = fmt.Errorf("%w: %s belongs to another cluster: a new node joins when only one of them has a leader", ErrRefused,
+			err = fmt.Errorf("%w: %s belongs to another cluster: a new node can join once only one of the clusters has a leader", ErrRefused,
 				otherCluster())
 		}
 		if err == nil {

@@ -32,7 +32,7 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 		return err
 	}
 	if n.peers.isAlive(ctx, id) {
-		return fmt.Errorf("%w: %s is alive; run there: postraft leave", ErrRefused, name)
+		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
 	}
 	return n.removeServer(ctx, id)
 }
@@ -52,7 +52,7 @@ func (n *Node) Leave(ctx context.Context) error {
 // LeaveUntilRestart is Leave for a node that is being shut down. At its next start the node discards its data for this reason,
 // and joins as a new member.
 //
-// LeaveUntilRestart keeps trying until ctx ends, even while the leader refuses, because the node that will take over its vote may
+// LeaveUntilRestart keeps trying until ctx ends, even while the leader refuses, because the node that will replace it as a voter may
 // still be starting. It fails with ErrLastMember once all other members have left, unless a new node is about to join.
 func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 	n.survey.leaving.Store(true)
@@ -155,7 +155,7 @@ func (l *leader) prepareVoterRemoval(ctx context.Context, departing string) erro
 	// If all voters are leaving, the leader goes last. Otherwise the leadership would circle among them.
 	staying := slices.ContainsFunc(remaining, func(id string) bool { return !answers[id].value.Leaving })
 	if departing == l.id && !staying {
-		return fmt.Errorf("%w: the other voters are leaving too, and go first", peer.ErrNotDone)
+		return fmt.Errorf("%w: other voters are also leaving, and must finish first", peer.ErrNotDone)
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (l *leader) checkQuorum(departing string, remaining []string, answers map[s
 	case isMajority(remaining, answered):
 		return nil
 	case isMajority(remaining, running):
-		return fmt.Errorf("%w: too few of the other voters answer in time", peer.ErrNotDone)
+		return fmt.Errorf("%w: too few of the other voters responded in time", peer.ErrNotDone)
 	}
 	return fmt.Errorf("%w: without %s the cluster would lose quorum; first start, repair or remove the voters that have failed",
 		ErrRefused, nameOf(departing))

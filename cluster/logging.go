@@ -28,7 +28,7 @@ const transportName = "transport"
 type hclogSink struct{ to *slog.Logger }
 
 // Accept implements hclog.SinkAdapter. Raft warns of each election, and calls it an error that another node does not answer. This
-// package says both in words of its own (health.go, survey.go). So it passes on only errors that this node has by itself.
+// package says both in words of its own (health.go, survey.go). So it passes on only errors that are local to this node.
 func (s hclogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
 	at := slog.LevelDebug
 	namesPeer := slices.Contains(args, any("peer")) || slices.Contains(args, any("target"))
@@ -46,7 +46,7 @@ type gossipWriter struct {
 	refused func(from string, err error)
 }
 
-// Write implements io.Writer. Memberlist warns of every packet that is late or lost. There is one thing that a person can mend.
+// Write implements io.Writer. Memberlist warns of every packet that is late or lost. There is one thing that an operator can fix.
 func (w gossipWriter) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	if why, from, ok := strings.Cut(text, " from="); ok && strings.Contains(why, "no installed keys could decrypt") {

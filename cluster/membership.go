@@ -41,12 +41,12 @@ type changeKind string // for the log
 
 const (
 	none        changeKind = ""
-	addNonvoter changeKind = "member became a nonvoter"
-	move        changeKind = "server got a new address"
-	vacate      changeKind = "server's address was reused"
-	promote     changeKind = "member became a voter"
-	demote      changeKind = "voter became a nonvoter"
-	remove      changeKind = "server removed"
+	addNonvoter changeKind = "member added as a non-voter"
+	move        changeKind = "member address changed"
+	vacate      changeKind = "member address was reassigned"
+	promote     changeKind = "member promoted to voter"
+	demote      changeKind = "voter demoted to non-voter"
+	remove      changeKind = "member removed"
 )
 
 // plan returns the next change, or one of kind none. The first rule that applies decides:
@@ -70,14 +70,14 @@ func (v *clusterView) plan() change {
 	}
 	switch id := v.nextVoter(voters); {
 	case id != "" && len(voters) < v.voters:
-		return change{kind: promote, id: id, why: "the cluster keeps more voters than it has", event: EventVoterPromoted}
+		return change{kind: promote, id: id, why: "the cluster has fewer voters than configured", event: EventVoterPromoted}
 	case id != "" && len(voters) == v.voters && v.spreadsBetter(id, voters):
 		return change{kind: promote, id: id, why: "its zone has too few voters", event: EventVoterPromoted}
 	}
 	for _, s := range v.servers {
 		id := string(s.ID)
 		if _, there := v.alive[id]; !there && s.Suffrage != raft.Voter && v.removeAfter > 0 && v.state(id).silentFor() >= v.removeAfter {
-			return change{kind: remove, id: id, why: fmt.Sprintf("it was silent for %v", v.removeAfter)}
+			return change{kind: remove, id: id, why: fmt.Sprintf("it was unreachable for %v", v.removeAfter)}
 		}
 	}
 	return change{}
@@ -93,7 +93,7 @@ func (v *clusterView) planMove() change {
 		}
 		holder, taken := v.serverAt(m.Address)
 		if !taken {
-			return change{kind: move, id: id, address: m.Address, why: "it has moved"}
+			return change{kind: move, id: id, address: m.Address, why: "its address has changed"}
 		}
 		// Gossip may be out of date about either of the two, so a holder that still answers at the address keeps it.
 		if v.alive[string(holder.ID)].Address != m.Address || !v.state(string(holder.ID)).answersNow() {
@@ -154,11 +154,11 @@ func (v *clusterView) planDemotion(voters, dead []string) change {
 	tooMany := len(voters) > v.voters
 	switch nonvoter := slices.IndexFunc(voters, func(id string) bool { return v.alive[id].Nonvoter }); {
 	case len(dead) > 0 && (tooMany || len(voters) == v.voters && v.nextVoter(voters) != ""):
-		c.id, c.why, c.event = dead[0], fmt.Sprintf("it was silent for %v and is replaced", v.deadAfter), EventVoterReplaced
+		c.id, c.why, c.event = dead[0], fmt.Sprintf("it was unreachable for %v and has been replaced", v.deadAfter), EventVoterReplaced
 	case nonvoter >= 0:
 		c.id, c.why = voters[nonvoter], "it was started with --nonvoter"
 	case tooMany:
-		c.id, c.why = v.leastUseful(voters), fmt.Sprintf("the cluster keeps %d voters", v.voters)
+		c.id, c.why = v.leastUseful(voters), fmt.Sprintf("the cluster is configured for %d voters", v.voters)
 	default:
 		return change{}
 	}
@@ -229,14 +229,14 @@ func (v *clusterView) admit(m gossip.Member, status peerStatus, alive func(id st
 			"removed; start it once with: postraft agent --reset", ErrRefused)
 	}
 	if len(namesakes) == 1 {
-		return change{kind: remove, id: namesakes[0], why: "a new server has its name: " + m.ID}, nil
+		return change{kind: remove, id: namesakes[0], why: "a new node has its name: " + m.ID}, nil
 	}
 	holder, taken := v.serverAt(m.Address)
 	if !taken {
 		return change{kind: addNonvoter, id: m.ID, address: m.Address, why: "it has joined"}, nil
 	}
 	if v.alive[string(holder.ID)].Address == m.Address && alive(string(holder.ID)) {
-		return change{}, fmt.Errorf("%w: the live agent %s has its address %s; correct the setting advertise on one of them",
+		return change{}, fmt.Errorf("%w: the running agent %s already has the address %s; correct the advertise setting on one of them",
 			ErrRefused, holder.ID, m.Address)
 	}
 	return vacateAddress(holder, m.ID), nil

@@ -11,7 +11,7 @@ import (
 )
 
 // A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has
-// given up the old one. Until then the server would hear no leader, and would answer from old tables.
+// given up the old one. Until then the server would have no contact with a leader, and would answer from old tables.
 //
 // The answers also say whether there is a leader. If so, the server defers lookups until that leader has reached it.
 
@@ -29,7 +29,7 @@ func (n *Node) sendAddress() {
 	if string(n.raft.server(n.id).Address) != n.port.Address() {
 		otherAt = time.Now()
 	} else {
-		// Mostly the leader comes by itself, which spares the others a handshake. After this wait, there is still time to ask.
+		// Usually the leader connects first, which spares the others a handshake. After this wait, there is still time to ask.
 		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(leaderWait-3*askTimeout))
 		n.raft.waitForLeader(soon)
 		cancel()

@@ -54,7 +54,7 @@ func (p *nodeBase) uptime() time.Duration { return time.Since(p.openedAt) }
 
 // fail stops the node because of an error that it cannot recover from.
 func (p *nodeBase) fail(err error) {
-	p.logger.Error("node stops", "err", err)
+	p.logger.Error("node is stopping", "err", err)
 	p.cancel(err)
 }
 
@@ -146,7 +146,7 @@ func (n *Node) markReady() {
 		return
 	}
 	if err := n.disk.dir.SetReady(); err != nil {
-		n.logger.Error("data directory not marked as ready", "err", err)
+		n.logger.Error("cannot mark the data directory as ready", "err", err)
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)
 	if n.peers.count() >= largeCluster { // this gossip would slow down the admission of other new nodes
@@ -166,7 +166,7 @@ func (n *Node) Version() string { return n.cfg.Version }
 // Done returns a channel that is closed when the node has ended: after Close, after Leave, or because of Err.
 func (n *Node) Done() <-chan struct{} { return n.done }
 
-// Err returns why the node ended by itself. It is nil while the node runs, and after Close or Leave.
+// Err returns why the node stopped on its own. It is nil while the node runs, and after Close or Leave.
 func (n *Node) Err() error {
 	select {
 	case <-n.done:
@@ -205,6 +205,6 @@ func (n *Node) shutdown() {
 	}
 	n.tasks.Wait()
 	if err = errors.Join(err, n.disk.Close()); err != nil {
-		n.logger.Warn("node did not end cleanly", "err", err)
+		n.logger.Warn("node did not shut down cleanly", "err", err)
 	}
 }

@@ -33,7 +33,7 @@ func warnsOf(n *clustertest.Node, others ...string) func() error {
 	return func() error {
 		s := n.Status()
 		if strings.Contains(strings.Join(s.Warnings, "\n"),
-			"another cluster with this secret runs on "+strings.Join(others, ", ")+" ") {
+			"another cluster with the same secret is running on "+strings.Join(others, ", ")+" ") {
 			return nil
 		}
 		return fmt.Errorf("%s: state %s, voters %v, warnings %q", s.Name, s.State, s.Voters, s.Warnings)

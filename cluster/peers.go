@@ -22,7 +22,7 @@ const (
 	keyringTimeout = 5 * time.Second // the same for TopicKeyring, which may write a file
 )
 
-var errNotLeader = fmt.Errorf("%w: this node does not lead", peer.ErrNotDone)
+var errNotLeader = fmt.Errorf("%w: this node is not the leader", peer.ErrNotDone)
 
 // peers knows the addresses of the other nodes, and sends them requests.
 type peers struct {
@@ -53,7 +53,7 @@ func (p *peers) address(id string) string {
 func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	address := p.address(string(id))
 	if err := p.raft.disk.err(); err != nil || address == "" {
-		return "", fmt.Errorf("no message to %s: %w", id, cmp.Or(err, ErrNoMember))
+		return "", fmt.Errorf("cannot send a message to %s: %w", id, cmp.Or(err, ErrNoMember))
 	}
 	return raft.ServerAddress(address) + "#" + raft.ServerAddress(id), nil
 }

@@ -11,7 +11,7 @@ import (
 
 // This file is how a leader makes proofs (read.go). So a node learns that its tables are current without reaching the leader.
 //
-//  1. The leader asks each server for its status, again and again. The answer has a statement: a reading of the server's clock.
+//  1. The leader asks each server for its status, repeatedly. The answer has a statement: a timestamp from the server's clock.
 //  2. A majority of the voters answers later requests in the leader's own term. So no newer leader had been elected at the time
 //     of the reading, and the leader knows all that was committed until then.
 //  3. With its next request, the leader tells the server the reading and its commit index.
@@ -138,7 +138,7 @@ func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	defer l.mu.Unlock()
 	s.beingAsked = false
 	s.update(a, commit)
-	s.addAnswer(asked, heard{a.value.Statement, time.Now()}, a.value.Term == l.term) // after an error, the proving begins anew
+	s.addAnswer(asked, heard{a.value.Statement, time.Now()}, a.value.Term == l.term) // after an error, the proof starts over
 }
 
 // makeNotice returns the next notice for a server. If the tables of the server do not fit the leader's log, the server gets no

@@ -71,9 +71,9 @@ func (q *writeQueue) add(w *write) error {
 	defer q.mu.Unlock()
 	switch {
 	case q.bytes+w.bytes > maxQueueBytes:
-		return fmt.Errorf("too many writes wait on this node: %w", dict.ErrRetry)
+		return fmt.Errorf("too many writes are queued on this node: %w", dict.ErrRetry)
 	case !w.began.Before(w.deadline): // see Node.WriteWithin
-		return fmt.Errorf("%w: earlier writes got no answer in time", ErrNoLeader)
+		return fmt.Errorf("%w: earlier writes timed out", ErrNoLeader)
 	}
 	q.writes, q.bytes = append(q.writes, w), q.bytes+w.bytes
 	if len(q.writes) == 1 || q.isFullLocked() {

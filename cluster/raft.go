@@ -90,7 +90,7 @@ func (r *raftNode) limitLog() {
 			once.TrailingLogs = r.LastIndex() - snapshots[0].Index + 1
 		}
 		err = errors.Join(r.ReloadConfig(once), r.await(r.ctx, r.Snapshot()), r.ReloadConfig(usual))
-		r.logger.Debug("snapshot taken to shorten the log", "err", err)
+		r.logger.Debug("took a snapshot to compact the log", "err", err)
 	}
 }
 

@@ -210,7 +210,7 @@ func (t *transferTimer) add(err error) error {
 	case t.since.IsZero():
 		t.since = time.Now()
 	case time.Since(t.since) > stuckTransferAfter:
-		return fmt.Errorf("a leadership transfer did not end within %v: %w", stuckTransferAfter, ErrRestart)
+		return fmt.Errorf("a leadership transfer did not finish within %v: %w", stuckTransferAfter, ErrRestart)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ const (
 var (
 	errNeverReady  = fmt.Errorf("node has not received the cluster's tables yet: %w", dict.ErrRetry)
 	errBehind      = fmt.Errorf("node is behind the cluster and has not caught up yet: %w", dict.ErrRetry)
-	errWrongTables = fmt.Errorf("tables of this node are wrong and are being replaced: %w", dict.ErrRetry)
+	errWrongTables = fmt.Errorf("this node's tables have diverged and are being replaced: %w", dict.ErrRetry)
 )
 
 // A tablesState says what the tables of a node are worth. While the node runs, the state only moves down this list.

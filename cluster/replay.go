@@ -35,11 +35,11 @@ func (d *disk) replay(tables *fsm.FSM) error {
 	// knows.
 	applied := max(tables.State().Index, restored)
 	if mark := d.Watermark.Index(); mark > max(last, applied) {
-		return fmt.Errorf("log in %s is %w: it ends at entry %d, and entry %d was applied before", d.dir,
+		return fmt.Errorf("log in %s is %w: it ends at entry %d, but entry %d was already applied", d.dir,
 			store.ErrDamaged, max(last, applied), mark)
 	}
 	if last > applied && first > applied+1 {
-		return fmt.Errorf("log in %s is %w: it begins at entry %d, the newest readable snapshot ends at %d", d.dir,
+		return fmt.Errorf("log in %s is %w: it begins at entry %d, but the newest readable snapshot ends at %d", d.dir,
 			store.ErrDamaged, first, applied)
 	}
 	// An older snapshot and the log contain the same entries. Delete the damaged snapshots, so that raft does not send them to
@@ -72,7 +72,7 @@ func (d *disk) applyLog(tables *fsm.FSM, applied, last uint64) error {
 		}
 	}
 	tables.SetUncommittedTail(batch)
-	d.logger.Info("own log replayed", "index", tables.State().Index, "uncommitted", len(batch))
+	d.logger.Info("local log replayed", "index", tables.State().Index, "uncommitted", len(batch))
 	return nil
 }
 

@@ -53,7 +53,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return json.Marshal(n.fsm.Checkpoints())
 	case askDiscard:
 		if from != n.raft.leaderID() || from == n.id {
-			return nil, fmt.Errorf("%w: %s does not lead", ErrRefused, nameOf(from))
+			return nil, fmt.Errorf("%w: %s is not the leader", ErrRefused, nameOf(from))
 		}
 		return nil, n.lookups.discardAndRestart(string(payload))
 	}
@@ -63,7 +63,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	if Topic(kind) == TopicLeader { // a node without an Answerer for the topic counts as no leader
 		return nil, errNotLeader
 	}
-	return nil, fmt.Errorf("%w: unknown kind of request %d: does the asking node run a newer version?", ErrRefused, kind)
+	return nil, fmt.Errorf("%w: unknown request type %d; the sender may run a newer version", ErrRefused, kind)
 }
 
 // serveStatus answers askStatus. Only the request of a leader has a notice.
@@ -74,7 +74,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 	}
 	status := n.peerStatus(from)
 	if told.CheckRoom && status.Disk == "" && n.disk.dir.IsFull() {
-		status.Disk = fmt.Sprintf("disk is full on %s: no room in %s: make room, nothing needs a restart", n.cfg.Name, n.cfg.DataDir)
+		status.Disk = fmt.Sprintf("disk is full on %s: no space left in %s: free some space; no restart is needed", n.cfg.Name, n.cfg.DataDir)
 	}
 	return json.Marshal(status)
 }
@@ -183,7 +183,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 	if n.leader.Load() != nil {
 		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
-	if err := cmp.Or(n.disk.err(), n.disk.explain("snapshots fail", n.disk.Snapshots.Disk.Health())); err != nil {
+	if err := cmp.Or(n.disk.err(), n.disk.explain("snapshot failure", n.disk.Snapshots.Disk.Health())); err != nil {
 		s.Disk = err.Error()
 	}
 	return s

@@ -115,7 +115,7 @@ func TestFault_BlockedPort(t *testing.T) {
 	})
 	_, port, _ := net.SplitHostPort(blocked.Config.Bind)
 	testkit.Within(t, testkit.LongPatience, "every node names the voter", showFault(c, c.Nodes[:3], blocked.Config.Name, blocked.Config.Name+
-		" gets no entries: its port "+port+" does not answer at 127.0.0.1"))
+		" is not receiving log entries: its port "+port+" is unreachable at 127.0.0.1"))
 	c.Eventually("every node names the newcomer", showFault(c, c.Nodes, "n4", "n4 cannot join: its port"))
 	links.Heal()
 	c.Nodes[3].WaitReady()
@@ -130,7 +130,7 @@ func TestFault_BlockedPort(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
-	if n := strings.Count(log.String(), blocked.Config.Name+" gets no entries"); n != 1 {
+	if n := strings.Count(log.String(), blocked.Config.Name+" is not receiving log entries"); n != 1 {
 		t.Errorf("logged %d times:\n%s", n, log.String())
 	}
 }
@@ -153,7 +153,7 @@ func TestFault_BlockedLeader(t *testing.T) {
 			}
 		}
 	}
-	testkit.Within(t, testkit.LongPatience, "every node names it", showFault(c, c.Nodes, blocked.Config.Name, blocked.Config.Name+" gets no entries: its port"))
+	testkit.Within(t, testkit.LongPatience, "every node names it", showFault(c, c.Nodes, blocked.Config.Name, blocked.Config.Name+" is not receiving log entries: its port"))
 }
 
 // TestFault_FullDisk ensures that every node says that the disk of one is full, also when the leader changes meanwhile.
@@ -170,7 +170,7 @@ func TestFault_FullDisk(t *testing.T) {
 		}
 		return leader.TransferLeader(t.Context(), "")
 	})
-	testkit.Within(t, testkit.LongPatience, "every node says so", showFault(c, c.Nodes, full.Config.Name, "disk fails on "+full.Config.Name+": no room in"))
+	testkit.Within(t, testkit.LongPatience, "every node says so", showFault(c, c.Nodes, full.Config.Name, "disk failure on "+full.Config.Name+": no space left in"))
 	disks[full].Heal()
 	c.Eventually("all is well again", showFault(c, c.Nodes, full.Config.Name, ""))
 }

@@ -271,8 +271,9 @@ func (s *survey) warnings() []string {
 	if names == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("another cluster with this secret runs on %s and has tables of its own: decide which cluster has the "+
-		"right ones; stop all agents of the other one, and start each once with: postraft agent --reset", strings.Join(names, ", "))}
+	return []string{fmt.Sprintf("another cluster with the same secret is running on %s and has its own tables: "+
+		"decide which cluster to keep, stop all agents of the other one, and start each once with: "+
+		"postraft agent --reset", strings.Join(names, ", "))}
 }
 
 // logWarnings logs what is wrong in every round. The logger drops repeated warnings.
@@ -284,8 +285,8 @@ func (s *survey) logWarnings() {
 		return
 	}
 	if leader := s.lookups.presumedLeader(); leader != "" {
-		s.logger.Warn("the leader does not reach this node; postraft status names the likely cause", "leader", nameOf(leader))
+		s.logger.Warn("the leader cannot reach this node; see postraft status for the likely cause", "leader", nameOf(leader))
 		return
 	}
-	s.logger.Warn("no leader: writes wait until a majority of the voters is running and connected")
+	s.logger.Warn("no leader: writes are deferred until a quorum of voters is running and connected")
 }

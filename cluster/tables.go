@@ -82,7 +82,7 @@ func (n *Node) FSM() *fsm.FSM { return n.fsm }
 func (n *Node) Barrier(ctx context.Context) error {
 	_, err := n.write(ctx, &write{})
 	if errors.Is(err, dict.ErrUnknownOutcome) {
-		return fmt.Errorf("%w: the leader does not answer in time", ErrNoLeader)
+		return fmt.Errorf("%w: the leader did not respond in time", ErrNoLeader)
 	}
 	return err
 }
@@ -155,7 +155,7 @@ type TableMemory struct {
 
 func (m TableMemory) String() string {
 	const mb = 1 << 20
-	return fmt.Sprintf("they take %.1f MB of memory, and max_table_bytes of %s allows %.1f MB", float64(m.Taken)/mb, m.Node,
+	return fmt.Sprintf("they use %.1f MB of memory, and max_table_bytes on %s is %.1f MB", float64(m.Taken)/mb, m.Node,
 		float64(m.Limit)/mb)
 }
 

@@ -76,7 +76,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 	if target != "" && !l.raft.isVoter(target) {
 		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(target))
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("no answer in time"))
+	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("request timed out"))
 	defer cancel()
 
 	// In an idle cluster, a node notices a failing disk or a broken link only at the next entry. So a named successor has to store one.
@@ -108,7 +108,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 	}
 }
 
-// chooseSuccessor returns target if that can take over. If target is empty, it returns the voter with the newest tables among
+// chooseSuccessor returns target if it can be the leader. If target is empty, it returns the voter with the newest tables among
 // those that can. A voter that is leaving is chosen only if there is no other.
 func (l *leader) chooseSuccessor(ctx context.Context, target string, required uint64) (string, error) {
 	candidates := []string{target}
@@ -116,7 +116,7 @@ func (l *leader) chooseSuccessor(ctx context.Context, target string, required ui
 		candidates = slices.DeleteFunc(l.raft.voters(), func(id string) bool { return id == l.id || l.isSilent(id) })
 	}
 	if len(candidates) == 0 {
-		return "", errors.New("no other voter answers")
+		return "", errors.New("no other voter is reachable")
 	}
 
 	answers := l.examine(ctx, candidates)
@@ -149,12 +149,12 @@ func (l *leader) examine(ctx context.Context, ids []string) map[string]answer[pe
 // errUnfitToLead marks the objections to a successor that waiting a moment does not resolve.
 var errUnfitToLead = errors.New("cannot become the leader")
 
-// checkSuccessor returns why a voter cannot take over now. Its log must reach the index required.
+// checkSuccessor returns why a voter cannot become the leader now. Its log must reach the index required.
 func (l *leader) checkSuccessor(id string, a answer[peerStatus], required uint64) error {
 	wrongTables := l.healthOf(id).wrongTables
 	switch {
 	case a.err != nil:
-		return fmt.Errorf("%s does not answer: %w", nameOf(id), a.err)
+		return fmt.Errorf("%s is unreachable: %w", nameOf(id), a.err)
 	case a.value.Disk != "":
 		return fmt.Errorf("%s %w: %s", nameOf(id), errUnfitToLead, a.value.Disk)
 	case wrongTables != "":

@@ -80,8 +80,8 @@ func (n *Node) zoneWarnings() []string {
 			counts = append(counts, fmt.Sprintf("%d in %s", voters[zone], zone))
 		}
 	}
-	return []string{fmt.Sprintf("the voters are in only two zones (%s), so the failure of one zone can lose quorum: add a node in a "+
-		"third zone", strings.Join(counts, ", "))}
+	return []string{fmt.Sprintf("the voters are in only two zones (%s), so the failure of one zone can cause quorum loss: "+
+		"add a node in a third zone", strings.Join(counts, ", "))}
 }
 
 // joinWarnings reports the names in Config.Join that do not resolve.
@@ -89,7 +89,7 @@ func (n *Node) joinWarnings() []string {
 	var warnings []string
 	unresolved := n.members.Unresolved()
 	for _, name := range slices.Sorted(maps.Keys(unresolved)) {
-		warnings = append(warnings, fmt.Sprintf("the join address %s does not resolve (%v): correct the setting join, or the DNS record",
+		warnings = append(warnings, fmt.Sprintf("the join address %s does not resolve (%v): correct the join setting or the DNS record",
 			name, unresolved[name]))
 	}
 	return warnings

@@ -125,7 +125,7 @@ func (s *sender) propose(ctx context.Context, command []byte) (fsm.Result, error
 		return result, nil
 	}
 	if err == nil {
-		err = fmt.Errorf("the state machine has no result of entry %d", entry.Index)
+		err = fmt.Errorf("the state machine has no result for entry %d", entry.Index)
 	}
 	return fsm.Result{}, err
 }

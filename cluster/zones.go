@@ -49,7 +49,7 @@ func (v *clusterView) inZoneOf(id string, voters []string) int {
 	return len(slices.DeleteFunc(slices.Clone(voters), func(voter string) bool { return v.zone(voter) != v.zone(id) }))
 }
 
-// spreadsBetter reports whether a nonvoter should take over a vote from another zone. No vote moves while a voter is silent.
+// spreadsBetter reports whether a nonvoter should replace a voter in another zone. No vote moves while a voter is down.
 func (v *clusterView) spreadsBetter(id string, voters []string) bool {
 	return !slices.ContainsFunc(voters, func(voter string) bool { return !v.state(voter).answersNow() }) &&
 		slices.ContainsFunc(voters, func(voter string) bool { return v.inZoneOf(voter, voters) > v.inZoneOf(id, voters)+1 })

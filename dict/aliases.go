@@ -32,7 +32,7 @@ func IsAliasText(r io.Reader) bool {
 	return 2*aliases > all
 }
 
-// IsAliasMarker reports whether postalias(1) adds this key to a database by itself, for sendmail and NIS.
+// IsAliasMarker reports whether postalias(1) adds this key to a database automatically, for sendmail and NIS.
 func IsAliasMarker(key []byte) bool {
 	return string(key) == "@" || string(key) == "YP_LAST_MODIFIED" || string(key) == "YP_MASTER_NAME"
 }
@@ -56,13 +56,13 @@ func splitAlias(text []byte) (key, value []byte, why string) {
 	}
 	colon := slices.Index(tokens, ":")
 	if colon < 1 || colon == len(tokens)-1 || slices.Contains(tokens[:colon], ",") {
-		return nil, nil, "want: name, colon, value"
+		return nil, nil, "expected NAME: VALUE"
 	}
 	if slices.Contains(tokens[:colon], "@") || slices.Contains(tokens[:colon], "%") {
-		return nil, nil, "the name of an alias must have no domain"
+		return nil, nil, "an alias name must not have a domain"
 	}
 	if key = joinTokens(tokens[:colon], true); len(key) == 0 {
-		return nil, nil, "the name of the alias is empty"
+		return nil, nil, "the alias name is empty"
 	}
 	return key, joinTokens(tokens[colon+1:], false), ""
 }
@@ -179,4 +179,4 @@ func (t aliasTally) with(o SourceOptions, key, value []byte) aliasTally {
 
 func (t aliasTally) isAliasFile() bool { return t.aliases > t.others && (t.others == 0 || t.wellKnown) }
 
-const aliasLine = "key with a colon at its end; is this an alias file?"
+const aliasLine = "the key ends with a colon; is this an alias file?"

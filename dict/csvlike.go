@@ -152,7 +152,7 @@ func (t *csvTally) finding() csvFinding {
 
 	switch {
 	case t.preamble.count > 0:
-		return t.preamble.conclusive("Excel or PowerShell has put a line of its own at the top")
+		return t.preamble.conclusive("Excel or PowerShell has added a metadata line at the top")
 	case isMajority(t.separated), t.separated.count > 0 && t.valueLines == 0:
 		return t.separated.conclusive(separated)
 	case isMajority(t.quoted), t.quoted.count > 0 && t.tabbedLines == t.lines:
@@ -164,7 +164,7 @@ func (t *csvTally) finding() csvFinding {
 		return t.header.conclusive("this is a header row")
 	case t.bare.count > 0 && t.bare.count >= t.lines-1 && (t.valueLines == 0 || isMajority(t.bare)):
 		// The remaining line may be a header.
-		return t.bare.conclusive("want: key, white space, value, but the lines have one column")
+		return t.bare.conclusive("expected a key, white space and a value, but the lines have only one column")
 	case t.separated.count > 0:
 		return csvFinding{line: t.separated.firstLine, text: separated}
 	case t.prefixed.count > 0:

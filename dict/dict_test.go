@@ -92,16 +92,16 @@ func TestLoadSource_Text(t *testing.T) {
 		{"simple", "A@x.com  b \n\n# comment\nc\td e\r\n", []string{"1:a@x.com=b", "4:c=d e"}, ""},
 		{"continued", "a 1,\n# between\n\n\t2\n  3\nb x", []string{"1:a=1,\t2  3", "6:b=x"}, ""},
 		{"quoted", "\"A b\"@c v\nx\"y z\"w v\nback\\ slash v\n", []string{`1:"a b"@c=v`, `2:x"y z"w=v`, `3:back\ slash=v`}, ""},
-		{"no value", "a 1\nb\nc  \n", []string{"1:a=1"}, "line 2: want: key, white space, value; line 3"},
+		{"no value", "a 1\nb\nc  \n", []string{"1:a=1"}, "line 2: expected a key, white space and a value; line 3"},
 		{"open quote", "\"a b\n", nil, "line 1: unbalanced quote"},
 		{"not UTF-8", "a caf\xe9\n", nil, "line 1: not UTF-8"},
 		{"NUL", "a b\x00c\n", nil, "line 1: NUL byte"},
-		{"orphan", "  a b\nc d\n", []string{"2:c=d"}, "line 1: white space at the start"},
+		{"orphan", "  a b\nc d\n", []string{"2:c=d"}, "line 1: the line starts with white space"},
 		{"directive", "#postraft:entry \"A b\" \" v\\n\"\n", []string{"1:A b= v\n"}, ""},
-		{"backquoted directive", "#postraft:entry `a` \"b\"\n", nil, "line 1: #postraft:entry wants two quoted strings"},
-		{"empty directive", "#postraft:entry \n#postraft:entry\n", nil, "line 1: #postraft:entry wants two quoted strings"},
-		{"long directive", "#postraft:entry \"a\" \"b\" \"c\"\n", nil, "line 1: #postraft:entry wants two quoted strings"},
-		{"bad directive", "#postraft:entry \"A b\n", nil, "line 1: #postraft:entry wants two quoted strings"},
+		{"backquoted directive", "#postraft:entry `a` \"b\"\n", nil, "line 1: #postraft:entry requires two quoted strings"},
+		{"empty directive", "#postraft:entry \n#postraft:entry\n", nil, "line 1: #postraft:entry requires two quoted strings"},
+		{"long directive", "#postraft:entry \"a\" \"b\" \"c\"\n", nil, "line 1: #postraft:entry requires two quoted strings"},
+		{"bad directive", "#postraft:entry \"A b\n", nil, "line 1: #postraft:entry requires two quoted strings"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got, _, err := read(tc.text, SourceOptions{})
@@ -149,7 +149,7 @@ func TestLoadSource(t *testing.T) {
 		t.Error(got)
 	}
 	_, _, err = LoadSource(strings.NewReader("longer-key-one 1\nx y\nLonger-key-one 2\n"), SourceOptions{})
-	if !errors.Is(err, ErrBadSource) || !strings.Contains(err.Error(), `line 3: key "longer-key-one" has another value on line 1`) {
+	if !errors.Is(err, ErrBadSource) || !strings.Contains(err.Error(), `line 3: key "longer-key-one" has a different value on line 1`) {
 		t.Errorf("two values: %v", err)
 	}
 	s, warnings, err := LoadSource(strings.NewReader("k 1\nK 2\nk 1\n"), SourceOptions{Lenient: true})
@@ -162,7 +162,7 @@ func TestLoadSource(t *testing.T) {
 		}
 	}
 	_, _, err = LoadSource(strings.NewReader("z 1\nbad\na 1\na 2\nz 2\nworse\n"), SourceOptions{})
-	if want := `line 2: want: key, white space, value; line 4: key "a" has another value on line 3; ` +
+	if want := `line 2: expected a key, white space and a value; line 4: key "a" has a different value on line 3; ` +
 		`line 5: key "z" has another value on line 1; line 6: want: key, white space, value`; err == nil || err.Error() != want {
 		t.Errorf("all that is wrong: %v", err)
 	}
@@ -237,7 +237,7 @@ func TestSourceWriter(t *testing.T) {
 		"\"open": "v", "\"q k\"": "v", "nl": "a\nb", "trail": "v ", "lead": " v", "latin": "caf\xe9", "caf\xe9": "v",
 		"cr": "a\r", "back\\": "v", "colon:": "v",
 	})
-	if len(warnings) != 1 || !strings.Contains(warnings[0].Text, "key with a colon") { // as postmap warns
+	if len(warnings) != 1 || !strings.Contains(warnings[0].Text, "ends with a colon") { // as postmap warns
 		t.Errorf("warnings: %v", warnings)
 	}
 	var text bytes.Buffer

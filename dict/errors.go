@@ -14,7 +14,7 @@ var (
 	ErrConfig = errors.New("configuration error")
 
 	// ErrBadSource says that table source text, a key, a value, a name or a setting is not valid.
-	ErrBadSource = errors.New("bad input data")
+	ErrBadSource = errors.New("invalid input")
 
 	// ErrNoTable says that this node does not know the raft table. It is an ErrRetry, because the node may not have
 	// applied its creation yet.
@@ -29,7 +29,7 @@ var (
 
 	// ErrUnsupported says that a table uses a feature that Postfix has and this program does not. It is an ErrRetry, so
 	// that Postfix never takes it for "not found".
-	ErrUnsupported error = retryError("not served")
+	ErrUnsupported error = retryError("not supported")
 
 	// ErrReadOnly says that the entries of such a table cannot be changed one by one. It is an ErrConfig.
 	ErrReadOnly error = configError("table cannot be updated entry by entry")

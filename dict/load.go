@@ -154,9 +154,9 @@ func (s *Source) dedupe(found *Diagnostics) {
 			kept, last = append(kept, r), e
 			s.bytes += int64(len(e.key)) + int64(len(e.value))
 		case found.Lenient:
-			found.Warn(e.line, "duplicate key %s: the entry of line %d stays", quoteShort(e.key), last.line)
+			found.Warn(e.line, "duplicate key %s: keeping the entry from line %d", quoteShort(e.key), last.line)
 		case !bytes.Equal(last.value, e.value):
-			found.Warn(e.line, "key %s has another value on line %d", quoteShort(e.key), last.line)
+			found.Warn(e.line, "key %s has a different value on line %d", quoteShort(e.key), last.line)
 		}
 	}
 	s.refs = kept

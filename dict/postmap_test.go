@@ -151,7 +151,7 @@ func TestLoadSource_Postmap(t *testing.T) {
 		repeats := 0
 		for _, w := range warnings {
 			switch {
-			case strings.HasPrefix(w.Text, "white space at the start"):
+			case strings.HasPrefix(w.Text, "the line starts with white space"):
 			case strings.HasPrefix(w.Text, "duplicate") && typ != "texthash": // without line number
 				repeats++
 			default:

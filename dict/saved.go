@@ -35,7 +35,7 @@ type cleaner struct {
 	in      *bufio.Reader
 	lineEnd byte   // 0 before the first Read
 	unread  []byte // of the current line
-	err     error  // follows unread; bufio.ErrBufferFull means that the line goes on
+	err     error  // follows unread; bufio.ErrBufferFull means that the line continues
 }
 
 func (c *cleaner) Read(p []byte) (n int, err error) {
@@ -107,9 +107,9 @@ func Lookalike(text []byte) string {
 		r, n := utf8.DecodeRune(text)
 		switch {
 		case r == 0x1a:
-			return "end-of-file mark of DOS (Ctrl-Z)"
+			return "DOS end-of-file mark (Ctrl-Z)"
 		case r == 0x1b:
-			return "colour code of a terminal (ESC)"
+			return "terminal escape sequence (ESC)"
 		case r < utf8.RuneSelf:
 		case r == 0xa0 || r == 0x202f:
 			return fmt.Sprintf("no-break space (%U)", r)
@@ -129,7 +129,7 @@ func Lookalike(text []byte) string {
 // looks for a Lookalike only in the first two words, since free text may follow them.
 func Doubt(line []byte) string {
 	if HidesLine(line) {
-		return "carriage return inside the line: save the text with one kind of line end"
+		return "carriage return inside the line: save the text with consistent line endings"
 	}
 	if IsASCII(line) && bytes.IndexByte(line, 0x1a) < 0 && bytes.IndexByte(line, 0x1b) < 0 {
 		return ""

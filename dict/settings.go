@@ -121,8 +121,8 @@ func (s Settings) TooMuchRemoved(removed, entries int) (why string) {
 // Check returns an ErrBadSource if a table of this type cannot have these settings.
 func (s Settings) Check(typ string) error {
 	if IsPattern(typ) && (s.IsCache() || s.WriteDeadline != 0) {
-		return fmt.Errorf("%w: entries of a %s table are lines of its text, which are neither written nor expire one by one: "+
-			"it takes max-staleness and max-removal only", ErrBadSource, typ)
+		return fmt.Errorf("%w: a %s table holds rules, which cannot be updated or expired individually: "+
+			"only max-staleness and max-removal apply", ErrBadSource, typ)
 	}
 	if s.MaxEntries < 0 || s.MaxEntries > maxEntriesLimit {
 		return fmt.Errorf("%w: max-entries %d: want 1 to %d, or 0 for no limit", ErrBadSource, s.MaxEntries, int64(maxEntriesLimit))
@@ -181,7 +181,7 @@ func ParseDuration(text string) (time.Duration, error) {
 }
 
 func badDuration(text string) error {
-	return fmt.Errorf("%w: duration %q: want one such as 100ms, 90s, 12h, 7d, or off", ErrBadSource, text)
+	return fmt.Errorf("%w: duration %q: want a value such as 100ms, 90s, 12h, 7d, or off", ErrBadSource, text)
 }
 
 // FormatDuration formats a duration for ParseDuration, in days if that is a whole number.

@@ -97,12 +97,12 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 			return nil, nil, false
 		}
 	case line.Orphan:
-		found.Warn(line.Line, "white space at the start of the line, and no line before it to continue")
+		found.Warn(line.Line, "the line starts with white space, but there is no previous line to continue")
 		return nil, nil, false
 	default:
 		text := line.Text
 		if i := bytes.IndexByte(text, 0); i >= 0 {
-			found.Warn(line.Line, "NUL byte, and what follows it in the line is lost")
+			found.Warn(line.Line, "NUL byte; the rest of the line is ignored")
 			if !lenient {
 				return nil, nil, false
 			}
@@ -164,10 +164,10 @@ func (o SourceOptions) split(text []byte) (key, value []byte, why string) {
 	key = text[:end]
 	value = bytes.Trim(text[end:], Blanks)
 	if len(value) == 0 && bytes.Count(key, []byte(":")) == 1 {
-		return nil, nil, "want: key, white space, value (an alias file must be imported with the type aliases)"
+		return nil, nil, "expected a key, white space and a value (an alias file must be imported with the type aliases)"
 	}
 	if len(key) == 0 || len(value) == 0 {
-		return nil, nil, "want: key, white space, value"
+		return nil, nil, "expected a key, white space and a value"
 	}
 	return key, value, ""
 }
@@ -200,7 +200,7 @@ func parseDirective(comment []byte) (key, value []byte, ok bool, err error) {
 	k, rest, okKey := cutQuoted(string(comment[len(entryDirective):]))
 	v, rest, okValue := cutQuoted(rest)
 	if !okKey || !okValue || strings.Trim(rest, Blanks) != "" {
-		return nil, nil, true, fmt.Errorf("%s wants two quoted strings", entryDirective)
+		return nil, nil, true, fmt.Errorf("%s requires two quoted strings", entryDirective)
 	}
 	return []byte(k), []byte(v), true, nil
 }

@@ -33,9 +33,9 @@ func CheckEntry(key, value []byte) error {
 func CheckUseful(key, value []byte) error {
 	switch {
 	case len(key) == 0:
-		return fmt.Errorf("the key is empty, and Postfix never asks for that: %w", ErrBadSource)
+		return fmt.Errorf("the key is empty, and Postfix never looks up an empty key: %w", ErrBadSource)
 	case len(value) == 0:
-		return fmt.Errorf("the value is empty, and Postfix defers mail for that; to remove the entry, delete it: %w", ErrBadSource)
+		return fmt.Errorf("the value is empty, which makes Postfix defer mail; to remove the entry, delete it: %w", ErrBadSource)
 	}
 	return nil
 }

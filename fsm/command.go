@@ -143,7 +143,7 @@ func EncodeCommand(c *Command) []byte {
 func DecodeCommand(entry []byte) (c Command, err error) {
 	d := &decoder{rest: entry}
 	if version := d.byte(); version != entryVersion {
-		d.fail("version %d, this program reads version %d", version, entryVersion)
+		d.fail("format version %d, but this program reads version %d", version, entryVersion)
 	}
 	number := int(d.byte())
 	if number >= len(bodies) {
@@ -161,7 +161,7 @@ func DecodeCommand(entry []byte) (c Command, err error) {
 		d.json(d.take(uint64(len(d.rest))), c.Body)
 	}
 	if len(d.rest) > 0 {
-		d.fail("%d bytes after its end: written by a newer version?", len(d.rest))
+		d.fail("%d trailing bytes: written by a newer version?", len(d.rest))
 	}
 	return c, d.err
 }
@@ -197,7 +197,7 @@ func (d *decoder) fail(format string, args ...any) {
 
 func (d *decoder) take(n uint64) []byte {
 	if n > uint64(len(d.rest)) {
-		d.fail("it is cut short")
+		d.fail("it is truncated")
 		return nil
 	}
 	part := d.rest[:n:n]
@@ -215,7 +215,7 @@ func (d *decoder) byte() byte {
 func (d *decoder) uint() uint64 {
 	v, n := binary.Uvarint(d.rest)
 	if n <= 0 {
-		d.fail("it is cut short")
+		d.fail("it is truncated")
 		return 0
 	}
 	d.rest = d.rest[n:]
@@ -231,6 +231,6 @@ func (d *decoder) json(encoded []byte, into any) {
 	if err := in.Decode(into); err != nil {
 		d.fail("%v: written by a newer version?", err)
 	} else if in.InputOffset() != int64(len(encoded)) {
-		d.fail("bytes after the JSON")
+		d.fail("trailing data after the JSON")
 	}
 }

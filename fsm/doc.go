@@ -24,6 +24,6 @@
 //	source   uint8     Command.Origin
 //	body               JSON, or see encode of Write and StageChunk
 //
-// A node stops applying for good when it meets a command that it cannot decode, because the command is damaged or from
+// A node stops applying permanently when it meets a command that it cannot decode, because the command is damaged or from
 // a newer version. If it skipped the command, its tables would differ from those of the other nodes.
 package fsm

@@ -65,10 +65,10 @@ func readFormat0(in *snapshotReader) (*Snapshot, error) {
 		return nil, err
 	}
 	if written.Tables != len(s.State.tables) || written.Frames != r.frames-1 {
-		return nil, r.bad("not the %d tables in %d frames that were written", written.Tables, written.Frames)
+		return nil, r.bad("expected %d tables in %d frames", written.Tables, written.Frames)
 	}
 	if _, err := r.r.ReadByte(); err != io.EOF {
-		return nil, r.bad("bytes after the end")
+		return nil, r.bad("trailing data")
 	}
 	return s, nil
 }
@@ -86,7 +86,7 @@ func (r *reader0) frame() ([]byte, error) {
 		return nil, err
 	}
 	if frameSum(start, rest[:n]) != binary.LittleEndian.Uint32(rest[n:]) {
-		return nil, r.bad("wrong checksum")
+		return nil, r.bad("checksum mismatch")
 	}
 	r.frames++
 	return rest[:n], nil
@@ -144,7 +144,7 @@ func (r *reader0) table() (name string, t *Table, err error) {
 		return "", nil, r.bad("%v", err)
 	}
 	if digest := entries.Digest(); !bytes.Equal(digest[:], head.Digest) {
-		return "", nil, r.bad("entries without the digest that was written with them")
+		return "", nil, r.bad("the entries do not match their digest")
 	}
 	t = newTable(entries, head.Type, head.Version, head.Settings)
 	if !head.Ordered || !t.Settings.IsCache() {
@@ -158,7 +158,7 @@ func (r *reader0) table() (name string, t *Table, err error) {
 	t.cache = &cache{byNumber, byKey, head.cacheMeta}
 	for entry := range join(t.Table, byKey) {
 		if entry.Old == nil || len(entry.New) != 8 || binary.BigEndian.Uint64(entry.New) > head.Last {
-			return "", nil, r.bad("wrong order of the entries of table %s", head.Name)
+			return "", nil, r.bad("the entries of table %s are out of order", head.Name)
 		}
 	}
 	return head.Name, t, nil

@@ -83,7 +83,7 @@ func joinHistories(earlier, moved *tableHistory) *tableHistory {
 }
 
 // versionSince returns t with a Version of at least index. A renamed table can be older than the drop of an earlier table of
-// its name, and a restore of its own version number would then bring back that other table.
+// its name, and a restore of its own version number would then return that other table.
 func versionSince(t *Table, index uint64) *Table {
 	if t.Version >= index {
 		return t

@@ -138,7 +138,7 @@ type protectedSize struct {
 
 // limitProtectedLocked is the last resort when the newest changes of all tables together are too large. It evicts the tables
 // that were dropped long ago. If that is not enough, it evicts the largest changes and reports them as lost. The change at
-// index, which was just made, stays if it fits by itself.
+// index, which was just made, stays if it fits on its own.
 func (h *History) limitProtectedLocked(index uint64, now time.Time) {
 	limit := h.maxProtected()
 	if h.usage[classProtected] <= limit {

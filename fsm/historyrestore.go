@@ -128,7 +128,7 @@ func decodeHistory(in io.Reader, index uint64) decodedHistory {
 		}
 	}
 	if d.err != nil { // The format does not say where the next table begins.
-		decoded.err = fmt.Errorf("its history is unreadable from table %.100q on, in the order of names: %w", name, d.err)
+		decoded.err = fmt.Errorf("its history is unreadable for table %.100q and all tables that sort after it: %w", name, d.err)
 	}
 	return decoded
 }
@@ -184,7 +184,7 @@ func (d *historyReader) record(t *decodedTable) Record {
 	} else {
 		entries = d.entries(head.Entries.Count)
 		if entries.Digest() != head.Entries.Digest {
-			t.err = fmt.Errorf("version %d does not have the digest that was written with it", head.Version)
+			t.err = fmt.Errorf("version %d does not match its digest", head.Version)
 		}
 	}
 	r.Before = newTable(entries, head.Type, head.Version, head.Settings)

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBadSnapshot says that a snapshot is damaged or incomplete, or written by a newer version of the program.
-var ErrBadSnapshot = errors.New("bad snapshot")
+var ErrBadSnapshot = errors.New("invalid snapshot")
 
 // A Snapshot is the content of a snapshot whose checksums and digests were right.
 type Snapshot struct {
@@ -62,9 +62,9 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 		return nil, err
 	}
 	if version, ok := bytes.CutPrefix(magic, []byte(snapshotMagic)); !ok {
-		return nil, in.bad("not a snapshot of postraft")
+		return nil, in.bad("not a postraft snapshot")
 	} else if version[0] != snapshotVersion {
-		return nil, in.bad("version %d, this program reads version %d", version[0], snapshotVersion)
+		return nil, in.bad("format version %d, but this program reads version %d", version[0], snapshotVersion)
 	}
 	if in.nextKind() == header0 {
 		return readFormat0(in)
@@ -106,7 +106,7 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 		s.stages[h.ID] = stage
 	}
 	if _, err := in.r.ReadByte(); err != io.EOF {
-		return nil, in.bad("bytes after the end")
+		return nil, in.bad("trailing data")
 	}
 	return s, nil
 }
@@ -128,7 +128,7 @@ func (r *snapshotReader) next(n int64) ([]byte, error) {
 	read, err := io.CopyN(&r.buf, r.r, n)
 	r.at += read
 	if err == io.EOF {
-		err = r.bad("cut short")
+		err = r.bad("truncated")
 	}
 	return r.buf.Bytes(), err
 }
@@ -146,7 +146,7 @@ func (r *snapshotReader) frame() ([]byte, error) {
 		return nil, err
 	}
 	if frameSum(length, frame[:n]) != binary.LittleEndian.Uint32(frame[n:]) {
-		return nil, r.bad("wrong checksum")
+		return nil, r.bad("checksum mismatch")
 	}
 	return frame[:n], nil
 }
@@ -164,7 +164,7 @@ func (r *snapshotReader) blocks(head blocksHead) (*packed.Assembler, error) {
 		}
 	}
 	if entries.Len() != head.Count || entries.Digest() != head.Digest {
-		return nil, r.bad("entries without the digest that was written with them")
+		return nil, r.bad("the entries do not match their digest")
 	}
 	return entries, nil
 }
@@ -190,7 +190,7 @@ func (r *snapshotReader) table(head tableHead) (*Table, error) {
 	c := &cache{byKey: numbers.Table(), cacheMeta: head.Order.cacheMeta}
 	for entry := range join(t.Table, c.byKey) {
 		if entry.Old == nil || len(entry.New) != 8 || binary.BigEndian.Uint64(entry.New) > c.Last {
-			return nil, r.bad("wrong order of the entries of table %s", head.Name)
+			return nil, r.bad("the entries of table %s are out of order", head.Name)
 		}
 	}
 	if c.byNumber, err = inverse(c.byKey); err != nil {

@@ -58,7 +58,7 @@ func (f *frameReader) Read(p []byte) (int, error) {
 	f.left -= int64(n)
 	f.sum = crc32.Update(f.sum, castagnoli, p[:n])
 	if err == io.EOF {
-		err = f.in.bad("cut short")
+		err = f.in.bad("truncated")
 	}
 	f.err = err
 	return n, err
@@ -75,7 +75,7 @@ func (f *frameReader) finish() error {
 		return err
 	}
 	if binary.LittleEndian.Uint32(sum) != f.sum {
-		return f.in.bad("wrong checksum")
+		return f.in.bad("checksum mismatch")
 	}
 	return nil
 }

@@ -13,13 +13,13 @@ var (
 	ErrExists = errors.New("table exists")
 
 	// ErrConflict says that the table has changed since the sender of the command read it.
-	ErrConflict = errors.New("table has changed meanwhile")
+	ErrConflict = errors.New("table was modified concurrently")
 
 	// ErrVersionMismatch is the ErrConflict of an IfUnchanged.
 	ErrVersionMismatch = fmt.Errorf("version mismatch: %w", ErrConflict)
 
 	// ErrTooMuch says that an import would remove more entries than the table's max-removal allows.
-	ErrTooMuch = errors.New("too much would be removed")
+	ErrTooMuch = errors.New("too many entries would be removed")
 )
 
 // Status is the result of a command as a whole.
@@ -74,7 +74,7 @@ func (r Result) Err() error {
 	case VersionMismatch:
 		return fmt.Errorf("table %s: %w", r.Text, ErrVersionMismatch)
 	case NoStage:
-		return fmt.Errorf("%w: the cluster has ended the load", dict.ErrRetry)
+		return fmt.Errorf("%w: the cluster has aborted the import", dict.ErrRetry)
 	case TooMuch:
 		return fmt.Errorf("%w: %s", ErrTooMuch, r.Text)
 	default:

@@ -72,7 +72,7 @@ func ReadChanges(from io.Reader, emit func(Change) error) error {
 			case i == 0: // the end
 				sent, err := binary.ReadUvarint(in)
 				if err == nil && sent != count {
-					return fmt.Errorf("%w: %d entries came, %d were sent", dict.ErrBadSource, count, sent)
+					return fmt.Errorf("%w: received %d entries, but %d were sent", dict.ErrBadSource, count, sent)
 				}
 				return streamError(err)
 			}
@@ -86,7 +86,7 @@ func ReadChanges(from io.Reader, emit func(Change) error) error {
 // streamError returns the error of a failed read. A stream without its end is incomplete.
 func streamError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: the entries broke off before their end", dict.ErrRetry)
+		return fmt.Errorf("%w: the entry stream is truncated", dict.ErrRetry)
 	}
 	return err
 }

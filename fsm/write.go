@@ -64,7 +64,7 @@ func (w *Write) encode(dst []byte) []byte {
 func (w *Write) decode(d *decoder) {
 	count := d.uint()
 	if count > uint64(len(d.rest)/5) { // an Op has at least 5 bytes
-		d.fail("it is cut short")
+		d.fail("it is truncated")
 		return
 	}
 	w.Ops = make([]Op, count)

@@ -8,12 +8,12 @@ import (
 )
 
 // ServeFrontEnd accepts connections on the listening sockets of a front end until ctx ends. A front end is the process that
-// master(8) starts for a service. It lends its sockets to the agent (package master).
+// master(8) starts for a service. It passes its sockets to the agent (package master).
 func (s *Server) ServeFrontEnd(ctx context.Context, front *master.FrontEnd) {
 	svc := &Service{
 		Name: front.Service, Instance: front.ConfigDir, Write: front.Write, SMTPUTF8: front.SMTPUTF8,
 		RefreshApproval: front.EndIfOld, Warn: front.Warn,
-		Hint: "keep the stock proxymap(8) in master.cf under another service name and name that with --passthrough",
+		Hint: "keep the stock proxymap(8) in master.cf under another service name, and pass that name to --passthrough",
 	}
 	svc.SetVersion(front.MailVersion)
 	svc.Approve(ApproveTables(front.Approved))

@@ -15,7 +15,7 @@ import (
 // too small to count against Config.MaxMemory.
 const maxInlineReplies = maxKeptReply / 4
 
-// fitsEventLoop reports whether the event loop can take over the connection, as far as its buffers go.
+// fitsEventLoop reports whether the event loop can serve the connection, as far as its buffers go.
 func (c *conn) fitsEventLoop() bool {
 	return len(c.out) == 0 && len(c.in) < readSize && cap(c.in) == readSize && c.reportedMemory == 0
 }

@@ -12,7 +12,7 @@ import (
 const PatternsFile = "patterns.json"
 
 // patterns remembers which tables were pattern tables when they were opened. The reply to an open has to say it, and a Postfix
-// process never asks again. So the agent keeps the names in a file, for opens while it is away or has no tables.
+// process never asks again. So the agent keeps the names in a file, for opens while it is down or has no tables.
 type patterns struct {
 	file  string     // holds the names as JSON; empty means that nothing is remembered
 	mu    sync.Mutex // guards names

@@ -161,7 +161,7 @@ func FoundNothing(said string, err error) bool {
 // Postmap looks up a key with postmap(1). The key goes to standard input, so it cannot be taken for an option.
 func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
 	if strings.ContainsAny(key, "\n\x00") {
-		return "", false, errors.New("postmap takes no key with a line break or NUL")
+		return "", false, errors.New("postmap cannot look up a key with a line break or NUL")
 	}
 	var out strings.Builder
 	said, err := RunPostfix(ctx, configDir, "postmap", strings.NewReader(key+"\n"), &out, "-q", "-", "--", table)

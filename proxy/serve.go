@@ -125,7 +125,7 @@ func (c *conn) openTable(t *table) {
 	if kind == dict.Fixed && !c.exists(t) {
 		kind = c.s.kindOf(t.name)
 	} else if err := c.s.patterns.note(t.name, kind == dict.Pattern); err != nil {
-		c.warn("patterns", t.name, "cannot note the kind of table %s for the time without an agent: %v", t.name, err)
+		c.warn("patterns", t.name, "cannot save the type of table %s, which is needed while the agent is down: %v", t.name, err)
 	}
 	r.flags = r.instanceFlags&^(dict.Fixed|dict.Pattern) | kind
 	if r.postfix311 && r.flags&dict.UTF8Request != 0 && c.svc.SMTPUTF8 {
@@ -274,7 +274,7 @@ func (c *conn) sequence(t *table) (key, value []byte, s status) {
 func (c *conn) errorStatus(t *table, err error) status {
 	advice := ""
 	if errors.Is(err, dict.ErrNoTable) {
-		advice = "; postraft status says how to get it"
+		advice = "; postraft status shows how to create or restore it"
 	}
 	c.warn("failed", t.name, "%s in table %s failed: %v%s", c.req.op, t.name, err, advice)
 	if !errors.Is(err, dict.ErrRetry) && (errors.Is(err, dict.ErrConfig) || errors.Is(err, dict.ErrBadSource)) {

@@ -386,7 +386,7 @@ func TestServer_NoTable(t *testing.T) {
 	c := h.dial()
 	c.send(lookupA)
 	c.want("status|2|value|||")
-	if text := <-told; !strings.HasSuffix(text, "; postraft status says how to get it") {
+	if text := <-told; !strings.HasSuffix(text, "; postraft status shows how to create or restore it") {
 		t.Error(text)
 	}
 }

@@ -84,7 +84,7 @@ func (m *Members) contactJoinAddresses(ctx context.Context, warn bool) {
 	answered, contactErr := m.contactSome(ctx, addresses)
 	err := errors.Join(contactErr, resolveErr)
 	if warn && !answered && err != nil && len(m.cfg.Servers()) == 0 {
-		m.cfg.Logger.Warn("no member to join answers yet: check that they run, have these addresses and use the same secret",
+		m.cfg.Logger.Warn("cannot reach any member to join yet; check that they are running at these addresses and use the same secret",
 			"join", strings.Join(m.cfg.Join, ","), "err", oneLine(err))
 	}
 }

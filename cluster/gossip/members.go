@@ -27,7 +27,7 @@ const DefaultPort = "7951"
 const joinTimeout = 5 * time.Second
 
 // Gone is what Config.Changed is told when a member has left or does not answer.
-const Gone = "member gone"
+const Gone = "member left or failed"
 
 // Meta is what a member tells the others about itself. Its JSON may have 512 bytes (memberlist's limit).
 type Meta struct {
@@ -272,7 +272,7 @@ type delegate struct{ *Members }
 func (d delegate) NodeMeta(limit int) []byte {
 	b, err := json.Marshal(d.cfg.Self())
 	if err != nil || len(b) > limit {
-		d.cfg.Logger.Error("member metadata does not fit into gossip", "size", len(b), "err", err)
+		d.cfg.Logger.Error("member metadata is too large for gossip", "size", len(b), "err", err)
 		return nil
 	}
 	return b
@@ -284,7 +284,7 @@ func (delegate) MergeRemoteState([]byte, bool)   {}
 
 func (d delegate) NotifyJoin(n *memberlist.Node)   { d.onChange("member joined", n, n.Meta) }
 func (d delegate) NotifyLeave(n *memberlist.Node)  { d.onChange(Gone, n, nil) }
-func (d delegate) NotifyUpdate(n *memberlist.Node) { d.onChange("member changed", n, n.Meta) }
+func (d delegate) NotifyUpdate(n *memberlist.Node) { d.onChange("member updated", n, n.Meta) }
 
 func (d delegate) NotifyConflict(_, other *memberlist.Node) {
 	var meta Meta

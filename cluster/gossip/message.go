@@ -21,7 +21,7 @@ func (m *Members) Messages() <-chan []byte {
 // Send sends a message to a gossip address.
 func (m *Members) Send(address string, message []byte) {
 	if err := m.list.SendToAddress(memberlist.Address{Addr: address}, message); err != nil {
-		m.cfg.Logger.Debug("gossip message not sent", "to", address, "err", err)
+		m.cfg.Logger.Debug("cannot send gossip message", "to", address, "err", err)
 	}
 }
 

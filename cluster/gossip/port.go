@@ -147,7 +147,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	i := versionAt - s.received
 	s.received += n
 	if 0 <= i && i < n && b[i] != encryptionVersion || s.received > maxStreamBytes {
-		return 0, errors.New("not a gossip stream of a node, or too long")
+		return 0, errors.New("invalid or oversized gossip stream")
 	}
 	return n, err
 }

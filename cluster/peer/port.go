@@ -41,7 +41,7 @@ const (
 )
 
 // ErrOtherNode says that another node than the expected one answers at an address.
-var ErrOtherNode = errors.New("another node")
+var ErrOtherNode = errors.New("unexpected node")
 
 // ErrStalled says that a TCP connection was opened, but its TLS handshake timed out. The handshake has the first large packets of
 // a connection, so the usual cause is a link that drops those.
@@ -156,7 +156,7 @@ func (p *Port) CountStranger(from string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.strangers = Strangers{p.strangers.Count + 1, networkOf(from), time.Now()}
-	p.cfg.Logger.Warn("node connection refused: the other end does not show that it belongs to this cluster",
+	p.cfg.Logger.Warn("rejected a connection from a peer that did not authenticate as a cluster member",
 		"from", p.strangers.From, "err", err)
 }
 
@@ -170,7 +170,7 @@ func (p *Port) Strangers() Strangers {
 func (p *Port) dial(ctx context.Context, address, protocol string) (*conn, error) {
 	host, id, _ := strings.Cut(address, "#")
 	if id == "" {
-		return nil, fmt.Errorf("dial %s: %w: no id is expected there", host, ErrOtherNode)
+		return nil, fmt.Errorf("dial %s: %w: no node ID is known for this address", host, ErrOtherNode)
 	}
 	proved, err := p.connect(ctx, host, protocol)
 	if !errors.Is(ctx.Err(), context.Canceled) {

@@ -26,7 +26,7 @@ const (
 // The ways in which a request fails. A Handler returns one of these errors, and Ask returns it to the caller.
 var (
 	// ErrNotDone says that the request certainly had no effect. The caller may send it again, also to another node.
-	ErrNotDone = errors.New("not done")
+	ErrNotDone = errors.New("request not executed")
 
 	// ErrUnknown says that the request may have had an effect.
 	ErrUnknown = errors.New("outcome unknown")
@@ -89,7 +89,7 @@ func readFrame(r io.Reader) (first byte, body []byte, err error) {
 }
 
 // errBroken says that a connection has ended before the answer came.
-var errBroken = fmt.Errorf("%w: the connection has ended", ErrUnknown)
+var errBroken = fmt.Errorf("%w: the connection was closed", ErrUnknown)
 
 // Ask sends a request to the node at address and returns the answer. An error wraps ErrNotDone, ErrUnknown or ErrRefused.
 func (p *Port) Ask(ctx context.Context, address string, kind byte, payload []byte) ([]byte, error) {
@@ -103,7 +103,7 @@ func (p *Port) Ask(ctx context.Context, address string, kind byte, payload []byt
 	// the secret that the connection was opened with. Then the idle connections have ended too, so this attempt opens one.
 	body, err = p.tryAsk(ctx, address, make(chan *client, 1), kind, payload)
 	if errors.Is(err, ErrNotDone) || errors.Is(err, ErrRefused) {
-		unknown := fmt.Errorf("%w, and then: %v", errBroken, err) // the first attempt may have had an effect
+		unknown := fmt.Errorf("%w, and the retry failed: %v", errBroken, err) // the first attempt may have had an effect
 		// The error number tells callers whether the other process runs.
 		if errno, ok := errors.AsType[syscall.Errno](err); ok {
 			return nil, fmt.Errorf("%w: %w", unknown, errno)
@@ -118,17 +118,17 @@ func (p *Port) tryAsk(ctx context.Context, address string, idle chan *client, ki
 	began := time.Now()
 	c, err := p.client(ctx, address, idle)
 	if err != nil {
-		return nil, fmt.Errorf("%w: ask %s: %w", ErrNotDone, address, err)
+		return nil, fmt.Errorf("%w: request to %s: %w", ErrNotDone, address, err)
 	}
 	// A new connection takes at least two round trips, and the request takes one. If there is no time left for that, the next
 	// request gets the connection. A request that is given up closes it.
 	if end, ok := ctx.Deadline(); ok && time.Until(end) < time.Since(began)/2 {
 		c.release(p.idleTo(address))
-		return nil, fmt.Errorf("%w: ask %s: connecting took too long", ErrNotDone, address)
+		return nil, fmt.Errorf("%w: request to %s: connection timed out", ErrNotDone, address)
 	}
 	a, err := c.ask(ctx, kind, payload)
 	if err != nil {
-		return nil, fmt.Errorf("ask %s: %w", address, err)
+		return nil, fmt.Errorf("request to %s: %w", address, err)
 	}
 	c.release(p.idleTo(address))
 	if failure := outcomes[a.outcome]; failure != nil {

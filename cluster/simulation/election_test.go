@@ -94,7 +94,7 @@ func TestTransfer_UnhealthySuccessor(t *testing.T) {
 		"failing disk": {
 			damage:  func(_ *world, _ *agent, disk *testkit.Disk) { disk.Fail(syscall.EIO) },
 			refused: true,
-			message: "disk fails",
+			message: "disk write failed",
 		},
 		"stalled replication": {
 			damage: func(w *world, a *agent, _ *testkit.Disk) {

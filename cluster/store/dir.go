@@ -77,12 +77,12 @@ func (d Dir) IsFull() bool {
 // nothing was discarded.
 func (d Dir) Prepare(logger *slog.Logger) (discardedFor string, err error) {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return "", fmt.Errorf("make data directory: %w", err)
+		return "", fmt.Errorf("create data directory: %w", err)
 	}
 	// The log contains all table entries, and its files rely on the mode of the directory.
 	if info, err := os.Stat(string(d)); err == nil && info.Mode().Perm()&0o007 != 0 {
 		if err := os.Chmod(string(d), info.Mode().Perm()&^0o007); err != nil {
-			logger.Warn("other users may read what is in the tables", "err", err)
+			logger.Warn("cannot restrict access to the data directory; other users may be able to read the tables", "err", err)
 		}
 	}
 	if d.Has(DiscardMark) {
@@ -110,7 +110,8 @@ func NewServerID(name string) string { return fmt.Sprintf("%s/%016x", name, rand
 func (d Dir) ReadID(name string) (string, error) {
 	id, err := d.Read(IDFile)
 	if id != "" && !strings.HasPrefix(id, name+"/") {
-		err = fmt.Errorf("%s says %q, this node is called %q: use its own data directory, or its old name", d.Path(IDFile), id, name)
+		err = fmt.Errorf("%s contains the node ID %q, but this node is named %q: use its own data directory, "+
+			"or its previous name", d.Path(IDFile), id, name)
 	}
 	return id, err
 }
@@ -157,7 +158,7 @@ func (d Dir) discard(logger *slog.Logger) (reason string, err error) {
 	if reason, err = d.Read(DiscardMark); err != nil {
 		return "", err
 	}
-	logger.Warn("own data is discarded, to be taken from the cluster again", "reason", reason, "kept_in", d.Path(discardedData))
+	logger.Warn("discarding local data, which will be fetched from the cluster again", "reason", reason, "kept_in", d.Path(discardedData))
 	// Before the node has caught up, what was discarded earlier is the only copy of its tables: it stays.
 	if d.Has(ReadyMark) {
 		if err := os.RemoveAll(d.Path(discardedData)); err != nil {

@@ -103,11 +103,11 @@ func (d *Disk) recordWrite(began *time.Time, what string, err error) {
 		h.Latest = time.Now()
 		if h.Failing == nil {
 			h.Since = h.Latest
-			d.logger.Error("disk fails: writes are repeated until they succeed", "dir", d.dir, "err", err, "advice", advice(err))
+			d.logger.Error("disk write failed; retrying until it succeeds", "dir", d.dir, "err", err, "advice", advice(err))
 		}
 		h.Failing = fmt.Errorf("%s in %s: %w", what, d.dir, err)
 	case h.Failing != nil:
-		d.logger.Info("disk works again", "dir", d.dir, "failed_for", time.Since(h.Since).Round(time.Millisecond))
+		d.logger.Info("disk has recovered", "dir", d.dir, "failed_for", time.Since(h.Since).Round(time.Millisecond))
 		h.Failing = nil
 	}
 }
@@ -120,9 +120,9 @@ func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 
 func advice(err error) string {
 	if IsFull(err) {
-		return "make room on the file system; nothing needs a restart"
+		return "free some space on the file system; no restart is needed"
 	}
-	return "look at the disk; if it is broken, start this node with an empty data directory on another one"
+	return "check the disk; if it is broken, start this node with an empty data directory on another disk"
 }
 
 // Raft ends the process if a store returns an error. So the stores in this file wait instead: while the disk fails, and, if data

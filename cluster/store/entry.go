@@ -47,7 +47,7 @@ func appendEntry(b []byte, log *raft.Log) []byte {
 func decode(b []byte, index uint64, log *raft.Log) error {
 	var h header
 	if _, err := binary.Decode(b, binary.LittleEndian, &h); err != nil || h.Sum != checksum(b[4:]) || h.Index != index {
-		return fmt.Errorf("%w: its checksum does not fit", ErrDamaged)
+		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	*log = raft.Log{Index: h.Index, Term: h.Term, Type: h.Type, Data: b[headerSize:],
 		AppendedAt: time.Unix(h.Seconds, int64(h.Nanoseconds))}

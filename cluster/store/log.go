@@ -87,7 +87,7 @@ func (l *Log) openSegment(name string) error {
 	path := filepath.Join(l.dir, name)
 	first, err := strconv.ParseUint(strings.TrimSuffix(name, segmentSuffix), 10, 64)
 	if err != nil {
-		return fmt.Errorf("%s is not a file of the log", path)
+		return fmt.Errorf("%s is not a log segment", path)
 	}
 	s := &segment{first: first, offsets: []int64{0}}
 	if s.File, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
@@ -258,7 +258,7 @@ func (l *Log) tail() *segment {
 // addSegment begins a segment. The name of its file is on disk before any entry is.
 func (l *Log) addSegment(first uint64) (*segment, error) {
 	s := &segment{first: first, offsets: []int64{0}}
-	err := l.retry("begin log file", func() (err error) {
+	err := l.retry("create log segment", func() (err error) {
 		path := filepath.Join(l.dir, fmt.Sprintf("%020d%s", first, segmentSuffix))
 		if s.File, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 			return err
@@ -283,7 +283,7 @@ func (l *Log) DeleteRange(low, high uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	for s := l.forget(low, high); s != nil; s = l.forget(low, high) {
-		if err := l.retry("cut log", func() error { return l.cutFile(s) }); err != nil {
+		if err := l.retry("truncate log", func() error { return l.cutFile(s) }); err != nil {
 			return err
 		}
 	}

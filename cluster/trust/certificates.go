@@ -35,7 +35,7 @@ func (f Files) load(name string) (*certificates, error) {
 		return selfSigned(), nil
 	}
 	if f.Cert == "" || f.Key == "" || f.CA == "" {
-		return nil, errors.New("certificate, key and CA go together: give all three or none")
+		return nil, errors.New("certificate, key and CA must be set together")
 	}
 	own, ownErr := private.ReadKeyPair(f.Cert, f.Key)
 	ca, caErr := private.ReadCA(f.CA)
@@ -133,10 +133,10 @@ func (c *certificates) validAt(now time.Time) error {
 	case c.end.IsZero():
 		return nil
 	case now.After(c.end):
-		return fmt.Errorf("the certificate in %s, or one above it, has expired on %s: no other node accepts it; renew it, then: "+
+		return fmt.Errorf("the certificate in %s, or one in its chain, expired on %s, so other nodes reject it; renew it, then run: "+
 			"systemctl reload postraft", c.file, day(c.end))
 	case now.Before(c.begin):
-		return fmt.Errorf("the certificate in %s is valid from %s on only: no other node accepts it; is the clock right?", c.file,
+		return fmt.Errorf("the certificate in %s is not valid before %s, so other nodes reject it; check the system clock", c.file,
 			day(c.begin))
 	}
 	return nil
@@ -150,7 +150,7 @@ func (c *certificates) warnings(now time.Time) []string {
 	if c.end.IsZero() || left > warnBefore {
 		return nil
 	}
-	return []string{fmt.Sprintf("the certificate in %s, or one above it, expires on %s, in %d days; renew it, then: "+
+	return []string{fmt.Sprintf("the certificate in %s, or one in its chain, expires on %s, in %d days; renew it, then run: "+
 		"systemctl reload postraft", c.file, day(c.end), left/(24*time.Hour))}
 }
 

@@ -214,7 +214,7 @@ func (i *Identity) receiveHello(t *tls.Conn, role string) (*Conn, error) {
 		return nil, fmt.Errorf("read hello: %w", err)
 	}
 	if h.Refused != "" {
-		return nil, fmt.Errorf("it refuses this node: %q", h.Refused)
+		return nil, fmt.Errorf("the peer rejected this node: %q", h.Refused)
 	}
 	if !idSyntax.MatchString(h.ID) {
 		return nil, errors.New("malformed hello")
@@ -229,7 +229,7 @@ func (i *Identity) receiveHello(t *tls.Conn, role string) (*Conn, error) {
 		return nil, fmt.Errorf("%s has none of the secrets that this node accepts", NameOf(h.ID))
 	}
 	if h.CA != (i.certificates.Load().ca != nil) {
-		return nil, fmt.Errorf("only one of %s and this node has a certificate of the operator: all or none must have --tls-cert",
+		return nil, fmt.Errorf("only one of %s and this node uses a TLS certificate: set --tls-cert on all nodes or on none",
 			NameOf(h.ID))
 	}
 	return peer, i.certificates.Load().check(t.ConnectionState(), h.ID, peer.since)

@@ -186,7 +186,7 @@ func TestFiles(t *testing.T) {
 		files trust.Files
 		want  string
 	}{
-		"two of three":    {trust.Files{Cert: good.Cert, Key: good.Key}, "all three or none"},
+		"two of three":    {trust.Files{Cert: good.Cert, Key: good.Key}, "must be set together"},
 		"wrong CA":        {trust.Files{Cert: good.Cert, Key: good.Key, CA: other.CA}, "unknown authority"},
 		"wrong key":       {trust.Files{Cert: good.Cert, Key: other.Key, CA: good.CA}, "key"},
 		"no such file":    {trust.Files{Cert: good.Cert + "x", Key: good.Key, CA: good.CA}, "no such file"},
@@ -222,7 +222,7 @@ func TestIdentity_Expiry(t *testing.T) {
 	if w := n2.Warnings(); w != nil {
 		t.Errorf("15 days before: %q", w)
 	}
-	if w := n1.Warnings(); len(w) != 1 || !strings.Contains(w[0], "has expired on") || !strings.Contains(w[0], "n1.pem") {
+	if w := n1.Warnings(); len(w) != 1 || !strings.Contains(w[0], "expired on") || !strings.Contains(w[0], "n1.pem") {
 		t.Errorf("expired: %q", w)
 	}
 	if _, _, err, _ := handshake(t, n2, n1); err == nil || !strings.Contains(err.Error(), "expired") {

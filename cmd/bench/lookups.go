@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// lookups compares the agent, which answers from memory, with the stock proxymap(8). master(8) lends the agent the socket of
+// lookups compares the agent, which answers from memory, with the stock proxymap(8). master(8) passes the agent the socket of
 // its proxymap service, so the way of a lookup is the same as at the agent's own socket, which is measured here.
 func lookups(b *bench) error {
 	agents, err := b.startAgents(1)

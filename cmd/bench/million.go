@@ -23,7 +23,7 @@ func importTable(b *bench) error {
 	if err := writeSource(source, million, 0); err != nil {
 		return err
 	}
-	// With the default size, postmap(1) begins anew each time the database is full.
+	// With the default size, postmap(1) starts over each time the database is full.
 	mainCF := "compatibility_level = 3.6\nlmdb_map_size = 1073741824\n"
 	if err := os.WriteFile(b.path("main.cf"), []byte(mainCF), 0o644); err != nil {
 		return err

@@ -28,8 +28,8 @@
 //	I9   a snapshot is the state at its index
 //	I10  a write happens at most once, and a write that was refused never happens
 //	I11  the configuration has no more voters than asked for, and no name twice
-//	I13  when a fault has passed, the cluster heals by itself
-//	I14  a node that was away never answers "not found" for what was written meanwhile: it answers RETRY until it has caught up
+//	I13  when a fault has passed, the cluster recovers automatically
+//	I14  a node that was down never answers "not found" for what was written meanwhile: it answers RETRY until it has caught up
 //	I15  a node that the leader reaches never answers "not found" for what was written more than 4.5 s ago
 //	I16  a node that the leader reaches becomes ready and answers lookups, even while the fault lasts
 //

@@ -103,9 +103,9 @@ func (s *service) run() error {
 // serveRetry answers RETRY to all clients until an agent answers at path. Then this process ends, and the next front
 // end passes the sockets to the agent.
 func (s *service) serveRetry(ctx context.Context, path string, hello *master.Hello, sockets []int, why error) error {
-	text := "clients are told to try again later: " + why.Error()
+	text := "deferring requests: " + why.Error()
 	if !errors.Is(why, master.ErrRefused) {
-		text += "; start postraft, or name its run directory in master.cf: postraft_proxymap --run-dir DIR"
+		text += "; start postraft, or set its run directory in master.cf: postraft_proxymap --run-dir DIR"
 	}
 	s.warn(text)
 	server := proxy.New(proxy.Config{PatternsFile: filepath.Join(filepath.Dir(path), proxy.PatternsFile)})

@@ -144,12 +144,12 @@ func checkKey(key []byte) error {
 		case c == '"':
 			inQuotes = !inQuotes
 		case c < ' ' && !dict.IsBlank(c) || c == '\n':
-			return errors.New("the key has a line break or a control character")
+			return errors.New("the key contains a line break or a control character")
 		case inQuotes:
 		case dict.IsBlank(c):
-			return errors.New("the key has white space")
+			return errors.New("the key contains white space")
 		case c == ',' || c == ';' || c == '|':
-			return fmt.Errorf("the key has the separator %q", c)
+			return fmt.Errorf("the key contains the separator %q", c)
 		}
 	}
 	if inQuotes {
@@ -173,7 +173,7 @@ func checkExportFailure(cell []byte) error {
 		return nil
 	}
 	if slices.Contains(exportFailures, string(cell)) || isTypeName(cell) {
-		return fmt.Errorf("the cell has %.60s instead of its content: correct the formula or the export", cell)
+		return fmt.Errorf("the cell contains %.60s instead of its content: correct the formula or the export", cell)
 	}
 	return nil
 }

@@ -170,7 +170,7 @@ func (l *layout) checkRowNumbers() error {
 	if !mostRows(l.data, isNumbered) {
 		return nil
 	}
-	return formatError(l.data[0].line, "the first CSV column has numbers, which may not be the keys",
+	return formatError(l.data[0].line, "the first CSV column contains numbers, which may not be the keys",
 		remedy("columns", "KEY,VALUE", "to select the columns by number"))
 }
 
@@ -256,7 +256,7 @@ func (l *layout) hasDataIn(column int) bool {
 // ambiguousColumns returns the error for a header that does not show which column has what.
 func (l *layout) ambiguousColumns(what string) error {
 	return formatError(l.header.line,
-		fmt.Sprintf("it is not clear which of the CSV columns %s has %s", quoteCells(l.header.filled()), what),
+		fmt.Sprintf("it is not clear which of the CSV columns %s contains %s", quoteCells(l.header.filled()), what),
 		l.columnRemedies()...)
 }
 

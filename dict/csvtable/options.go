@@ -48,7 +48,7 @@ func (o *Options) Set(name, value string) error {
 		return o.setColumns(value)
 	case "value":
 		if strings.TrimSpace(value) == "" {
-			return errors.New("want a value that is not empty")
+			return errors.New("the value must not be empty")
 		}
 		o.Value = value
 		return nil

@@ -104,7 +104,7 @@ func (r *rowReader) read(rec record) error {
 	case err == nil:
 	case errors.Is(err, errNotUTF8):
 		return formatError(rec.line, `the CSV file is not UTF-8; a spreadsheet can save it as "CSV UTF-8"`,
-			remedy("encoding", "windows-1252", "if it comes from a Western European or American Windows"),
+			remedy("encoding", "windows-1252", "if it was saved on Western European or American Windows"),
 			remedy("encoding", "NAME", "for another code page"))
 	case errors.Is(err, dict.ErrBadSource):
 		r.found.Refuse(rec.line, err)

@@ -81,7 +81,7 @@ func firstWord(cell string) string {
 	return cell
 }
 
-// isAddressCell reports whether a cell starts with a mail address, a domain or an IP address.
+// isAddressCell reports whether a cell starts with an email address, a domain or an IP address.
 func isAddressCell(cell string) bool {
 	word := firstWord(cell)
 	_, err := netip.ParseAddr(word)

@@ -24,7 +24,7 @@ const (
 	skipFence         = "Markdown code fence"
 	skipTitle         = "title"
 	skipHeader        = "header"
-	skipOtherAddress  = "address of another type than SMTP"
+	skipOtherAddress  = "non-SMTP address"
 )
 
 // A record is a row of the file. Its cells are unquoted and trimmed, and valid until the next record is read.

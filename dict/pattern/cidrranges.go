@@ -140,7 +140,7 @@ func newExclusions(entries []entry) *exclusions {
 	return x
 }
 
-// add excludes the entries in [from, to) if delta is 1, and takes back such an exclusion if delta is -1.
+// add excludes the entries in [from, to) if delta is 1, and reverts such an exclusion if delta is -1.
 func (x *exclusions) add(from, to, delta int32) {
 	for left, right := x.leaves+from, x.leaves+to; left < right; left, right = (left+1)/2, right/2 {
 		if left%2 == 1 {

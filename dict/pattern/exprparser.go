@@ -13,7 +13,7 @@ import (
 // maxInstructions limits the compiled size of all patterns of a table. A few bytes of text can make many instructions.
 const maxInstructions = 5_000_000
 
-var errTooLarge = fmt.Errorf("the expressions up to here are too large together, so %w: use smaller {repeat counts}",
+var errTooLarge = fmt.Errorf("the expressions up to this line are too large in total, which is %w: use smaller {repeat counts}",
 	dict.ErrUnsupported)
 
 // An exprParser reads the text of regexp_table(5) or pcre_table(5).

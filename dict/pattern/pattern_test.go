@@ -124,7 +124,7 @@ func TestCompile_Refuses(t *testing.T) {
 		{dict.TypeCIDR, "name x", "bad address pattern"},
 		{dict.TypeCIDR, "[1.2.3.4 x", "missing ']'"}, {dict.TypeCIDR, "!", "no address pattern"},
 		{dict.TypeCIDR, "if", "no address pattern"}, {dict.TypeCIDR, "endif", "ENDIF without IF"},
-		{dict.TypeCIDR, "if ::/0", "no matching ENDIF"}, {dict.TypeCIDR, " 1.2.3.4 x", "white space at the start"},
+		{dict.TypeCIDR, "if ::/0", "no matching ENDIF"}, {dict.TypeCIDR, " 1.2.3.4 x", "the line starts with white space"},
 		{dict.TypeRegexp, "/a", "no closing delimiter"}, {dict.TypeRegexp, "/a/q x", "unknown option"},
 		{dict.TypeRegexp, "/a/", "no replacement text"}, {dict.TypeRegexp, "!", "no pattern"},
 		{dict.TypeRegexp, "/a/ $1", "out of range"}, {dict.TypeRegexp, "/(a)/ $0", "out of range"},
@@ -138,14 +138,14 @@ func TestCompile_Refuses(t *testing.T) {
 		{dict.TypeRegexp, "/" + strings.Repeat("(", 5000) + "/ x", "too big"},
 		{dict.TypePCRE, "/(?:(?:(?:){65535}){65535}){65535}/ x", "too large"},
 		{dict.TypePCRE, "/(/ x", "missing closing parenthesis"}, {dict.TypePCRE, "/a**/ x", "quantifier"},
-		{dict.TypePCRE, "/a/X x", "obsolete"}, {dict.TypePCRE, "/(*UTF)a/ x", "not served"},
-		{dict.TypePCRE, "/a(*COMMIT)b/ x", "not served"}, {dict.TypePCRE, "/(?<=a*)/ x", "not fixed length"},
+		{dict.TypePCRE, "/a/X x", "obsolete"}, {dict.TypePCRE, "/(*UTF)a/ x", "not supported"},
+		{dict.TypePCRE, "/a(*COMMIT)b/ x", "not supported"}, {dict.TypePCRE, "/(?<=a*)/ x", "not fixed length"},
 		{dict.TypePCRE, `/\1/ x`, "non-existent"}, {dict.TypePCRE, "/(?C)a/ x", "callout is not served"},
-		{dict.TypePCRE, "/(a(?1)?b)/ x", "not served"}, {dict.TypePCRE, "/a(?R)?b/ x", "not served"},
-		{dict.TypePCRE, "/(?<n>a)(?&n)/ x", "not served"}, {dict.TypePCRE, `/(a)\g<1>/ x`, "not served"},
-		{dict.TypePCRE, "/(a)?(?(1)b|c)/ x", "not served"}, {dict.TypePCRE, "/(?J)(?<n>a)|(?<n>b)/ x", "not served"},
-		{dict.TypePCRE, `/a\Kb/ x`, "not served"}, {dict.TypePCRE, `/[\p{Lu}]/ x`, "not served"},
-		{dict.TypePCRE, "/[[:<:]]a/ x", "not served"}, {dict.TypePCRE, "/(*atomic:a+)b/ x", "not served"},
+		{dict.TypePCRE, "/(a(?1)?b)/ x", "not supported"}, {dict.TypePCRE, "/a(?R)?b/ x", "not supported"},
+		{dict.TypePCRE, "/(?<n>a)(?&n)/ x", "not supported"}, {dict.TypePCRE, `/(a)\g<1>/ x`, "not supported"},
+		{dict.TypePCRE, "/(a)?(?(1)b|c)/ x", "not supported"}, {dict.TypePCRE, "/(?J)(?<n>a)|(?<n>b)/ x", "not supported"},
+		{dict.TypePCRE, `/a\Kb/ x`, "not supported"}, {dict.TypePCRE, `/[\p{Lu}]/ x`, "not supported"},
+		{dict.TypePCRE, "/[[:<:]]a/ x", "not supported"}, {dict.TypePCRE, "/(*atomic:a+)b/ x", "not supported"},
 		{dict.TypePCRE, `/\x{100}/ x`, "bad character code"}, {dict.TypePCRE, "if /a/ b", "extra text after IF"},
 		{dict.TypePCRE, "/" + strings.Repeat("(", 5000) + "/ x", "deeply nested"},
 	} {
@@ -160,7 +160,7 @@ func TestCompile_Refuses(t *testing.T) {
 			t.Errorf("%s %.40q: line %d", test.typ, test.rule, line)
 		}
 		unsupported := errors.Is(err, dict.ErrUnsupported)
-		if want := strings.Contains(err.Error(), "not served"); unsupported != want {
+		if want := strings.Contains(err.Error(), "not supported"); unsupported != want {
 			t.Errorf("%s %.40q: %v: unsupported %v", test.typ, test.rule, err, unsupported)
 		}
 		r, warnings, err := CompileLenient(test.typ, []byte(text))

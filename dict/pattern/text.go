@@ -20,11 +20,11 @@ func eachRule(text []byte, found *dict.Diagnostics, rule func(line int, text str
 			return err
 		case line.Comment:
 		case line.Orphan:
-			found.Warn(line.Line, "white space at the start of the line, and no line before it to continue")
+			found.Warn(line.Line, "the line starts with white space, but there is no previous line to continue")
 		default:
 			t := line.Text
 			if i := bytes.IndexByte(t, 0); i >= 0 {
-				found.Warn(line.Line, "NUL byte, and what follows it in the line is lost")
+				found.Warn(line.Line, "NUL byte; the rest of the line is ignored")
 				t = t[:i]
 			}
 			if t = bytes.TrimRight(t, dict.Blanks); len(t) > 0 {

@@ -85,7 +85,7 @@ func read(path string) ([]byte, fs.FileInfo, error) {
 		return nil, nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	if mode := info.Mode().Perm(); mode&0o007 != 0 {
-		return nil, nil, fmt.Errorf("others may access %s (mode %04o); run: chmod o= %s", path, mode, path)
+		return nil, nil, fmt.Errorf("%s is accessible to other users (mode %04o); run: chmod o= %s", path, mode, path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxSize+1))
 	if err == nil && len(text) > maxSize {

@@ -15,7 +15,7 @@ func ReadKeyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
 	}
 	key, _, err := ReadFile(keyFile)
 	if err != nil {
-		return pair, fmt.Errorf("read key of the certificate: %w", err)
+		return pair, fmt.Errorf("read private key: %w", err)
 	}
 	if pair, err = tls.X509KeyPair(cert, key); err != nil {
 		return pair, fmt.Errorf("certificate %s with key %s: %w", certFile, keyFile, err)
@@ -30,11 +30,11 @@ func ReadCA(path string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("read CA: %w", err)
 	}
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o002 != 0 {
-		return nil, fmt.Errorf("all users can write to the CA %s; run: chmod o-w %s", path, path)
+		return nil, fmt.Errorf("the CA file %s is world-writable; run: chmod o-w %s", path, path)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("CA %s contains no certificate in PEM", path)
+		return nil, fmt.Errorf("CA file %s contains no PEM certificate", path)
 	}
 	return pool, nil
 }

@@ -48,7 +48,7 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	case exitErr != nil:
 		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(stderr.String()))
 	case looksLikeCSV:
-		return nil, fmt.Errorf("%w: output of %s: %w; let it print postmap source text, with the line %q if it already does",
+		return nil, fmt.Errorf("%w: output of %s: %w; the command must print postmap source text, with the line %q if it already does",
 			ErrData, s.program(), parseErr, dict.TextDirective)
 	case parseErr != nil:
 		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, s.program(), parseErr)

@@ -97,7 +97,7 @@ func (f *file) bindLDAP(ctx context.Context, conn *ldap.Conn, config *tls.Config
 // ldapTLS returns the TLS settings for a host. Like libldap, it verifies nothing without tls_require_cert, and accepts the common
 // name of a certificate that has no other names.
 func (f *file) ldapTLS(host string) (*tls.Config, error) {
-	f.noticeIgnored("the source chooses the cipher", "tls_cipher_suite")
+	f.noticeIgnored("postraft chooses the cipher", "tls_cipher_suite")
 	config := unverifiedTLS(host)
 	if err := loadClientCertificate(config, f.settings["tls_cert"], f.settings["tls_key"]); err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func parseQueryFilter(text string) (*filter, error) {
 
 	// The entry that is most likely to match without having the key is one that meets all fixed filters.
 	if root.matches(func(keyCondition) bool { return false }, func(*filter) bool { return true }) {
-		return nil, errors.New("its filter can match an entry whatever the key is")
+		return nil, errors.New("its filter can match an entry regardless of the key")
 	}
 	return root, nil
 }

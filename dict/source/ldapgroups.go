@@ -65,8 +65,7 @@ func (g *groupExpander) values(result *ldapResult) ([][]byte, error) {
 		return exact.values, nil
 	}
 
-	g.conn.file.notice("%v: such a group has each member once, whereas Postfix may defer its mail; "+
-		"postraft source check names the group", err)
+	g.conn.file.notice("%v: such a group lists each member once, whereas Postfix may defer its mail; postraft source check names the group", err)
 	g.conn.file.remark("%v: %s", err, result.dn)
 	distinct := &expansion{groups: g, skipsRepeats: true}
 	if err := distinct.visit(result); err != nil {
@@ -151,9 +150,9 @@ func (g *groupExpander) resolve(reference string) ([]*ldapResult, error) {
 
 // skip reports a reference that can never be resolved. It must not keep the rest of the table from being synchronized.
 func (g *groupExpander) skip(reference string, reason error) {
-	g.conn.file.notice("a group has a member that is invalid or on another server: it is left out, whereas Postfix may defer " +
-		"the group's mail; postraft source check names the member")
-	g.conn.file.remark("the member %q is left out: %v", reference, reason)
+	g.conn.file.notice("a group has a member that is invalid or on another server: it is skipped, " +
+		"whereas Postfix may defer the group's mail; postraft source check names the member")
+	g.conn.file.remark("the member %q is skipped: %v", reference, reason)
 }
 
 // An expansion collects the values of one result, whose references must be resolved.

@@ -162,6 +162,6 @@ func (s *ldapScan) search(query ldapQuery, controls ...ldap.Control) (*ldap.Sear
 
 // withLimitAdvice explains a server limit. It does not wrap the error, because callers must not try to work around it again.
 func withLimitAdvice(err error) error {
-	return fmt.Errorf(`the server does not return all entries (%v): lift its limit for bind_dn, in slapd with `+
-		`limits dn.exact="BIND_DN" size.prtotal=unlimited`, err)
+	return fmt.Errorf("the server does not return all entries (%v): remove its size limit for bind_dn, "+
+		"in slapd with limits dn.exact=\"BIND_DN\" size.prtotal=unlimited", err)
 }

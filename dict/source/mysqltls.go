@@ -49,7 +49,7 @@ func (f *file) mysqlTLS(options mysqlOptions) mysqlTLS {
 	t.isDisabled = isTurnedOff && !t.isConfigured
 
 	if ciphers != "" {
-		f.notice("tls_ciphers (or ssl-cipher in my.cnf) has no effect: the source chooses the cipher")
+		f.notice("tls_ciphers (or ssl-cipher in my.cnf) has no effect: postraft chooses the cipher")
 	}
 	for _, option := range []string{"ssl-crl", "ssl-crlpath", "tls-version"} {
 		if options[option] != "" && t.isConfigured {
@@ -95,7 +95,7 @@ func (f *file) logInOverTCP(ctx context.Context, config *mysql.Config, options m
 	settings := f.mysqlTLS(options)
 	if settings.isDisabled {
 		db, err := logInToMySQL(ctx, config)
-		return db, explainPlainTextError(err, "my.cnf turns it off: remove skip-ssl, ssl=0 or ssl-mode=DISABLED there")
+		return db, explainPlainTextError(err, "my.cnf disables it: remove skip-ssl, ssl=0 or ssl-mode=DISABLED there")
 	}
 
 	host, _, err := net.SplitHostPort(config.Addr)

@@ -77,7 +77,7 @@ func (f *file) addResults(results *pgconn.MultiResultReader, add addFunc) error 
 func (f *file) pgsqlConfig(host string) (*pgx.ConnConfig, error) {
 	config, err := pgx.ParseConfig(f.connectionString(host))
 	if err != nil {
-		return nil, errors.New("hosts, user, password or dbname cannot be understood") // err may have the password
+		return nil, errors.New("cannot parse hosts, user, password or dbname") // err may have the password
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	// pgx sends the keywords of libpq that it does not know to the server, which refuses them by name. These change no answer.

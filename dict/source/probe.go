@@ -33,9 +33,9 @@ type Probe struct {
 	Remarks []string // see Reading
 }
 
-// Probe looks for keys that a reading of an SQL or LDAP server may have missed. The source must name the file that Postfix uses.
+// Probe looks for keys that a dump of an SQL or LDAP server may have missed. The source must name the file that Postfix uses.
 //
-// A comparison that looks up only the keys of a reading cannot notice missing ones. So Probe deliberately ignores the settings
+// A comparison that looks up only the keys of a dump cannot notice missing ones. So Probe deliberately ignores the settings
 // and the logic that produced the reading. It takes every value of the columns or attributes that Postfix's query compares with
 // the key, regardless of all other conditions.
 func (s Source) Probe(ctx context.Context, reading dict.Content) (Probe, error) {
@@ -113,7 +113,7 @@ func (f *file) probeLDAP(ctx context.Context, candidates *candidateKeys) error {
 // composesAddress matches a query that splits the key, or that assembles an address.
 var composesAddress = regexp.MustCompile(`%[udUD1-9]|@`)
 
-// candidateKeys turns values from a server into a bounded sample of the keys that a reading lacks.
+// candidateKeys turns values from a server into a bounded sample of the keys that a dump lacks.
 type candidateKeys struct {
 	composes bool // the values may be only parts of keys
 

@@ -28,8 +28,8 @@ func FromQuery(kind, path, copyPath string) (Source, error) {
 
 	settings, err := f.deriveDumpSettings()
 	if err != nil {
-		return Source{}, fmt.Errorf("%s does not say how to ask for all entries: %w; write a copy with %s to %s: "+
-			"see source in postraft.cf(5)", path, err, dumpSetting(kind), copyPath)
+		return Source{}, fmt.Errorf("%s cannot be turned into a query for all entries: %w; write a copy with %s to %s: "+
+			"see SOURCES in postraft.cf(5)", path, err, dumpSetting(kind), copyPath)
 	}
 	return Source{
 		kind: kind,

@@ -63,7 +63,7 @@ func (r *Remote) set(line dict.LogicalLine) error {
 		return errors.New(odd + ": remove it, or type the plain character")
 	}
 	if strings.ContainsAny(value, `=#"'`) {
-		return errors.New("each setting and each comment must begin a line of its own, and values have no quotes")
+		return errors.New("each setting and each comment must be on its own line, and values must not be quoted")
 	}
 	switch name {
 	case "url":
@@ -83,7 +83,7 @@ func (r *Remote) set(line dict.LogicalLine) error {
 		}
 	case "token":
 		if r.Token = value; !tokenForm.MatchString(value) {
-			return errors.New("token: want the text that postraft token create has printed")
+			return errors.New("token: want the output of postraft token create")
 		}
 	case "table":
 		if r.Table = value; value != "" && dict.CheckTableName(value) != nil {

@@ -24,10 +24,10 @@ import (
 
 var (
 	// ErrConfig means that the configuration of a source is wrong.
-	ErrConfig = errors.New("bad configuration of a source")
+	ErrConfig = errors.New("invalid source configuration")
 
 	// ErrData means that a table cannot hold the entries of a source.
-	ErrData = errors.New("bad entries")
+	ErrData = errors.New("invalid entries")
 )
 
 // The kinds of sources.
@@ -172,7 +172,7 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	entries, err := f.collect(ctx, rows, find)
 	if isUnconvertible(err) && f.settings["encoding"] != "" {
 		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
-		f.noticeIgnored("it lacks a character of a row, so all rows are read as UTF8", "encoding")
+		f.noticeIgnored("it cannot represent a character in one of the rows, so all rows are read as UTF8", "encoding")
 		delete(f.settings, "encoding")
 		entries, err = f.collect(ctx, rows, find)
 	}

@@ -69,8 +69,8 @@ func TestFromQuery(t *testing.T) {
 		{"ldap", "query_filter = (mail=%s@example.com)", derivedFilterComment},
 		{"ldap", "query_filter = (mail=*%s)", "ERROR not of the form (attribute=%s)"},
 		{"ldap", "query_filter = (|(mail=%s)(uid=%u))", "ERROR %u, a part of the key"},
-		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR whatever the key is"},
-		{"ldap", "query_filter = (!(mail=%s))", "ERROR whatever the key is"},
+		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR regardless of the key"},
+		{"ldap", "query_filter = (!(mail=%s))", "ERROR regardless of the key"},
 		{"ldap", "query_filter = (&(mail=%s)", "ERROR unbalanced"},
 	} {
 		text := "# ours\n" + c.settings + "\npassword = x"

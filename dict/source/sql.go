@@ -13,7 +13,7 @@ const connectTimeout = 10 * time.Second
 
 var errOneColumn = errors.New("dump_query returns one column: want the key, then the value")
 
-const severalResults = "dump_query returns several sets of rows, and only the first is read: join them with UNION ALL"
+const severalResults = "dump_query returns several result sets, and only the first is read: join them with UNION ALL"
 
 // querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
 //

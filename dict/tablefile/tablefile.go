@@ -55,7 +55,7 @@ func (o *Options) Set(name, value string) error {
 		return err
 	}
 	if o.Format == Text && o.CSV.IsCustomized() {
-		return fmt.Errorf("the format text has none of the options %s", strings.Join(csvtable.OptionNames(), ", "))
+		return fmt.Errorf("the text format does not support the options %s", strings.Join(csvtable.OptionNames(), ", "))
 	}
 	o.flags = append(o.flags, Flag(name, value))
 	return nil

@@ -14,7 +14,7 @@ const MaxBlock = 1 << 20
 // ErrCorrupt says that bytes are not a valid block, or that blocks are not in ascending order of keys.
 var ErrCorrupt = errors.New("damaged table block")
 
-var errKeyOrder = fmt.Errorf("%w: keys do not ascend", ErrCorrupt)
+var errKeyOrder = fmt.Errorf("%w: keys are not in ascending order", ErrCorrupt)
 
 type entry struct{ key, value []byte }
 

@@ -43,7 +43,7 @@ const (
 	keyTimeout = 10 * time.Millisecond // more for each key
 )
 
-var errNoAnswer = errors.New("no answer in time; if Postfix asks proxymap(8) for the table, see the mail log")
+var errNoAnswer = errors.New("lookup timed out; if Postfix reads the table through proxymap(8), see the mail log")
 
 // lookupPostfix looks up keys in a Postfix table with postmap -q -. All keys must be askable.
 func lookupPostfix(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
@@ -94,7 +94,7 @@ lines:
 func lookupRaft(ctx context.Context, agent *client.Client, table string, keys []string, utf8Only bool) ([]Answer, error) {
 	info, err := agent.Table(ctx, table)
 	if err != nil {
-		return nil, fmt.Errorf("ask the raft table %s: %w", table, err)
+		return nil, fmt.Errorf("look up in the raft table %s: %w", table, err)
 	}
 	folded := make([][]byte, len(keys))
 	for i, key := range keys {
@@ -105,7 +105,7 @@ func lookupRaft(ctx context.Context, agent *client.Client, table string, keys []
 	}
 	values, err := agent.Lookup(ctx, table, folded)
 	if err != nil {
-		return nil, fmt.Errorf("ask the raft table %s: %w", table, err)
+		return nil, fmt.Errorf("look up in the raft table %s: %w", table, err)
 	}
 	answers := make([]Answer, len(keys))
 	for i, v := range values {

@@ -12,7 +12,7 @@ import (
 	"postraft/proxy"
 )
 
-// sampleKeys limits the keys of a reading that CheckSource looks up. Each one costs the server a query.
+// sampleKeys limits the keys of a source that CheckSource looks up. Each one costs the server a query.
 const sampleKeys = 5000
 
 // A SourceCheck is the result of CheckSource. In its differences, Raft is the answer of the source.

@@ -85,7 +85,7 @@ func (c *Check) interpretForServer() {
 	case slices.ContainsFunc(c.Differences, isMissing):
 		c.Hint = "the query for all entries misses keys that Postfix finds"
 	case slices.ContainsFunc(c.Differences, Difference.isOnlyInOrder):
-		c.Hint = "values come in another order; for SQL, give query and dump_query the same ORDER BY"
+		c.Hint = "the values are in a different order; for SQL, give query and dump_query the same ORDER BY"
 	}
 }
 

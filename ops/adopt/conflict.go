@@ -81,9 +81,9 @@ func findConflict(ctx context.Context, agent *client.Client, t *Table) (*Conflic
 // ConflictAdvice says what becomes of a table with a Conflict, and what else the operator can choose.
 func (p *Plan) ConflictAdvice(t *Table) string {
 	c := t.Conflict
-	undone := fmt.Sprintf("%d changes of others, on all relays", c.Newer)
+	undone := fmt.Sprintf("%d changes made by others, on all relays", c.Newer)
 	if c.Newer < c.Entries {
-		undone = fmt.Sprintf("up to %d changes of others, on all relays (the history shows %d)", c.Entries, c.Newer)
+		undone = fmt.Sprintf("up to %d changes made by others, on all relays (the history shows %d)", c.Entries, c.Newer)
 	}
 	switch {
 	case p.Options.Replace:
@@ -115,10 +115,10 @@ func (p *Plan) CheckConflicts() error {
 	for _, t := range p.Shared() {
 		switch {
 		case t.State == OtherType:
-			return api.Errorf(api.Exists, "%s: the raft table %s is there, of another type", t.Name, t.Raft).
+			return api.Errorf(api.Exists, "%s: the raft table %s already exists with a different type", t.Name, t.Raft).
 				Advise("nothing was changed; give it another name with --name %s=NAME", t.Name)
 		case p.isUnsettled(t):
-			return api.Errorf(api.Exists, "%s: the raft table %s has other entries: an import would add %d, change %d, remove %d: %s",
+			return api.Errorf(api.Exists, "%s: the raft table %s has different entries: an import would add %d, change %d, remove %d: %s",
 				t.Name, t.Raft, t.Counts.Added, t.Counts.Changed, t.Counts.Removed, strings.Join(t.describeDifferences(3), "; ")).
 				Advise("nothing was changed: %s", p.ConflictAdvice(t))
 		}

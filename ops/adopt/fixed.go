@@ -38,8 +38,8 @@ func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 
 	if opts.Aliases {
 		maker = "postalias"
 	}
-	listed.note = fmt.Sprintf("%s is not what the database was made of; the raft table gets the entries of the database, "+
-		"which Postfix uses; to import the text instead, run first: %s %s", name.Map, maker, name)
+	listed.note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
+		"to import the text instead, first run: %s %s", name.Map, maker, name)
 	listed.extraKeys = text.extraKeys
 	return listed, nil
 }
@@ -122,7 +122,7 @@ func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, op
 	}
 	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text.Bytes(), opts)
 	if err != nil {
-		return nil, fmt.Errorf("a raft table cannot have all entries that postmap -s %s lists: %w", name, err)
+		return nil, fmt.Errorf("a raft table cannot hold all entries that postmap -s %s lists: %w", name, err)
 	}
 	return s, nil
 }

@@ -40,8 +40,8 @@ func (s *Settings) FrontEndNotes(steps *Steps) (notes []string) {
 	switch program := s.daemonPath(master.Program); {
 	case s.hasDaemon(master.Program) || len(steps.FrontEnd)+len(notes) == 0:
 	case s.hasDaemon(master.FormerProgram):
-		notes = append(notes, fmt.Sprintf("the front end is installed only as %s, a name that postfix upgrade-configuration "+
-			"damages; run first: ln -s %[1]s %s", master.FormerProgram, Quote(program)))
+		notes = append(notes, fmt.Sprintf("the front end is installed only as %s, a name that postfix upgrade-configuration corrupts; "+
+			"first run: ln -s %[1]s %s", master.FormerProgram, Quote(program)))
 	default:
 		notes = append(notes, program+" is missing: install it before the change, with the package or make install")
 	}

@@ -43,8 +43,8 @@ func (p *Plan) decideByContent(t *Table) {
 	t.Source.Private = whyPrivate != ""
 	switch {
 	case p.gainsRules(t):
-		t.exclude("Postfix skips its rules with $number here, and would use them behind proxy:",
-			"remove these rules, or write proxy: before the table if they shall route mail")
+		t.exclude("Postfix skips its rules with $number here, but would use them behind proxy:",
+			"remove these rules, or write proxy: before the table if they should route mail")
 	case t.Source.Private && !t.chosenByName:
 		t.exclude("private: "+whyPrivate,
 			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
@@ -77,7 +77,7 @@ func (p *Plan) ExcludeAliased(aliases []api.Alias) {
 			continue
 		}
 		if all, _ := t.Proxied(); all {
-			t.exclude("the agent answers for it from the raft table "+a.Table+" already, by an alias", "")
+			t.exclude("the agent serves it from the raft table "+a.Table+" already, through an alias", "")
 		}
 	}
 }
@@ -166,8 +166,8 @@ func (p *Plan) importEntries(ctx context.Context, agent *client.Client, t *Table
 		return err
 	}
 	opts.NoUTF8 = false
-	t.Notes = append(t.Notes, "the raft table takes only UTF-8, as a node runs version 1.0; "+
-		"after the upgrade, postraft table import --no-utf8 changes that")
+	t.Notes = append(t.Notes, "the raft table accepts only UTF-8, because a node runs version 1.0; after the upgrade, change that with: "+
+		"postraft table import --no-utf8")
 	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
 	return err
 }

@@ -75,9 +75,9 @@ func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan,
 			case isRaft:
 				old := cmp.Or(chosen[raft], former[place.String()+" "+raft], former[raft])
 				if old == "" {
-					return nil, api.Errorf(api.Config, "%s has proxy:%s, and %s does not say what was there before", place, text,
+					return nil, api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", place, text,
 						s.adoptedFile()).
-						Advise("say which table shall get its entries, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
+						Advise("name the table to export it to, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
 				}
 				p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: m.To, Text: old})
 				err = p.addFormer(old, raft, place, m)
@@ -104,7 +104,7 @@ func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan,
 func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) error {
 	for _, param := range maincf.References(old) {
 		if _, unused := p.Settings.unused[param]; !unused && p.Settings.params[param] == nil {
-			return api.Errorf(api.Config, "%s: the former table of %s%s is %s, and main.cf has no %s",
+			return api.Errorf(api.Config, "%s: the original table of %s%s is %s, and main.cf has no %s",
 				place, raftPrefix, raft, old, param).
 				Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raft)
 		}
@@ -113,12 +113,12 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 	text = dict.TrimProxy(text)
 	name, err := dict.ParseName(text)
 	if err != nil {
-		return api.Errorf(api.Config, "%s: the former table of %s%s: %v", place, raftPrefix, raft, err)
+		return api.Errorf(api.Config, "%s: the original table of %s%s: %v", place, raftPrefix, raft, err)
 	}
 	p.addUse(text, place, nil, m)
 	t := p.byName[text]
 	if t.Raft != "" && t.Raft != raft {
-		return api.Errorf(api.Usage, "the raft tables %s and %s would both go to %s", t.Raft, raft, text).
+		return api.Errorf(api.Usage, "the raft tables %s and %s would both be exported to %s", t.Raft, raft, text).
 			Advise("choose another table for one of them with --name")
 	}
 	t.Raft = raft
@@ -150,7 +150,7 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 	for _, t := range p.Tables {
 		if !t.Cache && (t.State == Absent || t.State == OtherType) {
 			return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is %s", t.Raft, t.Name,
-				map[State]string{Absent: "not there", OtherType: "of another type"}[t.State])
+				map[State]string{Absent: "missing", OtherType: "of a different type"}[t.State])
 		}
 	}
 	for _, t := range p.Tables {
@@ -181,7 +181,7 @@ func (s *Settings) isAliasFile(table dict.Name) bool {
 // spareAliasFile sends the entries of a raft table to a new file beside its former table. local(8) has gone on with the alias
 // file, which may have got other changes than the raft table. With two files, each parameter keeps its answers.
 func (p *Plan) spareAliasFile(t *Table) {
-	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s has other entries than the raft table, and stays as it is", t.Name.Map))
+	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s differs from the raft table, and is left unchanged", t.Name.Map))
 	t.Name.Map += ".raft"
 	for _, u := range t.Uses {
 		edits := slices.DeleteFunc(p.leave[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
@@ -221,14 +221,14 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.
 // exportError returns the error for a table that was written and still differs. It names the entries.
 func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, agent *client.Client, t *Table) (err error) {
 	if t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8()); err != nil {
-		return api.Errorf(api.Retry, "%s was written, and cannot be read: %v", t.Name, err)
+		return api.Errorf(api.Retry, "%s was written, but cannot be read: %v", t.Name, err)
 	}
 	if t.Conflict, err = findConflict(ctx, agent, t); err != nil {
 		return err
 	}
-	return api.Errorf(api.Retry, "%s was written, and does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
+	return api.Errorf(api.Retry, "%s was written, but does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
 		strings.Join(t.describeDifferences(3), "; ")).
-		Advise("try again if the raft table has changed meanwhile; else the file cannot hold these entries so: change them")
+		Advise("try again if the raft table was modified in the meantime; otherwise change these entries, which the file format cannot represent")
 }
 
 // keepFiles gives the files of a table a second name. Postfix can look up keys in them under that name.
@@ -241,7 +241,7 @@ func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
 	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
 		switch err := os.Link(t.Name.Map+suffix, second+suffix); {
 		case err == nil:
-			t.Notes = append(t.Notes, fmt.Sprintf("what was in %s is in %s", t.Name.Map+suffix, second+suffix))
+			t.Notes = append(t.Notes, fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, second+suffix))
 		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist): // two types of databases can have the same text
 			return err
 		}

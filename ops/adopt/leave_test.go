@@ -95,7 +95,7 @@ func TestLeave_Unknown(t *testing.T) {
 		{"virtual_alias_maps = proxy:raft:v", "--name hash:/etc/postfix/v=v", nil},
 		{"virtual_alias_maps = proxy:raft:v", "", map[string]string{"lmdb:/x": "v"}},
 		{"virtual_alias_maps = proxy:raft:v", "want lmdb, hash", map[string]string{"sqlite:/x": "v"}},
-		{"virtual_alias_maps = proxy:raft:v proxy:raft:known", "both go to hash:/k", map[string]string{"hash:/k": "v"}},
+		{"virtual_alias_maps = proxy:raft:v proxy:raft:known", "both be exported to hash:/k", map[string]string{"hash:/k": "v"}},
 		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", nil},
 	} {
 		s := adoptedSite(t, "virtual_alias_maps hash:/k=known\n", test.line)

@@ -30,21 +30,20 @@ func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConf
 			}
 		}
 		if strings.HasPrefix(table.Map, "/var/lib/postraft/") || strings.HasPrefix(table.Map, "/etc/postraft/") {
-			notes = append(notes, fmt.Sprintf("a purge of the package removes the files of %s: move them first", table))
+			notes = append(notes, fmt.Sprintf("purging the package deletes the files of %s: move them first", table))
 		}
 		if !p.Settings.isAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
 			continue
 		}
 		if s, err := load(ctx, postfix, table, p.Settings.UTF8()); err == nil && s.Kind == SourceText && !s.Aliases {
-			notes = append(notes, fmt.Sprintf("%s is text for postmap, in which newaliases finds no alias; "+
-				"once the agent has stopped, run: "+
+			notes = append(notes, fmt.Sprintf("%s is in postmap format, which newaliases cannot read; once the agent has stopped, run: "+
 				"%[2]s -s %[3]s >%[4]s.new && cat %[4]s.new >%[4]s && rm %[4]s.new && %[2]s %[3]s",
 				table.Map, c.command("postalias"), Quote(table.String()), Quote(table.Map)))
 		}
 	}
 	if len(owned) > 0 {
-		notes = slices.Insert(notes, 0, "files of tables belong to postraft's user, and local(8) defers mail if the owner of "+
-			"its aliases is gone; once the agent has stopped, run: chown root "+strings.Join(owned, " "))
+		notes = slices.Insert(notes, 0, "some table files belong to postraft's user, and local(8) defers mail if the owner of its aliases "+
+			"no longer exists; once the agent has stopped, run: chown root "+strings.Join(owned, " "))
 	}
 	return notes
 }

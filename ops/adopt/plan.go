@@ -165,7 +165,7 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 	} else if u.Proxied = m.Proxied; m.Compound != nil {
 		u.Inside = m.Compound.Text
 		if m.Compound.Proxied {
-			u.StaysBecause = "inside a table that is proxied as a whole, which proxymap(8) puts together"
+			u.StaysBecause = "inside a table that is proxied as a whole, which proxymap(8) assembles"
 			u.help = "write proxy: before the tables inside, and not before " + u.Inside
 		}
 	}
@@ -212,7 +212,7 @@ func (p *Plan) decide() {
 		default:
 			t.Cache = slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.cache })
 			if t.Cache && !p.Options.Caches {
-				t.exclude(hostCache, "--caches shares it, empty at first")
+				t.exclude(hostCache, "--caches shares it, starting empty")
 			}
 			for _, u := range t.Uses {
 				if u.note != "" && t.StaysBecause == "" && !slices.Contains(t.Notes, u.note) {
@@ -255,7 +255,7 @@ func (p *Plan) nameRaftTables() error {
 	}
 	for table := range p.Options.Names {
 		if t := p.byName[table]; t == nil || t.Raft == "" {
-			return api.Errorf(api.Usage, "--name %s: no table that can be shared is called so", table)
+			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)
 		}
 	}
 	return nil
@@ -284,12 +284,12 @@ func (p *Plan) applyOnly(referrers map[string][]*Place) error {
 			}
 		}
 		if !chosen && t.StaysBecause == "" {
-			t.exclude("not chosen by --only", "")
+			t.exclude("not selected by --only", "")
 		}
 	}
 	for _, word := range p.Options.Only {
 		if !found[word] {
-			return api.Errorf(api.Usage, "--only %s: no parameter that holds a table, and no table, is called so", word)
+			return api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
 	}
 	return nil

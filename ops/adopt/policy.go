@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	inConfiguration = "in the configuration itself: nothing to share"
-	onServer        = "asked of a server, which hosts can share"
+	inConfiguration = "defined inline: nothing to share"
+	onServer        = "queried from a server, which hosts can already share"
 	helpPassthrough = "the stock proxymap(8) still serves it, if it is proxied"
 )
 
@@ -20,8 +20,8 @@ var unshared = map[string]string{
 	"internal":    "in the memory of one process",
 	"environ":     "the environment of one process",
 	"unix":        "the accounts of this host",
-	"sqlite":      "a database of another kind",
-	dict.RaftType: "a raft table already",
+	"sqlite":      "an unsupported database type",
+	dict.RaftType: "already a raft table",
 }
 
 // whyStays returns why a table cannot become a raft table, and what the operator can do about that. Both are empty if it can.
@@ -47,11 +47,11 @@ type policy struct {
 }
 
 const (
-	helpMirror = "a mirror can keep the file equal to a raft table: mirror in postraft.cf(5)"
-	hostCache  = "a cache of this host"
+	helpMirror = "a mirror can keep the file in sync with a raft table; see MIRRORS in postraft.cf(5)"
+	hostCache  = "a per-host cache"
 	runByUsers = "read by commands that run as the calling user, who cannot connect to proxymap(8)"
 	endsList   = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
-	eachLine   = "asked once for each line of each message"
+	eachLine   = "queried for each line of each message"
 )
 
 // policies has the policies of parameters. All other parameters have the zero policy: their tables can become raft tables.
@@ -66,11 +66,11 @@ var policies = map[string]policy{
 	"authorized_mailq_users":  {staysBecause: runByUsers, help: helpMirror},
 	"authorized_submit_users": {staysBecause: runByUsers, help: helpMirror},
 	"local_login_sender_maps": {staysBecause: runByUsers, help: helpMirror},
-	"tls_server_sni_maps":     {staysBecause: "made with postmap -F: it holds keys"},
+	"tls_server_sni_maps":     {staysBecause: "built with postmap -F: it holds private keys"},
 
 	"fast_flush_domains": {staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
 		help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty"},
-	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before it knows proxy:", help: helpMirror},
+	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before proxy: is available", help: helpMirror},
 	"postscreen_access_list":     {staysBecause: endsList, help: helpMirror},
 	"postscreen_dnsbl_reply_map": {staysBecause: "postscreen(8) does not start when a lookup fails", help: helpMirror},
 
@@ -98,7 +98,7 @@ func (p *Plan) policy(param string) policy {
 	if param == "virtual_mailbox_maps" {
 		name, _, _ := strings.Cut(p.Settings.Value("virtual_transport"), ":")
 		if s, ok := p.Settings.service(name + "/unix"); ok && s.command() != "virtual" {
-			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport; see that no transport table names it"}
+			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport; make sure that no transport table names it"}
 		}
 	}
 	if param == "mynetworks" && p.Settings.screensAfterMynetworks() {
@@ -107,7 +107,7 @@ func (p *Plan) policy(param string) policy {
 	return policies[param]
 }
 
-// screensAfterMynetworks reports whether a postscreen_access_list goes on after permit_mynetworks.
+// screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.
 func (s *Settings) screensAfterMynetworks() bool {
 	return slices.ContainsFunc(s.places, func(place *Place) bool {
 		if place.Param != "postscreen_access_list" {

@@ -47,7 +47,7 @@ func whyUnreadable(path, configDir string) string {
 		return ""
 	}
 	if info.Mode()&othersMayRead == 0 {
-		return "others may not read " + path
+		return "other users cannot read " + path
 	}
 
 	// A symbolic link may be in a closed directory, or lead into one.
@@ -56,7 +56,7 @@ func whyUnreadable(path, configDir string) string {
 			info, err := os.Stat(dir)
 			holdsMainCF := strings.HasPrefix(resolveLinks(configDir)+"/", resolveLinks(dir)+"/")
 			if err == nil && info.Mode()&othersMaySearch == 0 && !holdsMainCF {
-				return fmt.Sprintf("others may not enter %s", dir)
+				return fmt.Sprintf("other users cannot access %s", dir)
 			}
 		}
 	}

@@ -30,12 +30,12 @@ func TestPlan_PrivateTables(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const closed, passwords = "others may not enter", "passwords"
+	const closed, passwords = "other users cannot access", "passwords"
 	for _, c := range []struct{ setting, table, want string }{
 		{"virtual_alias_maps", "texthash:public", ""},
 		{"virtual_alias_maps", "texthash:unlisted/table", ""},
-		{"virtual_alias_maps", "hash:text", "others may not read " + path("text")},
-		{"virtual_alias_maps", "hash:database", "others may not read " + path("database.db")},
+		{"virtual_alias_maps", "hash:text", "other users cannot read " + path("text")},
+		{"virtual_alias_maps", "hash:database", "other users cannot read " + path("database.db")},
 		{"virtual_alias_maps", "texthash:closed/deep/table", closed},
 		{"virtual_alias_maps", "texthash:link-in", closed},
 		{"virtual_alias_maps", "texthash:closed/link-out", closed},

@@ -119,5 +119,5 @@ func addSources(s *Steps, tables []*Table) {
 	}
 	s.PostraftCF = append(s.PostraftCF, "source =")
 	s.PostraftCF = append(s.PostraftCF, lines...)
-	s.Notes = append(s.Notes, "if postraft.cf has a source already, add these tables to it: only the last source line counts")
+	s.Notes = append(s.Notes, "if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 }

@@ -68,7 +68,7 @@ func (s *Source) keys() iter.Seq[string] {
 // load reads the content of a table.
 func load(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
 	if !filepath.IsAbs(name.Map) {
-		return nil, errors.New("its name is relative, and the directory depends on the program; write it with the whole path")
+		return nil, errors.New("its name is relative, and the directory depends on the program; write it with an absolute path")
 	}
 	switch {
 	case isServerTable(name):
@@ -89,7 +89,7 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 	}
 	rules, warnings, err := pattern.CompileLenient(name.Type, text)
 	if errors.Is(err, dict.ErrUnsupported) {
-		return nil, fmt.Errorf("%s, %w: Postfix takes it and postraft does not: PATTERN TABLES in postraft(1) says what is refused",
+		return nil, fmt.Errorf("%s, %w: Postfix accepts it, but postraft does not; see PATTERN TABLES in postraft(1)",
 			name.Map, err)
 	}
 	if err == nil {

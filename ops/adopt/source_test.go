@@ -44,7 +44,7 @@ func TestLoad_Genuine(t *testing.T) {
 		{"texthash:/nowhere", "error: open /nowhere: no such file"},
 		{"hash:relative", "error: its name is relative"},
 		{"cidr:" + nets, "text 1 entries, 28 bytes, 1 warnings"},
-		{"pcre:" + odd, "error: " + odd + ", line 1: at offset 2: (*COMMIT) is not served: Postfix takes it"},
+		{"pcre:" + odd, "error: " + odd + ", line 1: at offset 2: (*COMMIT) is not supported: Postfix accepts it"},
 	} {
 		name, _ := dict.ParseName(test.table)
 		s, err := load(t.Context(), g.postfix, name, true)
@@ -53,7 +53,7 @@ func TestLoad_Genuine(t *testing.T) {
 			got = "error: " + err.Error()
 		} else {
 			got = fmt.Sprintf("%s %d entries, %d bytes, %d warnings", s.Kind, s.Entries, s.Bytes, len(s.Warnings))
-			if _, n, ok := strings.Cut(s.note, "made of;"); ok {
+			if _, n, ok := strings.Cut(s.note, "does not match its database;"); ok {
 				got += ";" + n
 			}
 		}

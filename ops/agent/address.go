@@ -80,7 +80,7 @@ func useConfiguredHosts(ctx context.Context, config *cluster.Config, raftHost, g
 func resolveOwnHost(ctx context.Context, config *cluster.Config, host string) (net.IP, error) {
 	ips, err := lookUpIPs(ctx, host)
 	if err != nil {
-		return nil, fmt.Errorf("find the address that the other nodes use for this one: %w", err)
+		return nil, fmt.Errorf("determine the advertise address: %w", err)
 	}
 	var usable []net.IP
 	for _, ip := range ips {
@@ -107,7 +107,7 @@ func lookUpIPs(ctx context.Context, host string) ([]net.IP, error) {
 	dnsErr, isDNSErr := errors.AsType[*net.DNSError](err)
 	if isDNSErr && (dnsErr.IsTimeout || dnsErr.IsTemporary) {
 		// The original text includes the source port, so each retry would be logged as a new error.
-		dnsErr.Err = "DNS does not answer"
+		dnsErr.Err = "DNS is not responding"
 	}
 	slices.SortStableFunc(ips, func(a, b net.IP) int { return cmp.Compare(len(b.To4()), len(a.To4())) })
 	return ips, err
@@ -218,7 +218,7 @@ type nodeAddress struct {
 // the host has moved to another one.
 func (a *agent) watchAddress(ctx context.Context) {
 	watcher := &addressWatcher{agent: a, advertised: a.address}
-	a.retryLoop(ctx, task.Failure{Setting: "advertise", Effect: "the other nodes may not reach this one"}, watcher.check)
+	a.retryLoop(ctx, task.Failure{Setting: "advertise", Effect: "other nodes may be unable to reach this node"}, watcher.check)
 }
 
 // An addressWatcher holds the state of watchAddress between checks.

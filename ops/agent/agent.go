@@ -100,7 +100,7 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 		return err
 	}
 	if os.Geteuid() != startedAs {
-		log.Info("agent runs as the owner of its data directory", "uid", os.Geteuid(), "data_dir", settings.Node.DataDir)
+		log.Info("running as the owner of the data directory", "uid", os.Geteuid(), "data_dir", settings.Node.DataDir)
 	}
 	settings.logWarnings(log)
 
@@ -163,7 +163,7 @@ func (a *agent) run(ctx context.Context, hangupCh <-chan os.Signal) error {
 	}
 	a.serve(servingCtx)
 	a.monitor.SetAgent(a)
-	a.log.Info("agent runs", "node", a.settings.Node.Name, "version", a.options.Version, "run_dir", a.settings.runDir)
+	a.log.Info("agent started", "node", a.settings.Node.Name, "version", a.options.Version, "run_dir", a.settings.runDir)
 	a.notifySystemd("READY=1")
 
 	err := a.wait(ctx, hangupCh)
@@ -192,7 +192,7 @@ func (a *agent) wait(ctx context.Context, hangupCh <-chan os.Signal) error {
 		case <-hangupCh:
 			a.reload(ctx)
 		case <-ctx.Done():
-			a.log.Info("agent stops")
+			a.log.Info("agent stopping")
 			return nil
 		case <-a.node.Done():
 			return a.nodeExitError()
@@ -210,7 +210,7 @@ func (a *agent) nodeExitError() error {
 	err := a.node.Err()
 	switch {
 	case err == nil:
-		a.log.Info("agent stops: its node has left the cluster")
+		a.log.Info("agent stopping because its node has left the cluster")
 		return nil
 	case errors.Is(err, cluster.ErrRestart):
 		return err

@@ -172,13 +172,13 @@ func (c *checker) checkWritable(setting, dir string) {
 		return
 	}
 	if isMissing(dir) && c.isLeftToService(dir) {
-		c.warn("%s: %s does not exist yet: the service creates it when it starts; without a service, create it as "+
-			"postraft-operations(7) shows", setting, dir)
+		c.warn("%s: %s does not exist yet: the service creates it when it starts; without a service, "+
+			"see INSTALLATION in postraft-operations(7)", setting, dir)
 		return
 	}
 	info, err := os.Stat(dir)
 	if err == nil && !info.IsDir() {
-		c.fail("%s %s: it is not a directory", setting, dir)
+		c.fail("%s %s: not a directory", setting, dir)
 		return
 	}
 	if err := fsutil.CheckWritable(dir); err != nil {
@@ -285,13 +285,13 @@ func (c *checker) checkSocketPath(setting, path string) {
 func (c *checker) checkVoters() {
 	node := c.settings.Node
 	if node.BootstrapExpect > 1 && len(node.Join) == 0 {
-		c.warn("bootstrap_expect = %d without join: this node finds the others only if they list it in their join", node.BootstrapExpect)
+		c.warn("bootstrap_expect = %d without join: this node finds the others only if they list it in their join setting", node.BootstrapExpect)
 	}
 	if node.BootstrapExpect > 0 && node.BootstrapExpect%2 == 0 {
-		c.warn("bootstrap_expect = %d: an even number of voters tolerates no more failures than one less", node.BootstrapExpect)
+		c.warn("bootstrap_expect = %d: an even number of voters tolerates no more failures than one voter fewer", node.BootstrapExpect)
 	}
 	if node.Voters%2 == 0 {
-		c.warn("voters = %d: an even number of voters tolerates no more failures than one less", node.Voters)
+		c.warn("voters = %d: an even number of voters tolerates no more failures than one voter fewer", node.Voters)
 	}
 }
 
@@ -302,7 +302,7 @@ func (c *checker) checkTableFiles() {
 	}
 	for _, file := range c.settings.watchFiles {
 		if err := unix.Access(file.path, unix.R_OK); err != nil {
-			c.warn("watch_file: open %s: %v: table %s stays as it is until the file can be read", file.path, err, file.table)
+			c.warn("watch_file: open %s: %v: table %s is left unchanged until the file can be read", file.path, err, file.table)
 		}
 	}
 	for _, table := range c.settings.sources {

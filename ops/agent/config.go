@@ -118,7 +118,7 @@ func (s *Settings) warnOfOddities() {
 	}
 	character := private.Hidden(s.secretFile)
 	if character != "" {
-		s.warn("secret file %s: the %s counts as a part of the secret, so only nodes with the same bytes can join; "+
+		s.warn("secret file %s: the %s is part of the secret, so only nodes with the same bytes can join; "+
 			"copy the file of a member byte for byte", s.secretFile, character)
 	}
 }
@@ -203,11 +203,11 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 	name = strings.TrimSpace(name)
 	text = strings.TrimSpace(text)
 	if !ok || line.Orphan || name == "" {
-		return fileSetting{}, configError("%s: want: name = value", where)
+		return fileSetting{}, configError("%s: expected NAME = VALUE", where)
 	}
 	flag := scratch.Lookup(strings.ReplaceAll(name, "_", "-"))
 	if flag == nil || name != settingName(flag.Name) || CommandLineOnly(flag.Name) {
-		return fileSetting{}, configError("%s: there is no setting %q", where, name).
+		return fileSetting{}, configError("%s: unknown setting %q", where, name).
 			Advise("see: postraft agent --help, or postraft.cf(5)")
 	}
 

@@ -62,9 +62,9 @@ func (a *agent) openNode(ctx context.Context) error {
 
 // newerDataError returns the error for data that only the release writer can read.
 func (a *agent) newerDataError(writer string) error {
-	err := configError("postraft %s has written the data in %s, and this version %s cannot read them",
+	err := configError("postraft %s wrote the data in %s, and this version (%s) cannot read it",
 		writer, a.settings.Node.DataDir, a.options.Version)
-	return err.Advise("install %s again, or see GO BACK in postraft-operations(7)", writer)
+	return err.Advise("reinstall %s, or see UPGRADING AND DOWNGRADING in postraft-operations(7)", writer)
 }
 
 // RefuseFormat0 returns an error if a release before 1.0 has written the data directory. Those
@@ -79,7 +79,7 @@ func RefuseFormat0(dir string) error {
 	if exists(versionFile) || !hasWALLog && !hasBoltLog {
 		return nil
 	}
-	return configError("a version before 1.0 has written the data in %s, and this version cannot read them", dir).
+	return configError("a version before 1.0 wrote the data in %s, and this version cannot read it", dir).
 		Advise(`start the old version and run "postraft snapshot save FILE"; then start this version on all nodes ` +
 			`with empty data directories, and run "postraft snapshot restore FILE"`)
 }
@@ -98,12 +98,12 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 		}
 
 		if attempt%diskErrorsPerLog == 0 {
-			a.log.Error("disk error: the start waits until the disk works", "err", err)
+			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
 		}
 		select {
 		case <-time.After(diskRetryInterval):
 		case <-ctx.Done():
-			return api.Errorf(api.Retry, "start interrupted: %v", err)
+			return api.Errorf(api.Retry, "startup interrupted: %v", err)
 		}
 	}
 }
@@ -192,7 +192,7 @@ func (a *agent) answerTableUses(node *cluster.Node, _ string, table []byte) []by
 // writeVersionFile records this release in the data directory.
 func (a *agent) writeVersionFile(ctx context.Context) {
 	path := filepath.Join(a.settings.Node.DataDir, versionFile)
-	failure := task.Failure{Setting: "data_dir", Effect: "the file " + versionFile + " is not written"}
+	failure := task.Failure{Setting: "data_dir", Effect: "the file " + versionFile + " cannot be written"}
 	a.retryLoop(ctx, failure, func(context.Context) error {
 		return private.WriteFile(path, fmt.Appendln(nil, a.options.Version, dataFormat))
 	})

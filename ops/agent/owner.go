@@ -117,7 +117,7 @@ func checkRunDirOwner(dir string) error {
 		return configError("run directory: %v", err)
 	}
 	if info.Mode().Perm()&0o002 != 0 {
-		return configError("all users can write to the run directory %s", dir).
+		return configError("the run directory %s is world-writable", dir).
 			Advise("run: chmod o-w %s, or choose another with --run-dir", dir)
 	}
 	owner := int(statOf(info).Uid)

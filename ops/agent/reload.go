@@ -30,10 +30,10 @@ var reloadableFlags = []string{"log-level", "postfix-config", "alias", "proxy-re
 func (a *agent) reload(ctx context.Context) {
 	// A new secret may be urgent, so it must not depend on a valid configuration file.
 	if err := a.keyring.Reload(a.node.Node); err != nil {
-		a.log.Error("secret file or certificates not reloaded", "err", err)
+		a.log.Error("cannot reload the secret file or certificates", "err", err)
 	}
 	if err := a.reloadSettings(ctx); err != nil {
-		a.log.Error("configuration not reloaded", "err", err)
+		a.log.Error("cannot reload the configuration", "err", err)
 	}
 }
 

@@ -44,7 +44,7 @@ func (a *agent) serveRemoteAPI(ctx context.Context) {
 		return listener, nil
 	}
 	serve := a.ensureServing(listen, a.apiServer.ServeRemote)
-	a.retryLoop(ctx, task.Failure{Setting: "api", Effect: "nobody is served on " + address}, func(ctx context.Context) error {
+	a.retryLoop(ctx, task.Failure{Setting: "api", Effect: "not listening on " + address}, func(ctx context.Context) error {
 		// The files may become unusable while the port is open.
 		if _, err := a.certificate.Load(); err != nil {
 			return err

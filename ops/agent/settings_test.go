@@ -79,11 +79,11 @@ func TestSettings_Refused(t *testing.T) {
 		args          []string
 		want          string
 	}{
-		{"voters = 3\n\n# x\nnosuch = 1\n", "", nil, `FILE line 4: there is no setting "nosuch"`},
-		{"data-dir = /x\n", "", nil, `FILE line 1: there is no setting "data-dir"`},
-		{"config = /x\n", "", nil, `FILE line 1: there is no setting "config"`},
-		{"voters = 3\nvoters\n", "", nil, "FILE line 2: want: name = value"},
-		{" voters = 3\n", "", nil, "FILE line 1: want: name = value"},
+		{"voters = 3\n\n# x\nnosuch = 1\n", "", nil, `FILE line 4: unknown setting "nosuch"`},
+		{"data-dir = /x\n", "", nil, `FILE line 1: unknown setting "data-dir"`},
+		{"config = /x\n", "", nil, `FILE line 1: unknown setting "config"`},
+		{"voters = 3\nvoters\n", "", nil, "FILE line 2: expected NAME = VALUE"},
+		{" voters = 3\n", "", nil, "FILE line 1: expected NAME = VALUE"},
 		{"\nvoters = 0\n", "", nil, "FILE line 2: voters = 0: want a number of at least 1"},
 		{"bind = 7950\n", "", nil, "FILE line 1: bind = 7950: want ADDR:PORT"},
 		{"bind = a b:7950\n", "", nil, "want an address or a host name"},

@@ -140,7 +140,7 @@ func (a *agent) serveSockets(ctx context.Context, readyCh <-chan struct{}) {
 			listen := func(context.Context) (net.Listener, error) {
 				return listenForPostfix(path, mailOwner)
 			}
-			failure := task.Failure{Setting: sockets.Name + "_socket", Effect: "nobody is served on " + path}
+			failure := task.Failure{Setting: sockets.Name + "_socket", Effect: "not listening on " + path}
 			a.retryLoop(ctx, failure, a.ensureServing(listen, serve))
 		}
 	}

@@ -165,7 +165,7 @@ func (a *agent) serve(ctx context.Context) {
 	a.loadNodeCertificate(ctx)
 	a.watchAddress(ctx)
 	if a.logging.syslog != nil {
-		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "the log goes to standard error"}, a.logging.syslog.open)
+		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "logging to standard error"}, a.logging.syslog.open)
 	}
 }
 

@@ -97,7 +97,7 @@ func (a *agent) close() {
 	}
 	if a.node.Node != nil {
 		if err := withTimeout(lastTransferTimeout, a.transferLeadership); err != nil {
-			a.log.Warn("leadership was not transferred", "err", err)
+			a.log.Warn("cannot transfer the leadership", "err", err)
 		}
 		a.node.Close()
 	}

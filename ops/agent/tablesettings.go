@@ -44,7 +44,7 @@ func ParseAlias(word string) (api.Alias, error) {
 		return alias, errors.New("want TYPE:NAME=TABLE")
 	}
 	if name.Type == dict.RaftType {
-		return alias, errors.New("a raft table has its own name already")
+		return alias, errors.New("a raft table cannot be an alias")
 	}
 	return alias, dict.CheckTableName(alias.Table)
 }
@@ -55,7 +55,7 @@ func (s *Settings) proxyAliases() (proxy.Aliases, error) {
 	for _, alias := range s.aliases {
 		earlier, repeated := aliases[alias.Name]
 		if repeated && earlier != alias.Table {
-			return nil, configError("alias: %s stands for %s and for %s", alias.Name, earlier, alias.Table)
+			return nil, configError("alias: %s is mapped to both %s and %s", alias.Name, earlier, alias.Table)
 		}
 		aliases[alias.Name] = alias.Table
 	}
@@ -217,7 +217,7 @@ func (s *Settings) checkTableSettings() error {
 	imported := map[string]bool{} // by table
 	for _, file := range s.watchFiles {
 		if mirrored[filepath.Clean(file.path)] {
-			return configError("%s is both a watch_file and the text of a mirror: the agent would overwrite the file that it reads",
+			return configError("%s is both a watch_file and the source file of a mirror: the agent would overwrite the file that it reads",
 				file.path).Advise("give the mirror another path")
 		}
 		imported[file.table] = true

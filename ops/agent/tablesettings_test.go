@@ -23,7 +23,7 @@ func TestAliases_Parse(t *testing.T) {
 		"x":                   "want TYPE:NAME=TABLE",
 		"x=y":                 "want TYPE:NAME=TABLE",
 		"hash:=y":             "want TYPE:NAME=TABLE",
-		"raft:x=y":            "its own name already",
+		"raft:x=y":            "cannot be an alias",
 		"hash:/x=a/b":         "table name",
 		"hash:/x=a hash:/x=b": "hash:/x stands for a and for b",
 	} {

@@ -195,7 +195,7 @@ func optional(check func(string) error) func(string) error {
 
 func notEmpty(text string) error {
 	if text == "" {
-		return errors.New("it must not be empty")
+		return errors.New("must not be empty")
 	}
 	return nil
 }

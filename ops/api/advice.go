@@ -22,7 +22,7 @@ func ForOperator(err error) *Error {
 // fixedAdvice has the advice for the reasons that do not depend on a subject.
 var fixedAdvice = map[Reason]string{
 	ReasonUnavailable:     "see: postraft status",
-	ReasonUploadTimeout:   "nothing was changed; send it again",
+	ReasonUploadTimeout:   "nothing was changed; retry the request",
 	ReasonFilePermission:  "run it as the owner of the file, or as root",
 	ReasonJoinFailed:      "check the address, and that both nodes have the same secret",
 	ReasonUnknownMember:   "list the members with: postraft members",
@@ -32,17 +32,17 @@ var fixedAdvice = map[Reason]string{
 	ReasonInvalidToken:    "create one on a relay with: postraft token create NAME",
 	ReasonUnknownToken:    "see: postraft token list",
 	ReasonTokenTable:      "see: postraft token --help",
-	ReasonModified:        "read it again",
+	ReasonModified:        "read it again and retry",
 	ReasonConditionFailed: "nothing was changed",
 	ReasonUndoConflict:    "nothing was undone",
 	ReasonHistoryTooShort: "list the versions that can be restored with: postraft history TABLE",
 	ReasonUndoRename:      "see: postraft table rename",
-	ReasonPatternTable:    "edit the text of its rules and import that: postraft table import NAME FILE",
-	ReasonSourceOwned:     "change it there, or use --force",
+	ReasonPatternTable:    "edit its rules and import them: postraft table import NAME FILE",
+	ReasonSourceOwned:     "change the source instead, or use --force",
 	ReasonInvalidText:     "nothing was changed; correct the text",
 	ReasonBadSnapshot:     "nothing was changed",
 	ReasonEmptyEntries:    "nothing was changed; correct them, or import with --force",
-	ReasonChangeLimit:     "nothing was changed; if the text is right, import it with --force",
+	ReasonChangeLimit:     "nothing was changed; if the text is correct, import it with --force",
 	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 }
@@ -55,7 +55,7 @@ func errorAdvice(reason Reason, subject Subject) string {
 	case ReasonNoSuchChange:
 		return fmt.Sprintf("see: postraft history %s KEY", subject.Table)
 	case ReasonNewestEvicted:
-		return fmt.Sprintf("to undo the newest one that it has, add --index %d", subject.Index)
+		return fmt.Sprintf("to undo the newest change in the history, add --index %d", subject.Index)
 	case ReasonResultEvicted:
 		return fmt.Sprintf("to undo it together with all later changes, run: postraft table restore %s --at-version %d",
 			subject.Table, subject.Index)
@@ -97,13 +97,13 @@ func spellQueryParameter(option, value string) string {
 func warningAdvice(w Warning) string {
 	switch w.Kind {
 	case WarnRejoining:
-		return "name one with: postraft join HOST"
+		return "to specify one, run: postraft join HOST"
 	case WarnNoCluster:
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
-		return "if quorum is lost permanently, see postraft-operations(7)"
+		return "if quorum is lost permanently, see RECOVERING FROM QUORUM LOSS in postraft-operations(7)"
 	case WarnQuorumAtRisk:
-		return fmt.Sprintf("start %s again, or remove each one that is permanently down: postraft remove NAME",
+		return fmt.Sprintf("restart %s, or remove each one that is permanently down: postraft remove NAME",
 			strings.Join(w.Nodes, ", "))
 	case WarnEvenVoters:
 		if w.Voters == 2 {
@@ -113,7 +113,7 @@ func warningAdvice(w Warning) string {
 	case WarnMissingTable:
 		return missingTableAdvice(w)
 	case WarnWatchedFile:
-		return "change the file too"
+		return "update the file as well"
 	}
 	return ""
 }

@@ -87,7 +87,7 @@ func lastUseByTable(counts proxy.Counts) map[string]time.Time {
 // missingTableWarning returns the warning about a missing table, with what the history knows about
 // its fate.
 func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning {
-	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, and defers mail (last at %s)",
+	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, so mail is deferred (last at %s)",
 		name, lastUse.Format(time.TimeOnly))
 	warning.Table = name
 

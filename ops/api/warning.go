@@ -21,7 +21,7 @@ const (
 	WarnNoCluster    // the node has not joined a cluster yet
 	WarnNoLeader     // no leader is known
 	WarnDisk         // the node cannot write to its disk
-	WarnDiscarded    // the node has recently discarded its data by itself
+	WarnDiscarded    // the node has recently discarded its data automatically
 	WarnUnreachable  // Nodes are down
 	WarnQuorumAtRisk // one more failure loses quorum, because Nodes are down
 	WarnFewVoters    // there are fewer Voters than configured

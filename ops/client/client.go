@@ -103,7 +103,7 @@ func TLSConfig(fingerprints string) *tls.Config {
 		}
 		return &tls.CertificateVerificationError{
 			UnverifiedCertificates: state.PeerCertificates,
-			Err:                    errors.New("its fingerprint is not the expected one"),
+			Err:                    errors.New("its fingerprint does not match"),
 		}
 	}
 	return config

@@ -192,7 +192,7 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 	// An older agent ignores the options, and reports only the outcome.
 	if hasOptions {
 		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace with a HELO name, login, service or instance").
-			Advise("upgrade the agent, or ask another relay")
+			Advise("upgrade the agent, or use another relay")
 	}
 	result.Result = cmp.Or(result.Otherwise, result.Outcome)
 	result.Verdict = result.Summary

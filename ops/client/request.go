@@ -96,7 +96,7 @@ func (c *Client) download(ctx context.Context, req request, w io.Writer) error {
 // stream sends a request and, if it succeeds, passes the body of the reply to read.
 func (c *Client) stream(ctx context.Context, req request, read func(body io.Reader) error) error {
 	if strings.Contains(req.path+"/", "/tables//") {
-		return api.Errorf(api.Usage, "the name of the table is empty")
+		return api.Errorf(api.Usage, "the table name is empty")
 	}
 	ctx, watchdog := startWatchdog(ctx, c.timeout+replyMargin)
 	defer watchdog.close()
@@ -124,8 +124,8 @@ func (c *Client) stream(ctx context.Context, req request, read func(body io.Read
 // checkReply returns the error that a reply reports, or nil if it reports success.
 func (c *Client) checkReply(req request, resp *http.Response) error {
 	if version := resp.Header.Get(api.VersionHeader); version != api.Version {
-		return api.Errorf(api.NoAgent, "%s speaks version %q of the API, this program version %s", c.address, version, api.Version).
-			Advise("use the postraft command that belongs to the running agent")
+		return api.Errorf(api.NoAgent, "%s uses API version %q, but this program uses version %s", c.address, version, api.Version).
+			Advise("use the same version of postraft as the running agent")
 	}
 	if resp.StatusCode == http.StatusOK {
 		return nil

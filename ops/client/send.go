@@ -136,14 +136,14 @@ func (c *Client) certificateError(err *tls.CertificateVerificationError) error {
 func (c *Client) dialError(err *net.OpError) error {
 	switch {
 	case c.token != "":
-		return api.Errorf(api.NoAgent, "no agent answers at %s: %v", c.address, err.Err).
-			Advise("it needs the setting api in its postraft.cf")
+		return api.Errorf(api.NoAgent, "cannot reach an agent at %s: %v", c.address, err.Err).
+			Advise("check the api setting in its postraft.cf")
 	case errors.Is(err, fs.ErrPermission):
 		return api.Errorf(api.Denied, "%s: permission denied", c.address).
 			Advise("run it as root or as the user of the agent")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return api.Errorf(api.NoAgent, "no agent at %s", c.address).
-			Advise("start it with: %s, or choose another with --run-dir", startCommand())
+			Advise("start it with: %s, or choose another directory with --run-dir", startCommand())
 	default:
 		return api.Errorf(api.NoAgent, "no agent at %s: %v", c.address, err.Err).
 			Advise("choose another with --run-dir")
@@ -155,7 +155,7 @@ func (c *Client) dialError(err *net.OpError) error {
 func (c *Client) brokenConnectionError(ctx context.Context, effect effect, accepted bool) error {
 	text := "the agent closed the connection"
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		text = fmt.Sprintf("no answer from the agent within %v", c.timeout)
+		text = fmt.Sprintf("the agent did not respond within %v", c.timeout)
 	} else if ctx.Err() != nil {
 		text = "interrupted"
 	}

@@ -44,7 +44,7 @@ func (w *Watcher) explainImportError(err error) error {
 	if refusal.Reason != api.ReasonRemovalLimit {
 		return err
 	}
-	return refusal.Advise("nothing was changed; if the file is right, run: %s --force, or raise the limit: %s",
+	return refusal.Advise("nothing was changed; if the file is correct, run: %s --force, or raise the limit: %s",
 		w.importCommand(), api.RaiseRemovalLimit(refusal.Subject))
 }
 
@@ -59,5 +59,5 @@ func (w *Watcher) importCommand() string {
 
 // unreadableError returns the error for a file that cannot be opened.
 func unreadableError(err error) error {
-	return api.Errorf(api.Config, "%v", err).Advise("let the user of the agent read the file, or remove the setting")
+	return api.Errorf(api.Config, "%v", err).Advise("make the file readable by the agent's user, or remove the setting")
 }

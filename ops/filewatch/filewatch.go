@@ -158,7 +158,7 @@ func (w *Watcher) report(ctx context.Context, err error) {
 	}
 	w.Warnings.Report(task.Failure{
 		Setting: "watch_file",
-		Effect:  fmt.Sprintf("%s is not imported into table %s", w.Path, w.Table),
+		Effect:  fmt.Sprintf("cannot import %s into table %s", w.Path, w.Table),
 	}, err)
 }
 

@@ -91,8 +91,8 @@ func (w *Watcher) importContent(ctx context.Context, opts tables.ImportOptions, 
 	}
 	if trial.Modified() > 0 {
 		return tables.ImportResult{}, api.Errorf(api.Changed,
-			"this node has never imported it, and the table has other entries, which may be newer").
-			Advise("if the file is right, run: %s", w.importCommand())
+			"this node has never imported it, and the table has different entries, which may be newer").
+			Advise("if the file is correct, run: %s", w.importCommand())
 	}
 	return trial, nil
 }
@@ -111,7 +111,7 @@ func (w *Watcher) finishImport(digest string, result tables.ImportResult, file t
 		logger.Warn("file has content that is not imported", "problem", text)
 	}
 	for _, problem := range file.Problems {
-		logger.Warn("file has a bad line", "problem", problem.String())
+		logger.Warn("file has an invalid line", "problem", problem.String())
 	}
 
 	w.ImportedDigest = digest

@@ -21,7 +21,7 @@ func CompareFile(member Member) (state, advice string) {
 	case member.InFile[0] == member.Uses && sameKeys(member.InFile, member.Accepts):
 		return "same", ""
 	case member.OldFile:
-		return "differs", fmt.Sprintf("in %s %s: the agent could not, and its next start or reload would undo this",
+		return "differs", fmt.Sprintf("in %s, %s: the agent could not edit the file, so its next start or reload would revert the change",
 			member.File, strings.Join(pendingEdits(member), " and "))
 	}
 
@@ -29,7 +29,7 @@ func CompareFile(member Member) (state, advice string) {
 	for i := range member.InFile {
 		lines[i] = describeLine(member, i)
 	}
-	return "differs", fmt.Sprintf("keyring reload loads what %s has: %s", member.File, strings.Join(lines, ", "))
+	return "differs", fmt.Sprintf("keyring reload would load the keys in %s: %s", member.File, strings.Join(lines, ", "))
 }
 
 func sameKeys(a, b []string) bool {
@@ -91,7 +91,7 @@ func Check(selfID string, members []Member, action, key string, force bool) erro
 	if action == Use {
 		return refusal.Advise("add it to the secret file there and reload, or use --force")
 	}
-	return refusal.Advise("for what to write there see: postraft keyring list")
+	return refusal.Advise("for the required edits, see: postraft keyring list")
 }
 
 // checkKey returns an error if the action on the key makes no sense, even with force.
@@ -103,14 +103,14 @@ func checkKey(self Member, members []Member, action, key string) error {
 		return nil
 	}
 	if self.Uses == key {
-		return api.Errorf(api.Refused, "remove key %s: it is in use", key).Advise("use another one first: postraft keyring use")
+		return api.Errorf(api.Refused, "remove key %s: it is in use", key).Advise("switch to another key first: postraft keyring use")
 	}
 	for _, member := range members {
 		if slices.Contains(member.Accepts, key) || slices.Contains(member.InFile, key) {
 			return nil
 		}
 	}
-	return api.Errorf(api.Refused, "no member that answers has a key %s", key)
+	return api.Errorf(api.Refused, "no reachable member has the key %s", key)
 }
 
 // objection returns why the action would harm a member, or "" if it would not. The text is completed

@@ -31,7 +31,7 @@ func TestCheck(t *testing.T) {
 
 		"remove":                {remove, members{usesNew("n1"), usesNew("n2"), stranger}, "old", "", false},
 		"remove the one in use": {remove, members{usesOld("n1")}, "old", "it is in use", true},
-		"remove an unknown key": {remove, members{member("n1", "new", "new")}, "old", "no member that answers has a key old", true},
+		"remove an unknown key": {remove, members{member("n1", "new", "new")}, "old", "no reachable member has the key old", true},
 		"remove what another one uses": {remove, members{usesNew("n1"), member("n2", "new", "old", "new")}, "old",
 			"it is still used by n2", false},
 		"remove what one would need": {remove, members{usesNew("n1"), member("n2", "new", "x", "old")}, "old",

@@ -31,7 +31,7 @@ func parseFile(text []byte) (trust.Secrets, error) {
 		switch {
 		case secret == "":
 		case len(secret) < minSecret:
-			return nil, fmt.Errorf("line %d: a secret of %d characters; it needs at least %d; make one with: postraft keygen", i+1,
+			return nil, fmt.Errorf("line %d: the secret has %d characters, but needs at least %d; generate one with: postraft keygen", i+1,
 				len(secret), minSecret)
 		case strings.Contains(secret, " #") || strings.Contains(secret, "\t#"):
 			return nil, fmt.Errorf("line %d: a comment needs a line of its own", i+1)
@@ -43,7 +43,7 @@ func parseFile(text []byte) (trust.Secrets, error) {
 	}
 	switch {
 	case len(s) == 0:
-		return nil, errors.New("no cluster secret; make one with: postraft keygen")
+		return nil, errors.New("no cluster secret; generate one with: postraft keygen")
 	case len(s) > maxSecrets:
 		return nil, fmt.Errorf("%d secrets; a node accepts at most %d", len(s), maxSecrets)
 	}
@@ -65,7 +65,7 @@ func ReadFile(path string) (trust.Secrets, error) {
 	text, _, err := private.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("read secret file: %w; make one with: postraft keygen, and copy it to every node", err)
+		return nil, fmt.Errorf("read secret file: %w; generate one with: postraft keygen, and copy it to every node", err)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("read secret file: %w; the agent's user must be able to read it: run the agent as that user, or: "+
 			"chgrp postraft %s && chmod 640 %s", err, path, path)

@@ -38,7 +38,7 @@ func TestReadFile(t *testing.T) {
 		{"two with comments", "# in use\n\n  " + a + "  \r\n# next\n" + b + "\n", 0o600, []string{a, b}, ""},
 		{"words", "correct horse battery staple and more\n", 0o600, []string{"correct horse battery staple and more"}, ""},
 		{"others may read", a, 0o644, nil, "chmod o= "},
-		{"short", "short", 0o600, nil, "line 1: a secret of 5 characters"},
+		{"short", "short", 0o600, nil, "line 1: the secret has 5 characters"},
 		{"second is short", a + "\nshort\n", 0o600, nil, "line 2"},
 		{"twice", a + "\n" + a, 0o600, nil, "line 2 repeats"},
 		{"comment behind", a + " # in use", 0o600, nil, "line of its own"},

@@ -78,7 +78,7 @@ func (o order) apply(s trust.Secrets) (trust.Secrets, error) {
 	case o.Do == Use:
 		return slices.Concat(s[i:i+1], s[:i], s[i+1:]), nil
 	case i == 0:
-		return nil, fmt.Errorf("key %s is in use; use another one first", o.Key)
+		return nil, fmt.Errorf("key %s is in use; switch to another key first", o.Key)
 	default:
 		return slices.Concat(s[:i], s[i+1:]), nil
 	}
@@ -107,7 +107,7 @@ func (r *Ring) Answer(n *cluster.Node, from string, question []byte) []byte {
 	case o.Do == Use, o.Do == Remove:
 		refused = r.change(n, o)
 	default:
-		refused = fmt.Errorf("%w: unknown keyring request: does the asking node run a newer version?", cluster.ErrRefused)
+		refused = fmt.Errorf("%w: unknown keyring request; the sender may run a newer version", cluster.ErrRefused)
 	}
 	m := r.describe(n)
 	if refused != nil {
@@ -126,7 +126,7 @@ func (r *Ring) Reload(n *cluster.Node) error {
 	}
 	secrets, err := ReadFile(r.File)
 	if err != nil {
-		return fmt.Errorf("read secrets again: %w", err)
+		return fmt.Errorf("reload secrets: %w", err)
 	}
 	r.staleSecrets = ""
 	return n.Keys().SetSecrets(secrets)
@@ -145,7 +145,7 @@ func (r *Ring) change(n *cluster.Node, o order) error {
 	}
 	r.staleSecrets = ""
 	if err := editFile(r.File, o.apply); err != nil && !errors.Is(err, errUnknownKey) {
-		r.Logger.Warn("secret file not changed: see keyring list for what to write there", "err", err)
+		r.Logger.Warn("cannot update the secret file; postraft keyring list shows the required edits", "err", err)
 		inFile, _ := ReadFile(r.File)
 		r.staleSecrets = inFile.String()
 	}

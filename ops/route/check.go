@@ -250,7 +250,7 @@ func (c *checker) skipExternal(r rule) verdict {
 		check += " " + r.Argument
 		reason = "a policy service decides"
 	case strings.HasPrefix(r.Name, "reject_unverified_"):
-		reason = "it asks the server of the address whether that exists"
+		reason = "it verifies the address with its mail server"
 	}
 	c.recorder.skip(condition{
 		parameter: r.list.Parameter,

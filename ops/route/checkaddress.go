@@ -207,7 +207,7 @@ func (c *checker) rejectUnknownDomain(r rule, resolved resolvedAddress) verdict 
 		return c.skipExternal(r)
 	case relayClass:
 		// The outcome stays certain: outside mail reaches this host only if the relay domain is in the DNS.
-		return c.skip(r, "it asks the DNS whether "+resolved.domain()+" exists")
+		return c.skip(r, "it checks in the DNS whether "+resolved.domain()+" exists")
 	default:
 		// Postfix does not look up a domain for which it is the final destination.
 		return dunno

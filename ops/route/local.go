@@ -123,7 +123,7 @@ func (a *agent) forward(d delivery, actions []local.Action) []Destination {
 // submitForward follows one forwarded message. Such a message gets neither automatic BCC recipients nor a content filter.
 func (a *agent) submitForward(d delivery, msg message) []Destination {
 	if len(msg.passes) > maxPasses {
-		a.recorder.explainCause(CauseMailLoop, "hopcount_limit", "Mail for %s is forwarded again and again.", d.address)
+		a.recorder.explainCause(CauseMailLoop, "hopcount_limit", "Mail for %s is forwarded in a loop.", d.address)
 		return []Destination{a.bounced(d, a.recorder.finding)}
 	}
 

@@ -201,7 +201,7 @@ func (t *trace) reinject(way conf.Reinjection, msg message) receipt {
 	}
 	if slices.Contains(msg.passes, arrival) || len(msg.passes) >= maxPasses {
 		t.recorder.explainCause(CauseMailLoop, "hopcount_limit",
-			"The service %s sends the message to the same filter again and again.", way.Service)
+			"The service %s sends the message to the same filter in a loop.", way.Service)
 		var received receipt
 		received.rejectAll(msg.recipients, &rejection{
 			reply:   smtp.NewReply(smtp.CodeTransactionFailed, smtp.StatusRoutingError, "Error: too many hops"),

@@ -266,7 +266,7 @@ func (r *recorder) aborted() bool {
 }
 
 // isolate runs a part of the trace that cannot change the outcome, such as the delivery of a message that has been
-// accepted. It keeps the steps and conditions of that part, and returns how certain the part is by itself.
+// accepted. It keeps the steps and conditions of that part, and returns how certain the part is on its own.
 func (r *recorder) isolate(part func()) certainty {
 	outer := r.certainty
 	part()

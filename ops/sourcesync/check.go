@@ -58,7 +58,7 @@ func tablesToCheck(ctx context.Context, relay *client.Client, remote *source.Rem
 		return nil, err
 	}
 	if len(infos) == 0 {
-		return nil, api.Errorf(api.Denied, "the token is for no table that exists")
+		return nil, api.Errorf(api.Denied, "the token has no access to any existing table")
 	}
 	names := make([]string, len(infos))
 	for i, info := range infos {

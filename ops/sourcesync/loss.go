@@ -61,7 +61,7 @@ func (t *lossTracker) record(result tables.ImportResult) {
 	t.losses = append(t.losses, loss{table: result.Table, failure: failure, at: time.Now()})
 
 	cause := api.Errorf(api.BadData, "a sync from its source removed %d of %d entries", result.Removed, entriesBefore).
-		Advise("if that is wrong, fix the source; to restore them until the next sync: "+
+		Advise("if this was not intended, fix the source; to restore them until the next sync: "+
 			"postraft table restore %s --at-version %d --force", result.Table, result.Was)
 	t.warnings.Report(failure, cause)
 }

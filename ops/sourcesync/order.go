@@ -133,7 +133,7 @@ func (t *orderTracker) confirmLocked(ctx context.Context, check orderCheck, cand
 	return nil
 }
 
-// findReordered returns the entries of a reading that differ from the table only in the order of
+// findReordered returns the entries of a source that differ from the table only in the order of
 // their values.
 func findReordered(table *packed.Table, reading dict.Content) map[string]string {
 	reordered := map[string]string{}
@@ -156,7 +156,7 @@ func sortedValues(list []byte) [][]byte {
 	return slices.SortedFunc(bytes.SplitSeq(list, []byte(",")), bytes.Compare)
 }
 
-// withTableValues yields the entries of a reading, with the table's values for the given keys.
+// withTableValues yields the entries of a source, with the table's values for the given keys.
 func withTableValues(reading dict.Content, table *packed.Table, keys map[string]bool) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for key, value := range reading.All() {

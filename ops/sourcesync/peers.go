@@ -80,10 +80,11 @@ func (s *Syncer) compareSettings(voters []string) {
 	for name, settings := range s.peerSettings {
 		failure := task.Failure{
 			Setting: "source",
-			Effect:  "the postraft.cf of " + name + " names other sources than the leader's",
+			Effect:  "the postraft.cf of " + name + " lists different sources than the leader's",
 		}
 		if isLeader && settings != s.settings() && slices.Contains(voters, name) {
-			err := api.Errorf(api.Config, "those would be used when it becomes the leader").Advise("give all voters the same lines")
+			err := api.Errorf(api.Config, "its sources would take effect if "+
+				"it became the leader").Advise("configure the same sources on all voters")
 			s.config.Warnings.Report(failure, err)
 			continue
 		}

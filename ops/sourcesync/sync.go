@@ -37,7 +37,7 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 	rows *atomic.Int64) (service.Result, error) {
 	index := slices.IndexFunc(s.config.Tables, func(table Table) bool { return table.Table == name })
 	if index < 0 {
-		return service.Result{}, api.Errorf(api.NotFound, "the postraft.cf of this node names no source of table %s", name).
+		return service.Result{}, api.Errorf(api.NotFound, "this node's postraft.cf has no source for table %s", name).
 			Advise("see: postraft source list")
 	}
 
@@ -47,8 +47,8 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 			return result, err
 		}
 	}
-	return service.Result{}, api.Errorf(api.Retry, "somebody else changed the table during each of %d syncs", maxSyncAttempts).
-		Advise("see who: postraft history %s", name)
+	return service.Result{}, api.Errorf(api.Retry, "the table was modified concurrently during each of %d sync attempts", maxSyncAttempts).
+		Advise("to see by whom, run: postraft history %s", name)
 }
 
 // syncOnce reads the source once and imports its content. The error is tables.ErrChanged if somebody
@@ -56,7 +56,7 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
 	timeout := table.syncTimeout()
-	tooSlow := api.Errorf(api.Retry, "it takes longer than %v", timeout).Advise("a longer source_interval gives it more time")
+	tooSlow := api.Errorf(api.Retry, "timed out after %v", timeout).Advise("increase source_interval to allow more time")
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, tooSlow)
 	defer cancel()
 	if table.Source.IsRemote() {
@@ -154,7 +154,7 @@ func explainImportError(table string, version uint64, result tables.ImportResult
 	if errors.Is(err, fsm.ErrTooMuch) {
 		// The usual advice, to force an import, would not last beyond the next sync.
 		refusal := api.Classify(err)
-		return refusal.Advise("nothing was changed; if the source is right: postraft source sync %s --force, or raise the limit: %s",
+		return refusal.Advise("nothing was changed; if the source is correct, run: postraft source sync %s --force, or raise the limit: %s",
 			table, api.RaiseRemovalLimit(refusal.Subject))
 	}
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // Errors of reads and of conditional changes.
 var (
 	// ErrChanged means that an entry or a table is not in the state that the caller expects.
-	ErrChanged = errors.New("it has changed meanwhile")
+	ErrChanged = errors.New("it has been modified")
 
 	// ErrForgotten means that the history of this node does not reach back far enough.
 	ErrForgotten = errors.New("no longer in this node's history")
@@ -22,13 +22,13 @@ var (
 
 	// ErrOtherDomain means that a request reaches beyond Node.Domains. Errors that wrap it are
 	// logged, so they never name a key.
-	ErrOtherDomain = errors.New("the token is only for keys of")
+	ErrOtherDomain = errors.New("the token is restricted to keys of")
 )
 
 // Reasons for which a change is refused. They occur as Refusal.Reason.
 var (
 	// ErrNothing means that an import would create a table from an empty text.
-	ErrNothing = errors.New("the text has neither an entry nor a comment")
+	ErrNothing = errors.New("the text has no entries or comments")
 
 	// ErrEmptyEntries means that an import would add entries with an empty key or value.
 	ErrEmptyEntries = fmt.Errorf("empty keys or values: %w", dict.ErrBadSource)

@@ -72,7 +72,7 @@ func (t *TableChange) CheckContent() error {
 	}
 	if t.limits.empty > 0 {
 		return t.refuseImport(ErrEmptyEntries,
-			"it has new entries with an empty key or value, for which Postfix defers mail: %d", t.limits.empty)
+			"it has new entries with an empty key or value, which make Postfix defer mail: %d", t.limits.empty)
 	}
 	if t.limits.blank {
 		return t.refuseImport(ErrNothing, "the table does not exist, and %v", ErrNothing)

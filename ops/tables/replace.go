@@ -80,7 +80,7 @@ func (op *ReplaceRecipient) Targets() []Target {
 func (op *ReplaceRecipient) validate() error {
 	request := &op.Request
 	if request.Remove == (request.New != "") {
-		return fmt.Errorf("%w: want either a new address or remove", dict.ErrBadSource)
+		return fmt.Errorf("%w: specify either a new address or remove", dict.ErrBadSource)
 	}
 	var err error
 	request.Old, err = parseAddress(request.Old)
@@ -94,7 +94,7 @@ func (op *ReplaceRecipient) validate() error {
 func parseAddress(text string) (string, error) {
 	address, ok := dict.OneRecipient(text)
 	if !ok || len(address) > maxAddress {
-		return "", fmt.Errorf("%w: %.200q is not one address", dict.ErrBadSource, text)
+		return "", fmt.Errorf("%w: %.200q is not a single address", dict.ErrBadSource, text)
 	}
 	return address, nil
 }
@@ -193,7 +193,7 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: skipped, Why: skipReason})
 	}
 	if extended > 0 {
-		const why = "the address has an extension after +; replace that one by itself"
+		const why = "the address has an extension after +; replace it separately"
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: extended, Why: why})
 	}
 	return nil
@@ -227,7 +227,7 @@ func describeEmptyAliases(changes []ReplacedEntry) string {
 		more := fmt.Sprintf("and %d more", len(names)-maxNamedAliases)
 		names = append(names[:maxNamedAliases], more)
 	}
-	return "nobody would be left in " + strings.Join(names, ", ")
+	return "no recipient would be left in " + strings.Join(names, ", ")
 }
 
 // replacementEdits returns the conditional edits that make the changes.

@@ -78,7 +78,7 @@ func (op *RestoreTable) findVersion(ctx context.Context, n Node) (*fsm.Table, er
 		return nil, n.forgotten(op.Table)
 	}
 	if previous == nil {
-		return nil, fmt.Errorf("%w: there was no such table", cluster.ErrRefused)
+		return nil, fmt.Errorf("%w: the table did not exist", cluster.ErrRefused)
 	}
 	return previous, nil
 }

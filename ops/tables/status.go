@@ -59,8 +59,8 @@ func memoryWarnings(status cluster.Status) []string {
 		warnings = append(warnings, fmt.Sprintf("the tables are nearly full: %v; writes beyond the limit are refused", memory))
 	}
 	for _, member := range status.TooSmall {
-		warning := fmt.Sprintf("%s has too little memory for the tables: %v; it keeps serving as a non-voter, "+
-			"but may run out of memory: give it more, or raise that limit", member.Node, member)
+		warning := fmt.Sprintf("%s has too little memory for the tables: %v; it keeps serving as a non-voter, but may run out of memory: "+
+			"add memory, or raise that limit", member.Node, member)
 		warnings = append(warnings, warning)
 	}
 	return warnings
@@ -71,6 +71,6 @@ func describeLoss(loss fsm.HistoryLoss) string {
 	if loss.Table != "" {
 		subject = "history of table " + loss.Table
 	}
-	return fmt.Sprintf("%s was discarded on this node at %s: %s; no entry of a table was lost",
+	return fmt.Sprintf("%s was discarded on this node at %s: %s; no table entries were lost",
 		subject, loss.Time.UTC().Format(time.RFC3339), loss.Reason)
 }

@@ -72,7 +72,7 @@ func (t *Table) Next(after []byte) (key, value []byte, found bool, err error) {
 		return nil, nil, false, err
 	}
 	if t.Kind() == dict.Pattern {
-		return nil, nil, false, fmt.Errorf("table %s: %w: a table of rules has no keys to list", t.name, dict.ErrConfig)
+		return nil, nil, false, fmt.Errorf("table %s: %w: a pattern table has no keys to list", t.name, dict.ErrConfig)
 	}
 	return t.node.FSM().State().Next(t.name, after)
 }

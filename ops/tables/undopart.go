@@ -48,7 +48,7 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 // resultEvictedError returns the error for a change of a whole table that cannot be told apart
 // from later changes, because some of those were evicted.
 func (p tablePart) resultEvictedError(completeAfter uint64) error {
-	subject := fmt.Sprintf("what change %d made of table %s is", p.records[0].Index, p.name)
+	subject := fmt.Sprintf("the result of change %d in table %s is", p.records[0].Index, p.name)
 	err := incompleteHistoryError(subject, completeAfter)
 	if p.before() == nil {
 		return err

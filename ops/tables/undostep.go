@@ -133,7 +133,7 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	}
 	completeAfter := history.CompleteSince()
 	if len(parts) == 0 {
-		subject := fmt.Sprintf("nobody made a change at index %d, or it is", op.Index)
+		subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
 		if op.Index > completeAfter {
 			return nil, fmt.Errorf("%s %w", subject, ErrForgotten)
 		}
@@ -142,7 +142,7 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 
 	first := parts[0].records[0]
 	if first.Way == fsm.WayRename {
-		return nil, op.refuse(ErrUndoRename, "", "it has renamed a table")
+		return nil, op.refuse(ErrUndoRename, "", "it renamed a table")
 	}
 	if len(parts) < int(first.Together) {
 		return nil, incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
@@ -196,7 +196,7 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	}
 	if part.before() == nil {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
-		return op.refuse(ErrUndoCreate, part.name, "it has created table "+part.name)
+		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
 	}
 	if !part.isUntouchedSince() {
 		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
@@ -239,7 +239,7 @@ func (op *UndoChange) planUndoByRestore(n Node, state *fsm.State, parts []tableP
 		}
 		before := part.before()
 		if before == nil || part.current == nil || part.current.Version != op.Index {
-			why := fmt.Sprintf("it concerns several tables, and table %s was dropped by it or has changed since", part.name)
+			why := fmt.Sprintf("it affects several tables, and table %s was dropped by it or has changed since", part.name)
 			return nil, op.refuse(ErrUndoRestore, "", why)
 		}
 		plan.addWholeTable(part.name, before.Table)

@@ -14,7 +14,7 @@ import (
 const dialInterval = 25 * time.Millisecond
 
 // ErrRefused means that an agent is running but does not accept sockets from this process.
-var ErrRefused = errors.New("the agent refuses this front end")
+var ErrRefused = errors.New("the agent rejected this front end")
 
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
@@ -37,7 +37,7 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 			if op, ok := errors.AsType[*net.OpError](lastErr); ok { // its text repeats the path
 				lastErr = op.Err
 			}
-			return nil, fmt.Errorf("no agent answers at %s: %w", path, lastErr)
+			return nil, fmt.Errorf("cannot reach the agent at %s: %w", path, lastErr)
 		case <-time.After(dialInterval):
 		}
 	}

@@ -17,7 +17,7 @@ import (
 const maxMainCfAge = time.Second
 
 // ErrGone means that the front end has ended. master(8) starts another one when a client connects.
-var ErrGone = errors.New("the front end has gone")
+var ErrGone = errors.New("the front end has disconnected")
 
 // FrontEnds accepts the links of front ends, which send their listening sockets to this agent.
 type FrontEnds struct {
@@ -125,7 +125,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 func (f *FrontEnd) checkRoot() error {
 	uid, _, err := Peer(f.link.conn)
 	if err == nil && uid != 0 {
-		err = errors.New("only root lends sockets")
+		err = errors.New("only root may pass listening sockets")
 	}
 	return err
 }
@@ -145,11 +145,11 @@ func (f *FrontEnd) readHello() error {
 	}
 	f.link.conn.SetReadDeadline(time.Time{})
 	for _, fd := range fds {
-		file := os.NewFile(uintptr(fd), "lent socket")
+		file := os.NewFile(uintptr(fd), "passed socket")
 		ln, e := net.FileListener(file)
 		file.Close()
 		if e != nil {
-			err = fmt.Errorf("take over a listening socket: %w", e)
+			err = fmt.Errorf("use the passed listening socket: %w", e)
 			continue
 		}
 		f.Listeners = append(f.Listeners, ln)

@@ -16,7 +16,7 @@ const (
 )
 
 // ErrByHand means that master(8) did not start this process.
-var ErrByHand = errors.New("do not run this command by hand: it belongs in master.cf")
+var ErrByHand = errors.New("this program must be started by master(8); add it to master.cf")
 
 // Inherit returns the status socket and the listening sockets from master(8), and marks them close-on-exec. It must be
 // called once, before the process opens any file.
@@ -30,7 +30,7 @@ func Inherit(env Environment, opts Options) (status *Status, sockets []int, err 
 	}
 	for fd := firstListenFD; fd < firstListenFD+opts.Sockets; fd++ {
 		if listening, err := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil || listening == 0 {
-			return nil, nil, fmt.Errorf("take over descriptor %d: not a listening socket: %w", fd, ErrByHand)
+			return nil, nil, fmt.Errorf("inherit descriptor %d: not a listening socket: %w", fd, ErrByHand)
 		}
 		syscall.CloseOnExec(fd)
 		sockets = append(sockets, fd)
@@ -39,7 +39,7 @@ func Inherit(env Environment, opts Options) (status *Status, sockets []int, err 
 	syscall.Close(flowWriteFD)
 	syscall.CloseOnExec(statusFD)
 	if err := syscall.SetNonblock(statusFD, true); err != nil {
-		return nil, nil, fmt.Errorf("take over the status socket: %w", err)
+		return nil, nil, fmt.Errorf("inherit the status socket: %w", err)
 	}
 	return newStatus(os.NewFile(statusFD, "master status"), os.Getpid(), env.Generation), sockets, nil
 }

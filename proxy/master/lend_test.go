@@ -248,7 +248,7 @@ func TestFrontEnds_Strangers(t *testing.T) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(nobody.UID), Gid: uint32(nobody.GID)}}
 	cmd.ExtraFiles = []*os.File{h.lent}
 	out, err := cmd.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "refused: only root lends sockets") {
+	if err != nil || !strings.Contains(string(out), "refused: only root may pass listening sockets") {
 		t.Errorf("a stranger: %v: %s", err, out)
 	}
 	select {
@@ -282,7 +282,7 @@ func TestFindAgent_Away(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "handoff.sock")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	want := "no agent answers at " + path + ": connect: no such file or directory"
+	want := "cannot reach the agent at " + path + ": connect: no such file or directory"
 	if _, err := FindAgent(ctx, path, &Hello{}, nil); err == nil || err.Error() != want {
 		t.Errorf("%v; want %s", err, want)
 	}

@@ -48,7 +48,7 @@ func DropPrivileges(account *Account, root string) error {
 	}
 	if root != "" {
 		if err := syscall.Chroot(root); err != nil {
-			return fmt.Errorf("change root to %s: %w", root, err)
+			return fmt.Errorf("chroot to %s: %w", root, err)
 		}
 		if err := syscall.Chdir("/"); err != nil {
 			return fmt.Errorf("change directory to the new root: %w", err)

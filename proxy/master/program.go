@@ -15,8 +15,8 @@ const (
 
 // RenameAdvice returns the warning for a master.cf that has FormerProgram or DamagedProgram.
 func RenameAdvice(configDir, program string) string {
-	return fmt.Sprintf("%s/master.cf has %s: write %s in its place and reload Postfix; "+
-		"postfix upgrade-configuration damages the name with a hyphen, and mail stops", configDir, program, Program)
+	return fmt.Sprintf("%s/master.cf has %s: replace it with %s and reload Postfix; "+
+		"postfix upgrade-configuration corrupts the hyphenated name, which stops mail delivery", configDir, program, Program)
 }
 
 // Warnings returns a line for each Postfix instance that runs a front end under its former name.

@@ -275,7 +275,7 @@ func TestAgent_WithoutDNS(t *testing.T) {
 	if got := c.OK("get", "t", "k"); got != "v\n" {
 		t.Errorf("get: %q", got)
 	}
-	if n := strings.Count(agent.Out.String(), "DNS does not answer"); n != 1 {
+	if n := strings.Count(agent.Out.String(), "DNS is not responding"); n != 1 {
 		t.Errorf("the reason is %d times in the log", n)
 	}
 	if n := strings.Count(agent.Out.String(), startsAgain); n != 1 {

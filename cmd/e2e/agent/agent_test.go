@@ -105,8 +105,8 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 		t.Errorf("systemd was told %q", got)
 	}
 	log := n.Child.Out.String()
-	for _, want := range []string{"changed settings require a restart", "settings=[voters]", "configuration not reloaded",
-		"postraft.cf line 3: want: name = value"} {
+	for _, want := range []string{"changed settings require a restart", "settings=[voters]", "cannot reload the configuration",
+		"postraft.cf line 3: expected NAME = VALUE"} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the log does not say %q", want)
 		}
@@ -156,7 +156,7 @@ func TestAgent_Refused(t *testing.T) {
 			filepath.Join(dir, "run"),
 			"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", ""}, args...)...)
 	}
-	c.Failed(run("--secret-file", secret), cli.ExitConfig, []string{"postraft: agent: ", secret, "others may access", "chmod o= "})
+	c.Failed(run("--secret-file", secret), cli.ExitConfig, []string{"postraft: agent: ", secret, "is accessible to other users", "chmod o= "})
 	c.Failed(run("--secret-file", secret+".none"), cli.ExitConfig, []string{"no such file", "postraft keygen"})
 	os.Chmod(secret, 0o600)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -203,14 +203,14 @@ func TestStatus_Fields(t *testing.T) {
 	n.Fails(cli.ExitUsage, []string{"postraft: leave: ", "only voter"}, "leave")
 	n.Fails(cli.ExitNotFound, []string{"remove n9: n9: no such member", "postraft members"}, "remove", "n9")
 	n.Fails(cli.ExitNotFound, []string{"no such member"}, "transfer-leader", "n9")
-	n.Fails(cli.ExitUsage, []string{"n1 is alive", "postraft leave"}, "remove", "n1")
+	n.Fails(cli.ExitUsage, []string{"n1 is running", "postraft leave"}, "remove", "n1")
 	n.Fails(cli.ExitTempFail, []string{"same secret"}, "join", "--timeout", "3s", testkit.FreePort(t))
 	n.Fails(cli.ExitUsage, []string{"want: postraft join HOST"}, "join")
-	n.Fails(cli.ExitUsage, []string{`there is no command "frob"`}, "frob")
-	n.Fails(cli.ExitUsage, []string{`there is no command "frob"`, "see: postraft table --help"}, "table", "frob")
-	n.Fails(cli.ExitUsage, []string{`there is no command "table frob"`}, "help", "table", "frob")
+	n.Fails(cli.ExitUsage, []string{`unknown command "frob"`}, "frob")
+	n.Fails(cli.ExitUsage, []string{`unknown command "frob"`, "see: postraft table --help"}, "table", "frob")
+	n.Fails(cli.ExitUsage, []string{`unknown command "table frob"`}, "help", "table", "frob")
 	n.Fails(cli.ExitUsage, []string{"unknown flag: --frob"}, "status", "--frob")
-	n.Fails(cli.ExitUsage, []string{"want more than 0"}, "status", "--timeout", "0s")
+	n.Fails(cli.ExitUsage, []string{"must be greater than 0"}, "status", "--timeout", "0s")
 	if r := n.Run("__complete", "table", "info", ""); !strings.HasPrefix(r.Out, "a\n") {
 		t.Errorf("completion of tables: %+v", r)
 	}
@@ -225,5 +225,5 @@ func TestAgent_HandsOver(t *testing.T) {
 		return s["state"] == "leader" && fmt.Sprint(s["voters"]) == "[n1 n2]"
 	})
 	first.End(syscall.SIGTERM)
-	testkit.Eventually(t, "the other voter has led", func() error { return second.Said("leadership begins") })
+	testkit.Eventually(t, "the other voter has led", func() error { return second.Said("became the leader") })
 }

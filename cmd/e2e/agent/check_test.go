@@ -44,7 +44,7 @@ func TestCheckConfig_WatchFile(t *testing.T) {
 	_, dir, conf, check := checking(t, "")
 	there, away := conf, filepath.Join(dir, "away")
 	r := check("--watch-file", "a="+there, "--watch-file", "cidr:b="+away)
-	want := "warning: watch_file: open " + away + ": no such file or directory: table b stays as it is"
+	want := "warning: watch_file: open " + away + ": no such file or directory: table b is left unchanged"
 	if r.Code != cli.ExitOK || !strings.Contains(r.Out, want) || strings.Contains(r.Out, "table a") {
 		t.Errorf("want %q and nothing of table a: %+v", want, r)
 	}
@@ -119,8 +119,8 @@ passthrough_read = /nonexistent/s
 	r := check("--proxymap-socket", filepath.Join(conf, "s"), "--tls-cert", "/nonexistent/cert", "--tls-key",
 		"/nonexistent/key", "--tls-ca", "/nonexistent/ca", "--join", "host.invalid")
 	for _, want := range []string{
-		conf + ` line 1: there is no setting "nosuch"`, conf + " line 2: voters = many: want a number", "others may access",
-		"chmod o= ", "/nonexistent/cert", "this node is called \"n1\"",
+		conf + ` line 1: unknown setting "nosuch"`, conf + " line 2: voters = many: want a number", "is accessible to other users",
+		"chmod o= ", "/nonexistent/cert", "this node is named \"n1\"",
 		"this host does not have the address 192.0.2.77", "gossip and http have the same port 7952",
 		"cannot write to /nonexistent: no such file", "proxymap_socket " + conf,
 	} {

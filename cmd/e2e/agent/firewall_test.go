@@ -63,7 +63,7 @@ func TestFirewall_Gossip(t *testing.T) {
 			says := func(n clitest.CLI) error {
 				var s struct{ Warnings, Alive, Failed []string }
 				n.Document(&s, "status")
-				want := fmt.Sprintf("[%s gets no gossip: its port 7951 does not answer at 10.77.0.%d; does a firewall block it?]", host, blocked+1)
+				want := fmt.Sprintf("[%s is not receiving gossip: its port 7951 is unreachable at 10.77.0.%d; check the firewall]", host, blocked+1)
 				if fmt.Sprint(s.Warnings) != want || len(s.Alive) != 3 {
 					return fmt.Errorf("%s says %+v", filepath.Base(n.RunDir), s)
 				}
@@ -87,7 +87,7 @@ func TestFirewall_Gossip(t *testing.T) {
 				t.Errorf("%d of %d answers are other ones: %v", len(other), asked, other)
 			}
 			for _, n := range nodes {
-				n.Fails(cli.ExitUsage, []string{host + " is alive; run there: postraft leave"}, "remove", host)
+				n.Fails(cli.ExitUsage, []string{host + " is running; to remove it, run on that node: postraft leave"}, "remove", host)
 			}
 			for _, a := range agents {
 				if strings.Contains(a.Out.String(), "postraft remove") {

@@ -32,7 +32,7 @@ func TestAgent_StartsOnFullDisk(t *testing.T) {
 		filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")
 	testkit.Eventually(t, "the agent waits", func() error {
-		if said := agent.Out.String(); !strings.Contains(said, "the start waits") {
+		if said := agent.Out.String(); !strings.Contains(said, "startup is paused") {
 			return fmt.Errorf("it says %q", said)
 		}
 		return nil

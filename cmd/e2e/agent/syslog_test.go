@@ -134,7 +134,7 @@ func TestSyslog_DevLog(t *testing.T) {
 	form := regexp.MustCompile(fmt.Sprintf(`^<[0-9]+>[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8} postraft\[%d\]: level=`, c.Cmd.Process.Pid))
 	testkit.Eventually(t, "the log has the start and the warning", func() error {
 		all := strings.Join(said.lines(), "")
-		for _, want := range []string{`level=INFO msg="agent runs"`, `level=WARN msg=configuration`, "voters overrides line 2"} {
+		for _, want := range []string{`level=INFO msg="agent started"`, `level=WARN msg=configuration`, "voters overrides line 2"} {
 			if !strings.Contains(all, want) {
 				return fmt.Errorf("there is no %q in %s", want, all)
 			}
@@ -163,11 +163,11 @@ func TestSyslog_Missing(t *testing.T) {
 	c := startWithSyslog(t, dir, dev)
 	n := clitest.NewCLI(t, filepath.Join(dir, "run"))
 	n.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
-	const warning = "WARNING: syslog: the log goes to standard error, since "
+	const warning = "WARNING: syslog: logging to standard error, since "
 	if out := n.OK("status"); !strings.Contains(out, warning) {
 		t.Errorf("there is no warning in\n%s", out)
 	}
-	if err := c.Said(`msg="agent runs"`); err != nil {
+	if err := c.Said(`msg="agent started"`); err != nil {
 		t.Error(err)
 	}
 	said := newDevLog(t, filepath.Join(dev, "log"))

@@ -21,9 +21,9 @@ func TestWarnings_OfTasks(t *testing.T) {
 		"--mirror", "t=texthash:"+mirrors+"/t", "--watch-file", "watched="+source)
 	n.OK("table", "create", "t")
 	warnings := []string{
-		"snapshot_dir: no snapshots are saved in " + backups + ", since 2",
-		"mirror: texthash:" + mirrors + "/t is not kept equal to table t, since 2",
-		"watch_file: " + source + " is not imported into table watched, since 2",
+		"snapshot_dir: cannot save snapshots in " + backups + ", since 2",
+		"mirror: texthash:" + mirrors + "/t is out of sync with table t, since 2",
+		"watch_file: " + source + " into table watched, since 2",
 	}
 	testkit.Eventually(t, "all three are told", func() error {
 		status, ready, metrics := n.OK("status"), clitest.Fetch(t, "http://"+address+"/readyz"), clitest.Fetch(t, "http://"+address+"/metrics")

@@ -113,7 +113,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			both, swapped := string(before)+next+"\n", next+"\n"+string(before)
 
 			write(both, relays[:2]...)
-			says(n1.OK("keyring", "list"), 2, "keyring reload loads", "line 1 ("+oldKey+"), line 2 ("+newKey+")")
+			says(n1.OK("keyring", "list"), 2, "keyring reload would load", "line 1 ("+oldKey+"), line 2 ("+newKey+")")
 			r := n1.Run("keyring", "reload")
 			if r.Code != cli.ExitNotFound || r.Err != "" {
 				t.Errorf("reload while one lacks the key: %+v", r)
@@ -127,7 +127,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			says(used, 1, "all members agree")
 			if byHand {
 				for _, out := range []string{used, relays[1].OK("keyring", "list")} {
-					says(out, 3, " move line 2 ("+newKey+") to the top: the agent could not, ")
+					says(out, 3, " move line 2 ("+newKey+") to the top: the agent could not edit the file, ")
 					says(out, 0, "keyring reload")
 				}
 				n1.Fails(cli.ExitUsage, []string{"it would be used again, as the first in the secret file, by n1, n2, n3"}, "keyring",
@@ -139,7 +139,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			says(removed, 1, "all members agree")
 			if byHand {
 				for _, out := range []string{removed, relays[1].OK("keyring", "list")} {
-					says(out, 3, " delete line 2 ("+oldKey+"): the agent could not, ")
+					says(out, 3, " delete line 2 ("+oldKey+"): the agent could not edit the file, ")
 					says(out, 0, "keyring reload")
 				}
 				write(next+"\n", relays...)

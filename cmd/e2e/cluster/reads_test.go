@@ -63,7 +63,7 @@ func TestReads_ShowEveryAnsweredChange(t *testing.T) {
 		if r.Code != cli.ExitOK || !strings.Contains(r.Out, "t0") && !strings.Contains(r.Out, "last") {
 			t.Errorf("%q without a leader: %+v", args, r)
 		}
-		if strings.Count(r.Err, "\n") != 1 || !strings.Contains(r.Err, "postraft: warning: n1 shows its own tables") ||
+		if strings.Count(r.Err, "\n") != 1 || !strings.Contains(r.Err, "postraft: warning: n1 is answering from its local copy") ||
 			!strings.Contains(r.Err, "has had no leader for ") {
 			t.Errorf("%q without a leader warns: %q", args, r.Err)
 		}

@@ -190,7 +190,7 @@ func TestImage_HealthCheck(t *testing.T) {
 		"--secret-file", dir+"/secret", "--bind", testkit.FreePort(t), "--gossip", gossip, "--http", "", "--bootstrap-expect", "2")
 	c := clitest.NewCLI(t, dir)
 	c.WaitFor("the agent runs", func(map[string]any) bool { return true })
-	c.Fails(cli.ExitTempFail, []string{"does not answer lookups"}, "status", "--ready")
+	c.Fails(cli.ExitTempFail, []string{"is not serving lookups"}, "status", "--ready")
 	other := clitest.JoinAgent(t, &clitest.Node{Dir: dir, Gossip: gossip}, "--bootstrap-expect", "2")
 	c.OK("table", "list")
 	other.Cmd.Process.Kill()

@@ -44,7 +44,7 @@ func TestConsole(t *testing.T) {
 	p.wantRcpt("a@b.test", "info@alias.test", "250") // the front end tells the agent where main.cf is
 	d := desk{newBrowser(t, "https://"+api), n, p, n.must("", "token", "create", "help-desk", "--write", "--admin"),
 		strings.TrimSpace(n.must("", "token", "create", "kim", "--write"))}
-	d.open("/").logIn("no.no").wants("token is wrong").logIn(d.token)
+	d.open("/").logIn("no.no").wants("token is invalid").logIn(d.token)
 	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
 	for round := range testkit.Size(1, len(screens)) {
 		for i, task := range []struct {
@@ -87,7 +87,7 @@ func (d desk) kimWrites(name, value string) {
 }
 
 func (d desk) explainBounce() {
-	d.keys("Address", "infos@alias.test").press("Find out").wants("Rejected: infos@alias.test is not a known address", "User unknown")
+	d.keys("Address", "infos@alias.test").press("Trace").wants("Rejected: infos@alias.test is not a known address", "User unknown")
 	d.postfix.wantRcpt("a@b.test", "infos@alias.test", "550")
 }
 
@@ -100,24 +100,24 @@ func (d desk) putBack() {
 
 func (d desk) newAlias() {
 	d.press("New alias").keys("Address", "Team@alias.test").keys("Recipients", "a@c.test\rb@c.test\rc@c")
-	d.press("Save").wants("“c@c” is not a mail address").add("Recipients", ".test").press("Save").wants("Saved. You added")
+	d.press("Save").wants("“c@c” is not an email address").add("Recipients", ".test").press("Save").wants("Saved. You added")
 	d.postfixGets("team", "a@c.test, b@c.test, c@c.test")
 }
 
 // forward adds a forwarding address. The session ends meanwhile.
 func (d desk) forward() {
-	d.keys("Address", "info@alias.test").press("Find out").wants("Accepted", "ann@corp.test")
+	d.keys("Address", "info@alias.test").press("Trace").wants("Accepted", "ann@corp.test")
 	d.press("Change info@alias.test").add("Recipients", "\reve@corp.test")
 	d.must(chromedp.Call(d.ctx, network.DeleteCookies, network.DeleteCookiesParams{Name: "__Host-postraft", URL: d.url}))
-	d.press("Save").wants("session has ended").logIn(d.token).wants("Saved. You changed")
+	d.press("Save").wants("session has expired").logIn(d.token).wants("Saved. You changed")
 	d.postfixGets("info", "ann@corp.test, eve@corp.test")
 }
 
 func (d desk) takeOut() {
-	d.press("Search").keys("Any part", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
-	d.press("Take this person out").wants("would change 3 aliases", "Nobody would be left in 1")
+	d.press("Search").keys("Search all", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
+	d.press("Remove or replace this recipient").wants("would change 3 aliases", "1 of them would have no recipient left")
 	d.postfixGets("bob", "bob@corp.test")
-	d.keys("Delete the aliases", " ").press("Take BOB").wants("You changed 3 entries", "Undo", "No entry has")
+	d.keys("Delete the aliases", " ").press("Take BOB").wants("You changed 3 entries", "Undo", "No entry contains")
 	d.postfixGets("sales", "ann@corp.test")
 	d.postfixGets("bob", "")
 }
@@ -132,7 +132,7 @@ func (d desk) block() {
 }
 
 func (d desk) seeRelays() {
-	d.press("Relays").wants("All is well", "relay answers").lacks("voter", "leads")
+	d.press("Relays").wants("The cluster is healthy", "relay answers").lacks("voter", "leads")
 }
 
 func (d desk) importLines() {
@@ -156,20 +156,20 @@ func (d desk) seeWeek() {
 // giveRights makes a token for one domain, uses it, and revokes it.
 func (d desk) giveRights() {
 	d.relay.must("", "put", "virtual", "hi@shop.test", "ann@corp.test")
-	d.press("People").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Make the token")
+	d.press("People").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Create token")
 	made := inBrowser(d.browser, chromedp.Evaluate[string](`document.querySelector("textarea").value`))
 	d.press("Log out").logIn(made).lacks("People").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
-	d.open("/tables/virtual/entry?key=info@alias.test").wants("only for keys of shop.test")
+	d.open("/tables/virtual/entry?key=info@alias.test").wants("restricted to keys of shop.test")
 	d.press("Log out").logIn(d.token).press("People").wants("the addresses of shop.test")
-	d.press("Revoke").press("Revoke it").wants("ada works no longer")
-	d.press("Log out").logIn(made).wants("wrong or revoked").logIn(d.token)
+	d.press("Revoke").press("Revoke token").wants("ada no longer works")
+	d.press("Log out").logIn(made).wants("invalid or revoked").logIn(d.token)
 }
 
 // meetConflict ensures that a colleague's change is overwritten by choice alone, and not after the browser's Back.
 func (d desk) meetConflict() {
 	d.open("/tables/virtual/entry?key=info@alias.test").add("Recipients", "\rme@c.test")
 	d.kimWrites("info", "kim@c.test")
-	d.press("Save").wants("As it is now By kim", "kim@c.test", "Your version").leadsTo(chromedp.NavigateBack()).press("Save")
+	d.press("Save").wants("Current version By kim", "kim@c.test", "Your version").leadsTo(chromedp.NavigateBack()).press("Save")
 	d.postfixGets("info", "kim@c.test")
 	d.add("Recipients", "\rme@c.test")
 	d.kimWrites("info", "again@c.test")

@@ -64,9 +64,9 @@ func TestAdopt_Plan(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := c.OK("adopt", "--config-dir", site)
-	clitest.Has(t, out, "the raft tables were not looked at: no agent at "+c.RunDir, "hash:"+site+"/virtual", "proxy:raft:virtual",
+	clitest.Has(t, out, "the raft tables were not checked: no agent at "+c.RunDir, "hash:"+site+"/virtual", "proxy:raft:virtual",
 		"stays: local(8) refuses proxy: here",
-		"(*COMMIT) is not served", "line 2: want: key, white space, value", "--caches shares it", "Nothing was changed",
+		"(*COMMIT) is not supported", "line 2: expected a key, white space and a value", "--caches shares it", "Nothing was changed",
 		"postconf -c "+site+" -e 'virtual_alias_maps = proxy:raft:virtual'",
 		"postconf -c "+site+" -e 'virtual_alias_maps = hash:$config_directory/virtual'",
 		"postraft adopt --verify --run-dir "+c.RunDir+" --config-dir "+site,
@@ -92,7 +92,7 @@ func TestAdopt_Plan(t *testing.T) {
 	c.Fails(cli.ExitNotFound, []string{"nothing to revert"}, "adopt", "--config-dir", site, "--lines", "back", "--only", "alias_maps")
 	c.Fails(cli.ExitUsage, []string{"main.cf"}, "adopt", "--config-dir", "/nowhere")
 	c.Fails(cli.ExitUsage, []string{"want change or back"}, "adopt", "--config-dir", site, "--lines", "x")
-	c.Fails(cli.ExitUsage, []string{"is called so"}, "adopt", "--config-dir", site, "--only", "nothing")
+	c.Fails(cli.ExitUsage, []string{"has this name"}, "adopt", "--config-dir", site, "--only", "nothing")
 	c.Fails(cli.ExitUsage, []string{"TYPE:NAME=TABLE"}, "adopt", "--config-dir", site, "--name", "x")
 	c.Fails(cli.ExitUsage, []string{"want: postraft adopt"}, "adopt", "x")
 	c.Fails(cli.ExitUsage, []string{"want: postraft adopt"}, "adopt", "--verify")
@@ -153,7 +153,7 @@ func TestAdopt_Import(t *testing.T) {
 
 	n.OK("put", "virtual", "more@example.com", "x")
 	clitest.Has(t, adopt("--yes"), "there and kept", `"more@example.com" has nothing here, "x" in the cluster`,
-		"--replace would undo 1 changes of others", "virtual_alias_maps = proxy:raft:virtual")
+		"--replace would undo 1 changes made by others", "virtual_alias_maps = proxy:raft:virtual")
 	clitest.Has(t, adopt("--replace"), "CONFLICT, there with other entries: 0 would be added, 0 changed, 1 removed", "undoes 1 changes")
 
 	// The cluster has never had this entry of the second relay.
@@ -170,7 +170,7 @@ func TestAdopt_Import(t *testing.T) {
 	clitest.Has(t, adopt("--yes", "--replace"), "virtual: 0 added, 0 changed, 1 removed, 1 unchanged")
 	n.OK("table", "drop", "virtual")
 	n.OK("table", "create", "virtual", "--type", "pcre")
-	n.Fails(cli.ExitData, []string{"of another type"}, "adopt", "--config-dir", site, "--yes", "--replace")
+	n.Fails(cli.ExitData, []string{"with a different type"}, "adopt", "--config-dir", site, "--yes", "--replace")
 	clitest.Has(t, adopt(), "CONFLICT, there as another type")
 }
 
@@ -231,8 +231,8 @@ func TestAdopt_Server(t *testing.T) {
 	}
 	n := clitest.StartAgent(t)
 	out := n.OK("adopt", "--config-dir", site)
-	clitest.Has(t, out, "proxy:raft:alias: to be made", "relocated_maps = proxy:raft:alias pgsql:"+parts, "stays: asked of a server",
-		parts+" does not say how to ask for all entries: its query has %u, a part of the key; write a copy with dump_query to "+
+	clitest.Has(t, out, "proxy:raft:alias: to be made", "relocated_maps = proxy:raft:alias pgsql:"+parts, "stays: queried from a server",
+		parts+" cannot be turned into a query for all entries: its query has %u, a part of the key; write a copy with dump_query to "+
 			parts+".postraft", "source =\n    alias=pgsql:"+whole+".postraft\n")
 	if _, err := os.Stat(whole + ".postraft"); err == nil {
 		t.Error("a plan has written a file")

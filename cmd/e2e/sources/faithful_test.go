@@ -83,7 +83,7 @@ func TestSource_SQLComparison(t *testing.T) {
 				t.Errorf("check: %s", out)
 			}
 			for queries, want := range map[string]string{
-				query + dump + "ORDER BY priority DESC":             "another order",
+				query + dump + "ORDER BY priority DESC":             "a different order",
 				query + dump + "WHERE active = 1 ORDER BY priority": `"b.example": Postfix says "b", the source says nothing`,
 				query + dump + "WHERE active = 0":                   "misses keys",
 				"query = SELECT 'OK' FROM mailbox WHERE name = '%u' AND domain = '%d'\n" +

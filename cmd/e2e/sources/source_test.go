@@ -319,9 +319,9 @@ func TestSource_OthersDiffer(t *testing.T) {
 	t.Parallel()
 	first := clitest.StartAgent(t, "--source", "t={command:/bin/echo a b}")
 	second := clitest.JoinAgent(t, first, "--name", "n2")
-	first.Warns("the postraft.cf of n2 names other sources than the leader's", "same lines")
+	first.Warns("the postraft.cf of n2 lists different sources than the leader's", "same sources")
 	if out := second.OK("source", "list"); !strings.Contains(out, "command:/bin/echo") {
 		t.Errorf("list at n2: %s", out)
 	}
-	second.Fails(cli.ExitNotFound, []string{"no source of table t"}, "source", "sync", "t")
+	second.Fails(cli.ExitNotFound, []string{"no source for table t"}, "source", "sync", "t")
 }

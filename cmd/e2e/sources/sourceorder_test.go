@@ -108,7 +108,7 @@ func TestSource_OlderReading(t *testing.T) {
 		s.stops()
 		has(leader, "new", value)
 	}
-	leader.Warns("somebody else changed the table during each of 3 syncs", "postraft history t")
+	leader.Warns("the table was modified concurrently during each of 3 sync attempts", "postraft history t")
 	s.goesOn()
 	leader.Finds("t", "new", "2")
 	leader.Warns()

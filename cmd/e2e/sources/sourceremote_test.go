@@ -106,7 +106,7 @@ func TestSource_OtherCluster(t *testing.T) {
 	if count := strings.Count(partner.Out.String(), "table imported"); count != 4 {
 		t.Errorf("%d whole tables came, want the first three and the new rules:\n%s", count, &partner.Out)
 	}
-	if r := partner.Run("source", "check", part); r.Code != 1 || strings.Count(r.Out, "no agent answers") != 2 {
+	if r := partner.Run("source", "check", part); r.Code != 1 || strings.Count(r.Out, "cannot reach an agent") != 2 {
 		t.Errorf("source check with dead relays: %+v", r)
 	}
 	partner.OK("put", "--force", "users", "u1@b.example", "own")
@@ -156,7 +156,7 @@ func TestSource_LaggingRelay(t *testing.T) {
 	site.End(syscall.SIGKILL)
 	clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, lagging.Cmd.Args[1:]...)
 	lagging.WaitFor("it serves its old table", func(map[string]any) bool { return lagging.Run("get", "t", "key").Out == "old\n" })
-	partner.Fails(cli.ExitTempFail, []string{"newer changes may be missing"}, "source", "sync", "t")
+	partner.Fails(cli.ExitTempFail, []string{"may lack recent changes"}, "source", "sync", "t")
 	if got := partner.OK("get", "t", "key"); got != "new\n" {
 		t.Errorf("the partner has %q", got)
 	}

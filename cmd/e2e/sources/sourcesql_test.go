@@ -165,7 +165,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 		{lines: whetherEncrypted, want: "tls\t1"},
 		{lines: "user = strict" + whetherEncrypted, want: "tls\t1"},
 		{lines: plainText + whetherEncrypted, want: "tls\t0"},
-		{lines: "user = strict" + plainText, refused: "requires TLS, since my.cnf turns it off"},
+		{lines: "user = strict" + plainText, refused: "requires TLS, since my.cnf disables it"},
 		{lines: "tls_ciphers = HIGH" + encrypted, notice: "tls_ciphers"},
 		{lines: "tls_CApath = " + cas + encrypted},
 		{lines: "tls_CAfile = " + cas + "/ca.pem" + encrypted},

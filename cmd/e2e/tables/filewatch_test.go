@@ -61,7 +61,7 @@ func TestAgent_WatchFile(t *testing.T) {
 	testkit.Eventually(t, "the agent names the bad rule", func() error { return n.Child.Said("line 2: bad mask length") })
 	finds("networks", "192.0.2.1", "OK\n")
 	out := n.OK("status")
-	if !strings.Contains(out, "WARNING: watch_file: "+rules+" is not imported into table networks, since 2") ||
+	if !strings.Contains(out, "WARNING: watch_file: "+rules+" into table networks, since 2") ||
 		!strings.Contains(out, ": line 2") {
 		t.Errorf("status: %s", out)
 	}
@@ -143,7 +143,7 @@ func TestAgent_WatchFileRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	newcomer := clitest.StartAgentIn(t, dir, "--name", "n2", "--join", n.Gossip, "--watch-file", "t="+copied)
-	const why = "this node has never imported it, and the table has other entries"
+	const why = "this node has never imported it, and the table has different entries"
 	leaves(newcomer, why, "a\t1\nb\t2\n")
 	if out := newcomer.OK("status"); !strings.Contains(out, why) {
 		t.Errorf("status: %s", out)
@@ -211,7 +211,7 @@ func TestAgent_WatchFileNewCluster(t *testing.T) {
 }
 
 // heldBack says why an agent does not import a file.
-const heldBack = "this node has never imported it, and the table has other entries"
+const heldBack = "this node has never imported it, and the table has different entries"
 
 // startAgentHeldBack starts an agent that watches a file for the table t, which has other entries. It waits for the warning.
 func startAgentHeldBack(t *testing.T, path string) *clitest.Node {

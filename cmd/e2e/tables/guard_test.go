@@ -120,14 +120,14 @@ func TestImport_Nothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := clitest.StartAgent(t, "--watch-file", "watched="+path)
-	why := []string{"the table does not exist", "neither an entry nor a comment"}
+	why := []string{"the table does not exist", "no entries or comments"}
 	for _, text := range []string{"", "\n", " \r\n\n"} {
 		for _, args := range [][]string{{}, {"--merge"}, {"--lenient"}, {"--type", "cidr"}} {
 			args = append([]string{"table", "import", "t", "-"}, args...)
 			n.Failed(n.RunIn(text, args...), cli.ExitData, append(why, "postraft table create t "), args...)
 		}
 	}
-	n.Failed(n.RunIn("\ufeff", "table", "import", "t", "-"), cli.ExitData, []string{"neither an entry nor a comment"})
+	n.Failed(n.RunIn("\ufeff", "table", "import", "t", "-"), cli.ExitData, []string{"no entries or comments"})
 	if r := n.RunIn("", "table", "import", "t", "-", "--dry-run"); r.Code != 0 || !strings.Contains(r.Err, "would be refused: ") {
 		t.Errorf("dry run: %+v", r)
 	}

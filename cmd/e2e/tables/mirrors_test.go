@@ -42,7 +42,7 @@ func TestMirrors_Kept(t *testing.T) {
 	}
 	testkit.Eventually(t, "a mirror of no table is told", func() error {
 		got := n.OK("status")
-		for _, want := range []string{"WARNING: mirror: lmdb:" + lmdb + " is not kept equal to table virtual, since 2",
+		for _, want := range []string{"WARNING: mirror: lmdb:" + lmdb + " is out of sync with table virtual, since 2",
 			"there is no such raft table", "failed"} {
 			if !strings.Contains(got, want) {
 				return fmt.Errorf("no %q in %s", want, got)

@@ -32,7 +32,7 @@ func TestReplace_Leaver(t *testing.T) {
 	}
 	n.Fails(cli.ExitData, []string{"table list"}, "find", "bob", "--table", "none")
 	n.Fails(cli.ExitUsage, []string{"--remove"}, "replace", "bob@x")
-	n.Fails(cli.ExitData, []string{"not one address"}, "replace", "bob@x", "a, b")
+	n.Fails(cli.ExitData, []string{"not a single address"}, "replace", "bob@x", "a, b")
 	n.Fails(cli.ExitNotFound, []string{"no entry"}, "replace", "bob", "eve")
 	n.Fails(cli.ExitData, []string{`"solo@x" of table virtual`, "--force"}, "replace", "bob@x", "--remove")
 	if r := n.Run("replace", "bob@x", "--remove", "--dry-run"); r.Code != cli.ExitData || !strings.Contains(r.Out, "-> jimbob@x\n") {

@@ -61,8 +61,8 @@ func TestSnapshot_Commands(t *testing.T) {
 		if err := os.WriteFile(path, bad, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		n.Fails(cli.ExitData, []string{"snapshot inspect " + path, "bad snapshot"}, "snapshot", "inspect", path)
-		n.Fails(cli.ExitData, []string{"snapshot restore " + path, "bad snapshot", "nothing was changed"}, "snapshot", "restore", path)
+		n.Fails(cli.ExitData, []string{"snapshot inspect " + path, "invalid snapshot"}, "snapshot", "inspect", path)
+		n.Fails(cli.ExitData, []string{"snapshot restore " + path, "invalid snapshot", "nothing was changed"}, "snapshot", "restore", path)
 	}
 	n.Fails(cli.ExitData, []string{"nosuch"}, "snapshot", "restore", file, "--table", "nosuch")
 	for _, args := range [][]string{{"table", "import", "a", dir}, {"table", "diff", "a", dir}, {"snapshot", "inspect", dir}} {
@@ -86,7 +86,7 @@ func TestSnapshot_Commands(t *testing.T) {
 	if b := n.OK("get", "b", "k"); b != "2\n" {
 		t.Errorf("after restore: b is %q", b)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table c"}, "table", "info", "c")
+	n.Fails(cli.ExitNotFound, []string{"table c does not exist"}, "table", "info", "c")
 }
 
 // TestSnapshot_RestoresAll ensures that a restored table is what the snapshot has, whatever became of it meanwhile.

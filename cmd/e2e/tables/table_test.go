@@ -96,7 +96,7 @@ max staleness   14d
 	n.Fails(cli.ExitUsage, []string{"--expire-after", "90s"}, "table", "set", "cache", "--expire-after", "7")
 	n.Fails(cli.ExitData, []string{"10ms to 5s"}, "table", "set", "cache", "--write-deadline", "1m")
 	n.Fails(cli.ExitNotFound, []string{"no such raft table"}, "table", "set", "nosuch", "--max-entries", "1")
-	n.Fails(cli.ExitData, []string{"max-staleness and max-removal only"}, "table", "create", "rules", "--type", "pcre",
+	n.Fails(cli.ExitData, []string{"only max-staleness and max-removal"}, "table", "create", "rules", "--type", "pcre",
 		"--max-entries", "1")
 	n.OK("table", "drop", "cache")
 }
@@ -146,7 +146,7 @@ func testImport(t *testing.T, n clitest.CLI) {
 	if got := fmt.Sprintf("%+v", r); got != "{Table:t Added:3 Changed:0 Removed:0 Unchanged:0 DryRun:true}" {
 		t.Errorf("dry run: %s", got)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table t"}, "table", "info", "t")
+	n.Fails(cli.ExitNotFound, []string{"table t does not exist"}, "table", "info", "t")
 	if out := n.OK("table", "import", "t", source); out != "t: 3 added, 0 changed, 0 removed, 0 unchanged\n" {
 		t.Errorf("import: %q", out)
 	}
@@ -195,7 +195,7 @@ func TestTable_CutImport(t *testing.T) {
 		fmt.Fprintf(conn, "Content-Type: application/vnd.postraft.entries\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 		reply, err := io.ReadAll(conn)
 		conn.Close()
-		if err != nil || !strings.HasPrefix(string(reply), "HTTP/1.1 503 ") || !strings.Contains(string(reply), "broke off") {
+		if err != nil || !strings.HasPrefix(string(reply), "HTTP/1.1 503 ") || !strings.Contains(string(reply), "is truncated") {
 			t.Errorf("reply to a cut import: %v %s", err, reply)
 		}
 		if out := n.OK("list", "t"); out != "a\t1\nb\t2\n" {

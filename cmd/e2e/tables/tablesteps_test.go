@@ -28,8 +28,8 @@ func testHistory(t *testing.T, n clitest.CLI) {
 	if out := n.OK("history", "w", "other"); !strings.HasPrefix(out, "INDEX") {
 		t.Errorf("history of a key without one: %q", out)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table nosuch"}, "history", "nosuch", "k")
-	n.Fails(cli.ExitNotFound, []string{"there is no table nosuch"}, "--json", "history", "nosuch", "k")
+	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "history", "nosuch", "k")
+	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "--json", "history", "nosuch", "k")
 	if out := n.OK("table", "restore", "w", "--at-version", fmt.Sprint(info.Version), "--dry-run"); out !=
 		"w: 1 added, 0 changed, 0 removed, 0 unchanged (dry run: nothing was changed)\n" {
 		t.Errorf("restore --dry-run: %q", out)
@@ -77,7 +77,7 @@ func testHistory(t *testing.T, n clitest.CLI) {
 		exact.Events[0]["key_base64"] != "/w==" || exact.Events[0]["value_base64"] != "gA==" {
 		t.Errorf("history --json of what is not UTF-8: %v", exact)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table nosuch"}, "history", "nosuch")
+	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "history", "nosuch")
 	n.Fails(cli.ExitNotFound, []string{"no such raft table"}, "watch", "nosuch")
 	n.Fails(cli.ExitUsage, []string{"the newest index is"}, "table", "restore", "w", "--at-version", "99999999")
 	n.OK("table", "drop", "w")
@@ -103,7 +103,7 @@ func testRename(t *testing.T, n clitest.CLI) {
 	if got := n.Object("table", "rename", "new", "newer"); got["index"] == nil {
 		t.Errorf("rename --json: %v", got)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table old"}, "table", "info", "old")
+	n.Fails(cli.ExitNotFound, []string{"table old does not exist"}, "table", "info", "old")
 	if out := n.OK("table", "info", "newer"); !strings.Contains(out, "max staleness  1h\n") {
 		t.Errorf("settings of the renamed table: %s", out)
 	}
@@ -170,7 +170,7 @@ func testDiff(t *testing.T, n clitest.CLI) {
 		t.Errorf("diff --json of a value that is not UTF-8: %+v", r)
 	}
 	n.OK("table", "drop", "latin1")
-	n.Fails(cli.ExitUsage, []string{"the name of the table is empty"}, "put", "", "k", "v")
+	n.Fails(cli.ExitUsage, []string{"the table name is empty"}, "put", "", "k", "v")
 	if r := n.RunIn("a 1\n", "table", "diff", "nosuch", "-"); r != (clitest.Result{Code: 1, Out: "+a\t1\n", Err: ""}) {
 		t.Errorf("diff with no table: %+v", r)
 	}
@@ -196,7 +196,7 @@ func testExport(t *testing.T, n clitest.CLI) {
 	if odd["digest"] != copied["digest"] || odd["entries"] != 6.0 {
 		t.Errorf("export and import: %v became %v", odd, copied)
 	}
-	n.Fails(cli.ExitNotFound, []string{"there is no table nosuch"}, "table", "export", "nosuch")
+	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "table", "export", "nosuch")
 }
 
 func testList(t *testing.T, n clitest.CLI) {
@@ -237,5 +237,5 @@ func testInfoAndDrop(t *testing.T, n clitest.CLI) {
 	}
 	n.OK("table", "drop", "l")
 	n.Fails(cli.ExitNotFound, []string{"table drop l:"}, "table", "drop", "l")
-	n.Fails(cli.ExitNotFound, []string{"there is no table l", "postraft table list"}, "table", "info", "l")
+	n.Fails(cli.ExitNotFound, []string{"table l does not exist", "postraft table list"}, "table", "info", "l")
 }

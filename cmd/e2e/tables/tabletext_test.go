@@ -51,7 +51,7 @@ func TestTable_AsSaved(t *testing.T) {
 			lenient     bool
 		}{
 			{inUTF16(clean), "iconv -f UTF-16 ", false},
-			{"\x1b[32m" + clean, "colour code", true},
+			{"\x1b[32m" + clean, "terminal escape sequence", true},
 			{inUTF16(clean)[2:], "UTF-16LE", false},
 			{strings.Replace(clean, " ", "\u00a0", 1), "line 1: no-break space", true},
 			{strings.Replace(clean, "c\n", "c\r", 1), "line 2: carriage return", true},

@@ -19,17 +19,17 @@ func TestStatus_ForAPerson(t *testing.T) {
 		LastLogIndex: 13, AppliedIndex: 10, Behind: 2,
 		Ready: true, Voters: []string{"n1", "n2"}, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},
 		Address: "a:1", Gossip: "a:2",
-		Warnings: []string{"members that do not answer: n3"},
+		Warnings: []string{"unreachable members: n3"},
 		Tables:   []fsm.TableInfo{{Name: "virtual", Type: "hash", Entries: 4, Bytes: 144, Version: 9, Earliest: 3}},
 	}}
 	c.printText(s)
-	want := `WARNING: members that do not answer: n3
+	want := `WARNING: unreachable members: n3
 
 node     n2 (n2/1), postraft 1.2
 role     voter, follower, term 3
-leader   n1, heard of 35ms ago
+leader   n1, last contact 35ms ago
 lookups  answered
-behind   2 entries (tables show 10, committed 12, in the log 13)
+behind   2 entries (applied 10, committed 12, last in the log 13)
 voters   n1 n2
 members  2 alive, 1 failed: n3
 address  a:1, gossip a:2
@@ -56,7 +56,7 @@ func TestMembers_Fault(t *testing.T) {
 	a := &app{stdout: &stickyWriter{w: &out}}
 	a.printMembers([]cluster.Member{
 		{Name: "n1", ID: "n1/1", Address: "a:1", Role: "voter", Leader: true, Alive: "alive", Version: "1.2", AppliedIndex: 7},
-		{Name: "n2", ID: "n2/1", Address: "b:1", Role: "voter", Alive: "alive", Version: "1.2", Fault: "n2 gets no entries: why"},
+		{Name: "n2", ID: "n2/1", Address: "b:1", Role: "voter", Alive: "alive", Version: "1.2", Fault: "n2 is not receiving log entries: why"},
 	})
 	want := `NAME  ROLE   LEADER  ALIVE  APPLIED  ADDRESS  VERSION  ID
 n1    voter  leader  alive  7        a:1      1.2      n1/1

@@ -17,7 +17,7 @@ const (
 	maxGroups  = 1000
 )
 
-var errTooLarge = fmt.Errorf("pattern too large, so %w", dict.ErrUnsupported)
+var errTooLarge = fmt.Errorf("pattern too large, which is %w", dict.ErrUnsupported)
 
 type compiler struct {
 	re         *Regex

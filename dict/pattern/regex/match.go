@@ -7,7 +7,7 @@ import (
 )
 
 // ErrLimit says that a search exceeded a limit or the budget of its Matcher, so it is not known whether the key matches.
-var ErrLimit = errors.New("pattern costs too much to match against this key")
+var ErrLimit = errors.New("pattern is too expensive to match against this key")
 
 // Work is counted in steps. A step is one instruction or a scan of bytesPerStep bytes, and takes a few nanoseconds.
 const (

@@ -82,7 +82,7 @@ func (p *pcre) escape() (piece, error) {
 // escapeG parses the rest of a back reference \g1, \g-1 or \g{name}.
 func (p *pcre) escapeG() (piece, error) {
 	if p.lookingAt("<") || p.lookingAt("'") {
-		return piece{}, p.unsupported("a call of a group")
+		return piece{}, p.unsupported("a subroutine call")
 	}
 	var word string
 	if p.take("{") {

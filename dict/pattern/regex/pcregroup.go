@@ -56,7 +56,7 @@ func unsupportedGroup(s string) string {
 	case strings.HasPrefix(s, "C"):
 		return "a callout"
 	case strings.HasPrefix(s, "R"), strings.HasPrefix(s, "&"), strings.HasPrefix(s, "P>"), number != "" && isDigit(number[0]):
-		return "a call of a group"
+		return "a subroutine call"
 	}
 	return ""
 }

@@ -8,9 +8,9 @@
 #   rule_files:
 #     - /usr/local/share/postraft/prometheus/postraft.rules.yml
 #
-# The agents listen on loopback unless http says otherwise. Where there are several clusters, give the targets of each
-# a label (such as cluster: NAME): what compares nodes compares those that have all labels but instance in common.
-# Severity critical: mail is deferred, or will be with the next failure. Severity warning: somebody should look today.
+# The agents listen on loopback unless the http setting is changed. With several clusters, give the targets of each
+# a label such as "cluster: NAME". Rules that compare nodes group them by all labels except instance.
+# Severity critical: mail is deferred, or will be with the next failure. Severity warning: investigate within a day.
 groups:
   - name: postraft
     rules:
@@ -19,16 +19,16 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'No agent answers on {{ $labels.instance }}'
-          description: 'Mail that needs a raft table is deferred on that host. Look there: systemctl status postraft.'
+          summary: 'The agent on {{ $labels.instance }} is unreachable'
+          description: 'Mail that needs a raft table is deferred on that host. Run systemctl status postraft there.'
 
       - alert: PostraftNotReady
         expr: postraft_ready == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Lookups on {{ $labels.instance }} get RETRY'
-          description: 'Mail is deferred on that host. postraft status there, or /readyz, says why.'
+          summary: '{{ $labels.instance }} is not serving lookups'
+          description: 'Mail is deferred on that host. For the reason, run postraft status there or see /readyz.'
 
       - alert: PostraftNoLeader
         expr: max without (instance) (postraft_raft_leader_known) == 0
@@ -36,61 +36,61 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The cluster has no leader'
-          description: 'Lookups go on, changes get RETRY. A majority of the voters has to be up and reach each other: postraft members.'
+          description: 'Lookups continue, but writes are deferred until a quorum of voters is running and connected. Run postraft members.'
 
       - alert: PostraftStale
         expr: postraft_staleness_seconds > 60
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has not heard of a leader for {{ $value | humanizeDuration }}'
-          description: 'It answers lookups from tables that grow old. With max_staleness it will answer RETRY.'
+          summary: '{{ $labels.instance }} has had no contact with a leader for {{ $value | humanizeDuration }}'
+          description: 'It serves lookups from tables that may be out of date. If max_staleness is set, it defers them after that time.'
 
       - alert: PostraftMemberFailed
         expr: max without (instance) (postraft_members{state="failed"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} members do not answer'
-          description: 'postraft members says which. One that will not come back: postraft remove NAME.'
+          summary: '{{ $value }} members are unreachable'
+          description: 'postraft members lists them. If one is permanently down, run postraft remove NAME.'
 
       - alert: PostraftMemberFault
         expr: postraft_alarms > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} members have a fault'
-          description: 'postraft members names them and says what to do.'
+          summary: '{{ $value }} members are unhealthy'
+          description: 'postraft members lists them with the cause.'
 
       - alert: PostraftVotersMissing
         expr: postraft_raft_voters < postraft_raft_voters_wanted
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'There are fewer voters than the cluster keeps'
-          description: 'A member that stands by is not made a voter: it does not do well. See postraft members and its log.'
+          summary: 'The cluster has fewer voters than configured'
+          description: 'No non-voter is healthy enough to be promoted. See postraft members and the logs of the non-voters.'
 
       - alert: PostraftNodeDiffers
         expr: increase(postraft_events_total{event="digest_mismatch"}[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: 'The tables of a node differ from those of the majority'
-          description: 'The leader tells it to take them again. postraft status on {{ $labels.instance }} names it. Keep its log: this must not happen.'
+          description: 'The leader makes it fetch the tables again. postraft status on {{ $labels.instance }} names the node. Keep its log: this indicates a bug or corruption.'
 
       - alert: PostraftRestartedItself
         expr: increase(postraft_events_total{event=~"transfer_stuck|snapshot_loop|healed"}[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has begun anew because of {{ $labels.event }}'
-          description: 'It mends itself. See its log for why.'
+          summary: '{{ $labels.instance }} has restarted its node because of {{ $labels.event }}'
+          description: 'It recovers automatically. See its log for the cause.'
 
       - alert: PostraftDiskFailing
         expr: postraft_disk_failing == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The disk of {{ $labels.instance }} fails'
-          description: 'The node cannot write to its data directory: perhaps the file system is full. It does not lead until it can.'
+          summary: 'The disk of {{ $labels.instance }} is failing'
+          description: 'The node cannot write to its data directory; the file system may be full. It cannot be the leader until that is fixed.'
 
       - alert: PostraftDiskSlow
         expr: increase(postraft_events_total{event=~"disk_slow|disk_stuck"}[1h]) > 3
@@ -104,58 +104,58 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} is {{ $value }} entries behind'
-          description: 'It answers lookups from tables that are not the newest.'
+          description: 'It serves lookups from tables that lack recent changes.'
 
       - alert: PostraftElections
         expr: sum without (instance) (increase(postraft_events_total{event="election"}[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: 'Leaders change often'
-          description: 'Slow disks, a slow network or starved hosts are the usual reasons; for a wide area see heartbeat_timeout.'
+          summary: 'Leader elections are frequent'
+          description: 'The usual causes are slow disks, a slow network or overloaded hosts. On a wide-area network, raise heartbeat_timeout.'
 
       - alert: PostraftWriteRetries
         expr: sum by (instance) (rate(postraft_updates_total{result="retry"}[5m]) + rate(postraft_deletes_total{result="retry"}[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Changes by Postfix on {{ $labels.instance }} get RETRY'
+          summary: 'Writes by Postfix on {{ $labels.instance }} are failing temporarily'
 
       - alert: PostraftTableMissing
         expr: postraft_table_missing == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Postfix on {{ $labels.instance }} asks for table {{ $labels.table }}, which does not exist: mail is deferred'
-          description: 'postraft status there says how to get the table. The alert ends when it exists, or an hour after the last request.'
+          summary: 'Postfix on {{ $labels.instance }} looks up table {{ $labels.table }}, which does not exist: mail is deferred'
+          description: 'postraft status there shows how to create or restore the table. The alert resolves when it exists, or an hour after the last request.'
 
       - alert: PostraftLookupRetries
         expr: sum by (instance, table) (rate(postraft_lookups_total{result="retry"}[5m])) > 0 unless on (instance, table) postraft_table_missing
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'Lookups in table {{ $labels.table }} on {{ $labels.instance }} get RETRY: mail is deferred'
-          description: 'postraft status there says why.'
+          summary: 'Lookups in table {{ $labels.table }} on {{ $labels.instance }} are failing: mail is deferred'
+          description: 'For the reason, run postraft status on that host.'
 
       - alert: PostraftDenials
         expr: increase(postraft_denials_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Postfix on {{ $labels.instance }} asks service {{ $labels.service }} for a table that is not approved'
+          summary: 'Postfix on {{ $labels.instance }} requests a table that is not approved for the service {{ $labels.service }}'
           description: 'The mail log names the table and the parameter of main.cf to add it to.'
 
       - alert: PostraftStrangers
         expr: increase(postraft_events_total{event="stranger"}[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Somebody without the secret of the cluster, or with a certificate of no use, connects to {{ $labels.instance }}'
-          description: 'A host with another secret_file, or a stranger. The log of the agent says from where.'
+          summary: '{{ $labels.instance }} is rejecting connections with a wrong cluster secret or certificate'
+          description: 'The peer is a misconfigured node or an unauthorized host. The log of the agent has its address.'
 
       - alert: PostraftCertificateExpires
         expr: postraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
-          description: 'Renew the files, then: systemctl reload postraft.'
+          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          description: 'Renew the certificate, then run systemctl reload postraft.'
 
       - alert: PostraftSnapshotTooOld
         expr: time() - max without (instance) (postraft_snapshot_current_timestamp_seconds) > 3 * max without (instance) (postraft_snapshot_interval_seconds)
@@ -163,15 +163,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The newest automatic snapshot is {{ $value | humanizeDuration }} old'
-          description: 'Only the leader saves them: is snapshot_dir set on all nodes?'
+          description: 'Only the leader saves snapshots. Check that snapshot_dir is set on all nodes.'
 
       - alert: PostraftTaskFails
         expr: postraft_tasks_failing > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'What {{ $labels.setting }} asks for fails on {{ $labels.instance }}'
-          description: 'postraft status there says why, and what to do.'
+          summary: 'A background task for the setting {{ $labels.setting }} is failing on {{ $labels.instance }}'
+          description: 'For the cause and the remedy, run postraft status on that host.'
 
       - alert: PostraftVersionsDiffer
         expr: count without (instance, version, goversion) (count without (instance, goversion) (postraft_build_info)) > 1

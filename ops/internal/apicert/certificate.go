@@ -39,7 +39,7 @@ func SelfSigned(dataDir string) Certificate {
 func (c Certificate) Load() (*tls.Certificate, error) {
 	pair, err := private.ReadKeyPair(c.Cert, c.Key)
 	if err != nil {
-		return nil, api.Errorf(api.Config, "certificate of the API: %v", err)
+		return nil, api.Errorf(api.Config, "API certificate: %v", err)
 	}
 	return &pair, nil
 }

@@ -66,7 +66,7 @@ func (s *Saver) Run(ctx context.Context) {
 	// A process that was killed while saving may have left its temporary file.
 	os.Remove(s.tempPath())
 
-	failure := task.Failure{Setting: "snapshot_dir", Effect: "no snapshots are saved in " + s.Dir}
+	failure := task.Failure{Setting: "snapshot_dir", Effect: "cannot save snapshots in " + s.Dir}
 	task.Every(ctx, min(s.Every, maxCheckInterval), func() {
 		status := s.Source.Status()
 		isLeader := status.State == "leader" && status.Ready

@@ -147,7 +147,7 @@ func (m *Mirror) recordResult(table fsm.TableInfo, err error) {
 
 	m.Warnings.Report(task.Failure{
 		Setting: "mirror",
-		Effect:  fmt.Sprintf("%s is not kept equal to table %s", m.Target, m.Table),
+		Effect:  fmt.Sprintf("%s is out of sync with table %s", m.Target, m.Table),
 	}, err)
 }
 

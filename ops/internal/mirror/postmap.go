@@ -29,7 +29,7 @@ func (m *Mirror) buildDatabase(ctx context.Context, target dict.Name, entries in
 
 	stored, err := m.countEntries(ctx, program, target, format.Aliases)
 	if err != nil {
-		return fmt.Errorf("read the database back: %w", err)
+		return fmt.Errorf("verify the database: %w", err)
 	}
 	if stored == entries {
 		return nil

@@ -107,7 +107,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 	}
 	entries, err := m.writeText(ctx, temp.Map, dict.IsPattern(table.Type), format)
 	if err != nil {
-		return nil, fmt.Errorf("write the text: %w", err)
+		return nil, fmt.Errorf("write the source file: %w", err)
 	}
 	databaseSuffix := dict.DatabaseSuffix(temp.Type)
 	if databaseSuffix == "" {

@@ -17,7 +17,7 @@ const metricPrefix = "postraft_"
 func newRegistry(version string, currentAgent func() Agent) *prometheus.Registry {
 	buildInfo := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        metricPrefix + "build_info",
-		Help:        "1, with the version of the program.",
+		Help:        "Always 1. The labels give the version of the program.",
 		ConstLabels: prometheus.Labels{"version": version, "goversion": runtime.Version()},
 	})
 	buildInfo.Set(1)

@@ -21,7 +21,7 @@ const (
 	membersTimeout = time.Second
 
 	// startingMessage is the reply while there is no agent yet.
-	startingMessage = "the agent is starting: its tables are being read from disk"
+	startingMessage = "the agent is starting: loading tables from disk"
 )
 
 //go:embed page.html
@@ -31,16 +31,16 @@ var pageTemplate string
 func unhealthyReasons(status api.Status) []string {
 	var reasons []string
 	if !status.Ready {
-		reasons = append(reasons, "lookups are not answered: "+status.NotReady)
+		reasons = append(reasons, "lookups are deferred: "+status.NotReady)
 	}
 	if status.Leader == "" {
-		reasons = append(reasons, fmt.Sprintf("no leader, for %v: lookups continue, changes wait", status.Staleness.Round(time.Second)))
+		reasons = append(reasons, fmt.Sprintf("no leader for %v: lookups continue, writes are deferred", status.Staleness.Round(time.Second)))
 	}
 	if status.Behind > maxHealthyLag {
 		reasons = append(reasons, fmt.Sprintf("behind by %d entries", status.Behind))
 	}
 	if status.Disk != nil {
-		reasons = append(reasons, "disk failing: this node cannot write")
+		reasons = append(reasons, "disk failure: this node cannot write")
 	}
 	return reasons
 }

@@ -25,10 +25,10 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 	}
 	w.gauge("raft_term", "Raft term, which increases with each election.", float64(status.Term))
 	w.flag("raft_leader_known", "1 if this node knows a leader.", status.Leader != "")
-	w.gauge("raft_commit_index", "Newest entry that this node knows to be committed.", float64(status.CommitIndex))
-	w.gauge("raft_last_log_index", "Newest entry in the log of this node.", float64(status.LastLogIndex))
+	w.gauge("raft_commit_index", "Index of the last log entry that this node knows to be committed.", float64(status.CommitIndex))
+	w.gauge("raft_last_log_index", "Index of the last entry in this node's log.", float64(status.LastLogIndex))
 	w.gauge("raft_voters", "Number of voters in the cluster.", float64(len(status.Voters)))
-	w.gauge("raft_voters_wanted", "Number of voters that the cluster aims for, at most the members that may vote.",
+	w.gauge("raft_voters_wanted", "Target number of voters, capped at the number of members that may vote.",
 		float64(status.VotersWanted))
 
 	const membersHelp = "Members of the cluster by state: alive or failed."
@@ -41,16 +41,16 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 	if status.State == "leader" {
 		alarms = len(status.Faults)
 	}
-	w.gauge("alarms", "Members with a fault, on the leader; 0 on other nodes.", float64(alarms))
+	w.gauge("alarms", "Number of members that the leader considers unhealthy; 0 on other nodes.", float64(alarms))
 }
 
 // writeNodeMetrics reports the health of the node itself.
 func writeNodeMetrics(w metricWriter, status api.Status) {
-	w.flag("ready", "1 if lookups are answered, 0 if they get RETRY.", status.Ready)
+	w.flag("ready", "1 if this node serves lookups, 0 if it defers them.", status.Ready)
 	w.gauge("staleness_seconds", "Time since the last contact with a leader, or since the start if there was none; 0 on the leader.",
 		status.Staleness.Seconds())
 	w.gauge("warnings", "Number of warnings that postraft status shows.", float64(len(status.Warnings)))
-	w.gauge("tables_index", "Newest entry that this node has applied to its tables.", float64(status.AppliedIndex))
+	w.gauge("tables_index", "Index of the last log entry that this node has applied to its tables.", float64(status.AppliedIndex))
 	w.gauge("behind_entries", "Committed entries that this node has not applied yet.", float64(status.Behind))
 	for event, count := range status.Events {
 		w.counter("events_total", "Notable events on this node, by kind.", count, label{"event", event})
@@ -138,10 +138,10 @@ func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
 	for _, service := range counts.Services {
 		serviceLabel := label{"service", service.Name}
 		w.gauge("proxymap_connections", "Open connections from Postfix processes.", float64(service.Open), serviceLabel)
-		w.counter("proxymap_connections_total", "Connections from Postfix processes.", service.Connections, serviceLabel)
+		w.counter("proxymap_connections_total", "Total connections accepted from Postfix processes.", service.Connections, serviceLabel)
 		w.counter("proxymap_malformed_requests_total", "Requests that could not be parsed.", service.Malformed, serviceLabel)
 
-		const passedHelp = "Requests for other than raft tables that were passed to the stock proxymap, by result: answered or failed."
+		const passedHelp = "Requests for non-raft tables that were forwarded to the stock proxymap, by result: answered or failed."
 		w.counter("proxymap_local_requests_total", passedHelp, service.Passed, serviceLabel, label{"result", "answered"})
 		w.counter("proxymap_local_requests_total", passedHelp, service.NotPassed, serviceLabel, label{"result", "failed"})
 
@@ -167,7 +167,7 @@ func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCo
 	writeResults("lookups_total", "Lookups in raft tables, by result: hit, miss, retry, config.", table.Lookups, "hit", "miss")
 	writeResults("updates_total", "Updates of raft tables, by result: ok, retry, config.", table.Updates, "ok", "")
 	writeResults("deletes_total", "Deletes in raft tables, by result: ok, miss, retry, config.", table.Deletes, "ok", "miss")
-	writeResults("sequences_total", "Steps through raft tables, by result: ok, end, retry, config.", table.Sequences, "ok", "end")
+	writeResults("sequences_total", "Sequence requests on raft tables, by result: ok, end, retry, config.", table.Sequences, "ok", "end")
 
 	w.counter("denials_total", "Requests denied because the table is not approved for the service, or the service is read-only.",
 		table.Denied, serviceLabel, tableLabel)

@@ -160,12 +160,12 @@ func TestServer_WithoutNode(t *testing.T) {
 func TestReadyz_Reasons(t *testing.T) {
 	a := well()
 	a.status.Ready, a.status.NotReady, a.status.Leader, a.status.Behind, a.status.Disk = false,
-		"node has not heard of a leader for longer than max-staleness", "", 12345, errors.New("full")
+		"node has had no contact with a leader for longer than max-staleness", "", 12345, errors.New("full")
 	a.status.Staleness = 90 * time.Second
 	s := start(t, a)
-	a.status.Faults, a.status.Warnings = map[string]string{"n3/1": "n3 gets no entries"}, []string{"n3 gets no entries"}
+	a.status.Faults, a.status.Warnings = map[string]string{"n3/1": "n3 is not receiving log entries"}, []string{"n3 is not receiving log entries"}
 	code, body := get(t, s, "/readyz")
-	want := `lookups are not answered: node has not heard of a leader for longer than max-staleness
+	want := `lookups are deferred: node has had no contact with a leader for longer than max-staleness
 no leader, for 1m30s: lookups continue, changes wait
 behind by 12345 entries
 disk failing: this node cannot write
@@ -177,7 +177,7 @@ warning: n3 gets no entries
 	b := well()
 	b.status.Faults, b.status.Warnings = a.status.Faults, a.status.Warnings
 	s.SetAgent(b)
-	if code, body := get(t, s, "/readyz"); code != 200 || body != "ready\nwarning: n3 gets no entries\n" {
+	if code, body := get(t, s, "/readyz"); code != 200 || body != "ready\nwarning: n3 is not receiving log entries\n" {
 		t.Errorf("a healthy node: %d %s", code, body)
 	}
 	if _, body := get(t, s, "/metrics"); !strings.Contains(body, "\npostraft_alarms 0\n") {
@@ -200,7 +200,7 @@ func TestPage_ForAPerson(t *testing.T) {
 	}
 	at := 0
 	for _, want := range []string{`http-equiv="refresh"`, "<h1>n1</h1>", "tables of &lt;script&gt;", "<h2>This node</h2>",
-		"follower, voter, term 3", "n2, heard of 1.5s ago", "<h2>Members</h2>", `class="failed">failed`, "<h2>Tables</h2>",
+		"follower, voter, term 3", "n2, last contact 1.5s ago", "<h2>Members</h2>", `class="failed">failed`, "<h2>Tables</h2>",
 		"virtual", "144", "proxymap", "1.2.3"} {
 		i := strings.Index(body[at:], want)
 		if i < 0 {

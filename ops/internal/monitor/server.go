@@ -133,7 +133,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", "no-store")
 
 	if mayBeDNSRebinding(r) {
-		writeText(w, http.StatusMisdirectedRequest, "this host has another name: ask for localhost")
+		writeText(w, http.StatusMisdirectedRequest, "unexpected Host header: use localhost")
 		return
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -153,7 +153,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/":
 		s.servePage(w, r)
 	default:
-		writeText(w, http.StatusNotFound, "there are: / /metrics /livez /readyz")
+		writeText(w, http.StatusNotFound, "not found; available paths: / /metrics /livez /readyz")
 	}
 }
 

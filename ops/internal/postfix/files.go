@@ -85,7 +85,7 @@ func asSeenByPostfix(path string, err error) error {
 		first, _, _ := strings.Cut(rest, "/")
 		_, statErr := os.Stat(temporary + first)
 		if statErr != nil {
-			return fmt.Errorf("the agent does not see %s, but Postfix may", temporary+first)
+			return fmt.Errorf("the agent cannot access %s, although Postfix may be able to", temporary+first)
 		}
 	}
 	return err
@@ -138,7 +138,7 @@ func readRecipients(path string, required fs.FileMode) ([]byte, error) {
 	case !info.Mode().IsRegular() || info.Mode()&writableByOthers != 0:
 		return nil, route.ErrUnsafeFile
 	case info.Mode()&required != required:
-		return nil, fmt.Errorf("%s is private, so only a local operator may follow it", path)
+		return nil, fmt.Errorf("%s is private, so only a local operator may trace through it", path)
 	case info.Size() > maxRecipientFile:
 		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxRecipientFile)
 	}

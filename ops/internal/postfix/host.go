@@ -100,7 +100,7 @@ func (h *Host) OpenDir(ctx context.Context, dir string) (*Instance, error) {
 	}
 	if err != nil {
 		return nil, api.Errorf(api.Config, "read the configuration of Postfix: %v", redactQuotedLine(err)).
-			Advise("ask a relay that has Postfix, or set postfix_config in postraft.cf")
+			Advise("use a relay that has Postfix, or set postfix_config in postraft.cf")
 	}
 	return newInstance(config, settings, frontEnds[config.Dir()]), nil
 }

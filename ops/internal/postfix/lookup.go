@@ -43,7 +43,7 @@ func (i *Instance) Tracer(ctx context.Context, raft RaftTables) route.Tracer {
 			answer, err := i.lookup(ctx, query, raft.Lookup)
 			if ctx.Err() != nil {
 				// The trace continues with an unknown answer. Its steps tell more than a timeout would.
-				return route.Answer{}, errors.New("the time ran out before the table answered")
+				return route.Answer{}, errors.New("the lookup timed out")
 			}
 			return answer, err
 		},
@@ -99,9 +99,9 @@ func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft Raf
 	case strings.HasPrefix(bare, "fail:"):
 		return route.Answer{}, dict.ErrRetry
 	case strings.Contains(bare, "randmap:"):
-		return route.Answer{}, errors.New("the table answers at random")
+		return route.Answer{}, errors.New("the table returns random results")
 	case strings.ContainsRune(query.Key, 0):
-		return route.Answer{}, errors.New("the key has a NUL")
+		return route.Answer{}, errors.New("the key contains a NUL byte")
 	}
 
 	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, flags)
@@ -132,7 +132,7 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 	if err != nil {
 		err = redactQuotedLine(err)
 		if !proxied {
-			err = fmt.Errorf("%w; with proxy: before its name in main.cf, Postfix reads a table for the agent", err)
+			err = fmt.Errorf("%w; prefix its name with proxy: in main.cf, so that Postfix reads it for the agent", err)
 		}
 		return route.Answer{}, err
 	}

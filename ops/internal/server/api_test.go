@@ -99,7 +99,7 @@ func TestAPI_Rights(t *testing.T) {
 	opstest.Alter(t, n, &fsm.Create{Table: "other", Type: "hash"})
 	log := &opstest.Log{}
 	local, r := serveRemote(t, n, func(cfg *serverOptions) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
-	r.wants(401, "needs a token", "GET", "/v1/status", "")
+	r.wants(401, "a token is required", "GET", "/v1/status", "")
 	reader := token(t, local, api.Token{Name: "reader", Tables: []string{"t"}})
 	writer := token(t, local, api.Token{Name: "writer", Tables: []string{"t"}, Write: true})
 	all := token(t, local, api.Token{Name: "all", Write: true})
@@ -107,9 +107,9 @@ func TestAPI_Rights(t *testing.T) {
 	r.token = reader
 	r.wants(200, `"value":"1"`, "GET", "/v1/tables/t/entries/a", "")
 	r.wants(200, `[{"name":"t"`, "GET", "/v1/tables", "")
-	r.wants(403, "may only read", "PUT", "/v1/tables/t/entries/a", `{"value":"x"}`)
-	r.wants(403, "not for table other", "GET", "/v1/tables/other", "")
-	r.wants(403, "may only read", "PUT", "/v1/tables/t", "x y\n")
+	r.wants(403, "is read-only", "PUT", "/v1/tables/t/entries/a", `{"value":"x"}`)
+	r.wants(403, "has no access to table other", "GET", "/v1/tables/other", "")
+	r.wants(403, "is read-only", "PUT", "/v1/tables/t", "x y\n")
 	for _, token := range []string{reader, writer, all} {
 		r.token = token
 		for _, path := range []string{"/v1/tables/" + dict.TokenTable, "/v1/tables/" + dict.TokenTable + "/entries",
@@ -119,7 +119,7 @@ func TestAPI_Rights(t *testing.T) {
 			}
 		}
 		for _, path := range []string{"/v1/leave", "/v1/keyring?do=reload", "/v1/commands", "/v1/join?address=x"} {
-			r.wants(403, "no token allows this", "POST", path, "{}")
+			r.wants(403, "not available with a token", "POST", path, "{}")
 		}
 		r.wants(403, "may not manage tokens", "POST", "/v1/tokens", "{}")
 		r.wants(403, dict.TokenTable, "PUT", "/v1/tables/"+dict.TokenTable+"/entries/me", `{"value":"{}"}`)
@@ -151,7 +151,7 @@ func TestAPI_Tables(t *testing.T) {
 	seen := r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain").Get("ETag")
 	r.wants(200, `"added":1,"changed":1,"removed":1`, "PUT", "/v1/tables/t?dry_run", "a 2\nb 2\nc 4\n")
 	r.wants(422, "import with --force", "PUT", "/v1/tables/t", "")
-	r.wants(422, "neither an entry nor a comment", "PUT", "/v1/tables/new", "")
+	r.wants(422, "no entries or comments", "PUT", "/v1/tables/new", "")
 	r.wants(200, `"added":0`, "PUT", "/v1/tables/new", "# nobody\n")
 	r.wants(200, `"changed":1`, "PUT", "/v1/tables/t?source=7", "a 5\nb 2\nba 3\n")
 	if _, history, _ := r.do("GET", "/v1/tables/t/history?key=a", ""); strings.Contains(history, `"way":"rename"`) {

@@ -27,7 +27,7 @@ func TestAPIv0_OnlyOperators(t *testing.T) {
 	for _, path := range []string{"/v1/table?name=t", "/v1/table/import?name=t&merge=bad", "/v1/join", "/v1/snapshot"} {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequestWithContext(otherUser, "POST", path, nil))
-		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "may not operate") {
+		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "is not allowed to manage") {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
 	}

@@ -94,7 +94,7 @@ func TestConsole_Import(t *testing.T) {
 	r.send(303, "Undo", path, hidden(page, "force", "yes")...)
 	r.send(412, text, path, hidden(stale)...)
 	r.wants(200, "abe@example.org\n", "GET", "/tables/virtual/download", "")
-	r.send(200, "is not a mail address", path, "text", "x@example.com x@@example.org")
+	r.send(200, "is not an email address", path, "text", "x@example.com x@@example.org")
 	for _, bad := range []string{"alone", "name:value", "/^a$/ b"} {
 		r.send(422, bad, path, "text", bad)
 	}
@@ -118,7 +118,7 @@ func TestConsole_NoMajority(t *testing.T) {
 			t.Errorf("%s after %v: %s", path, took, page)
 		}
 	}
-	r.wants(200, "No change can be saved", "GET", "/relays", "")
+	r.wants(200, "Changes cannot be saved", "GET", "/relays", "")
 }
 
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
@@ -127,7 +127,7 @@ func TestConsole_ExpiredSession(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	desk := token(t, local, api.Token{Name: "desk", Write: true})
 	page := r.send(403, "my words", "/tables/t/entry", "key", "k", "value", "my words")
-	page = r.send(403, "token is wrong", "/tables/t/entry", hidden(page, "token", "desk.wrong")...)
+	page = r.send(403, "token is invalid", "/tables/t/entry", hidden(page, "token", "desk.wrong")...)
 	if strings.Contains(page, "desk.wrong") {
 		t.Errorf("the page has the token: %s", page)
 	}
@@ -271,7 +271,7 @@ func TestConsole_Million(t *testing.T) {
 		r.token = who
 		for _, x := range [][2]string{{table, key(9)}, {fmt.Sprint(table, "?page=", entries/pageSize), last},
 			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
-			{table + "?q=nobody", "No entry has"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
+			{table + "?q=nobody", "No entry contains"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
 			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", message.NewPrinter(language.English).Sprint(entries)},
 			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "answers"}} {
 			runtime.GC()

@@ -69,7 +69,7 @@ func TestConsole_GuessedSenders(t *testing.T) {
 	_, r := newDesk(t, "smtpd_sender_restrictions = check_sender_access proxy:raft:known")
 	for _, name := range []string{"known", "guessed"} {
 		r.wants(200, "", "PUT", "/v1/tables/"+name, "example.net REJECT")
-		r.shows(name == "guessed", "only a guess", "/tables/"+name+"/block")
+		r.shows(name == "guessed", "may not be a list of senders", "/tables/"+name+"/block")
 	}
 }
 
@@ -97,7 +97,7 @@ func TestConsole_OfferAlias(t *testing.T) {
 		" reject_unauth_destination\nsmtpd_relay_restrictions =")
 	for address, want := range map[string]bool{"no@example.com": true, "no.such@localhost": true, "ann@example.com": false,
 		"a@example.net": false} {
-		if page := r.shows(want, "Make it an alias", "/?address="+address); !strings.Contains(page, "Rejected: ") {
+		if page := r.shows(want, "Create an alias", "/?address="+address); !strings.Contains(page, "Rejected: ") {
 			t.Errorf("%s is not rejected: %s", address, page)
 		}
 	}
@@ -133,7 +133,7 @@ func TestConsole_UnknownOutcome(t *testing.T) {
 	status, page, _ := r.do("POST", "/tables/t/entry", "key=k&value=my-words",
 		form("", api.TimeoutHeader, fmt.Sprint(testkit.Busy*time.Second))...)
 	close(diskCh)
-	if status != 504 || !strings.Contains(page, "may have been saved") || !strings.Contains(page, "my-words") {
+	if status != 504 || !strings.Contains(page, "may or may not have been saved") || !strings.Contains(page, "my-words") {
 		t.Errorf("%d %s", status, page)
 	}
 	r.send(303, "my-words", "/tables/t/entry", "key", "k", "value", "my-words")

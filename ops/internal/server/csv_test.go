@@ -36,8 +36,8 @@ func TestAPI_CSV(t *testing.T) {
 	r.wants(200, `"unchanged":2`, "PUT", "/v1/tables/list?format=csv", exported)
 
 	r.token = token(t, local, api.Token{Name: "reader", Domains: []string{"a.example"}, Tables: []string{"list"}})
-	r.wants(403, "may only read", "PUT", "/v1/tables/list?format=csv", exported)
-	r.wants(403, "not for table odd", "POST", "/v1/tables/odd/diff?format=csv", exported)
+	r.wants(403, "is read-only", "PUT", "/v1/tables/list?format=csv", exported)
+	r.wants(403, "has no access to table odd", "POST", "/v1/tables/odd/diff?format=csv", exported)
 	r.wants(200, `{"changes":[{"key":"@a.example","old":"ann@x, bob@x","new":"OK"}]`, "POST", "/v1/tables/list/diff?columns=2",
 		"Catch-all,@a.example\n", "Content-Type", "text/csv")
 	if _, part, _ := r.do("GET", "/v1/tables/list?format=csv&separator=tab", ""); part != "key\tvalue\n'@a.example\t\"ann@x, bob@x\"\n" {

@@ -101,7 +101,7 @@ func TestDomains_Keys(t *testing.T) {
 	}
 	put(403, "t", otherKeys...)
 	put(200, "t", "B@EXAMPLE.com", "@example.com", "example.com", `"a@example.org"@example.com`)
-	r.wants(403, "only for keys of example.com", "POST", "/tables/t/entry", "key=new@example.org&value=x", form(r.token)...)
+	r.wants(403, "restricted to keys of example.com", "POST", "/tables/t/entry", "key=new@example.org&value=x", form(r.token)...)
 
 	r = all.issue(`{"name":"street","write":true,"domains":["straße.example","bücher.example"]}`)
 	all.wants(200, "", "PUT", "/v1/tables/bytes?no_utf8", "k v\n")
@@ -197,7 +197,7 @@ func TestTokens_Admin(t *testing.T) {
 	_, all, _ := twoDomains(t)
 	for _, pattern := range apiv1.Patterns() {
 		if method, path, _ := strings.Cut(pattern, " "); isOperatorOnly(pattern) {
-			all.wants(403, "no token allows this", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
+			all.wants(403, "not available with a token", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
 		}
 	}
 	all.wants(403, "", "GET", "/v1/tables/"+dict.TokenTable, "")
@@ -220,7 +220,7 @@ func TestTokens_Admin(t *testing.T) {
 	if strings.Count(list, `"name"`) != 2 || !strings.Contains(list, `"by":"boss",`+end) || strings.Contains(list, "hash") {
 		t.Errorf("the list is %s", list)
 	}
-	r.wants(404, "no token own", "DELETE", "/v1/tokens/own", "")
+	r.wants(404, "token own does not exist", "DELETE", "/v1/tokens/own", "")
 	r.wants(200, "", "DELETE", "/v1/tokens/clerk", "")
 	clerk.wants(401, "revoked", "GET", "/v1/tables", "")
 }

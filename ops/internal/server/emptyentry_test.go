@@ -30,10 +30,10 @@ func TestAPI_EmptyEntries(t *testing.T) {
 	}
 
 	const rest = "a 1\nb 2\nba 3\n"
-	r.wants(422, "defers mail: 1", "PUT", "/v1/tables/t", rest+"#postraft:entry \"new\" \"\"\n")
-	r.wants(422, "defers mail: 1", "PUT", "/v1/tables/t?merge", "#postraft:entry \"a\" \"\"\n")
-	r.wants(422, "defers mail: 2", "PUT", "/v1/tables/other", rest+"#postraft:entry \"new\" \"\"\n#postraft:entry \"\" \"x\"\n")
-	r.wants(200, "defers mail: 1", "PUT", "/v1/tables/t?dry_run", rest+"#postraft:entry \"new\" \"\"\n")
+	r.wants(422, "defer mail: 1", "PUT", "/v1/tables/t", rest+"#postraft:entry \"new\" \"\"\n")
+	r.wants(422, "defer mail: 1", "PUT", "/v1/tables/t?merge", "#postraft:entry \"a\" \"\"\n")
+	r.wants(422, "defer mail: 2", "PUT", "/v1/tables/other", rest+"#postraft:entry \"new\" \"\"\n#postraft:entry \"\" \"x\"\n")
+	r.wants(200, "defer mail: 1", "PUT", "/v1/tables/t?dry_run", rest+"#postraft:entry \"new\" \"\"\n")
 	_, err := local.Import(t.Context(), "t", tables.ImportOptions{}, opstest.Pairs("a", "1", "b", "2", "ba", ""))
 	if err == nil || api.Classify(err).Kind != api.BadData {
 		t.Errorf("import: %v", err)

@@ -38,9 +38,9 @@ func TestAPI_Undo(t *testing.T) {
 	r.wants(200, `"table":"other"`, "GET", "/v1/history?by=desk&since=7d", "")
 
 	r.token = token(t, local, api.Token{Name: "reader", Tables: []string{"t"}})
-	r.wants(403, "may only read", "POST", button, "")
-	r.wants(403, "may only read", "POST", "/v1"+button, "")
-	r.wants(403, "not for table other", "GET", "/v1/history?table=other", "")
+	r.wants(403, "is read-only", "POST", button, "")
+	r.wants(403, "is read-only", "POST", "/v1"+button, "")
+	r.wants(403, "has no access to table other", "GET", "/v1/history?table=other", "")
 	_, list, _ := r.do("GET", "/v1/history", "")
 	if own := strings.Count(list, `"table":"t"`); own < 4 || own != strings.Count(list, `"table":`) {
 		t.Errorf("history for a token of one table: %s", list)

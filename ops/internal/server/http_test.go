@@ -110,9 +110,9 @@ func testLogin(t *testing.T, local *localClient, r *remote) {
 	}
 	late := token(t, local, api.Token{Name: "late", Expires: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)})
 	for _, c := range []struct{ token, text, challenge string }{
-		{"", "needs a token", `Bearer realm="postraft"`},
-		{late, "has expired at 2020-01-02T03:04:05Z", `Bearer realm="postraft", error="invalid_token"`},
-		{late + "X", "is wrong or revoked", `Bearer realm="postraft", error="invalid_token"`},
+		{"", "a token is required", `Bearer realm="postraft"`},
+		{late, "expired at 2020-01-02T03:04:05Z", `Bearer realm="postraft", error="invalid_token"`},
+		{late + "X", "is invalid or revoked", `Bearer realm="postraft", error="invalid_token"`},
 	} {
 		r.token = c.token
 		if got := r.wants(401, c.text, "GET", "/v1/tables", "").Get("WWW-Authenticate"); got != c.challenge {
@@ -127,9 +127,9 @@ func testBadInput(t *testing.T, _ *localClient, r *remote) {
 		"{\"value\":\"m\xfcller\"}":       "not UTF-8",
 		`{"value":"m\udcfcller"}`:         "not UTF-8",
 		`{"value":"\ud83d \ude00"}`:       "not UTF-8",
-		`{"value":5}`:                     "request: the field value has a JSON number in the place of a string",
+		`{"value":5}`:                     "request: the field value has a JSON number instead of a string",
 		`{"value":"x","value_base64":[]}`: "request: the field value_base64 has a JSON array",
-		`["x"]`:                           "request: the body has a JSON array in the place of an object",
+		`["x"]`:                           "request: the body has a JSON array instead of an object",
 		`{"value":"x"} {"value":"y"}`:     "more than one JSON",
 		`{"value_base64":"?"}`:            "value_base64",
 		`{"valeu":"x"}`:                   `json: unknown field \"valeu\"`,
@@ -144,7 +144,7 @@ func testBadInput(t *testing.T, _ *localClient, r *remote) {
 	r.wants(200, `"value_base64":"/A=="`, "GET", path, "")
 	r.wants(422, "token name", "POST", "/v1/tokens", `{"name":"Ann B"}`)
 	for _, when := range []string{`5`, `"soon"`} {
-		r.wants(400, "the field expires ", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
+		r.wants(400, "expires: want", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
 	}
 	for _, method := range []string{"PUT", "DELETE", "GET"} {
 		status, reply, _ := r.do(method, path+strings.Repeat("k", dict.MaxKeyLen), `{"value":"x"}`)

@@ -99,7 +99,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{list + "reject_unverified_recipient", "", ann, "", "unknown", "unless reject_unverified_recipient"},
 		{"smtpd_milters = unix:dkim", "", ann, "", "accepted", "unless smtpd_milters"},
 		{"canonical_maps = texthash:/no/such", "", ann, "", "deferred", "texthash:/no/such in canonical_maps does not exist"},
-		{"canonical_maps = randmap:{a@b.test}", "", ann, "", "unknown", "answers at random"},
+		{"canonical_maps = randmap:{a@b.test}", "", ann, "", "unknown", "returns random results"},
 		{"no equals sign, secret", "", ann, "", "deferred", "main.cf, line 11 is not valid"},
 		{"canonical_maps = proxy:raft:missing", "", ann, "", "deferred", "451 4.3.0"},
 		{"canonical_maps = proxy:raft:postraft.tokens", "", ann, "", "deferred", "is not approved"},

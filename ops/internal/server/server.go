@@ -76,7 +76,7 @@ type Server struct {
 func Listen(config Config) (*Server, error) {
 	socket, err := fsutil.ListenUnix(config.SocketPath, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("listen for operators on %s: %w", config.SocketPath, err)
+		return nil, fmt.Errorf("listen on the admin socket %s: %w", config.SocketPath, err)
 	}
 	g := gate.New(gate.Config{
 		Service:   config.Service,

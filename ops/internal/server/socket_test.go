@@ -82,7 +82,7 @@ func TestServer_OtherUsers(t *testing.T) {
 			t.Fatal(err)
 		}
 		body, _ := io.ReadAll(resp.Body)
-		if !strings.Contains(string(body), "user 65534 may not operate") {
+		if !strings.Contains(string(body), "user 65534 is not allowed to manage") {
 			t.Errorf("%s: %s %s", request, resp.Status, body)
 		}
 		conn.Close()

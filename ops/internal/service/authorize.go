@@ -28,7 +28,7 @@ func (s *Session) admit(change Change) error {
 			continue
 		}
 		if _, isBatch := change.Op.(*tables.EditEntries); isBatch {
-			return denied("the token %s is not for the key of changes[%d]", s.caller.token.Name, i)
+			return denied("the token %s has no access to the key of changes[%d]", s.caller.token.Name, i)
 		}
 		return s.otherDomainError()
 	}
@@ -105,7 +105,7 @@ func (s *Session) authorizePlan(change Change, plan *tables.Plan) error {
 // undoGuard returns the checks that an undo must pass before it may explain why it is not possible.
 // Its errors do not name the table, which the caller may not even know about.
 func (s *Session) undoGuard(change Change, index uint64) tables.Guard {
-	foreign := denied("change %d has entries that the token %s is not for", index, s.caller.token.Name)
+	foreign := denied("change %d includes entries that the token %s has no access to", index, s.caller.token.Name)
 	return tables.Guard{
 		Table: func(table string) error {
 			if !s.canSeeTable(table) {

@@ -65,11 +65,11 @@ func (c Caller) isRestricted() bool {
 }
 
 var (
-	errTokenMissing = api.Errorf(api.NoToken, "this needs a token").Because(api.ReasonInvalidToken)
+	errTokenMissing = api.Errorf(api.NoToken, "a token is required").Because(api.ReasonInvalidToken)
 
 	// ErrWrongToken means that a secret matches no token. A server should delay its reply to slow
 	// down guessing.
-	ErrWrongToken error = api.Errorf(api.NoToken, "the token is wrong or revoked").Because(api.ReasonInvalidToken)
+	ErrWrongToken error = api.Errorf(api.NoToken, "the token is invalid or revoked").Because(api.ReasonInvalidToken)
 )
 
 // Authenticate returns the caller that holds a token. The secret has the form NAME.RANDOM. If it is
@@ -94,7 +94,7 @@ func (s *Service) Authenticate(secret string) (Caller, error) {
 		return Caller{}, ErrWrongToken
 	}
 	if !token.Expires.IsZero() && time.Now().After(token.Expires) {
-		return Caller{}, api.Errorf(api.NoToken, "the token %s has expired at %s", token.Name, formatTime(token.Expires)).
+		return Caller{}, api.Errorf(api.NoToken, "the token %s expired at %s", token.Name, formatTime(token.Expires)).
 			Because(api.ReasonInvalidToken)
 	}
 

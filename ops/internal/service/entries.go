@@ -52,7 +52,7 @@ func (s *Session) Batch(ctx context.Context, req BatchRequest) (Result, error) {
 		OverrideSource: req.OverrideSource,
 	})
 	if errors.Is(err, tables.ErrChanged) {
-		return Result{}, api.Errorf(api.Changed, "a condition does not hold: %v", err).Because(api.ReasonConditionFailed)
+		return Result{}, api.Errorf(api.Changed, "precondition failed: %v", err).Because(api.ReasonConditionFailed)
 	}
 	return result, err
 }
@@ -86,10 +86,10 @@ func (s *Session) Replace(ctx context.Context, req ReplaceRequest) (Result, erro
 func (s *Session) replaceSkipReason(req ReplaceRequest, table string) string {
 	if !slices.Contains(req.Tables, table) {
 		if _, ok := s.service.sourceWarning(table); ok {
-			return "the table follows a source; change the address there"
+			return "the table is synchronized from a source; change the address there"
 		}
 		if _, ok := s.service.watchedFileWarning(table); ok {
-			return "the table follows a file; change the address there"
+			return "the table is imported from a watched file; change the address there"
 		}
 	}
 	if req.Roles != nil && req.Roles.IsConfigured(table) && !req.Roles.Of(table).HoldsRecipientLists() {

@@ -113,7 +113,7 @@ func (s *Session) Staleness() (warning api.Warning, stale bool) {
 	}
 	return api.Warning{
 		Kind: api.WarnStale,
-		Text: fmt.Sprintf("%s shows its own tables, and newer changes may be missing: %s", status.Name, cause),
+		Text: fmt.Sprintf("%s is answering from its local copy, which may lack recent changes: %s", status.Name, cause),
 	}, true
 }
 

@@ -74,7 +74,7 @@ func (s *Session) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 		}
 	}
 	if len(visible) == 0 {
-		return nil, api.Errorf(api.NotFound, "this relay remembers no such change")
+		return nil, api.Errorf(api.NotFound, "this relay's history has no such change")
 	}
 	return visible, nil
 }

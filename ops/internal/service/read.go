@@ -176,7 +176,7 @@ func (s *Session) Page(table string, prefix, after []byte, limit int) ([]fsm.Ent
 // the caller's rights.
 func (s *Session) Find(ctx context.Context, search tables.Search) (tables.Found, error) {
 	if search.Text == "" {
-		return tables.Found{}, api.Errorf(api.Usage, "the text to find is empty")
+		return tables.Found{}, api.Errorf(api.Usage, "the search text is empty")
 	}
 	if err := s.requireReadable(search.Tables...); err != nil {
 		return tables.Found{}, err
@@ -194,5 +194,5 @@ func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]by
 }
 
 func tableNotFound(name string) error {
-	return api.Errorf(api.NotFound, "there is no table %s", name).Because(api.ReasonUnknownTable)
+	return api.Errorf(api.NotFound, "table %s does not exist", name).Because(api.ReasonUnknownTable)
 }

@@ -52,13 +52,13 @@ func (s *Session) Require(right Right, table string) error {
 		}
 		return denied("the token %s may not manage tokens", token.Name).Because(api.ReasonAdminOnly)
 	default:
-		return denied("no token allows this").Because(api.ReasonOperatorOnly)
+		return denied("this operation is not available with a token").Because(api.ReasonOperatorOnly)
 	}
 }
 
 func (s *Session) requireRead(table string) error {
 	if !s.canSeeTable(table) {
-		return denied("the token %s is not for table %s", s.caller.token.Name, table)
+		return denied("the token %s has no access to table %s", s.caller.token.Name, table)
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (s *Session) requireWriter() error {
 		return err
 	}
 	if !s.caller.hasAllRights() && !s.caller.token.Write {
-		return denied("the token %s may only read", s.caller.token.Name)
+		return denied("the token %s is read-only", s.caller.token.Name)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (s *Session) canSeeKey(table string, key []byte) bool {
 // otherDomainError returns the error for a key outside the caller's domains.
 func (s *Session) otherDomainError() error {
 	token := s.caller.token
-	return denied("the token %s is only for keys of %s", token.Name, strings.Join(token.Domains, ", "))
+	return denied("the token %s is restricted to keys of %s", token.Name, strings.Join(token.Domains, ", "))
 }
 
 // requireCovered returns an error if a token has a right that the caller lacks. Callers may only
@@ -157,11 +157,11 @@ func (s *Session) requireCovered(other api.Token) error {
 	var limit string
 	switch {
 	case other.Write && !own.Write:
-		limit = "may only read"
+		limit = "is read-only"
 	case !isWithin(other.Tables, own.Tables):
-		limit = "is only for the tables " + strings.Join(own.Tables, ", ")
+		limit = "is restricted to the tables " + strings.Join(own.Tables, ", ")
 	case !isWithin(other.Domains, own.Domains):
-		limit = "is only for the domains " + strings.Join(own.Domains, ", ")
+		limit = "is restricted to the domains " + strings.Join(own.Domains, ", ")
 	default:
 		return nil
 	}

@@ -104,7 +104,7 @@ func (s *Session) authorizeConfigDir(ctx context.Context, dir string) error {
 
 	known := s.service.postfix.Directories(ctx)
 	if !slices.Contains(known, filepath.Clean(dir)) {
-		return denied("a token can ask only about the Postfix instances of this relay: %s", strings.Join(known, ", "))
+		return denied("a token can only trace the Postfix instances of this relay: %s", strings.Join(known, ", "))
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (s *Session) authorizeRoute(mail route.Mail) error {
 		return denied("the token %s is limited to tables or domains, so it can give only the recipient", token.Name)
 	}
 	if s.isForeignAddress(route.Bare(mail.To)) {
-		return denied("the token %s is only for addresses of %s", token.Name, strings.Join(token.Domains, ", "))
+		return denied("the token %s is restricted to addresses of %s", token.Name, strings.Join(token.Domains, ", "))
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func (s *Session) storeToken(ctx context.Context, token api.Token) error {
 		Accept: func(current []byte) bool { return current == nil },
 	})
 	if errors.Is(err, tables.ErrChanged) {
-		return api.Errorf(api.Exists, "there is already a token %s", token.Name).
+		return api.Errorf(api.Exists, "token %s already exists", token.Name).
 			Because(api.ReasonTokenExists).About(api.Subject{Token: token.Name})
 	}
 	return err
@@ -106,7 +106,7 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 		Accept: s.mayRevoke,
 	})
 	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
-		return api.Errorf(api.NotFound, "there is no token %s", name).Because(api.ReasonUnknownToken)
+		return api.Errorf(api.NotFound, "token %s does not exist", name).Because(api.ReasonUnknownToken)
 	}
 	return err
 }

@@ -196,7 +196,7 @@ func (c *Config) noSuchListener(name string) *Problem {
 		names = append(names, s.name)
 	}
 	if len(names) > 0 {
-		problem.Hint += ", or ask about one of " + strings.Join(names, ", ")
+		problem.Hint += ", or trace one of " + strings.Join(names, ", ")
 	}
 	return problem
 }
@@ -220,10 +220,10 @@ func (s *Service) notListening(client netip.Addr) *Problem {
 	case parseListener(s.name).host == "":
 		problem.Parameter = "inet_interfaces"
 		problem.Message = fmt.Sprintf("the service %s listens only on inet_interfaces = %s", s, s.config.Value("inet_interfaces"))
-		problem.Hint = "add an address that the client can reach, or ask about a client on this host"
+		problem.Hint = "add an address that the client can reach, or trace a client on this host"
 	default:
 		problem.Message = fmt.Sprintf("the service %s listens on no address that the client can reach", s)
-		problem.Hint = "change its address in master.cf, or ask about a client on this host"
+		problem.Hint = "change its address in master.cf, or trace a client on this host"
 	}
 	return problem
 }

@@ -28,7 +28,7 @@ const (
 
 const frameBufferSize = 64 << 10
 
-var errTruncated = api.Errorf(api.Retry, "read entry stream: it was cut off before its end")
+var errTruncated = api.Errorf(api.Retry, "read entry stream: truncated")
 
 // writeFrames writes changes as a complete stream. addedKind is the kind of frame for a key without an old value:
 // frameEntry in a listing, frameAdded in a diff. It stops silently if the client disconnects.

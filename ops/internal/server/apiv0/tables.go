@@ -108,7 +108,7 @@ func restoreSnapshot(r *gate.Request) (restoreSnapshotReply, error) {
 	names := r.URL.Query()["table"]
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
-			return restoreSnapshotReply{}, api.Errorf(api.Usage, "the table %s is named twice", name).Advise("name it once")
+			return restoreSnapshotReply{}, api.Errorf(api.Usage, "table %s is listed twice", name).Advise("remove the duplicate")
 		}
 	}
 	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{

@@ -43,7 +43,7 @@ func bodyFormat(r *gate.Request) (tablefile.Options, error) {
 
 	format.Format = tablefile.CSV
 	charset := strings.ToLower(parameters["charset"])
-	// The reader recognizes Unicode by itself, and then reports invalid bytes instead of replacing them.
+	// The reader recognizes Unicode automatically, and then reports invalid bytes instead of replacing them.
 	if charset != "" && !strings.HasPrefix(charset, "utf") && format.CSV.Encoding == "" {
 		if err := format.Set("encoding", charset); err != nil {
 			return tablefile.Options{}, api.Errorf(api.Usage, "charset: %v", err)

@@ -47,7 +47,7 @@ func optionalNumber(r *gate.Request, name string) (uint64, error) {
 // did not want.
 func rejectDryRun(r *gate.Request) error {
 	if r.Flag("dry_run") {
-		return api.Errorf(api.Usage, "%s has no dry_run", r.URL.Path).Advise("nothing was changed")
+		return api.Errorf(api.Usage, "%s does not support dry_run", r.URL.Path).Advise("nothing was changed")
 	}
 	return nil
 }

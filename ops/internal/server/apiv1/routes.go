@@ -142,7 +142,7 @@ func rejectMethod(supported []string) handler {
 	allow := strings.Join(slices.Sorted(slices.Values(supported)), ", ")
 	return func(r *gate.Request) error {
 		r.Writer.Header().Set("Allow", allow)
-		err := api.Errorf(api.Usage, "%s takes %s, and not %s", r.URL.Path, allow, r.Method)
+		err := api.Errorf(api.Usage, "%s allows %s, not %s", r.URL.Path, allow, r.Method)
 		return gate.WithStatus(err, http.StatusMethodNotAllowed)
 	}
 }

@@ -46,11 +46,11 @@ func blockSender(r *request) (response, error) {
 	}
 	sender, ok := parseSender(r.field("sender"))
 	if !ok {
-		return show(page), formError("Write the sender as name@example.com, or as example.com for a whole domain.")
+		return show(page), formError("Enter the sender as name@example.com, or as example.com for a whole domain.")
 	}
 	action := strings.TrimSpace("REJECT " + r.field("reason"))
 	if !isPrintableASCII(action) {
-		return show(page), formError("Mail servers pass on only plain letters. Write the text without accents and special signs.")
+		return show(page), formError("SMTP replies are limited to ASCII. Enter the text without accents or special characters.")
 	}
 
 	form := entryForm{tableContext: page.tableContext, Text: action}

@@ -28,7 +28,7 @@ var waySuffixes = map[fsm.Way]string{
 	fsm.WayWatchFile:  " from its file",
 	fsm.WayServer:     " from its source",
 	fsm.WayProxywrite: " for Postfix",
-	fsm.WayExpiry:     " because of its age",
+	fsm.WayExpiry:     " on expiry",
 }
 
 // A changeView describes what somebody has changed in one atomic step, as far as the caller may see it.
@@ -122,7 +122,7 @@ type changePage struct {
 }
 
 func (changePage) template() string { return "change" }
-func (changePage) title() string    { return "One change" }
+func (changePage) title() string    { return "Change details" }
 
 // showChange shows the change at the raft index in the query.
 func showChange(r *request) (response, error) {

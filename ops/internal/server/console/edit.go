@@ -127,9 +127,9 @@ func submitEntry(r *request, origin page, form entryForm, key, value []byte) (re
 		// The form has probably been sent twice.
 		return redirectTo(savedEntryPath(r, key)), nil
 	}
-	conflict := api.Errorf(api.Changed, "nothing was saved: somebody has changed this entry since you opened it")
+	conflict := api.Errorf(api.Changed, "nothing was saved: somebody else has changed this entry since you opened it")
 	if form.Seen == "" {
-		conflict = api.Errorf(api.Changed, "nothing was saved: there is such an entry already")
+		conflict = api.Errorf(api.Changed, "nothing was saved: this entry already exists")
 	}
 
 	form.Key = string(key)

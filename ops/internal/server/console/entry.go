@@ -31,7 +31,7 @@ type entryPage struct {
 func (entryPage) template() string { return "entry" }
 
 func (p entryPage) title() string {
-	return cmp.Or(p.Entry.Asked, "The empty key")
+	return cmp.Or(p.Entry.Asked, "Empty key")
 }
 
 // showEntry shows the entry for the key in the query.

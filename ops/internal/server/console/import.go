@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errOutdatedPreview = api.Errorf(api.Changed, "nothing was saved: somebody has made a change since your preview. Here is a new one")
+	errOutdatedPreview = api.Errorf(api.Changed, "nothing was saved: the table has changed since your preview. Review the new preview below")
 
 	errOutdatedRules = api.Errorf(api.Changed, "nothing was saved: somebody has changed the rules since you opened them. "+
 		"Your version would undo that change, as shown below")
@@ -52,7 +52,7 @@ func (*importPage) template() string { return "import" }
 
 func (p *importPage) title() string {
 	if p.Rules {
-		return "Change the rules"
+		return "Edit rules"
 	}
 	return "Import"
 }
@@ -78,8 +78,7 @@ func showImportForm(r *request) (response, error) {
 		return response{}, err
 	}
 	if !utf8.ValidString(rules.String()) {
-		return response{}, formError("These rules are not UTF-8, so a browser would damage them. " +
-			"Ask the person who runs the relays to change them.")
+		return response{}, formError("These rules are not UTF-8, so a browser would corrupt them. Ask your mail administrator to change them.")
 	}
 	page.Text = rules.String()
 	page.Shown = table.Info.Digest

@@ -116,7 +116,7 @@ func (c *console) rescueForm(r *request, route protectedRoute, refusal error) {
 	if isAnonymous && secret != "" {
 		resp, err = c.logInAndRetry(r, route, secret)
 	} else if api.HasKind(refusal, api.NoToken) {
-		err = api.Errorf(api.NoToken, "your session has ended, and nothing was saved yet")
+		err = api.Errorf(api.NoToken, "your session has expired, and nothing was saved yet")
 	}
 
 	if api.HasKind(err, api.NoToken) {

@@ -17,7 +17,7 @@ import (
 // This file turns errors and warnings into sentences for people without a shell. It takes the facts from the error
 // and chooses the advice by its kind and reason. The operator's advice in api.Error.Next is never shown.
 
-const askOperator = "Tell the person who runs the relays."
+const askOperator = "Contact your mail administrator."
 
 // A formError says in complete sentences what is wrong with the input of a form.
 type formError string
@@ -36,23 +36,24 @@ const errNotUTF8 formError = "Nothing was saved: the text is not UTF-8. Save the
 
 // adviceByReason has the console's advice for specific failures.
 var adviceByReason = map[api.Reason]string{
-	api.ReasonUploadTimeout:   "Nothing was saved. Send it again.",
-	api.ReasonInvalidToken:    "You get a token from the person who runs the relays.",
-	api.ReasonTokenExists:     "Choose another name, or revoke that token first.",
-	api.ReasonUndoConflict:    "Nothing was undone.",
-	api.ReasonUndoCreate:      "Only the person who runs the relays can delete a table.",
-	api.ReasonUndoRename:      "Only the person who runs the relays can rename a table.",
-	api.ReasonUndoRestore:     "Only the person who runs the relays can restore them.",
-	api.ReasonPatternTable:    "Use “Change the rules” on the page of the table.",
-	api.ReasonSourceOwned:     "Change it there.",
-	api.ReasonInvalidText:     "Correct the text.",
-	api.ReasonFileFormat:      "Write each key, a space and its value on a line. If the text is right, add the line " + dict.TextDirective,
-	api.ReasonLooksLikeRules:  "Rules need a table of their own, which the person who runs the relays can create.",
-	api.ReasonEmptyAlias:      "Name a successor, or confirm that those aliases are deleted.",
+	api.ReasonUploadTimeout: "Nothing was saved. Try again.",
+	api.ReasonInvalidToken:  "Ask your mail administrator for a token.",
+	api.ReasonTokenExists:   "Choose another name, or revoke that token first.",
+	api.ReasonUndoConflict:  "Nothing was undone.",
+	api.ReasonUndoCreate:    "Only your mail administrator can delete a table.",
+	api.ReasonUndoRename:    "Only your mail administrator can rename a table.",
+	api.ReasonUndoRestore:   "Only your mail administrator can restore them.",
+	api.ReasonPatternTable:  "Use “Edit rules” on the table's page.",
+	api.ReasonSourceOwned:   "Change the source instead.",
+	api.ReasonInvalidText:   "Correct the text.",
+	api.ReasonFileFormat: "Enter one entry per line: the key, a space and the value. " +
+		"If the text is correct, add the line " + dict.TextDirective,
+	api.ReasonLooksLikeRules:  "Rules need a pattern table, which your mail administrator can create.",
+	api.ReasonEmptyAlias:      "Enter a replacement address, or confirm that those aliases will be deleted.",
 	api.ReasonUpgradeNeeded:   askOperator,
-	api.ReasonHistoryTooShort: "A relay only remembers recent changes.",
-	api.ReasonNewestEvicted:   "A relay only remembers recent changes.",
-	api.ReasonResultEvicted:   "A relay only remembers recent changes.",
+	api.ReasonHistoryTooShort: "The history only contains recent changes.",
+	api.ReasonNewestEvicted:   "The history only contains recent changes.",
+	api.ReasonResultEvicted:   "The history only contains recent changes.",
 }
 
 // explainError returns the message for an error. isSave is true if the request has tried to change something.
@@ -65,14 +66,14 @@ func explainError(err error, isSave bool) string {
 	classified := api.Classify(err)
 	switch {
 	case classified.Kind == api.UnknownOutcome:
-		return "This may have been saved, or not: the other relays did not confirm it in time. " +
-			"When they answer again, check whether it is there, or send it once more."
+		return "The change may or may not have been saved: the other relays did not confirm it in time. When they are reachable again, " +
+			"check the result or submit it again."
 	case classified.Kind == api.Full:
 		return "Nothing was saved: the tables have reached their memory limit. " + askOperator
 	case classified.Kind == api.Retry && !isSave:
-		return "This relay cannot tell that right now. Try again in a moment; the page Relays may say why."
+		return "This information is temporarily unavailable. Try again in a moment, or check the Relays page."
 	case classified.Kind == api.Retry && classified.Reason != api.ReasonUploadTimeout:
-		return "Nothing was saved: too few relays can confirm a change right now. Send it again in a moment."
+		return "Nothing was saved: too few relays can confirm a change right now. Try again in a moment."
 	}
 
 	message := asSentence(classified.Text)
@@ -91,23 +92,23 @@ func explainWarning(warning api.Warning) string {
 	case api.WarnCluster:
 		return "There is a problem with a certificate, or with relays that belong to another cluster."
 	case api.WarnFault:
-		return "One of the relays has a fault."
+		return "One of the relays is unhealthy."
 	case api.WarnFrontEnd:
 		return "The configuration of Postfix on this relay needs an update."
 	case api.WarnNoLeader:
-		return "The relays have no majority, so no change can be saved."
+		return "The cluster has lost quorum, so changes cannot be saved."
 	case api.WarnUnreachable:
-		return "Relays that do not answer: " + strings.Join(warning.Nodes, ", ") + "."
+		return "Unreachable relays: " + strings.Join(warning.Nodes, ", ") + "."
 	case api.WarnQuorumAtRisk:
-		return "If one more relay fails, no change can be saved."
+		return "If one more relay fails, changes cannot be saved."
 	case api.WarnFewVoters:
-		return fmt.Sprintf("Only %d relays confirm changes, which is fewer than planned.", warning.Voters)
+		return fmt.Sprintf("Only %d relays are voters, which is fewer than configured.", warning.Voters)
 	case api.WarnEvenVoters:
-		return fmt.Sprintf("%d relays confirm changes. An odd number would tolerate failures better.", warning.Voters)
+		return fmt.Sprintf("%d relays are voters. An odd number would tolerate failures better.", warning.Voters)
 	case api.WarnWatchedFile:
-		return asSentence("the "+warning.Text) + " Change the file too."
+		return asSentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
-		return asSentence("the "+warning.Text) + " Change it there."
+		return asSentence("the "+warning.Text) + " Change the source instead."
 	case api.WarnTask:
 		return fmt.Sprintf("Since %s: %s.", formatTime(warning.Since), warning.Text)
 	default:

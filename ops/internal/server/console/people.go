@@ -64,7 +64,7 @@ type tokenPage struct {
 }
 
 func (tokenPage) template() string { return "token" }
-func (p tokenPage) title() string  { return "The token for " + p.name }
+func (p tokenPage) title() string  { return "Token for " + p.name }
 
 // createToken processes the form for a new token.
 func createToken(r *request) (response, error) {
@@ -97,7 +97,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 		Admin:   r.checked("admin"),
 	}
 	if dict.CheckTableName(token.Name) != nil {
-		return api.Token{}, formError("Write the name with the letters a to z, digits, dots and hyphens, such as anna.berg.")
+		return api.Token{}, formError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg.")
 	}
 	if r.field("days") == "" {
 		return token, nil
@@ -105,7 +105,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 
 	days := r.number("days")
 	if days < 1 || days > maxTokenDays {
-		return api.Token{}, formError(fmt.Sprintf("Write a number of days from 1 to %d, or nothing.", maxTokenDays))
+		return api.Token{}, formError(fmt.Sprintf("Enter a number of days from 1 to %d, or leave the field empty.", maxTokenDays))
 	}
 	token.Expires = time.Now().UTC().Truncate(time.Second).AddDate(0, 0, int(days))
 	return token, nil

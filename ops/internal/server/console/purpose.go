@@ -24,18 +24,18 @@ type purpose struct {
 	Blocks bool // the table can block a sender
 }
 
-const actionHint = "Such as OK, REJECT with a text for the sender, DEFER, HOLD, DISCARD or DUNNO."
+const actionHint = "For example OK, REJECT with a message for the sender, DEFER, HOLD, DISCARD or DUNNO."
 
 var purposes = map[role.Role]purpose{
 	role.Other: {Name: "Keys and values", Noun: "entry", Key: "Key", Value: "Value"},
-	role.Rules: {Name: "Rules, tried in order", Noun: "rule"},
+	role.Rules: {Name: "Rules, evaluated in order", Noun: "rule"},
 	role.Aliases: {
 		Name: "Aliases and forwarding", Noun: "alias", List: true,
-		Key: "Address", Value: "Recipients", Hint: "One address on each line.",
+		Key: "Address", Value: "Recipients", Hint: "One address per line.",
 	},
 	role.LocalAliases: {
 		Name: "Local aliases", Noun: "local alias", List: true,
-		Key: "Name", Value: "Recipients", Hint: "One address or local name on each line.",
+		Key: "Name", Value: "Recipients", Hint: "One address or local name per line.",
 	},
 	role.SenderAccess: {
 		Name: "Blocked and allowed senders", Noun: "entry", Blocks: true,
@@ -46,8 +46,8 @@ var purposes = map[role.Role]purpose{
 		Key: "Address, domain or host", Value: "Action", Hint: actionHint,
 	},
 	role.Transport: {
-		Name: "Where mail is sent", Noun: "entry",
-		Key: "Domain or address", Value: "Transport", Hint: "Such as smtp:[mail.example.com]:25.",
+		Name: "Mail routing", Noun: "entry",
+		Key: "Domain or address", Value: "Transport", Hint: "For example smtp:[mail.example.com]:25.",
 	},
 	role.Rewriting: {
 		Name: "Rewritten or copied addresses", Noun: "entry",
@@ -143,7 +143,7 @@ func (t tableContext) splitValue(value string) []string {
 	return []string{value}
 }
 
-const notAnAddress = "is not a mail address. Write it as name@example.com."
+const notAnAddress = "is not an email address. Enter it as name@example.com."
 
 // complaintAbout returns what is wrong with one part of a value, as the end of a sentence, or "" if nothing is.
 func (t tableContext) complaintAbout(part string) string {
@@ -158,14 +158,14 @@ func (t tableContext) complaintAbout(part string) string {
 		}
 	case role.SenderAccess, role.Access:
 		if strings.Trim(part, "0123456789") == "" {
-			return "lets the mail in, as any number alone does. To refuse mail, write a text after the number."
+			return "accepts the mail, like any number on its own. To reject mail, add a message after the number."
 		}
 		if !role.IsAction(part, t.roles.RestrictionClasses) {
-			return "is not an action that Postfix knows. Write OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address."
+			return "is not an action that Postfix knows. Use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address."
 		}
 	case role.Transport:
 		if !role.IsTransport(part) {
-			return "is not a transport. Write its name, a colon and the next host, as in smtp:[mail.example.com]:25."
+			return "is not a transport. Enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25."
 		}
 	}
 	return ""

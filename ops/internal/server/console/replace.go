@@ -21,7 +21,7 @@ type replacePage struct {
 }
 
 func (*replacePage) template() string { return "replace" }
-func (*replacePage) title() string    { return "Take a person out of all aliases" }
+func (*replacePage) title() string    { return "Remove or replace a recipient" }
 
 // replaceRecipient shows the preview of a replacement. The preview's form carries a digest of the changes in the field
 // "seen". If that is posted, the replacement is carried out, provided that it would still make the same changes.

@@ -51,7 +51,7 @@ func (r *request) parseForm() error {
 		err = r.ParseMultipartForm(maxFormBytes)
 	}
 	if err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return api.Errorf(api.Usage, "the form cannot be read: %v; a form takes at most %d MB", err, maxFormBytes>>20)
+		return api.Errorf(api.Usage, "the form cannot be read: %v; the limit is %d MB", err, maxFormBytes>>20)
 	}
 	return r.mergeUploadedFile()
 }

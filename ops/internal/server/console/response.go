@@ -39,7 +39,7 @@ type errorPage struct {
 }
 
 func (errorPage) template() string { return "error" }
-func (errorPage) title() string    { return "That did not work" }
+func (errorPage) title() string    { return "Request failed" }
 
 // A view is the root object of every template.
 type view struct {

@@ -19,7 +19,7 @@ type startPage struct {
 }
 
 func (*startPage) template() string { return "mail" }
-func (*startPage) title() string    { return "What happens with mail for …?" }
+func (*startPage) title() string    { return "Trace a message" }
 
 // showStart shows the start page.
 func showStart(r *request) (response, error) {

@@ -127,7 +127,7 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 func (g *Gate) authenticate(r *Request) error {
 	if uid, isLocal := r.localUser(); isLocal {
 		if uid != 0 && uid != os.Geteuid() {
-			return api.Errorf(api.Denied, "user %d may not operate this agent", uid).Advise("run it as root or as the user of the agent")
+			return api.Errorf(api.Denied, "user %d is not allowed to manage this agent", uid).Advise("run it as root or as the user of the agent")
 		}
 		r.Session = g.config.Service.Session(service.Operator())
 		return nil

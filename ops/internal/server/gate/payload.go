@@ -33,8 +33,8 @@ const (
 func (r *Request) readPayload() error {
 	payload, err := io.ReadAll(http.MaxBytesReader(r.Writer, r.Body, MaxPayload))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return api.Errorf(api.Usage, "read request: the body is too large: it may have at most %d bytes", tooLarge.Limit).
-			Advise("nothing was changed; send less at a time")
+		return api.Errorf(api.Usage, "read request: the body is too large: the limit is %d bytes", tooLarge.Limit).
+			Advise("nothing was changed; send a smaller request")
 	}
 	if err != nil {
 		return api.Errorf(api.Usage, "read request: %v", err)
@@ -126,7 +126,7 @@ func describeJSONError(err error) string {
 		path := strings.Split(mismatch.Field, ".")
 		location = "the field " + path[len(path)-1]
 	}
-	return fmt.Sprintf("%s has a JSON %s in the place of %s", location, mismatch.Value, describeJSONType(mismatch.Type))
+	return fmt.Sprintf("%s has a JSON %s instead of %s", location, mismatch.Value, describeJSONType(mismatch.Type))
 }
 
 // describeJSONType names the JSON values that decode into a Go type.

@@ -84,7 +84,7 @@ type timeoutError struct {
 
 // Error implements error.
 func (e timeoutError) Error() string {
-	return "gave up after " + e.timeout.String()
+	return "timed out after " + e.timeout.String()
 }
 
 // Is makes the error match context.DeadlineExceeded.
