@@ -12,7 +12,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// neverMissing looks a key up, which was written while the node was away, until it is found. As long as the node hears
+// neverMissing looks a key up, which was written while the node was down, until it is found. As long as the node hears
 // a leader, or may still hear one, "not found" is wrong.
 func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 	t.Helper()
@@ -80,7 +80,7 @@ func TestNode_SlowLink(t *testing.T) {
 	neverMissing(t, back, func() bool { return false })
 }
 
-// TestNode_HealedPartition ensures that a node which was cut off for a while goes on answering as long as it hears no leader,
+// TestNode_HealedPartition ensures that a node which was cut off for a while keeps answering as long as it has no leader,
 // and answers nothing from the moment that it hears one until it has caught up.
 func TestNode_HealedPartition(t *testing.T) {
 	t.Parallel()

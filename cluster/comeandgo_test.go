@@ -28,7 +28,7 @@ func wantServers(c *clustertest.Cluster, names ...string) func() error {
 }
 
 // TestNode_RemoveAfter ensures that a silent nonvoter is removed, although no leader lasts that long. A silent voter must stay
-// until another node has its vote. A removed node that comes back joins anew.
+// until another node has its vote. A removed node that comes back joins again.
 func TestNode_RemoveAfter(t *testing.T) {
 	t.Parallel()
 	edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
@@ -56,7 +56,7 @@ func TestNode_RemoveAfter(t *testing.T) {
 	c.Eventually("three vote", wantVoters(c, 3))
 }
 
-// TestNode_LeaveKeepsMajority ensures that a voter cannot leave if the others could not go on without it.
+// TestNode_LeaveKeepsMajority ensures that a voter cannot leave if the others could not continue without it.
 func TestNode_LeaveKeepsMajority(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)
@@ -70,7 +70,7 @@ func TestNode_LeaveKeepsMajority(t *testing.T) {
 	followers[1].Create("t")
 }
 
-// TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes go on without that zone.
+// TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes continue without that zone.
 func TestNode_Zones(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })

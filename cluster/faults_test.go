@@ -47,9 +47,9 @@ func tryStart(n *clustertest.Node) (err error) {
 	return err
 }
 
-// TestNode_DiskFull ensures that a leader whose disk is full hands over within seconds, that writes go on
+// TestNode_DiskFull ensures that a leader whose disk is full hands over within seconds, that writes continue
 // through the others and lookups everywhere, that its own writes are refused with the reason, and that it
-// goes on by itself when there is room again.
+// continues on its own when there is room again.
 func TestNode_DiskFull(t *testing.T) {
 	t.Parallel()
 	c, disks := onFaultyDisks(t, 3)
@@ -97,7 +97,7 @@ func TestNode_DiskFull(t *testing.T) {
 }
 
 // TestNode_AllDisksFull ensures that writes are refused in time with the reason while no node has room, that
-// lookups go on, and that writes resume by themselves.
+// lookups continue, and that writes resume by themselves.
 func TestNode_AllDisksFull(t *testing.T) {
 	t.Parallel()
 	c, disks := onFaultyDisks(t, 3)

@@ -28,7 +28,7 @@ func (c countedConn) Write(b []byte) (int, error) {
 }
 
 // TestNode_LargeCluster ensures that the nonvoters of a large cluster get fewer messages than the voters, and yet every change.
-// A large message, which holds a turn, is followed by no pause. A nonvoter that was away gets its proof soon.
+// A large message, which holds a turn, is followed by no pause. A nonvoter that was down gets its proof soon.
 func TestNode_LargeCluster(t *testing.T) {
 	t.Parallel()
 	var counters sync.Map

@@ -77,7 +77,7 @@ func TestNode_LeaderRefusesOne(t *testing.T) {
 	}
 }
 
-// TestNode_TransferToSilent ensures that writes go on when the leadership is to go to a voter that the leader cannot reach, and
+// TestNode_TransferToSilent ensures that writes continue when the leadership is to go to a voter that the leader cannot reach, and
 // that the caller is told why it stays.
 func TestNode_TransferToSilent(t *testing.T) {
 	t.Parallel()

@@ -29,7 +29,7 @@ func wantVoters(c *clustertest.Cluster, n int, names ...string) func() error {
 }
 
 // TestNode_DeadVoterReplaced ensures that a stand-by votes in place of a voter that stays silent, that the
-// dead one stands by when it is back, and that a node that never votes is passed over.
+// dead one is a non-voter when it is back, and that a node that never votes is passed over.
 func TestNode_DeadVoterReplaced(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter = 3, time.Second })
@@ -223,7 +223,7 @@ func TestNode_TenAgents(t *testing.T) {
 }
 
 // TestNode_RemoveKilled ensures that a node that was killed is known to be gone, and can be removed, at once, and that
-// it ends for good should it come back.
+// it ends permanently should it come back.
 func TestNode_RemoveKilled(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 4)
@@ -268,7 +268,7 @@ func TestNode_RemoveKilled(t *testing.T) {
 	c.Agree()
 }
 
-// TestNode_AdmissionLost ensures that a new node joins by itself if the leader that has added it is lost before any other node
+// TestNode_AdmissionLost ensures that a new node joins on its own if the leader that has added it is lost before any other node
 // knows of it.
 func TestNode_AdmissionLost(t *testing.T) {
 	t.Parallel()

@@ -141,7 +141,7 @@ func (m *model) follow(n *modelNode) error {
 }
 
 // TestView_Histories plays random histories with stopped processes, cuts, elections, slow state machines, late notices and
-// restarts. A node that hears a leader, or believes that it leads, never answers from tables older than the bound. A node that
+// restarts. A node that has a leader, or believes that it leads, never answers from tables older than the bound. A node that
 // hears nobody answers within five seconds. Two seconds after the last fault, all nodes answer.
 func TestView_Histories(t *testing.T) {
 	t.Parallel()

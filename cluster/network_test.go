@@ -13,7 +13,7 @@ import (
 	"postraft/cluster/peer"
 )
 
-// A network carries the TCP connections between the nodes of a cluster. They can be cut and slowed down. Gossip goes on.
+// A network carries the TCP connections between the nodes of a cluster. They can be cut and slowed down. Gossip continues.
 type network struct {
 	mu      sync.Mutex
 	side    map[string]int  // of the nodes, by their address; all on one side at first
@@ -191,7 +191,7 @@ func (l *network) Block(addresses ...string) {
 	}
 }
 
-// Heal mends all links.
+// Heal repairs all links.
 func (l *network) Heal() {
 	l.Part()
 	l.Block()

@@ -93,7 +93,7 @@ func TestRecovery_Two(t *testing.T) {
 	c.Eventually("the second warns", warnsOf(c.Nodes[1], "n1"))
 }
 
-// TestRecovery_Killed ensures that a node whose recovery was killed goes on, as the old server or as the new one.
+// TestRecovery_Killed ensures that a node whose recovery was killed continues, as the old server or as the new one.
 func TestRecovery_Killed(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 1)

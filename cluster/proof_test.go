@@ -60,7 +60,7 @@ func TestNode_OneWay(t *testing.T) {
 }
 
 // TestNode_Suspended ensures that a node whose clock stood still, as in a virtual machine that was suspended, answers nothing before
-// the leader has proved anew that its tables are current.
+// the leader has proved again that its tables are current.
 func TestNode_Suspended(t *testing.T) {
 	t.Parallel()
 	var links network
@@ -96,7 +96,7 @@ func TestNode_OtherRun(t *testing.T) {
 	}
 }
 
-// TestNode_Untold ensures that a node to which the leader proves nothing, as one of version 1.0 does, asks it and goes on answering.
+// TestNode_Untold ensures that a node to which the leader proves nothing, as one of version 1.0 does, asks it and keeps answering.
 func TestNode_Untold(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 3)

@@ -165,7 +165,7 @@ func TestNode_LogBeforeSnapshot(t *testing.T) {
 	}
 }
 
-// TestNode_KilledWithSnapshot ensures that a node goes on which was killed when it had taken over the leader's
+// TestNode_KilledWithSnapshot ensures that a node continues which was killed when it had taken over the leader's
 // snapshot and not yet cut its log, which ends before the snapshot, or has an end that was never committed.
 func TestNode_KilledWithSnapshot(t *testing.T) {
 	t.Parallel()

@@ -22,7 +22,7 @@ func setBack(t *testing.T, n *clustertest.Node, backup string) {
 	copyDir(t, backup, n.Config.DataDir)
 }
 
-// heal starts each node again that ends to begin anew, as its agent does, until a new entry is seen on all.
+// heal starts each node again that asks for a restart, as its agent does, until a new entry is seen on all.
 func heal(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	testkit.Eventually(t, "all nodes have one history", func() error {

@@ -74,7 +74,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 }
 
 // TestSnapshot_NoRoom ensures that a snapshot that does not fit on the disk leaves nothing behind there, that every node says so as
-// long as that lasts, and that it ends by itself when there is room. The first node makes the snapshot itself, the second one gets it
+// long as that lasts, and that it ends on its own when there is room. The first node makes the snapshot itself, the second one gets it
 // from the first.
 func TestSnapshot_NoRoom(t *testing.T) {
 	testkit.Slow(t)

@@ -9,8 +9,8 @@ import (
 	"postraft/cluster/clustertest"
 )
 
-// TestNode_BackSoon ensures that a node that was away for a while sees what is written, and may write, as soon as it is
-// back. Raft alone lets it wait for up to as long as it was away, here for 2.4 s.
+// TestNode_BackSoon ensures that a node that was down for a while sees what is written, and may write, as soon as it is
+// back. Raft alone lets it wait for up to as long as it was down, here for 2.4 s.
 func TestNode_BackSoon(t *testing.T) {
 	t.Parallel()
 	links := new(network)
@@ -31,7 +31,7 @@ func TestNode_BackSoon(t *testing.T) {
 		links.Part(reader)
 		key := fmt.Sprint("meanwhile", attempt)
 		leader.Put("t", key, "1")
-		time.Sleep(3500 * time.Millisecond) // how long it is away
+		time.Sleep(3500 * time.Millisecond) // how long it is down
 		links.Heal()
 		began := time.Now()
 		c.Eventually("it sees what was written meanwhile", func() error {

@@ -118,7 +118,7 @@ func TestFSM_Expiry(t *testing.T) {
 }
 
 // TestFSM_ExpiryOnce ensures that a command whose sender has seen another time on the table's clock lets no time
-// pass: neither one that is late, nor one that comes twice, nor one about a table that was made anew.
+// pass: neither one that is late, nor one that comes twice, nor one about a table that was made again.
 func TestFSM_ExpiryOnce(t *testing.T) {
 	m := newMachine(t)
 	m.cached("c", dict.Settings{ExpireAfter: time.Minute})
@@ -146,7 +146,7 @@ func TestFSM_ExpiryOnce(t *testing.T) {
 	m.want("plain", "a", "1")
 }
 
-// TestFSM_MaxEntries ensures that the entries written longest ago make room, in the log entry that needs it.
+// TestFSM_MaxEntries ensures that the entries written longest ago are evicted, in the log entry that needs it.
 func TestFSM_MaxEntries(t *testing.T) {
 	m := newMachine(t)
 	m.cached("c", dict.Settings{MaxEntries: 3})
@@ -180,7 +180,7 @@ func TestFSM_MaxEntries(t *testing.T) {
 }
 
 // TestFSM_TrimBounded ensures that one command takes out so many entries at most, however many are due, and that
-// the next ones go on.
+// the next ones continue.
 func TestFSM_TrimBounded(t *testing.T) {
 	m := newMachine(t)
 	m.cached("c", dict.Settings{ExpireAfter: time.Minute})
@@ -306,7 +306,7 @@ func caches(t testing.TB, steps int) *machine {
 }
 
 // TestFSM_CachesEqual ensures that nodes which apply the same log hold the same, in whatever portions they get it,
-// and also where they begin with a snapshot of another one; and that they go on so.
+// and also where they begin with a snapshot of another one; and that they continue so.
 func TestFSM_CachesEqual(t *testing.T) {
 	m := caches(t, testkit.Size(1000, 3000))
 	one := New(Options{})
@@ -435,7 +435,7 @@ func TestFSM_DeltaInFullCache(t *testing.T) {
 	m.wantKeys("c", "a b x y, 0 expired, 0 evicted")
 }
 
-// TestFSM_ExpiryNoTime ensures that a command which only goes on with taking out says nothing of the age of what was
+// TestFSM_ExpiryNoTime ensures that a command which only continues with taking out says nothing of the age of what was
 // written since the clock was moved last.
 func TestFSM_ExpiryNoTime(t *testing.T) {
 	m := newMachine(t)

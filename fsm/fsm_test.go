@@ -237,7 +237,7 @@ func TestFSM_Stages(t *testing.T) {
 }
 
 // TestFSM_Unreadable ensures that a command from the future stops the applying and is never passed over,
-// while lookups go on.
+// while lookups continue.
 func TestFSM_Unreadable(t *testing.T) {
 	drop, write := EncodeCommand(&Command{Body: &Drop{"t"}}), EncodeCommand(&Command{Body: &Write{}})
 	unknownField := bytes.Replace(drop, []byte("}"), []byte(`,"New":1}`), 1)
@@ -418,7 +418,7 @@ func TestReadSnapshot_Damage(t *testing.T) {
 	m.want("t", "key1", "value1")
 }
 
-// TestFSM_Concurrent ensures that readers and snapshots see whole entries only while applies go on: each
+// TestFSM_Concurrent ensures that readers and snapshots see whole entries only while applies continue: each
 // entry moves one unit between two keys.
 func TestFSM_Concurrent(t *testing.T) {
 	m := newMachine(t)

@@ -161,7 +161,7 @@ func TestServer_Pipelined(t *testing.T) {
 	c.want("status|1|value|||")
 }
 
-// TestServer_Sequence ensures that a scan goes on by key: past deleted and inserted entries, on another
+// TestServer_Sequence ensures that a scan continues by key: past deleted and inserted entries, on another
 // connection of the same process, and to the end, where it stays.
 func TestServer_Sequence(t *testing.T) {
 	h := serve(t, proxy.Config{}, nil)
@@ -247,7 +247,7 @@ func TestServer_Garbage(t *testing.T) {
 	c.want("status|0|value|1||")
 	check()
 
-	// A request that is too long gets its reply, with the flags of the client, and the connection goes on.
+	// A request that is too long gets its reply, with the flags of the client, and the connection continues.
 	long := strings.Repeat("x", proxy.MaxList)
 	fits := long[len(lookupA)-1:]
 	for _, tc := range []struct{ request, reply string }{
@@ -444,7 +444,7 @@ func TestServer_IdleConnections(t *testing.T) {
 	}
 }
 
-// TestServer_TableDropped ensures that an update makes a table anew that was dropped after it was opened, and that what
+// TestServer_TableDropped ensures that an update makes a table again that was dropped after it was opened, and that what
 // fails otherwise is RETRY, be it known at once or later.
 func TestServer_TableDropped(t *testing.T) {
 	h := serve(t, proxy.Config{}, nil)
@@ -600,7 +600,7 @@ func stock(t *testing.T, reply string) (path string, closeAll func()) {
 }
 
 // TestServer_Passthrough ensures that approved local tables are answered by the stock service, over
-// connections that may have gone stale, and are RETRY when it is away.
+// connections that may have gone stale, and are RETRY when it is down.
 func TestServer_Passthrough(t *testing.T) {
 	path, closeAll := stock(t, "status|0|value|local||")
 	var away, gone atomic.Bool

@@ -120,7 +120,7 @@ func (w *world) open(a *agent) error {
 	return nil
 }
 
-// supervise does what an agent does when its node ends by itself.
+// supervise does what an agent does when its node ends on its own.
 func (w *world) supervise(a *agent) {
 	select {
 	case <-a.node.Done():

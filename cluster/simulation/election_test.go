@@ -89,12 +89,12 @@ func TestTransfer_UnhealthySuccessor(t *testing.T) {
 		"full disk": {
 			damage:  func(_ *world, _ *agent, disk *testkit.Disk) { disk.Fail(syscall.ENOSPC) },
 			refused: true,
-			message: "no room",
+			message: "no space left",
 		},
 		"failing disk": {
 			damage:  func(_ *world, _ *agent, disk *testkit.Disk) { disk.Fail(syscall.EIO) },
 			refused: true,
-			message: "disk write failed",
+			message: "disk failure",
 		},
 		"stalled replication": {
 			damage: func(w *world, a *agent, _ *testkit.Disk) {

@@ -20,7 +20,7 @@ import (
 // Changes of names survive as on a journaling file system, in their order. An fsync of a directory keeps all earlier ones. An
 // fsync of a file keeps those up to the one that gave the file its name.
 type image struct {
-	live, unlinkedDir string // directories: the tree, and unlinked files that a power cut can bring back
+	live, unlinkedDir string // directories: the tree, and unlinked files that a power cut can restore
 
 	mu            sync.Mutex
 	unlinkedCount int                 // number of files that were moved to unlinkedDir

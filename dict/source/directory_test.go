@@ -48,7 +48,7 @@ func siteSource(fill *strings.Replacer, settings string) Source {
 	return Source{kind: "ldap", what: "/x", Text: fill.Replace(simpleLDAP + siteSettings + settings + "\n")}
 }
 
-// readSite reads a source that must work, and returns its entries beside the reading.
+// readSite reads a source that must work, and returns its entries beside the sync.
 func readSite(t *testing.T, fill *strings.Replacer, settings string) (map[string]string, *Reading) {
 	t.Helper()
 	reading, err := siteSource(fill, settings).Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)

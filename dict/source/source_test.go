@@ -139,7 +139,7 @@ func TestSource_CommandLeavesChild(t *testing.T) {
 }
 
 // TestSource_SilentServer ensures that a server which accepts connections and never answers does not keep the next one from being
-// asked, nor block its table for good.
+// asked, nor block its table permanently.
 func TestSource_SilentServer(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts

@@ -139,7 +139,7 @@ func TestBuilder_FullLeaves(t *testing.T) {
 	}
 }
 
-// TestCursor_Keys ensures that the keys of a walk stay what they were when it goes on, and a Cursor's until its next step.
+// TestCursor_Keys ensures that the keys of a walk stay what they were when it continues, and a Cursor's until its next step.
 func TestCursor_Keys(t *testing.T) {
 	table, err := Build(sample(1000))
 	if err != nil {

@@ -58,7 +58,7 @@ func TestVerifyPairs_LargeTable(t *testing.T) {
 }
 
 // TestVerifyPairs_ContradictingExcerpts ensures that the real table has the last word where Postfix answers an excerpt
-// otherwise than postraft.
+// differently from postraft.
 func TestVerifyPairs_ContradictingExcerpts(t *testing.T) {
 	t.Parallel()
 	g := newGenuine(t)
@@ -69,7 +69,7 @@ func TestVerifyPairs_ContradictingExcerpts(t *testing.T) {
 	original := "cidr:" + g.write("original", text.String())
 	copied := "cidr:" + g.write("copy", text.String())
 
-	// This Postfix reads one rule otherwise than postraft, in every table but the copy.
+	// This Postfix reads one rule differently from postraft, in every table but the copy.
 	var excerptFile string
 	deviating := func(ctx context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
 		out, said, err := g.postfix(ctx, command, stdin, args...)

@@ -47,7 +47,11 @@ func TestNodeWarnings(t *testing.T) {
 		// A non-voter that is down has the name of a voter.
 		{func(s *status) { s.Failed, s.FailedIDs = []string{"b"}, []string{"b/2"} }, "unreachable members: b"},
 		// Only one of two voters with the same name is down.
-		{func(s *status) { s.Voters[2], s.VoterIDs[2], s.Alive = "b", "b/2", []string{"a", "b"}; fail(s, "b") }, ".*\none more .* 2 of 3 .* restart b/1, .*"},
+		{func(s *status) {
+			s.Voters[2], s.VoterIDs[2] = "b", "b/2"
+			s.Alive = []string{"a", "b"}
+			fail(s, "b")
+		}, ".*\none more .* 2 of 3 .* restart b/1, .*"},
 		{func(s *status) { s.VotersWanted = 5 }, "only 3 of 5 configured voters: .*"},
 		{func(s *status) { s.Voters, s.VoterIDs, s.VotersWanted = s.Voters[:2], s.VoterIDs[:2], 2 }, "2 voters: .*"},
 		{func(s *status) { addVoters(s, "d") }, "4 voters: .* --voters 3"},

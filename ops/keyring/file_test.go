@@ -80,7 +80,7 @@ func lines(n int) string {
 	return b.String()
 }
 
-// TestEditFile ensures that a secret file is changed in one step, keeps its comments, mode and owner, stays a link
+// TestEditFile ensures that a secret file is changed atomically, keeps its comments, mode and owner, stays a link
 // where it is one, and that a refused change leaves it alone.
 func TestEditFile(t *testing.T) {
 	a, b := trust.NewSecret(), trust.NewSecret()

@@ -43,8 +43,8 @@ func gone(c *clustertest.Cluster, nodes []*clustertest.Node, table string, keys 
 	})
 }
 
-// TestNode_Expiry ensures that entries which nobody writes go on all nodes, that one that is written again and again
-// never does, whatever becomes of the leader, and that a node which was away comes to the same.
+// TestNode_Expiry ensures that entries which nobody writes expire on all nodes, that one that is written again and again
+// never does, whatever becomes of the leader, and that a node which was down comes to the same.
 func TestNode_Expiry(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

@@ -80,7 +80,7 @@ func TestReplace_Many(t *testing.T) {
 	c.Agree()
 }
 
-// TestUndoStep_Refusals ensures that undo takes back neither a part of a step, nor more than one.
+// TestUndoStep_Refusals ensures that undo reverts neither a part of a step, nor more than one.
 func TestUndoStep_Refusals(t *testing.T) {
 	t.Parallel()
 	node := newCluster(t, 1).Leader()

@@ -31,7 +31,7 @@ func TestNode_VersionsBeforeImports(t *testing.T) {
 	}
 }
 
-// TestNode_UndoWrongImport ensures that every node can bring back a large table that an import has replaced by one line, and that
+// TestNode_UndoWrongImport ensures that every node can restore a large table that an import has replaced by one line, and that
 // neither this nor a busy table makes a node forget another table.
 func TestNode_UndoWrongImport(t *testing.T) {
 	t.Parallel()

@@ -291,7 +291,7 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 	if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "limited", Type: dict.TypeHash, Settings: limited}); err != nil {
 		t.Fatal(err)
 	}
-	// halfThen yields half of the entries and goes on with do.
+	// halfThen yields half of the entries and continues with do.
 	halfThen := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
 		return func(yield func(k, v []byte) bool) {
 			for k, v := range stretched(count/2, same) {

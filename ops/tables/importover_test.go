@@ -135,7 +135,7 @@ func TestNode_ImportOverFails(t *testing.T) {
 	was := n.Status().Tables[0]
 	another := func(int) string { return "another mailbox" }
 	for _, part := range []int{count / 100, count / 4 * 3} {
-		// then yields a part of the entries, all of them changed, and goes on with do.
+		// then yields a part of the entries, all of them changed, and continues with do.
 		then := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
 			return func(yield func(k, v []byte) bool) {
 				for k, v := range stretched(part, another) {

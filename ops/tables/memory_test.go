@@ -86,7 +86,7 @@ func TestNode_TableLimit(t *testing.T) {
 	c.Agree()
 }
 
-// TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes go on everywhere, it goes
+// TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes continue everywhere, it goes
 // on serving, and every node warns of it.
 func TestNode_SmallNonvoter(t *testing.T) {
 	t.Parallel()

@@ -120,7 +120,7 @@ func craftedFile(t *testing.T, typ, key, value string) []byte {
 	return file
 }
 
-// TestNode_RestoreCrafted ensures that a snapshot file brings in no entry that the cluster would not take by itself.
+// TestNode_RestoreCrafted ensures that a snapshot file brings in no entry that the cluster would not take on its own.
 func TestNode_RestoreCrafted(t *testing.T) {
 	t.Parallel()
 	n := newCluster(t, 1).Nodes[0]
@@ -140,7 +140,7 @@ func TestNode_RestoreCrafted(t *testing.T) {
 	n.Want("t", "k", "v")
 }
 
-// TestNode_Snapshot ensures that a saved snapshot brings back the tables, whole or one at a time, and that
+// TestNode_Snapshot ensures that a saved snapshot restores the tables, whole or one at a time, and that
 // a damaged one changes nothing.
 func TestNode_Snapshot(t *testing.T) {
 	t.Parallel()

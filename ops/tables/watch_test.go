@@ -306,7 +306,7 @@ func TestTable_DeleteIf(t *testing.T) {
 }
 
 // TestNode_OlderNode ensures that a leader takes no command that a node of the cluster cannot carry out, for the node would
-// end; that it names the node; and that other writes go on.
+// end; that it names the node; and that other writes continue.
 func TestNode_OlderNode(t *testing.T) {
 	t.Parallel()
 	c := newWith(t, 3, func(cfg *cluster.Config) {

@@ -223,7 +223,7 @@ func TestFrontEnd_Requests(t *testing.T) {
 	}
 }
 
-// TestFrontEnds_Strangers ensures that nobody but root lends the agent anything, that others are told that it is there, and
+// TestFrontEnds_Strangers ensures that nobody but root passes the agent anything, that others are told that it is there, and
 // that they do not wait where they cannot see it.
 func TestFrontEnds_Strangers(t *testing.T) {
 	h := newHost(t)
@@ -258,7 +258,7 @@ func TestFrontEnds_Strangers(t *testing.T) {
 	}
 }
 
-// stranger is a process of another user that tries to lend a socket.
+// stranger is a process of another user that tries to pass a socket.
 func stranger() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 	"postraft/ops/api"
 )
 
-// TestAgent_LifeAndSockets ensures that an agent serves its direct sockets, tells systemd, takes over a changed
+// TestAgent_LifeAndSockets ensures that an agent serves its direct sockets, tells systemd, reloads a changed
 // configuration on SIGHUP, ends cleanly on SIGTERM, and finds its tables again.
 func TestAgent_LifeAndSockets(t *testing.T) {
 	dir := clitest.ShortDir(t)

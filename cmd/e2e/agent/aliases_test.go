@@ -13,7 +13,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestAliases_Served ensures that an agent answers for a table of an unchanged main.cf, shows so, and takes over
+// TestAliases_Served ensures that an agent answers for a table of an unchanged main.cf, shows so, and reloads
 // other aliases on SIGHUP.
 func TestAliases_Served(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestAgent_LeaveOnStop ensures that an agent leaves at SIGTERM, and joins anew if its disk is still there at the next start. The
+// TestAgent_LeaveOnStop ensures that an agent leaves at SIGTERM, and joins again if its disk is still there at the next start. The
 // last voter must keep the tables.
 func TestAgent_LeaveOnStop(t *testing.T) {
 	t.Parallel()

@@ -61,7 +61,7 @@ type sight struct {
 }
 
 // look fails the test where the node shows a mixture, goes back, or does not find what is in both tables. A node
-// that is away shows nothing.
+// that is down shows nothing.
 func (s *sight) look(ctx context.Context) error {
 	c := s.r.Admin()
 	info, err := c.Table(ctx, "t")

@@ -87,7 +87,7 @@ func TestIndex_OfEveryChange(t *testing.T) {
 }
 
 // TestStatus_All ensures that a change can be waited for on all members, that those that lag are named, and that one
-// that is away holds nobody up.
+// that is down holds nobody up.
 func TestStatus_All(t *testing.T) {
 	t.Parallel()
 	dir := clitest.ShortDir(t)

@@ -99,7 +99,7 @@ func TestSharedCaches(t *testing.T) {
 	t.Parallel()
 	needPostfix(t)
 	nodes := newCluster(t)
-	// A machine that is busy with other tests may take longer than a cache has by itself.
+	// A machine that is busy with other tests may take longer than a cache has on its own.
 	nodes[2].must("", "table", "create", "screen", "--expire-after", "37d", "--max-entries", "1000", "--write-deadline", "3s")
 	nodes[0].must("", "table", "create", "verify", "--expire-after", "31d", "--write-deadline", "3s")
 	nodes[0].must(recipientsSource+"probed@relay.test x\n", "table", "import", "recipients", "-")

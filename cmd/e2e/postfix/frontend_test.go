@@ -111,8 +111,8 @@ func TestFrontEnd_Serves(t *testing.T) {
 	f.quiet("panic:", "throttling")
 }
 
-// TestFrontEnd_AgentAway ensures that while the agent is away clients get RETRY within 2 s, mail is deferred
-// and not bounced, and everything goes on by itself when the agent is back.
+// TestFrontEnd_AgentAway ensures that while the agent is down clients get RETRY within 2 s, mail is deferred
+// and not bounced, and everything continues on its own when the agent is back.
 func TestFrontEnd_AgentAway(t *testing.T) {
 	f := newFixture(t, func(f *fixture) {
 		f.agent.stop() // not even there at the start
@@ -174,7 +174,7 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 	f.logged("status=deferred", "address resolver failure")
 	testkit.Promptly(t, "recovery", 2500*time.Millisecond, func() time.Duration {
 		f.agent.stop()
-		f.found() // the front end has seen that it is away
+		f.found() // the front end has seen that it is down
 		f.agent.start()
 		began := time.Now()
 		within(t, 3*time.Second, "recovery", f.found)

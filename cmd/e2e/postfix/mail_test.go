@@ -125,7 +125,7 @@ func TestMail(t *testing.T) {
 }
 
 // TestMail_UpdatesAndScans ensures through a client of our own that a write on any node is seen by the very
-// next lookup there and soon on the others, and that a scan goes on across a reconnection, deletes and
+// next lookup there and soon on the others, and that a scan continues across a reconnection, deletes and
 // inserts. postmap of this Postfix cannot do either over proxy.
 func TestMail_UpdatesAndScans(t *testing.T) {
 	t.Parallel()
@@ -295,7 +295,7 @@ func TestMail_AgentStopped(t *testing.T) {
 // busyAttempts is how often a time is measured before it counts as missed: other tests use the machine too.
 const busyAttempts = 3
 
-// TestMail_LeaderKilled ensures that lookups on a survivor go on without a failure when the leader is killed,
+// TestMail_LeaderKilled ensures that lookups on a survivor continue without a failure when the leader is killed,
 // that writes come back within 2 s, and that nothing acknowledged is lost.
 func TestMail_LeaderKilled(t *testing.T) {
 	nodes, p, _ := newMailHost(t, nil)

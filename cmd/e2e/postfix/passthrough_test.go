@@ -142,8 +142,8 @@ func newAgent(t *testing.T, args ...string) *node {
 }
 
 // TestPassthrough ensures that all tables but raft's are answered by the stock proxymap(8), behind the front end and behind
-// the agent's own sockets; that Postfix can put them together with raft tables; that an SQL server that is away means "try
-// again later"; and that a table whose file is another one is asked anew.
+// the agent's own sockets; that Postfix can put them together with raft tables; that an SQL server that is down means "try
+// again later"; and that a table whose file is another one is asked again.
 func TestPassthrough(t *testing.T) {
 	t.Parallel()
 	bin := needSQL(t)

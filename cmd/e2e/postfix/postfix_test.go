@@ -295,7 +295,7 @@ func (p *postfix) start() {
 	p.ready()
 }
 
-// control runs postfix(1). It may not complain of any setting: from cron, each such line is a mail.
+// control runs postfix(1). It may not complain of any setting: from cron, each such line is an email.
 func (p *postfix) control(verb string) {
 	p.t.Helper()
 	out, status := command(p.t, "", installed().command("postfix"), "-c", p.config(), verb)

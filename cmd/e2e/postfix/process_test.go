@@ -94,7 +94,7 @@ func TestFrontEnd_Rests(t *testing.T) {
 	}
 	rest("500 connections at the agent")
 	f.agent.stop()
-	for _, c := range idle { // they connect anew
+	for _, c := range idle { // they connect again
 		if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != retry || err != nil {
 			t.Fatalf("lookup without the agent: %s, %v", status, err)
 		}

@@ -86,7 +86,7 @@ func TestRestart_UnderTraffic(t *testing.T) {
 }
 
 // TestRestart_Rolling ensures that a rolling restart of all nodes under load fails no lookup, loses no write,
-// and holds no write on a node that goes on for over two seconds.
+// and holds no write on a node that continues for over two seconds.
 func TestRestart_Rolling(t *testing.T) {
 	nodes, p, _ := newMailHost(t, nil)
 	var stop atomic.Bool

@@ -24,7 +24,7 @@ var readerLDIF = "dn: dc=example,dc=com\nobjectClass: domain\ndc: example\n\n" +
 	base64.StdEncoding.EncodeToString([]byte(clitest.ServerPassword)) + "\n\n"
 
 // TestSource_MariaDB ensures that a table follows a server, and that nothing is written while nothing changes there. A server
-// that is away, breaks off, is empty by mistake or refuses the password takes no entry away.
+// that is down, breaks off, is empty by mistake or refuses the password takes no entry away.
 func TestSource_MariaDB(t *testing.T) {
 	t.Parallel()
 	rows := testkit.Size(2000, 100_000)
@@ -180,8 +180,8 @@ func TestSource_Kinds(t *testing.T) {
 	n.Finds("boxes", "info@example.com", "virtual:[example.com]")
 }
 
-// TestSource_Relays ensures that a change on the server shows on every relay within an interval, and that all relays go on to
-// answer Postfix with the last whole reading while the server has no space for its temporary files, or is away.
+// TestSource_Relays ensures that a change on the server shows on every relay within an interval, and that all relays continue to
+// answer Postfix with the last complete sync while the server has no space for its temporary files, or is down.
 func TestSource_Relays(t *testing.T) {
 	t.Parallel()
 	rows := testkit.Size("2500", "20000") // too many to sort in 64 kB
@@ -314,7 +314,7 @@ func TestSource_TLS(t *testing.T) {
 	}
 }
 
-// TestSource_OthersDiffer ensures that the leader names voters with other sources, and that each node tells how the leader fares.
+// TestSource_OthersDiffer ensures that the leader names voters with other sources, and that each node tells the leader's sync state.
 func TestSource_OthersDiffer(t *testing.T) {
 	t.Parallel()
 	first := clitest.StartAgent(t, "--source", "t={command:/bin/echo a b}")

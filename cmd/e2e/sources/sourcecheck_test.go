@@ -57,7 +57,7 @@ func TestSource_Check(t *testing.T) {
 	}
 }
 
-// TestSource_Loss ensures that the status and the log warn when a reading removes more than a tenth of a table, and that the
+// TestSource_Loss ensures that the status and the log warn when a sync removes more than a tenth of a table, and that the
 // command in the warning brings the entries back.
 func TestSource_Loss(t *testing.T) {
 	t.Parallel()

@@ -14,7 +14,7 @@ import (
 type slowSource struct {
 	t    *testing.T
 	dir  string
-	gate *os.File // open while a reading waits there
+	gate *os.File // open while a sync waits there
 }
 
 func newSlowSource(t *testing.T, text string) *slowSource {
@@ -42,7 +42,7 @@ func (s *slowSource) addGate() {
 	}
 }
 
-// stops waits until a reading stops at the gate.
+// stops waits until a sync stops at the gate.
 func (s *slowSource) stops() {
 	s.t.Helper()
 	closed := filepath.Join(s.dir, "closed")
@@ -55,11 +55,11 @@ func (s *slowSource) stops() {
 	}
 }
 
-// goesOn lets the reading that has stopped go on.
+// goesOn lets the sync that has stopped continue.
 func (s *slowSource) goesOn() { s.gate.Close() }
 
 // TestSource_OlderReading ensures that a slow reading undoes nothing that was done while it went on: neither a newer reading on
-// another node nor a forced change. A reading that begins after that undoes the forced change.
+// another node nor a forced change. A sync that begins after that undoes the forced change.
 func TestSource_OlderReading(t *testing.T) {
 	t.Parallel()
 	s := newSlowSource(t, "old 1\n")

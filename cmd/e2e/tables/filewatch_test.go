@@ -87,7 +87,7 @@ func TestAgent_WatchFile(t *testing.T) {
 }
 
 // TestAgent_WatchFileRestart ensures that an agent that starts again undoes no change that was made since it has imported its
-// file, and imports a file that has changed meanwhile; and that a new node does not bring back what its old copy says.
+// file, and imports a file that has changed meanwhile; and that a new node does not restore what its old copy says.
 func TestAgent_WatchFileRestart(t *testing.T) {
 	t.Parallel()
 	path, copied := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "copy")

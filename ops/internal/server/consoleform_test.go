@@ -73,7 +73,7 @@ func TestConsole_GuessedSenders(t *testing.T) {
 	}
 }
 
-// TestConsole_OnlyAliases ensures that a leaver stays in tables with another use, which the command still changes.
+// TestConsole_OnlyAliases ensures that a departing user stays in tables with another use, which the command still changes.
 func TestConsole_OnlyAliases(t *testing.T) {
 	t.Parallel()
 	local, r := newDesk(t, "smtpd_sender_login_maps = proxy:raft:logins proxy:raft:virtual\nsender_bcc_maps = proxy:raft:bcc\n"+

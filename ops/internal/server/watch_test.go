@@ -16,7 +16,7 @@ import (
 )
 
 // TestClient_WatchGoesOn ensures that a watch whose connection breaks, in the middle of the changes of one index too,
-// goes on without a change missing or coming twice, and that it says where to go on when the agent stays away.
+// continues without a change missing or coming twice, and that it says where to continue when the agent stays down.
 func TestClient_WatchGoesOn(t *testing.T) {
 	t.Parallel()
 	n := opstest.NewNode(t, nil)
