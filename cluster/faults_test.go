@@ -78,7 +78,7 @@ func TestNode_DiskFull(t *testing.T) {
 		t.Error("a write was answered on a full disk")
 	}
 	c.Eventually("the node warns of its disk", func() error {
-		warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no room")
+		warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no space left in")
 		if !warned || old.Status().Events[cluster.EventDiskFailing] == 0 {
 			return fmt.Errorf("warnings: %q, events %v", troubles(old), old.Status().Events)
 		}
@@ -113,7 +113,7 @@ func TestNode_AllDisksFull(t *testing.T) {
 		if err == nil {
 			t.Fatal("a write was answered while no disk has room")
 		}
-		if strings.Contains(err.Error(), "no room") {
+		if strings.Contains(err.Error(), "no space left in") {
 			break
 		}
 		if time.Since(began) > testkit.Patience {

@@ -88,7 +88,7 @@ func TestNode_TransferToSilent(t *testing.T) {
 	links.Part(silent)
 	leader.Put("t", "k", "1") // the silent voter lacks it
 	err := leader.TransferLeader(t.Context(), silent.Config.Name)
-	if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" does not answer") {
+	if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" is unreachable") {
 		t.Errorf("the error is %v", err)
 	}
 	leader.Put("t", "k", "2")

@@ -63,7 +63,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 		t.Fatalf("fill the disk: %v", err)
 	}
 	err := leader.TransferLeader(t.Context(), successor)
-	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no room") {
+	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no space left in") {
 		t.Fatalf("transfer to a full disk: %v", err)
 	}
 

@@ -89,7 +89,7 @@ func TestTransfer_UnhealthySuccessor(t *testing.T) {
 		"full disk": {
 			damage:  func(_ *world, _ *agent, disk *testkit.Disk) { disk.Fail(syscall.ENOSPC) },
 			refused: true,
-			message: "no space left",
+			message: "no space left in",
 		},
 		"failing disk": {
 			damage:  func(_ *world, _ *agent, disk *testkit.Disk) { disk.Fail(syscall.EIO) },

@@ -117,13 +117,13 @@ func (d desk) takeOut() {
 	d.press("Search").keys("Search all", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
 	d.press("Remove or replace this recipient").wants("would change 3 aliases", "1 of them would have no recipient left")
 	d.postfixGets("bob", "bob@corp.test")
-	d.keys("Delete the aliases", " ").press("Take BOB").wants("You changed 3 entries", "Undo", "No entry contains")
+	d.keys("Delete the aliases", " ").press("Remove BOB").wants("You changed 3 entries", "Undo", "No entry contains")
 	d.postfixGets("sales", "ann@corp.test")
 	d.postfixGets("bob", "")
 }
 
 func (d desk) block() {
-	d.press("Block a sender").keys("Sender", "@spam.test").keys("Text", "No thanks").press("Block this").wants("Saved.")
+	d.press("Block a sender").keys("Sender", "@spam.test").keys("Message", "No thanks").press("Block this").wants("Saved.")
 	if reply, err := d.postfix.rcpt("x@spam.test", "info@alias.test"); !strings.Contains(reply, "rejected: No thanks") {
 		d.t.Errorf("a blocked sender gets %q, %v", reply, err)
 	}
@@ -132,12 +132,12 @@ func (d desk) block() {
 }
 
 func (d desk) seeRelays() {
-	d.press("Relays").wants("The cluster is healthy", "relay answers").lacks("voter", "leads")
+	d.press("Relays").wants("The cluster is healthy", "reachable").lacks("voter", "leads")
 }
 
 func (d desk) importLines() {
 	d.press("Tables").press("virtual").press("Import").keys("Lines", "info@alias.test d@c.test\rhr@alias.test e@c.test")
-	d.press("Show what").wants("add 1, change 1 and remove 0", "d@c.test")
+	d.press("Preview changes").wants("add 1, change 1 and remove 0", "d@c.test")
 	d.postfixGets("hr", "")
 	d.press("Import these").wants("You changed 2 entries of virtual by an import")
 	d.postfixGets("hr", "e@c.test")
@@ -183,6 +183,6 @@ func (d desk) changeRules() {
 	write("/a/ OK\n")
 	d.open("/tables/rules/import").add("Rules", "/me/ OK")
 	write("/a/ OK\n/kim/ OK\n")
-	d.press("Show what").wants("since you opened them", "/kim/", "Replace them with my version").leadsTo(chromedp.NavigateBack())
-	d.add("Rules", "/again/ OK").press("Show what").press("Import these").wants("Saved.", "/kim/", "/again/")
+	d.press("Preview changes").wants("since you opened them", "/kim/", "Replace them with my version").leadsTo(chromedp.NavigateBack())
+	d.add("Rules", "/again/ OK").press("Preview changes").press("Import these").wants("Saved.", "/kim/", "/again/")
 }

@@ -96,15 +96,15 @@ func explainWarning(warning api.Warning) string {
 	case api.WarnFrontEnd:
 		return "The configuration of Postfix on this relay needs an update."
 	case api.WarnNoLeader:
-		return "The cluster has lost quorum, so changes cannot be saved."
+		return "Too few relays are reachable, so changes cannot be saved."
 	case api.WarnUnreachable:
 		return "Unreachable relays: " + strings.Join(warning.Nodes, ", ") + "."
 	case api.WarnQuorumAtRisk:
 		return "If one more relay fails, changes cannot be saved."
 	case api.WarnFewVoters:
-		return fmt.Sprintf("Only %d relays are voters, which is fewer than configured.", warning.Voters)
+		return fmt.Sprintf("Only %d relays confirm changes, which is fewer than configured.", warning.Voters)
 	case api.WarnEvenVoters:
-		return fmt.Sprintf("%d relays are voters. An odd number would tolerate failures better.", warning.Voters)
+		return fmt.Sprintf("%d relays confirm changes. An odd number would tolerate failures better.", warning.Voters)
 	case api.WarnWatchedFile:
 		return asSentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
