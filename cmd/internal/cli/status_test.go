@@ -61,7 +61,7 @@ func TestMembers_Fault(t *testing.T) {
 	want := `NAME  ROLE   LEADER  ALIVE  APPLIED  ADDRESS  VERSION  ID
 n1    voter  leader  alive  7        a:1      1.2      n1/1
 n2    voter          alive  0        b:1      1.2      n2/1
-WARNING: n2 gets no entries: why
+WARNING: n2 is not receiving log entries: why
 `
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
