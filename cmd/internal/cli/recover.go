@@ -46,13 +46,13 @@ Run it on exactly one surviving node, the one with the highest last entry, and t
 kept, including those after the applied index, which may never have been acknowledged. Start every other node with an empty
 data directory and --join, because their data belongs to the previous cluster. If run as root, the command switches to the
 owner of the data directory.`,
-		Example: "  postraft recover --data-dir /var/lib/postraft --name mx1",
+		Example: "  postraft recover --data-dir /var/lib/postraft",
 		Args:    exactArgs(0),
 		RunE:    a.runE(c.run),
 	}
 	defaults := agent.NewSettings().Node
 	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data `directory` of the stopped agent")
-	cmd.Flags().StringVar(&c.name, "name", defaults.Name, "node `name` of the stopped agent")
+	cmd.Flags().StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this `name`")
 	addYesFlag(cmd, &c.yes)
 	return cmd
 }
@@ -89,7 +89,7 @@ func (c *recoverCommand) explainOpenError(err error) error {
 
 func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
 	result := recoverResult{
-		Name:     c.name,
+		Name:     recovery.Name(),
 		ID:       recovery.ID,
 		Servers:  recovery.Servers,
 		Last:     recovery.Last,
@@ -113,7 +113,7 @@ func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
 	if c.json {
 		return c.printJSON(result)
 	}
-	c.printf("%s is a cluster of its own now; start its agent", c.name)
+	c.printf("%s is a cluster of its own now; start its agent", result.Name)
 	c.printGrid(tablesGrid(tables))
 	return nil
 }
