@@ -23,8 +23,8 @@ func TestPlan_Outcomes(t *testing.T) {
 			[]string{"hash:/x/t: mx-t"}},
 		{[]string{"virtual_alias_maps = hash:/x/a, ldap:/l, nis:n, static:y, regexp:{{/a/ b}}, raft:r, proxy:raft:s, " +
 			"proxy:unix:passwd.byname, sqlite:/q"}, Options{},
-			[]string{"hash:/x/a: a", "ldap:/l: l", "nis:n: queried from a server", "static:y: in the configuration",
-				"regexp:{{/a/ b}}: in the configuration", "raft:r: already a raft table",
+			[]string{"hash:/x/a: a", "ldap:/l: l", "nis:n: queried from a server", "static:y: defined inline",
+				"regexp:{{/a/ b}}: defined inline", "raft:r: already a raft table",
 				"raft:s: already a raft table", "unix:passwd.byname: the accounts", "sqlite:/q: an unsupported database type"}},
 		{[]string{"alias_maps = hash:/etc/aliases", "local_recipient_maps = $alias_maps"}, Options{},
 			[]string{"hash:/etc/aliases: local(8) refuses"}},
@@ -49,9 +49,9 @@ func TestPlan_Outcomes(t *testing.T) {
 			Options{Only: []string{"smtpd_client_restrictions"}},
 			[]string{"hash:/a: not selected", "cidr:/nets: nets"}},
 		{[]string{"virtual_alias_maps = proxy:unionmap:{hash:/v,pipemap:{lmdb:/w inline:{a=b}}}", "relocated_maps = hash:/v"},
-			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: in the configuration"}},
+			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: defined inline"}},
 		{[]string{"a = debug:hash:/a debug:proxy:raft:x proxy:debug:hash:/b", "non_bdb_custom_mapping = texthash:/n"}, Options{},
-			[]string{"hash:/a: a", "raft:x: a raft table", "hash:/b: inside a table", "texthash:/n: Postfix opens it before"}},
+			[]string{"hash:/a: a", "raft:x: already a raft table", "hash:/b: inside a table", "texthash:/n: Postfix opens it before"}},
 		{[]string{"type = lmdb", "default address_verify_map = $type:/var/v"}, Options{Caches: true}, []string{"lmdb:/var/v: v"}},
 		{[]string{"sql = proxy:mysql:/sql/", "a = unionmap:{${sql}a.cf,${sql}b.cf}"}, Options{},
 			[]string{"mysql:/sql/a.cf: a", "mysql:/sql/b.cf: b"}},
@@ -263,7 +263,7 @@ postconf -MX proxywrite-local/unix`},
 		t.Errorf("with the front end there: %q, %v", s.FrontEnd, err)
 	}
 	if notes := done.Settings.FrontEndNotes(newSteps()); len(notes) != 3 ||
-		!strings.Contains(notes[0], "has postraft-proxymap: write postraft_proxymap") || !strings.Contains(notes[1], "postraft1") {
+		!strings.Contains(notes[0], "has postraft-proxymap: replace it with postraft_proxymap") || !strings.Contains(notes[1], "postraft1") {
 		t.Errorf("with former names: %q", notes)
 	}
 }

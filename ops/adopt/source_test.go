@@ -217,7 +217,7 @@ func TestPlan_WholeWay(t *testing.T) {
 		t.Errorf("replaced: %s, %v", v.Value, err)
 	}
 	if err := fresh(Options{Replace: true}).Import(t.Context(), agent); err == nil ||
-		!strings.Contains(err.Error(), "another type") {
+		!strings.Contains(err.Error(), "a different type") {
 		t.Errorf("another type: %v", err)
 	}
 	if p := fresh(Options{Only: []string{"hash:" + secret}}); len(p.Shared()) != 1 {

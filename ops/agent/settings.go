@@ -165,7 +165,7 @@ func (s *Settings) addTableFlags() {
 		"how often the leader compares the table digests of all nodes")
 
 	s.Flags.Var(single(&s.snapshotDir, "DIR", "", text()), "snapshot-dir",
-		"save automatic snapshots in DIR while this node is the leader (default: off)")
+		"save automatic snapshots of this node in DIR (default: off)")
 	s.Flags.Var(single(&s.snapshotEvery, "DURATION", "1h", duration(time.Second)), "snapshot-every",
 		"interval between automatic snapshots; none is saved if nothing has changed")
 	s.Flags.Var(single(&s.snapshotKeep, "N", "24", number(1)), "snapshot-keep",

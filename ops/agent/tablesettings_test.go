@@ -25,7 +25,7 @@ func TestAliases_Parse(t *testing.T) {
 		"hash:=y":             "want TYPE:NAME=TABLE",
 		"raft:x=y":            "cannot be an alias",
 		"hash:/x=a/b":         "table name",
-		"hash:/x=a hash:/x=b": "hash:/x stands for a and for b",
+		"hash:/x=a hash:/x=b": "hash:/x is mapped to both a and b",
 	} {
 		if _, _, err := loaded(t, "alias = "+text+"\n", nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: %v, want %q", text, err, want)
