@@ -190,7 +190,7 @@ func TestFiles(t *testing.T) {
 		"wrong CA":        {trust.Files{Cert: good.Cert, Key: good.Key, CA: other.CA}, "unknown authority"},
 		"wrong key":       {trust.Files{Cert: good.Cert, Key: other.Key, CA: good.CA}, "key"},
 		"no such file":    {trust.Files{Cert: good.Cert + "x", Key: good.Key, CA: good.CA}, "no such file"},
-		"CA is a key":     {trust.Files{Cert: good.Cert, Key: good.Key, CA: good.Key}, "no certificate"},
+		"CA is a key":     {trust.Files{Cert: good.Cert, Key: good.Key, CA: good.Key}, "no PEM certificate"},
 		"others may read": {open, "chmod o="},
 		"for clients only": {ca.Issue("n1c", func(c *x509.Certificate) {
 			c.DNSNames, c.ExtKeyUsage = []string{"n1"}, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}

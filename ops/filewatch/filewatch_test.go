@@ -118,7 +118,7 @@ func TestFileWatch(t *testing.T) {
 	write("b 3\n")
 	until("it says that it is too much", func() bool {
 		texts := w.Warnings.Texts()
-		return len(texts) == 1 && strings.HasPrefix(texts[0], "watch_file: "+path+" into table t, since 2") &&
+		return len(texts) == 1 && strings.HasPrefix(texts[0], "watch_file: cannot import "+path+" into table t, since 2") &&
 			strings.HasSuffix(texts[0], ": too much")
 	})
 	to.fail(nil) // somebody has imported it with --force

@@ -44,7 +44,7 @@ func TestNode_TableLimit(t *testing.T) {
 	}
 	refused := func(what string, err error) {
 		t.Helper()
-		if !errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "max_table_bytes of n3 allows") {
+		if !errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "max_table_bytes on n3 is") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -61,7 +61,7 @@ func TestNode_TableLimit(t *testing.T) {
 	refused("merge of 3 MB into the table", load("t", 290, value("a", 20_000), true))
 	accepted("import of 3.5 MB", load("t", 350, value("c", 10_000), false))
 	for _, n := range c.Nodes {
-		c.Eventually("a warning at 3.5 of 4 MB", func() error { return warns(n, "max_table_bytes of n3 allows 4.0 MB") })
+		c.Eventually("a warning at 3.5 of 4 MB", func() error { return warns(n, "max_table_bytes on n3 is 4.0 MB") })
 	}
 
 	// Now the tables are larger than what one node allows.
@@ -104,7 +104,7 @@ func TestNode_SmallNonvoter(t *testing.T) {
 	c.Agree()
 	for _, n := range c.Nodes {
 		small.Want("t", "written at "+n.Config.Name, "v")
-		if err := warns(n, "max_table_bytes of n4 allows 1.0 MB"); err != nil {
+		if err := warns(n, "max_table_bytes on n4 is 1.0 MB"); err != nil {
 			t.Error(err)
 		}
 	}

@@ -306,7 +306,7 @@ func TestCheckConfig_Certificates(t *testing.T) {
 		code    int
 		message string
 	}{{365 * 24 * time.Hour, cli.ExitOK, "can be used"}, {24 * time.Hour, cli.ExitOK, "warning: the certificate in "},
-		{-time.Hour, cli.ExitConfig, "has expired"}} {
+		{-time.Hour, cli.ExitConfig, "expired on"}} {
 		files := ca.Issue("n1", func(c *x509.Certificate) {
 			c.NotBefore, c.NotAfter = time.Now().Add(-48*time.Hour), time.Now().Add(tt.left)
 		})

@@ -22,12 +22,12 @@ func TestAgent_TableLimit(t *testing.T) {
 		}
 		return text
 	}
-	full := []string{"max_table_bytes of n1 allows 1.0 MB",
+	full := []string{"max_table_bytes on n1 is 1.0 MB",
 		"delete entries or drop a table, or raise --max-table-bytes on every node"}
 	if r := n.RunIn(source(9), "table", "import", "t", "-"); r.Code != cli.ExitOK {
 		t.Fatal(r.Err)
 	}
-	if out := n.OK("status"); !strings.HasPrefix(out, "WARNING: the tables are nearly full: they take 0.9 MB") {
+	if out := n.OK("status"); !strings.HasPrefix(out, "WARNING: the tables are nearly full: they use 0.9 MB") {
 		t.Errorf("status begins with %q", strings.SplitN(out, "\n", 2)[0])
 	}
 	long := strings.Repeat("y", 150_000)

@@ -293,7 +293,7 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	stop.Store(true)
 	work.Wait()
 	t.Logf("%d lookups, %d SMTP sessions", lookups.Load(), sessions.Load())
-	f.quiet("panic:", "throttling", "exit status 1", "killed by signal", "status update", "try again later")
+	f.quiet("panic:", "throttling", "exit status 1", "killed by signal", "status update", "try again later", "deferring requests")
 }
 
 // TestFrontEnd_ReloadedWhileStarting ensures that master(8) does not throttle a service whose front end is still asking

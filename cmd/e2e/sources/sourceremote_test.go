@@ -169,7 +169,7 @@ func TestSource_RemoteFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"url = http://127.0.0.1:1\ntoken = p.SECRET":   "line 1: url: want https",
 		"url = https://p.SECRET@127.0.0.1:1":           "line 1: url: want https",
-		"url = https://127.0.0.1:1\n token = p.SECRET": "a line of its own",
+		"url = https://127.0.0.1:1\n token = p.SECRET": "on its own line",
 		"url = https://127.0.0.1:1\np.SECRET":          "line 2: want NAME = VALUE",
 		"fingerprint = p.SECRET":                       "64 hexadecimal",
 		"token = p.SECRET\u200b":                       "invisible character",

@@ -48,7 +48,7 @@ func TestTable_CSV(t *testing.T) {
 	} {
 		n.Fails(cli.ExitData, c.words, "table", "import", "refused", c.path, c.flag)
 	}
-	n.Fails(cli.ExitUsage, []string{"format text"}, "table", "import", "refused", exchange, "--format", "text", "--columns", "1")
+	n.Fails(cli.ExitUsage, []string{"the text format"}, "table", "import", "refused", exchange, "--format", "text", "--columns", "1")
 	n.OK("table", "import", "odd", file("odd.csv", "a,b c\n"), "--format", "text")
 	n.Finds("odd", "a,b", "c")
 	n.Finds("staff", "ann@x", "250 known, thanks")

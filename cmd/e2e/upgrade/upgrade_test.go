@@ -70,7 +70,7 @@ func TestUpgrade_Back(t *testing.T) {
 	if code := agent.Exit(); code != cli.ExitConfig {
 		t.Errorf("exit %d", code)
 	}
-	want := "postraft 2.1.3 wrote the data in " + dir + ", and this version 1.0.0 cannot read them; install 2.1.3 again"
+	want := "postraft 2.1.3 wrote the data in " + dir + ", and this version (1.0.0) cannot read it; reinstall 2.1.3"
 	if err := agent.Said(want); err != nil {
 		t.Error(err)
 	}

@@ -166,10 +166,10 @@ func TestReadyz_Reasons(t *testing.T) {
 	a.status.Faults, a.status.Warnings = map[string]string{"n3/1": "n3 is not receiving log entries"}, []string{"n3 is not receiving log entries"}
 	code, body := get(t, s, "/readyz")
 	want := `lookups are deferred: node has had no contact with a leader for longer than max-staleness
-no leader, for 1m30s: lookups continue, changes wait
+no leader for 1m30s: lookups continue, writes are deferred
 behind by 12345 entries
-disk failing: this node cannot write
-warning: n3 gets no entries
+disk failure: this node cannot write
+warning: n3 is not receiving log entries
 `
 	if code != 503 || body != want {
 		t.Errorf("%d\n%s", code, body)
@@ -328,5 +328,5 @@ func ExampleServer() {
 	http.DefaultClient.CloseIdleConnections()
 	s.Shutdown(context.Background())
 	<-done
-	// Output: the agent is starting: its tables are being read from disk
+	// Output: the agent is starting: loading tables from disk
 }

@@ -143,7 +143,7 @@ func TestClient_Timeout(t *testing.T) {
 	defer ln.Close()
 	mute := client.New(path, 10*time.Millisecond)
 	if err := mute.Put(t.Context(), "t", []byte("k"), []byte("v"), false); !errors.As(err, &e) ||
-		e.Kind != api.Retry || !strings.Contains(e.Text, "no answer") || !strings.Contains(e.Text, "nothing was changed") {
+		e.Kind != api.Retry || !strings.Contains(e.Text, "did not respond") || !strings.Contains(e.Text, "nothing was changed") {
 		t.Errorf("mute agent, write: %#v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

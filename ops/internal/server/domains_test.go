@@ -207,7 +207,7 @@ func TestTokens_Admin(t *testing.T) {
 	const limits, end = `"tables":["t"],"domains":["example.com"]`, `"expires":"2999-01-01T00:00:00Z"`
 	r := all.issue(`{"name":"boss","admin":true,` + limits + `,` + end + `}`)
 	for more, why := range map[string]string{
-		`"write":true`: "only read", `"tables":[]`: "tables t", `"tables":["t","u"]`: "tables t",
+		`"write":true`: "read-only", `"tables":[]`: "tables t", `"tables":["t","u"]`: "tables t",
 		`"domains":[]`: "domains", `"domains":["sub.example.com"]`: "domains", `"expires":"2999-01-01T00:00:01Z"`: "expires at"} {
 		r.wants(403, why, "POST", "/v1/tokens", `{"name":"x",`+limits+`,`+more+`}`)
 	}
