@@ -68,7 +68,7 @@ func TestNode_TableLimit(t *testing.T) {
 	c.Nodes[2].Kill()
 	c.Nodes[2].Config.MaxTableBytes = mb
 	c.Nodes[2].Start()
-	c.Eventually("the others know the new limit", func() error { return warns(n, "allows 1.0 MB") })
+	c.Eventually("the others know the new limit", func() error { return warns(n, " is 1.0 MB") })
 	refused("a longer value", put(1, value("d", 20_000)))
 	refused("a new entry", put(1000, "e"))
 	refused("a new table", on(n).ChangeTable(ctx, &fsm.Create{Table: "new", Type: dict.TypeHash}))

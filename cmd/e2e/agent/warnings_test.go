@@ -23,7 +23,7 @@ func TestWarnings_OfTasks(t *testing.T) {
 	warnings := []string{
 		"snapshot_dir: cannot save snapshots in " + backups + ", since 2",
 		"mirror: texthash:" + mirrors + "/t is out of sync with table t, since 2",
-		"watch_file: " + source + " into table watched, since 2",
+		"watch_file: cannot import " + source + " into table watched, since 2",
 	}
 	testkit.Eventually(t, "all three are told", func() error {
 		status, ready, metrics := n.OK("status"), clitest.Fetch(t, "http://"+address+"/readyz"), clitest.Fetch(t, "http://"+address+"/metrics")

@@ -61,7 +61,7 @@ func TestAgent_WatchFile(t *testing.T) {
 	testkit.Eventually(t, "the agent names the bad rule", func() error { return n.Child.Said("line 2: bad mask length") })
 	finds("networks", "192.0.2.1", "OK\n")
 	out := n.OK("status")
-	if !strings.Contains(out, "WARNING: watch_file: "+rules+" into table networks, since 2") ||
+	if !strings.Contains(out, "WARNING: watch_file: cannot import "+rules+" into table networks, since 2") ||
 		!strings.Contains(out, ": line 2") {
 		t.Errorf("status: %s", out)
 	}
