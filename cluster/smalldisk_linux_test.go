@@ -100,7 +100,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 		}
 		testkit.Within(t, testkit.LongPatience, "every node says so, and nothing is left behind", func() error {
 			for _, n := range c.Nodes {
-				if w := troubles(n); !strings.Contains(w, "snapshots fail on "+full.Config.Name+": no space left in") {
+				if w := troubles(n); !strings.Contains(w, "snapshot failure on "+full.Config.Name+": no space left in") {
 					return fmt.Errorf("%s warns of %q, there are %q", n.Config.Name, w, snapshots())
 				}
 			}
