@@ -200,7 +200,7 @@ func TestConsole_Rights(t *testing.T) {
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("{table}", "virtual", "{$}", "").Replace(pattern), " ")
 		if method == "POST" {
-			r.send(403, "reader may", path+query, hidden(preview)...)
+			r.send(403, "reader is read-only", path+query, hidden(preview)...)
 		} else if status, page, _ := r.do(method, path+query, ""); status != 200 && status != 403 ||
 			strings.Count(page, `method="post"`) > 1 || strings.Contains(page, "<i>") && !strings.HasSuffix(path, "/download") {
 			t.Errorf("%s: %d %s", path, status, page)
@@ -216,7 +216,7 @@ func TestConsole_Rules(t *testing.T) {
 	editor := r.shows(true, "/a/ OK\n</textarea>", "/tables/rules/import")
 	page := r.send(200, "Line 2", "/tables/rules/import", hidden(editor, "text", "/a/ OK\n/b/ HOLD\n")...)
 	index := regexp.MustCompile(`index=\d+`).FindString(r.send(303, "Saved.", "/tables/rules/import", hidden(page)...))
-	r.wants(200, "By line 2", "GET", "/tables/rules/entry?key=b", "")
+	r.wants(200, "Matched by line 2", "GET", "/tables/rules/entry?key=b", "")
 	r.wants(200, "/b/ HOLD", "GET", "/change?"+index, "")
 	r.wants(200, index, "GET", "/changes?week=last&table=rules", "")
 	r.wants(200, "no such change", "GET", "/changes?week=2020-01-06", "")
@@ -273,7 +273,7 @@ func TestConsole_Million(t *testing.T) {
 			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
 			{table + "?q=nobody", "No entry contains"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
 			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", message.NewPrinter(language.English).Sprint(entries)},
-			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "answers"}} {
+			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"}} {
 			runtime.GC()
 			began, used := time.Now(), processor()
 			for range runs {

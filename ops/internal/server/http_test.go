@@ -144,7 +144,7 @@ func testBadInput(t *testing.T, _ *localClient, r *remote) {
 	r.wants(200, `"value_base64":"/A=="`, "GET", path, "")
 	r.wants(422, "token name", "POST", "/v1/tokens", `{"name":"Ann B"}`)
 	for _, when := range []string{`5`, `"soon"`} {
-		r.wants(400, "expires: want", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
+		r.wants(400, "the field expires ", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)
 	}
 	for _, method := range []string{"PUT", "DELETE", "GET"} {
 		status, reply, _ := r.do(method, path+strings.Repeat("k", dict.MaxKeyLen), `{"value":"x"}`)
