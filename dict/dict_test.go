@@ -163,7 +163,7 @@ func TestLoadSource(t *testing.T) {
 	}
 	_, _, err = LoadSource(strings.NewReader("z 1\nbad\na 1\na 2\nz 2\nworse\n"), SourceOptions{})
 	if want := `line 2: expected a key, white space and a value; line 4: key "a" has a different value on line 3; ` +
-		`line 5: key "z" has another value on line 1; line 6: want: key, white space, value`; err == nil || err.Error() != want {
+		`line 5: key "z" has a different value on line 1; line 6: expected a key, white space and a value`; err == nil || err.Error() != want {
 		t.Errorf("all that is wrong: %v", err)
 	}
 }

@@ -67,7 +67,7 @@ func TestAPI_Batch(t *testing.T) {
 		{400, "changes[1]", kim + `,"if_match":""`},
 		{400, "changes[1]", kim + `,"if_value":"1","if_exists":true`},
 		{400, "1 to 10000", strings.Repeat("},{", api.MaxBatchSize)},
-		{400, fmt.Sprint("at most ", gate.MaxPayload, " bytes"), kim + strings.Repeat(" ", gate.MaxPayload)},
+		{400, fmt.Sprint("the limit is ", gate.MaxPayload, " bytes"), kim + strings.Repeat(" ", gate.MaxPayload)},
 	} {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}

@@ -27,7 +27,7 @@ func createToken(r *gate.Request) (string, error) {
 	token := body.Token
 	if body.Expires != nil {
 		if err := token.Expires.UnmarshalText([]byte(*body.Expires)); err != nil {
-			return "", api.Errorf(api.Usage, "expires: want a time such as 2030-12-31T23:00:00Z")
+			return "", api.Errorf(api.Usage, "the field expires must be a time such as 2030-12-31T23:00:00Z")
 		}
 	}
 	return r.Session.CreateToken(r.Context(), token)
