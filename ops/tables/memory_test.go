@@ -44,7 +44,7 @@ func TestNode_TableLimit(t *testing.T) {
 	}
 	refused := func(what string, err error) {
 		t.Helper()
-		if !errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "max_table_bytes of n3 allows") {
+		if !errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "max_table_bytes on n3 is") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -61,14 +61,14 @@ func TestNode_TableLimit(t *testing.T) {
 	refused("merge of 3 MB into the table", load("t", 290, value("a", 20_000), true))
 	accepted("import of 3.5 MB", load("t", 350, value("c", 10_000), false))
 	for _, n := range c.Nodes {
-		c.Eventually("a warning at 3.5 of 4 MB", func() error { return warns(n, "max_table_bytes of n3 allows 4.0 MB") })
+		c.Eventually("a warning at 3.5 of 4 MB", func() error { return warns(n, "max_table_bytes on n3 is 4.0 MB") })
 	}
 
 	// Now the tables are larger than what one node allows.
 	c.Nodes[2].Kill()
 	c.Nodes[2].Config.MaxTableBytes = mb
 	c.Nodes[2].Start()
-	c.Eventually("the others know the new limit", func() error { return warns(n, "allows 1.0 MB") })
+	c.Eventually("the others know the new limit", func() error { return warns(n, " is 1.0 MB") })
 	refused("a longer value", put(1, value("d", 20_000)))
 	refused("a new entry", put(1000, "e"))
 	refused("a new table", on(n).ChangeTable(ctx, &fsm.Create{Table: "new", Type: dict.TypeHash}))
@@ -86,7 +86,7 @@ func TestNode_TableLimit(t *testing.T) {
 	c.Agree()
 }
 
-// TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes go on everywhere, it goes
+// TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes continue everywhere, it goes
 // on serving, and every node warns of it.
 func TestNode_SmallNonvoter(t *testing.T) {
 	t.Parallel()
@@ -104,7 +104,7 @@ func TestNode_SmallNonvoter(t *testing.T) {
 	c.Agree()
 	for _, n := range c.Nodes {
 		small.Want("t", "written at "+n.Config.Name, "v")
-		if err := warns(n, "max_table_bytes of n4 allows 1.0 MB"); err != nil {
+		if err := warns(n, "max_table_bytes on n4 is 1.0 MB"); err != nil {
 			t.Error(err)
 		}
 	}

@@ -67,7 +67,7 @@ func TestAPI_Batch(t *testing.T) {
 		{400, "changes[1]", kim + `,"if_match":""`},
 		{400, "changes[1]", kim + `,"if_value":"1","if_exists":true`},
 		{400, "1 to 10000", strings.Repeat("},{", api.MaxBatchSize)},
-		{400, fmt.Sprint("at most ", gate.MaxPayload, " bytes"), kim + strings.Repeat(" ", gate.MaxPayload)},
+		{400, fmt.Sprint("the limit is ", gate.MaxPayload, " bytes"), kim + strings.Repeat(" ", gate.MaxPayload)},
 	} {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}
@@ -79,13 +79,13 @@ func TestAPI_Batch(t *testing.T) {
 		`"table":"t","key":"b","delete":true`, `"table":"t","key":"c","value":"4","if_exists":false`))
 	r.hasText("u", "kim=2;")
 	later := r.step("POST", "/v1/batch", batchOf(`"table":"u","key":"kim","value":"3"`))
-	r.wants(412, `key \"kim\": it has changed meanwhile: last by script on n1`, "POST", undo, "")
+	r.wants(412, `key \"kim\": it has been modified: last by script on n1`, "POST", undo, "")
 	r.hasText("t", "a=new;ba=3;c=4;")
 	r.step("POST", later, "")
 	r.wants(200, `"tables":["t","u"],"entries":4`, "POST", undo, "")
 	r.hasText("t", "a=1;b=2;ba=3;")
 	r.hasText("u", "kim=1;")
-	r.wants(404, "nobody made a change", "POST", "/v1/undo?index=9999", "")
+	r.wants(404, "there was no change", "POST", "/v1/undo?index=9999", "")
 	if text := log.String(); strings.Contains(text, "kim") || !strings.Contains(text, `served" request="POST /v1/batch"`) {
 		t.Errorf("the log has to name the batch, and no key: %s", text)
 	}
@@ -106,7 +106,7 @@ func TestAPI_UndoImport(t *testing.T) {
 		r.hasText("t", "a=1;b=2;ba=3;z=later;")
 		r.step("DELETE", "/v1/tables/t/entries/z", "")
 	}
-	r.wants(409, "has created table", "POST", r.step("PUT", "/v1/tables/r?type=regexp", "/a/ OK\n"), "")
+	r.wants(409, "it created table", "POST", r.step("PUT", "/v1/tables/r?type=regexp", "/a/ OK\n"), "")
 	undo, later := r.step("PUT", "/v1/tables/r", "/b/ OK\n"), r.step("PUT", "/v1/tables/r", "/b/ OK\n/c/ OK\n")
 	r.wants(412, "table r", "POST", undo, "")
 	r.step("POST", later, "")
@@ -159,19 +159,19 @@ func TestAPI_StepRights(t *testing.T) {
 
 	r.token = token(t, local, api.Token{Name: "desk", Write: true, Tables: []string{"u"}, Domains: []string{"my.org"}})
 	r.wants(200, `{"entries":[{"table":"u","key":"a@my.org","value":"bob"}]}`, "GET", "/v1/find?text=bob&limit=1", "")
-	r.wants(403, "not for table v", "GET", "/v1/find?text=bob&table=v", "")
-	r.wants(403, "not for table v", "POST", "/v1/replace?table=v", replace)
-	r.wants(403, "not for table v", "POST", "/v1/batch", batchOf(`"table":"v","key":"a@my.org","delete":true`))
+	r.wants(403, "has no access to table v", "GET", "/v1/find?text=bob&table=v", "")
+	r.wants(403, "has no access to table v", "POST", "/v1/replace?table=v", replace)
+	r.wants(403, "has no access to table v", "POST", "/v1/batch", batchOf(`"table":"v","key":"a@my.org","delete":true`))
 	r.wants(403, "changes[0]", "POST", "/v1/batch", batchOf(`"table":"u","key":"a@other.org","delete":true`))
-	r.wants(403, "is not for", "POST", both, "")
+	r.wants(403, "has no access to", "POST", both, "")
 	r.step("POST", r.step("POST", "/v1/batch", batchOf(`"table":"u","key":"a@My.org","delete":true`)), "")
 	own := r.step("POST", "/v1/replace", replace)
 
 	r.token = token(t, local, api.Token{Name: "reader"})
 	r.wants(200, `"value":"eve"`, "POST", "/v1/replace?dry_run", replace)
-	r.wants(403, "may only read", "POST", "/v1/replace", replace)
-	r.wants(403, "may only read", "POST", own, "")
-	r.wants(403, "may only read", "POST", "/v1/batch", batchOf(`"table":"t","key":"a","delete":true`))
+	r.wants(403, "is read-only", "POST", "/v1/replace", replace)
+	r.wants(403, "is read-only", "POST", own, "")
+	r.wants(403, "is read-only", "POST", "/v1/batch", batchOf(`"table":"t","key":"a","delete":true`))
 	r.wants(200, `"token":"desk"`, "GET", "/v1/history?limit=1", "")
 	r.hasText("u", "a@my.org=eve;a@other.org=bob;")
 	r.hasText("v", "a@my.org=bob;")
@@ -201,7 +201,7 @@ func TestAPI_ReplacePreview(t *testing.T) {
 	r.step("PUT", "/v1/tables/t/entries/more", `{"value":"bob"}`)
 	r.wants(412, "changed", "POST", "/v1/replace", confirm)
 	r.step("PUT", "/v1/tables/t/entries/more", `{"value":"ann"}`)
-	r.wants(200, "follows a source", "POST", "/v1/replace", confirm)
+	r.wants(200, "is synchronized from a source", "POST", "/v1/replace", confirm)
 	r.hasText("t", "k=eve;more=ann;")
 	r.wants(409, "would undo", "POST", "/v1/replace?table=sql", `{"old":"bob","new":"eve"}`)
 	r.wants(409, "would undo", "POST", "/v1/batch", batchOf(`"table":"sql","key":"k","delete":true`))
