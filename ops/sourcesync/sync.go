@@ -37,7 +37,7 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 	rows *atomic.Int64) (service.Result, error) {
 	index := slices.IndexFunc(s.config.Tables, func(table Table) bool { return table.Table == name })
 	if index < 0 {
-		return service.Result{}, api.Errorf(api.NotFound, "this node's postraft.cf has no source for table %s", name).
+		return service.Result{}, api.Errorf(api.NotFound, "the postraft.cf of this node names no source of table %s", name).
 			Advise("see: postraft source list")
 	}
 

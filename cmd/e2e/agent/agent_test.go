@@ -205,7 +205,7 @@ func TestStatus_Fields(t *testing.T) {
 	n.Fails(cli.ExitNotFound, []string{"no such member"}, "transfer-leader", "n9")
 	n.Fails(cli.ExitUsage, []string{"n1 is running", "postraft leave"}, "remove", "n1")
 	n.Fails(cli.ExitTempFail, []string{"same secret"}, "join", "--timeout", "3s", testkit.FreePort(t))
-	n.Fails(cli.ExitUsage, []string{"want: postraft join HOST"}, "join")
+	n.Fails(cli.ExitUsage, []string{"usage: postraft join HOST"}, "join")
 	n.Fails(cli.ExitUsage, []string{`unknown command "frob"`}, "frob")
 	n.Fails(cli.ExitUsage, []string{`unknown command "frob"`, "see: postraft table --help"}, "table", "frob")
 	n.Fails(cli.ExitUsage, []string{`unknown command "table frob"`}, "help", "table", "frob")

@@ -94,8 +94,8 @@ func TestAdopt_Plan(t *testing.T) {
 	c.Fails(cli.ExitUsage, []string{"want change or back"}, "adopt", "--config-dir", site, "--lines", "x")
 	c.Fails(cli.ExitUsage, []string{"has this name"}, "adopt", "--config-dir", site, "--only", "nothing")
 	c.Fails(cli.ExitUsage, []string{"TYPE:NAME=TABLE"}, "adopt", "--config-dir", site, "--name", "x")
-	c.Fails(cli.ExitUsage, []string{"want: postraft adopt"}, "adopt", "x")
-	c.Fails(cli.ExitUsage, []string{"want: postraft adopt"}, "adopt", "--verify")
+	c.Fails(cli.ExitUsage, []string{"usage: postraft adopt"}, "adopt", "x")
+	c.Fails(cli.ExitUsage, []string{"usage: postraft adopt"}, "adopt", "--verify")
 	c.Fails(cli.ExitUsage, []string{"is not a table"}, "adopt", "--verify", "x=y")
 	c.Fails(cli.ExitTempFail, []string{"read the entries of texthash:/nowhere"},
 		"adopt", "--config-dir", site, "--verify", "texthash:/nowhere=x")

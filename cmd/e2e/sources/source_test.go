@@ -323,5 +323,5 @@ func TestSource_OthersDiffer(t *testing.T) {
 	if out := second.OK("source", "list"); !strings.Contains(out, "command:/bin/echo") {
 		t.Errorf("list at n2: %s", out)
 	}
-	second.Fails(cli.ExitNotFound, []string{"no source for table t"}, "source", "sync", "t")
+	second.Fails(cli.ExitNotFound, []string{"no source of table t"}, "source", "sync", "t")
 }

@@ -133,7 +133,7 @@ func TestImport_Nothing(t *testing.T) {
 	}
 	testkit.Eventually(t, "the status says why the watched file is not imported", func() error {
 		out := n.OK("status")
-		for _, words := range append(why, "postraft table create watched ", "WARNING: watch_file: "+path) {
+		for _, words := range append(why, "postraft table create watched ", "WARNING: watch_file: cannot import "+path) {
 			if !strings.Contains(out, words) {
 				return fmt.Errorf("%s", out)
 			}

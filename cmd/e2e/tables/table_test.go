@@ -53,7 +53,7 @@ func testCreate(t *testing.T, n clitest.CLI) {
 	n.Fails(cli.ExitData, []string{"table create made:", "exists"}, "table", "create", "made")
 	n.Fails(cli.ExitData, []string{"a/b"}, "table", "create", "a/b")
 	n.Fails(cli.ExitData, []string{"paper"}, "table", "create", "x", "--type", "paper")
-	n.Fails(cli.ExitUsage, []string{"want: postraft table create NAME"}, "table", "create")
+	n.Fails(cli.ExitUsage, []string{"usage: postraft table create NAME"}, "table", "create")
 }
 
 func testSet(t *testing.T, n clitest.CLI) {
@@ -124,7 +124,7 @@ func testEntries(t *testing.T, n clitest.CLI) {
 		t.Errorf("get --json of nothing: %+v", r)
 	}
 	n.OK("delete", "made", "INFO@example.com")
-	n.Fails(cli.ExitNotFound, []string{`postraft: delete made: there is no key "info@example.com"`}, "delete", "made",
+	n.Fails(cli.ExitNotFound, []string{`postraft: delete made: key "info@example.com" not found`}, "delete", "made",
 		"info@example.com")
 	// A table that is missing is never taken for a key that is missing.
 	for _, args := range [][]string{{"get", "nosuch", "k"}, {"get", "--consistent", "nosuch", "k"},

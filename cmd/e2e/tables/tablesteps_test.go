@@ -96,7 +96,7 @@ func testRename(t *testing.T, n clitest.CLI) {
 	n.Fails(cli.ExitData, []string{"table rename old: ", "table exists: taken"}, "table", "rename", "old", "taken")
 	n.Fails(cli.ExitData, []string{"a/b"}, "table", "rename", "old", "a/b")
 	n.Fails(cli.ExitNotFound, []string{"table rename nosuch: ", "no such raft table"}, "table", "rename", "nosuch", "new")
-	n.Fails(cli.ExitUsage, []string{"want: postraft table rename OLD NEW"}, "table", "rename", "old")
+	n.Fails(cli.ExitUsage, []string{"usage: postraft table rename OLD NEW"}, "table", "rename", "old")
 	if out := n.OK("table", "rename", "old", "new"); out != "old: renamed; Postfix names it proxy:raft:new\n" {
 		t.Errorf("rename: %q", out)
 	}
