@@ -33,7 +33,7 @@ func warnsOf(n *clustertest.Node, others ...string) func() error {
 	return func() error {
 		s := n.Status()
 		if strings.Contains(strings.Join(s.Warnings, "\n"),
-			"another cluster with this secret runs on "+strings.Join(others, ", ")+" ") {
+			"another cluster with the same secret is running on "+strings.Join(others, ", ")+" ") {
 			return nil
 		}
 		return fmt.Errorf("%s: state %s, voters %v, warnings %q", s.Name, s.State, s.Voters, s.Warnings)
@@ -93,7 +93,7 @@ func TestRecovery_Two(t *testing.T) {
 	c.Eventually("the second warns", warnsOf(c.Nodes[1], "n1"))
 }
 
-// TestRecovery_Killed ensures that a node whose recovery was killed goes on, as the old server or as the new one.
+// TestRecovery_Killed ensures that a node whose recovery was killed continues, as the old server or as the new one.
 func TestRecovery_Killed(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t, 1)

@@ -69,8 +69,8 @@ func TestFromQuery(t *testing.T) {
 		{"ldap", "query_filter = (mail=%s@example.com)", derivedFilterComment},
 		{"ldap", "query_filter = (mail=*%s)", "ERROR not of the form (attribute=%s)"},
 		{"ldap", "query_filter = (|(mail=%s)(uid=%u))", "ERROR %u, a part of the key"},
-		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR whatever the key is"},
-		{"ldap", "query_filter = (!(mail=%s))", "ERROR whatever the key is"},
+		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR regardless of the key"},
+		{"ldap", "query_filter = (!(mail=%s))", "ERROR regardless of the key"},
 		{"ldap", "query_filter = (&(mail=%s)", "ERROR unbalanced"},
 	} {
 		text := "# ours\n" + c.settings + "\npassword = x"
@@ -139,7 +139,7 @@ func TestSource_CommandLeavesChild(t *testing.T) {
 }
 
 // TestSource_SilentServer ensures that a server which accepts connections and never answers does not keep the next one from being
-// asked, nor block its table for good.
+// asked, nor block its table permanently.
 func TestSource_SilentServer(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts

@@ -223,7 +223,7 @@ func TestFrontEnd_Requests(t *testing.T) {
 	}
 }
 
-// TestFrontEnds_Strangers ensures that nobody but root lends the agent anything, that others are told that it is there, and
+// TestFrontEnds_Strangers ensures that nobody but root passes the agent anything, that others are told that it is there, and
 // that they do not wait where they cannot see it.
 func TestFrontEnds_Strangers(t *testing.T) {
 	h := newHost(t)
@@ -248,7 +248,7 @@ func TestFrontEnds_Strangers(t *testing.T) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(nobody.UID), Gid: uint32(nobody.GID)}}
 	cmd.ExtraFiles = []*os.File{h.lent}
 	out, err := cmd.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "refused: only root lends sockets") {
+	if err != nil || !strings.Contains(string(out), "refused: only root may pass listening sockets") {
 		t.Errorf("a stranger: %v: %s", err, out)
 	}
 	select {
@@ -258,7 +258,7 @@ func TestFrontEnds_Strangers(t *testing.T) {
 	}
 }
 
-// stranger is a process of another user that tries to lend a socket.
+// stranger is a process of another user that tries to pass a socket.
 func stranger() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -282,7 +282,7 @@ func TestFindAgent_Away(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "handoff.sock")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	want := "no agent answers at " + path + ": connect: no such file or directory"
+	want := "cannot reach the agent at " + path + ": connect: no such file or directory"
 	if _, err := FindAgent(ctx, path, &Hello{}, nil); err == nil || err.Error() != want {
 		t.Errorf("%v; want %s", err, want)
 	}

@@ -63,7 +63,7 @@ func TestReads_ShowEveryAnsweredChange(t *testing.T) {
 		if r.Code != cli.ExitOK || !strings.Contains(r.Out, "t0") && !strings.Contains(r.Out, "last") {
 			t.Errorf("%q without a leader: %+v", args, r)
 		}
-		if strings.Count(r.Err, "\n") != 1 || !strings.Contains(r.Err, "postraft: warning: n1 shows its own tables") ||
+		if strings.Count(r.Err, "\n") != 1 || !strings.Contains(r.Err, "postraft: warning: n1 is answering from its local copy") ||
 			!strings.Contains(r.Err, "has had no leader for ") {
 			t.Errorf("%q without a leader warns: %q", args, r.Err)
 		}
@@ -81,7 +81,7 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	relays := clitest.StartRelays(t, 3)
 	relays[0].OK("table", "create", "t")
 	relays[0].OK("table", "create", "other")
-	var stopped *clitest.Relay // not the leader, so that writes go on
+	var stopped *clitest.Relay // not the leader, so that writes continue
 	for _, r := range relays[1:] {
 		if r.Object("status")["state"] != "leader" {
 			stopped = r

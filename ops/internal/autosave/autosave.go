@@ -75,7 +75,7 @@ func (s *Saver) Run(ctx context.Context) {
 	// A process that was killed while saving may have left its temporary file.
 	os.Remove(s.tempPath())
 
-	failure := task.Failure{Setting: "snapshot_dir", Effect: "no snapshots are saved in " + s.Dir}
+	failure := task.Failure{Setting: "snapshot_dir", Effect: "cannot save snapshots in " + s.Dir}
 	for ctx.Err() == nil {
 		status := s.Source.Status()
 		err := s.check(ctx, status)

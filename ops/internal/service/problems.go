@@ -55,11 +55,11 @@ func guardProblems(r *review) error {
 
 	report := search.report
 	hasProblems := len(report.Problems) > 0 || report.Hidden > 0
-	if hasProblems && r.plan.MayBeStale() {
-		// The missing recipient may just have been added on another node.
+	strict := r.strictTable()
+	// The missing recipient may just have been added on another node. The leader's tables are current enough for a warning.
+	if hasProblems && r.plan.MayBeStale() && (strict != "" || r.session.node.Node.Status().State != "leader") {
 		return fsm.ErrConflict
 	}
-	strict := r.strictTable()
 	if strict == "" || search.versions == nil {
 		return nil
 	}
