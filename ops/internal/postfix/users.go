@@ -14,7 +14,7 @@ import (
 // maxRememberedAnswers is how many answers of one table an Instance keeps from one Batch to the next.
 const maxRememberedAnswers = 100_000
 
-// OpenRaftUsers returns the instances among Directories whose configuration may refer to raft tables. The caller must
+// OpenRaftUsers returns the instances of this agent whose configuration may refer to raft tables. The caller must
 // close them. The error, which may accompany some instances, says why the configuration of others is not known.
 //
 // Every change of a table calls OpenRaftUsers, so it does not load a configuration that has nothing to do with postraft.
@@ -32,7 +32,7 @@ func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Insta
 		defaultDir, err := h.configs.defaultDirectory(ctx)
 		h.lacksDefault.Store(err != nil && ctx.Err() == nil)
 		switch {
-		case err == nil:
+		case err == nil && (settings.ConfigDir == "" || isPrimaryOf(defaultDir, settings.ConfigDir)):
 			dirs = append(dirs, defaultDir)
 		case len(dirs) == 0:
 			return nil, err
@@ -74,6 +74,13 @@ func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Insta
 		}
 	}
 	return instances, errors.Join(errs...)
+}
+
+// isPrimaryOf reports whether the instance in one directory manages the one in another, as postmulti(1) sets it up. An
+// unrelated default instance may belong to another agent.
+func isPrimaryOf(primaryDir, dir string) bool {
+	files, err := readConfigFiles(primaryDir)
+	return err == nil && files.contain(filepath.Clean(dir))
 }
 
 // contain reports whether a text occurs in one of the files.
