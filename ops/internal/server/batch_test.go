@@ -72,11 +72,11 @@ func TestAPI_Batch(t *testing.T) {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}
 	r.wants(400, "dry_run", "POST", "/v1/batch?dry_run", batchOf(`"table":"u","key":"none","delete":true`))
-	r.wants(400, "dry_run", "POST", "/v1/undo?dry_run&index=1", "")
 	r.hasText("t", "a=1;b=2;ba=3;")
 	seen := r.wants(200, "", "GET", "/v1/tables/u/entries/kim", "").Get("ETag")
 	undo := r.step("POST", "/v1/batch", batchOf(first, fmt.Sprintf(`%s,"if_match":%q`, kim, seen),
 		`"table":"t","key":"b","delete":true`, `"table":"t","key":"c","value":"4","if_exists":false`))
+	r.wants(200, `"preview"`, "POST", undo+"&dry_run", "")
 	r.hasText("u", "kim=2;")
 	later := r.step("POST", "/v1/batch", batchOf(`"table":"u","key":"kim","value":"3"`))
 	r.wants(412, `key \"kim\": it has been modified: last by script on n1`, "POST", undo, "")

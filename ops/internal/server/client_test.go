@@ -56,6 +56,9 @@ func TestClient_EveryRequest(t *testing.T) {
 	members, err := c.Members(ctx)
 	check("members", len(members), 1, err)
 	refused("join", c.WithTimeout(100*time.Millisecond).Join(ctx, []string{testkit.FreePort(t)}), api.Retry)
+	if _, err := c.Check(ctx, nil); err != nil {
+		t.Error(err)
+	}
 	_, err = c.Route(ctx, route.Mail{})
 	refused("route without an address", err, api.Usage)
 	refused("leave", c.Leave(ctx), api.Refused)
