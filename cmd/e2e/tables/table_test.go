@@ -96,7 +96,7 @@ max staleness   14d
 	n.Fails(cli.ExitUsage, []string{"--expire-after", "90s"}, "table", "set", "cache", "--expire-after", "7")
 	n.Fails(cli.ExitData, []string{"10ms to 5s"}, "table", "set", "cache", "--write-deadline", "1m")
 	n.Fails(cli.ExitNotFound, []string{"no such raft table"}, "table", "set", "nosuch", "--max-entries", "1")
-	n.Fails(cli.ExitData, []string{"only max-staleness and max-removal"}, "table", "create", "rules", "--type", "pcre",
+	n.Fails(cli.ExitData, []string{"only max-staleness, max-removal and on-problem"}, "table", "create", "rules", "--type", "pcre",
 		"--max-entries", "1")
 	n.OK("table", "drop", "cache")
 }
