@@ -35,6 +35,8 @@ type Node struct {
 	leader    atomic.Pointer[leader] // nil while this node does not lead
 	tasks     sync.WaitGroup
 	done      chan struct{} // closed when the node has ended
+
+	leaderIndex *leaderIndex // for CatchUp
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.
@@ -123,6 +125,7 @@ func (n *Node) connectParts() {
 	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: newLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
 	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
+	n.leaderIndex = &leaderIndex{peers: n.peers, asking: newLock()}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
 	n.bootstrap = &bootstrapper{

@@ -37,6 +37,15 @@ func (s Secrets) String() string       { return strings.Join(s.Fingerprints(), "
 func (s Secrets) GoString() string     { return s.String() }
 func (s Secrets) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
+// DeriveKeys returns a 256-bit key for each secret, in the same order. Keys for different purposes are unrelated.
+func (s Secrets) DeriveKeys(purpose string) [][]byte {
+	keys := make([][]byte, len(s))
+	for i, secret := range s {
+		keys[i] = derive(secret, purpose, sha256.Size)
+	}
+	return keys
+}
+
 // Fingerprints returns the fingerprints of the secrets, in the same order.
 func (s Secrets) Fingerprints() []string {
 	prints := make([]string, len(s))

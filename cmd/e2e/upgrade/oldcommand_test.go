@@ -66,11 +66,24 @@ func TestUpgrade_OldCommand(t *testing.T) {
 		}
 		for name, want := range e.Reply.Header {
 			got := reply.Header.Values(name)
-			if len(got) != 1 || got[0] != want && name != api.IndexHeader {
+			if len(got) != 1 || !sameHeader(name, got[0], want) {
 				t.Errorf("%s: %s %s: header %s is %q, want %q", e.Command, e.Method, e.Target, name, got, want)
 			}
 		}
 		indexes[e.Reply.Header[api.IndexHeader]] = reply.Header.Get(api.IndexHeader)
+	}
+}
+
+// sameHeader reports whether a header of a reply would serve an old client as well as the recorded one did.
+func sameHeader(name, got, want string) bool {
+	switch name {
+	case api.IndexHeader:
+		return true
+	case "Etag":
+		// The description of a table used to share its ETag with the source text. It now extends that ETag.
+		return got == want || strings.HasPrefix(got, strings.TrimSuffix(want, `"`)+"-")
+	default:
+		return got == want
 	}
 }
 

@@ -20,7 +20,6 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/gate"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
@@ -133,11 +132,12 @@ func TestAPI_Rights(t *testing.T) {
 	if text := log.String(); !strings.Contains(text, `token=writer table=t`) || strings.Contains(text, "new/") {
 		t.Errorf("the log has to say who has changed which table, and no key: %s", text)
 	}
+	session := r.logIn(writer)
 	if err := local.RevokeToken(t.Context(), "writer"); err != nil {
 		t.Fatal(err)
 	}
 	r.wants(401, "revoked", "GET", "/v1/tables/t/entries/a", "")
-	r.wants(303, "", "GET", "/tables/t", "", "Authorization", "", "Cookie", gate.SessionCookie+"="+writer)
+	r.wants(303, "", "GET", "/tables/t", "", form(session, "Authorization", "")...)
 	r.token = token(t, local, api.Token{Name: "late", Expires: time.Now().Add(-time.Second)})
 	r.wants(401, "expired", "GET", "/v1/status", "")
 }

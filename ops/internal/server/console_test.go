@@ -32,7 +32,7 @@ func (r *remote) send(status int, text, path string, fields ...string) (page str
 	}
 	got, page, header := r.do("POST", path, values.Encode(), form("")...)
 	if got == 303 {
-		_, page, _ = r.do("GET", header.Get("Location"), "")
+		_, page, _ = r.do("GET", resolve(r.t, path, header.Get("Location")), "")
 	}
 	_, page, _ = strings.Cut(page, "<main")
 	if got != status || !strings.Contains(html.UnescapeString(page), text) || shellWords.MatchString(page) {
@@ -132,14 +132,14 @@ func TestConsole_ExpiredSession(t *testing.T) {
 		t.Errorf("the page has the token: %s", page)
 	}
 	r.send(303, "", "/tables/t/entry", hidden(page, "token", desk)...)
-	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", form(desk)...)
+	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", "Authorization", "Bearer "+desk)
 	upload := "--x\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nnew 1\n" + strings.Repeat("#\n", smallForm)
 	_, page, _ = r.do("POST", "/tables/t/import", upload+"\r\n--x--\r\n", "Content-Type", "multipart/form-data; boundary=x")
 	r.send(200, "add 1, change 0", "/tables/t/import", hidden(page, "token", desk)...)
 	for next, want := range map[string]string{"/changes?by=x": "/changes?by=x", "//example.com": "/", `/\example.com`: "/",
-		`/tables/../\example.com`: "/", "https://example.com": "/"} {
+		`/tables/../\example.com`: "/", "https://example.com": "/", "/../other": "/"} {
 		got := r.wants(303, "", "POST", "/login?next="+url.QueryEscape(next), "token="+desk, form("")...)
-		if got.Get("Location") != want {
+		if resolve(t, "/sub/login", got.Get("Location")) != "/sub"+want {
 			t.Errorf("a login for %s leads to %s", next, got.Get("Location"))
 		}
 	}

@@ -50,7 +50,7 @@ func TestConsole_NotUTF8(t *testing.T) {
 	local, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/caf\xe9/ OK\n")
 	r.shows(true, "not UTF-8", "/tables/rules/import")
-	r.shows(false, `action="/tables/rules/import"`, "/tables/rules/import")
+	r.shows(false, `action="../../tables/rules/import"`, "/tables/rules/import")
 	const part = "--x\r\nContent-Disposition: form-data; name="
 	const upload = part + "text\r\n\r\nmy words\r\n" + part + "file; filename=f\r\n\r\nk caf\xe9\r\n--x--\r\n"
 	for who, secret := range map[string]string{"desk": r.token, "reader": token(t, local, api.Token{Name: "reader"}), "nobody": ""} {

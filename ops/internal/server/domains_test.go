@@ -101,7 +101,7 @@ func TestDomains_Keys(t *testing.T) {
 	}
 	put(403, "t", otherKeys...)
 	put(200, "t", "B@EXAMPLE.com", "@example.com", "example.com", `"a@example.org"@example.com`)
-	r.wants(403, "only for keys of example.com", "POST", "/tables/t/entry", "key=new@example.org&value=x", form(r.token)...)
+	r.wants(403, "only for keys of example.com", "POST", "/tables/t/entry", "key=new@example.org&value=x", form("")...)
 
 	r = all.issue(`{"name":"street","write":true,"domains":["straße.example","bücher.example"]}`)
 	all.wants(200, "", "PUT", "/v1/tables/bytes?no_utf8", "k v\n")
@@ -152,8 +152,8 @@ func TestDomains_Table(t *testing.T) {
 	all.wants(200, `"value":"2"`, "GET", "/v1/tables/t/entries/later@example.org", "")
 
 	digest, pasted := strings.Trim(seen, `"`), "text="+url.QueryEscape(text+"new@example.com 4\n")
-	r.wants(200, digest, "POST", "/tables/t/import", pasted, form(r.token)...)
-	r.wants(303, "", "POST", "/tables/t/import", pasted+"&seen="+digest, form(r.token)...)
+	r.wants(200, digest, "POST", "/tables/t/import", pasted, form("")...)
+	r.wants(303, "", "POST", "/tables/t/import", pasted+"&seen="+digest, form("")...)
 	r.wants(200, "new@example.com", "GET", "/tables/t", "")
 }
 

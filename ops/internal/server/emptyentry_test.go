@@ -23,8 +23,8 @@ func TestAPI_EmptyEntries(t *testing.T) {
 	r.wants(422, why, "PUT", path+"a", `{"value":"","value_base64":""}`, "If-Match", "*")
 	r.wants(422, why, "PUT", path+"new", `{"value":""}`, "If-None-Match", "*")
 	r.wants(422, why, "PUT", path, `{"value":"x"}`)
-	r.wants(422, why, "POST", "/tables/t/entry", "key=new&value=", form(r.token)...)
-	r.wants(422, why, "POST", "/tables/t/entry", "key=&value=x", form(r.token)...)
+	r.wants(422, why, "POST", "/tables/t/entry", "key=new&value=", form("")...)
+	r.wants(422, why, "POST", "/tables/t/entry", "key=&value=x", form("")...)
 	if err := local.Put(t.Context(), "t", []byte("new"), nil, false); err == nil || api.Classify(err).Kind != api.BadData {
 		t.Errorf("put: %v", err)
 	}

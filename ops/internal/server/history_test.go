@@ -24,7 +24,7 @@ func TestAPI_Undo(t *testing.T) {
 	if len(buttons) != 1 {
 		t.Fatalf("want one Undo button: %s", page)
 	}
-	button := html.UnescapeString(buttons[0][1])
+	button := resolve(t, "/tables/t/entry", html.UnescapeString(buttons[0][1]))
 	r.token = script
 	r.wants(200, "", "PUT", "/v1/tables/t/entries/a", `{"value":"3"}`)
 	r.token = desk

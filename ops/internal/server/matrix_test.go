@@ -217,6 +217,7 @@ func TestPermissions_InvalidTokens(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	valid := token(t, local, api.Token{Name: "valid", Write: true, Admin: true})
 	revoked := token(t, local, api.Token{Name: "revoked", Write: true, Admin: true})
+	sessions := map[string]string{valid + "x": r.logIn(valid) + "x", revoked: r.logIn(revoked)}
 	if err := local.RevokeToken(t.Context(), "revoked"); err != nil {
 		t.Fatal(err)
 	}
@@ -224,12 +225,16 @@ func TestPermissions_InvalidTokens(t *testing.T) {
 	var requests sync.WaitGroup
 	limitCh := make(chan struct{}, 48)
 	for pattern, row := range permissionMatrix {
-		for _, secret := range []string{valid + "x", revoked} {
+		for secret, session := range sessions {
 			requests.Go(func() {
 				limitCh <- struct{}{}
 				defer func() { <-limitCh }()
 				method, _, _ := strings.Cut(pattern, " ")
-				status, _, _ := r.do(method, row.target, strings.ReplaceAll(row.body, "$SECRET", secret), form(secret)...)
+				header := form(session)
+				if strings.HasPrefix(row.target, "/v1/") {
+					header = []string{"Authorization", "Bearer " + secret}
+				}
+				status, _, _ := r.do(method, row.target, strings.ReplaceAll(row.body, "$SECRET", secret), header...)
 				if want := strings.Fields(row.statuses)[0]; strconv.Itoa(status) != want {
 					t.Errorf("%s with an invalid token: status %d, want %s", pattern, status, want)
 				}
@@ -242,11 +247,12 @@ func TestPermissions_InvalidTokens(t *testing.T) {
 
 // A matrix is a relay with a token for each of matrixCallers.
 type matrix struct {
-	t       *testing.T
-	node    tables.Node
-	local   *localClient
-	remote  *remote
-	secrets map[string]string // by the name of the caller
+	t        *testing.T
+	node     tables.Node
+	local    *localClient
+	remote   *remote
+	secrets  map[string]string // by the name of the caller
+	sessions map[string]string // likewise, for the callers who can log in
 
 	// The last change of the table has rewritten a@my.org at index. Before that, the table had the version before.
 	before, index uint64
@@ -256,13 +262,16 @@ type matrix struct {
 func newMatrix(t *testing.T) *matrix {
 	node, edit, writeMainCF := newRelay(t)
 	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m", "")
-	m := &matrix{t: t, node: node, secrets: map[string]string{}}
+	m := &matrix{t: t, node: node, secrets: map[string]string{}, sessions: map[string]string{}}
 	m.local, m.remote = serveRemote(t, node, edit)
 	for _, caller := range matrixCallers {
 		if caller.token != nil {
 			wanted := *caller.token
 			wanted.Name = caller.name
 			m.secrets[caller.name] = token(t, m.local, wanted)
+			if wanted.Expires.IsZero() {
+				m.sessions[caller.name] = m.remote.logIn(m.secrets[caller.name])
+			}
 		}
 	}
 	m.reset()
@@ -280,7 +289,7 @@ func (m *matrix) reset() {
 func (m *matrix) send(caller, method string, row matrixRow) (status int, reply string, changed bool) {
 	header := []string{"Authorization", "Bearer " + m.secrets[caller]}
 	if !strings.HasPrefix(row.target, "/v1/") {
-		header = form(m.secrets[caller])
+		header = form(m.sessions[caller])
 	}
 	target, body := m.expand(caller, row.target), m.expand(caller, row.body)
 	if strings.HasSuffix(target, "/watch") || strings.HasSuffix(target, "/steps") {
@@ -313,7 +322,7 @@ func (m *matrix) expand(caller, text string) string {
 		case "$NOCHANGES": // the digest of a replacement that finds nothing
 			return string(fsm.IfValue([]byte{}))
 		case "$DIGEST": // of the table as the caller sees it
-			_, _, header := m.remote.do("GET", "/v1/tables/m", "", "Authorization", "Bearer "+m.secrets[caller])
+			_, _, header := m.remote.do("GET", "/v1/tables/m?format=text", "", "Authorization", "Bearer "+m.secrets[caller])
 			return strings.Trim(header.Get("ETag"), `"`)
 		case "$STREAM":
 			var stream bytes.Buffer

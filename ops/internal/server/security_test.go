@@ -21,12 +21,12 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/server/console"
 )
 
-// form is the header of a form that a browser sends with its cookie.
-func form(token string, more ...string) []string {
-	return append([]string{"Content-Type", "application/x-www-form-urlencoded", "Cookie", gate.SessionCookie + "=" + token}, more...)
+// form is the header of a form that a browser sends with a session credential in its cookie.
+func form(session string, more ...string) []string {
+	return append([]string{"Content-Type", "application/x-www-form-urlencoded", "Cookie", console.SessionCookie + "=" + session}, more...)
 }
 
 // TestConsole_OtherSites ensures that pages of other sites can neither log a browser in, nor change a table with its cookie, nor
@@ -34,16 +34,17 @@ func form(token string, more ...string) []string {
 func TestConsole_OtherSites(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
-	cookie := token(t, local, api.Token{Name: "person", Write: true})
+	secret := token(t, local, api.Token{Name: "person", Write: true})
+	cookie := r.logIn(secret)
 	for _, header := range [][]string{{"Origin", "https://evil.example.com"}, {"Origin", "null"}, {"Sec-Fetch-Site", "cross-site"},
 		{"Sec-Fetch-Site", "same-site"}} {
-		r.wants(403, "", "POST", "/login", "token="+cookie, form("", header...)...)
+		r.wants(403, "", "POST", "/login", "token="+secret, form("", header...)...)
 		r.wants(403, "", "POST", "/logout", "", form(cookie, header...)...)
 		r.wants(403, "", "POST", "/tables/t/entry", "key=new&value=x", form(cookie, header...)...)
 		r.wants(403, "", "POST", "/tables/t/import", "text=a+x", form(cookie, header...)...)
 		r.wants(403, "", "PUT", "/v1/tables/t/entries/new", `{"value":"x"}`, form(cookie, header...)...)
 	}
-	got := r.wants(303, "", "POST", "/login", "token="+cookie, form("", "Origin", r.url)...)
+	got := r.wants(303, "", "POST", "/login", "token="+secret, form("", "Origin", r.url)...)
 	if set := got.Get("Set-Cookie"); !strings.Contains(set, "Secure; SameSite=Strict") || !strings.Contains(set, "HttpOnly") {
 		t.Errorf("the cookie is %s", set)
 	}

@@ -1,15 +1,8 @@
 package service
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/json"
-	"errors"
-	"strings"
 	"time"
 
-	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/api"
 )
 
@@ -24,9 +17,9 @@ const (
 
 // A Caller is whoever asks for an operation. The zero value is anonymous and has no rights.
 type Caller struct {
-	kind   callerKind
-	token  api.Token // of a tokenHolder
-	secret string    // with which a tokenHolder has authenticated
+	kind  callerKind
+	token api.Token // of a tokenHolder
+	hash  []byte    // of that token; tells it from a later token with the same name
 }
 
 // Operator returns the caller for a local user whose identity the server has verified.
@@ -62,66 +55,6 @@ func (c Caller) hasDomains() bool {
 // isRestricted reports whether the caller is restricted to some tables or domains.
 func (c Caller) isRestricted() bool {
 	return len(c.token.Tables) > 0 || c.hasDomains()
-}
-
-var (
-	errTokenMissing = api.Errorf(api.NoToken, "this needs a token").Because(api.ReasonInvalidToken)
-
-	// ErrWrongToken means that a secret matches no token. A server should delay its reply to slow
-	// down guessing.
-	ErrWrongToken error = api.Errorf(api.NoToken, "the token is wrong or revoked").Because(api.ReasonInvalidToken)
-)
-
-// Authenticate returns the caller that holds a token. The secret has the form NAME.RANDOM. If it is
-// missing, wrong or expired, the error has the kind api.NoToken.
-func (s *Service) Authenticate(secret string) (Caller, error) {
-	if secret == "" {
-		return Caller{}, errTokenMissing
-	}
-	// A token name may contain dots, but the random part does not.
-	separator := strings.LastIndexByte(secret, '.')
-	name := secret[:max(separator, 0)]
-
-	stored, found, err := s.node.Table(dict.TokenTable, fsm.WayUnknown).Lookup([]byte(name))
-	if err != nil && !errors.Is(err, dict.ErrNoTable) {
-		return Caller{}, err
-	}
-	var token api.Token
-	if !found || json.Unmarshal(stored, &token) != nil {
-		return Caller{}, ErrWrongToken
-	}
-	if subtle.ConstantTimeCompare(token.Hash, hashSecret(token, secret)) != 1 {
-		return Caller{}, ErrWrongToken
-	}
-	if !token.Expires.IsZero() && time.Now().After(token.Expires) {
-		return Caller{}, api.Errorf(api.NoToken, "the token %s has expired at %s", token.Name, formatTime(token.Expires)).
-			Because(api.ReasonInvalidToken)
-	}
-
-	token.Hash = nil
-	return Caller{kind: tokenHolder, token: token, secret: secret}, nil
-}
-
-// reauthenticate returns an error if the caller's token has expired or been revoked since the session
-// began. Long-running streams call it before they send anything.
-func (s *Session) reauthenticate() error {
-	if s.caller.kind != tokenHolder {
-		return nil
-	}
-	_, err := s.service.Authenticate(s.caller.secret)
-	return err
-}
-
-// hashSecret returns the hash that is stored for a token's secret.
-//
-// The hash of a token with domains is one byte longer. A relay that is too old to know about domains
-// therefore rejects such a token, instead of granting it all keys.
-func hashSecret(token api.Token, secret string) []byte {
-	hash := sha256.Sum256([]byte(secret))
-	if len(token.Domains) > 0 {
-		return append(hash[:], 'd')
-	}
-	return hash[:]
 }
 
 // formatTime formats a time for an error message.

@@ -83,12 +83,20 @@ func (s *Session) catchUp(ctx context.Context) ([]api.Warning, error) {
 }
 
 // Barrier waits until this node has applied every write that was acknowledged before the call. Unlike
-// AwaitCurrent, it keeps waiting for a leader until ctx ends.
+// AwaitCurrent, it keeps waiting for a leader until ctx ends. It fails if one of those writes has
+// revoked the caller's token.
 func (s *Session) Barrier(ctx context.Context) error {
 	if err := s.Require(Authenticated, ""); err != nil {
 		return err
 	}
-	return s.node.Barrier(ctx)
+	if err := s.node.Barrier(ctx); err != nil {
+		return err
+	}
+	// Other errors only say that the node is not ready yet, which the caller finds out when it reads.
+	if err := s.reauthenticate(); api.HasKind(err, api.NoToken) {
+		return err
+	}
+	return nil
 }
 
 func (s *Session) barrierWithin(ctx context.Context, timeout time.Duration) error {

@@ -258,7 +258,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if callers[token.Name], err = s.Authenticate(secret); err != nil {
+		if callers[token.Name], err = s.Authenticate(t.Context(), secret); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 // listEntries sends one page of a table as JSON, or all entries as a stream if the client accepts that.
 func listEntries(r *gate.Request) error {
 	prefix := []byte(r.Query("prefix"))
+	r.Writer.Header().Set("Vary", "Accept")
 	if r.Header.Get("Accept") == api.EntriesMediaType {
 		entries, err := r.Session.Entries(r.Table, prefix)
 		if err != nil {
@@ -31,8 +32,7 @@ func listEntries(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
-	writeJSON(r, page)
-	return nil
+	return writeResource(r, page)
 }
 
 // lookUpKeys returns the values for the base64-encoded keys in the body.

@@ -65,12 +65,19 @@ func exportFormat(r *gate.Request) (tablefile.Options, error) {
 	if err != nil || format.Format != tablefile.Auto {
 		return format, err
 	}
+	format.Format = acceptedFormat(r)
+	return format, nil
+}
+
+// acceptedFormat returns the format that the Accept header asks for, or tablefile.Auto.
+func acceptedFormat(r *gate.Request) tablefile.Format {
 	accept := r.Header.Get("Accept")
 	switch {
 	case strings.HasPrefix(accept, api.CSVMediaType):
-		format.Format = tablefile.CSV
+		return tablefile.CSV
 	case strings.HasPrefix(accept, textMediaType):
-		format.Format = tablefile.Text
+		return tablefile.Text
+	default:
+		return tablefile.Auto
 	}
-	return format, nil
 }

@@ -34,6 +34,7 @@ type (
 		}
 	}
 	operation struct {
+		OperationID string
 		Parameters  []parameter
 		RequestBody content
 		Responses   map[string]content
@@ -83,6 +84,21 @@ func TestOpenAPI_Endpoints(t *testing.T) {
 		}
 	}
 	compareNames(t, "endpoint", served, slices.Collect(maps.Keys(operations)))
+}
+
+// TestOpenAPI_OperationIDs ensures that code generators find a unique name for each operation.
+func TestOpenAPI_OperationIDs(t *testing.T) {
+	_, operations := loadDocument(t)
+	patterns := map[string]string{}
+	for pattern, op := range operations {
+		if !token.IsIdentifier(op.OperationID) {
+			t.Errorf("%s has the operationId %q, which is not an identifier", pattern, op.OperationID)
+		}
+		if other, taken := patterns[op.OperationID]; taken {
+			t.Errorf("%s and %s both have the operationId %q", pattern, other, op.OperationID)
+		}
+		patterns[op.OperationID] = pattern
+	}
 }
 
 // TestOpenAPI_Fields ensures that each request and reply has exactly the fields that openapi.json describes, at any depth.

@@ -1,10 +1,7 @@
 package apiv1
 
 import (
-	"regexp"
-	"slices"
 	"strconv"
-	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
@@ -50,44 +47,4 @@ func rejectDryRun(r *gate.Request) error {
 		return api.Errorf(api.Usage, "%s has no dry_run", r.URL.Path).Advise("nothing was changed")
 	}
 	return nil
-}
-
-// etagListItem matches one element of a list of ETags. It also accepts an ETag without quotes, which is easy
-// to produce in a shell script.
-var etagListItem = regexp.MustCompile(`(W/)?"[^"]*"|[^\s,]+`)
-
-// A precondition holds the ETags in the headers If-Match and If-None-Match; see RFC 9110, section 13.1.
-type precondition struct {
-	ifMatch     []string
-	ifNoneMatch []string
-}
-
-// preconditionOf returns the precondition of a request. ok is false if it has neither header.
-func preconditionOf(r *gate.Request) (p precondition, ok bool) {
-	p = precondition{
-		ifMatch:     parseETagList(r.Header.Values("If-Match")),
-		ifNoneMatch: parseETagList(r.Header.Values("If-None-Match")),
-	}
-	return p, len(p.ifMatch) > 0 || len(p.ifNoneMatch) > 0
-}
-
-func parseETagList(headers []string) []string {
-	return etagListItem.FindAllString(strings.Join(headers, ","), -1)
-}
-
-// holdsFor reports whether the precondition holds for a resource with the current ETag, which may lack its
-// quotes. An empty ETag means that the resource does not exist.
-func (p precondition) holdsFor(current string) bool {
-	current = strings.Trim(current, `"`)
-	matchesStrongly := func(etag string) bool {
-		return current != "" && (etag == "*" || strings.Trim(etag, `"`) == current)
-	}
-	matchesWeakly := func(etag string) bool {
-		return matchesStrongly(strings.TrimPrefix(etag, "W/"))
-	}
-
-	if len(p.ifMatch) > 0 && !slices.ContainsFunc(p.ifMatch, matchesStrongly) {
-		return false
-	}
-	return !slices.ContainsFunc(p.ifNoneMatch, matchesWeakly)
 }

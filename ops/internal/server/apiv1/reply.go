@@ -22,6 +22,9 @@ func withResult[T any](fn func(r *gate.Request) (T, error)) handler {
 		if err != nil {
 			return err
 		}
+		if isRead(r) {
+			return writeResource(r, result)
+		}
 		writeJSON(r, result)
 		return nil
 	}

@@ -3,6 +3,7 @@ package apiv1
 import (
 	"context"
 	"errors"
+	"io"
 	"iter"
 	"strconv"
 
@@ -36,14 +37,22 @@ func getTable(r *gate.Request) error {
 	}
 
 	header := r.Writer.Header()
-	header.Set("ETag", strconv.Quote(table.Info.Digest))
+	header.Set("Vary", "Accept")
+	header.Set("ETag", tableETag(table.Info, format))
+	answered, err := answerConditional(r)
+	if answered || err != nil {
+		return err
+	}
+
 	switch format.Format {
 	case tablefile.CSV:
 		header.Set("Content-Type", api.CSVMediaType+"; charset=utf-8; header=present")
-		csvtable.Write(r.Writer, csvtable.Rows(table.Entries()), format.CSV.Separator)
+		r.SendDownload(func(w io.Writer) error {
+			return csvtable.Write(w, csvtable.Rows(table.Entries()), format.CSV.Separator)
+		})
 	case tablefile.Text:
 		header.Set("Content-Type", gate.TextMediaType(table.Info))
-		table.WriteText(r.Writer)
+		r.SendDownload(table.WriteText)
 	default:
 		writeJSON(r, table.Info)
 	}
@@ -70,10 +79,7 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 		return api.ImportReply{}, err
 	}
 
-	// Somebody else may already have changed the table again, so the ETag is that of the imported version.
-	if digest, ok := r.Session.DigestAt(r.Table, result.Import.Version); ok {
-		r.Writer.Header().Set("ETag", strconv.Quote(digest))
-	}
+	setImportETag(r, result.Import.Version)
 	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading}, nil
 }
 
@@ -104,7 +110,7 @@ func importStream(r *gate.Request, request service.ImportRequest) (service.Resul
 func importOptions(r *gate.Request) tables.ImportOptions {
 	opts := tables.ImportOptions{
 		Type:       r.Query("type"),
-		Digest:     r.Query("digest"),
+		Digest:     digestOfETag(r.Query("digest")),
 		Merge:      r.Flag("merge"),
 		DryRun:     r.Flag("dry_run"),
 		Force:      r.Flag("force"),
@@ -113,7 +119,7 @@ func importOptions(r *gate.Request) tables.ImportOptions {
 		UTF8:       r.Flag("utf8"),
 	}
 	if condition, ok := preconditionOf(r); ok {
-		opts.Accept = condition.holdsFor
+		opts.Accept = condition.holdsForTable
 	}
 
 	// A client may only choose among the ways of importing. WayProxywrite would hide the change from the

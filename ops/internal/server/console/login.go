@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/server/gate"
 )
 
 const (
-	// sessionLifetime is how long a browser keeps the session cookie.
+	// SessionCookie holds the session credential of a person who has logged in. Its prefix makes browsers send it
+	// only to this host, and only over HTTPS. They send it to every port of the host, so it must not be the token.
+	SessionCookie = "__Host-postraft"
+
+	// sessionLifetime is how long a session lasts, unless its token expires or is revoked first.
 	sessionLifetime = 12 * time.Hour
 
 	// maxLoginFormBytes limits the plain login form.
@@ -23,8 +26,8 @@ const (
 )
 
 // localPath matches the destinations to which a login may redirect. Nothing that a browser would take for another
-// host matches.
-var localPath = regexp.MustCompile(`^(/|(/[\w.-]+)+)(\?.*)?$`)
+// host matches, and no path that leads out of the console with "..".
+var localPath = regexp.MustCompile(`^(/|(/\.?[\w-][\w.-]*)+)(\?[!-~]*)?$`)
 
 // loginPage asks for a token.
 type loginPage struct {
@@ -65,27 +68,28 @@ func (c *console) logIn(w http.ResponseWriter, httpReq *http.Request) {
 // logOut deletes the session cookie.
 func logOut(w http.ResponseWriter, r *http.Request) {
 	setSessionCookie(w, "", -time.Second)
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	redirect(w, r, "/login")
 }
 
-// startSession verifies a token. If it is valid, it becomes the credential of this request and of the browser's
-// later ones.
+// startSession exchanges a token for a session credential, which authenticates this request and the browser's later
+// ones.
 func (c *console) startSession(r *request, secret string) error {
-	secret = strings.TrimSpace(secret)
-	if _, err := c.gate.VerifyToken(secret); err != nil {
+	credential, err := c.gate.LogIn(r.Context(), strings.TrimSpace(secret), time.Now().Add(sessionLifetime))
+	if err != nil {
 		c.logger.Warn("login refused", "from", r.RemoteAddr)
 		return err
 	}
-	r.Secret = secret
-	setSessionCookie(r.Writer, secret, sessionLifetime)
+	r.Secret = ""
+	r.SessionCredential = credential
+	setSessionCookie(r.Writer, credential, sessionLifetime)
 	return nil
 }
 
 // setSessionCookie sets the session cookie. A negative lifetime deletes it.
-func setSessionCookie(w http.ResponseWriter, secret string, lifetime time.Duration) {
+func setSessionCookie(w http.ResponseWriter, credential string, lifetime time.Duration) {
 	http.SetCookie(w, &http.Cookie{
-		Name:     gate.SessionCookie,
-		Value:    secret,
+		Name:     SessionCookie,
+		Value:    credential,
 		Path:     "/",
 		MaxAge:   int(lifetime.Seconds()),
 		Secure:   true,

@@ -24,7 +24,12 @@ type request struct {
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request) *request {
-	return &request{Request: c.gate.NewRequest(w, r)}
+	req := c.gate.NewRequest(w, r)
+	cookie, err := r.Cookie(SessionCookie)
+	if err == nil {
+		req.SessionCredential = cookie.Value
+	}
+	return &request{Request: req}
 }
 
 func (r *request) isPost() bool {

@@ -66,7 +66,7 @@ func (c *console) respond(r *request, resp response, err error) {
 	case err != nil:
 		c.renderResubmission(r, err, func(fields url.Values) page { return errorPage{Fields: fields} })
 	case resp.location != "":
-		http.Redirect(r.Writer, r.Request.Request, resp.location, http.StatusSeeOther)
+		redirect(r.Writer, r.Request.Request, resp.location)
 	}
 }
 
@@ -105,7 +105,7 @@ func (c *console) render(r *request, p page, err error) {
 	}
 	r.Writer.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.Writer.WriteHeader(status)
-	body.WriteTo(r.Writer) // fails only if the client has disconnected
+	r.Writer.Write(withRelativeLinks(body.Bytes(), r.URL)) // fails only if the client has disconnected
 }
 
 func (c *console) newView(r *request, p page) view {

@@ -176,6 +176,6 @@ func downloadTable(r *request) (response, error) {
 	header := r.Writer.Header()
 	header.Set("Content-Type", gate.TextMediaType(table.Info))
 	header.Set("Content-Disposition", `attachment; filename="`+r.Table+`.txt"`)
-	table.WriteText(r.Writer) // fails only if the client has disconnected
+	r.SendDownload(table.WriteText)
 	return response{}, nil
 }

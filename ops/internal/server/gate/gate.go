@@ -7,7 +7,6 @@ package gate
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"os"
@@ -17,9 +16,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
 )
-
-// wrongTokenDelay slows down the guessing of tokens.
-const wrongTokenDelay = time.Second
 
 // Config is the configuration of a Gate. All fields are required.
 type Config struct {
@@ -103,6 +99,10 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 		return err
 	}
 
+	if err := r.rejectPartialBody(); err != nil {
+		return err
+	}
+
 	stop := r.startTimeout()
 	defer stop()
 	// Reading the body also tells a client that waits for "100 Continue" that the request is accepted.
@@ -133,7 +133,7 @@ func (g *Gate) authenticate(r *Request) error {
 		return nil
 	}
 
-	caller, err := g.VerifyToken(r.Secret)
+	caller, err := g.identify(r)
 	if err != nil {
 		return err
 	}
@@ -143,15 +143,6 @@ func (g *Gate) authenticate(r *Request) error {
 	r.Body = http.MaxBytesReader(r.Writer, r.transfer, g.config.MaxUpload)
 	r.Writer = r.transfer
 	return nil
-}
-
-// VerifyToken returns the holder of a token. It takes a second to reject a wrong one.
-func (g *Gate) VerifyToken(secret string) (service.Caller, error) {
-	caller, err := g.config.Service.Authenticate(secret)
-	if errors.Is(err, service.ErrWrongToken) {
-		time.Sleep(wrongTokenDelay)
-	}
-	return caller, err
 }
 
 // authorize checks the endpoint's right, and the table and key that the request names.

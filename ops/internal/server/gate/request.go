@@ -12,10 +12,6 @@ import (
 	"postraft/ops/internal/service"
 )
 
-// SessionCookie holds the token of a person who has logged in to the console. Its prefix makes browsers
-// send it only to this host, and only over HTTPS.
-const SessionCookie = "__Host-postraft"
-
 // defaultTimeout applies to a request without a valid api.TimeoutHeader.
 const defaultTimeout = time.Minute
 
@@ -33,6 +29,9 @@ type Request struct {
 	Key     []byte        // not folded; nil if the request is not about one key
 	Timeout time.Duration // see api.TimeoutHeader
 
+	// SessionCredential authenticates a request without a Secret. Only the console sets it.
+	SessionCredential string
+
 	// Serve sets these. Until then, the session is anonymous.
 	Session *service.Session
 	Payload []byte // the body, unless the policy has Stream
@@ -48,7 +47,7 @@ func (g *Gate) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 	req := &Request{
 		Request: r,
 		Writer:  w,
-		Secret:  secretOf(r),
+		Secret:  bearerToken(r),
 		Table:   r.PathValue("table"),
 		Timeout: defaultTimeout,
 		Session: g.config.Service.Session(service.Caller{}),
@@ -61,19 +60,6 @@ func (g *Gate) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 		req.Timeout = timeout
 	}
 	return req
-}
-
-// secretOf returns the token from the Authorization header, or else from the console's cookie.
-func secretOf(r *http.Request) string {
-	scheme, credentials, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if strings.EqualFold(scheme, "Bearer") {
-		return strings.TrimSpace(credentials)
-	}
-	cookie, err := r.Cookie(SessionCookie)
-	if err != nil {
-		return ""
-	}
-	return cookie.Value
 }
 
 // localUser returns the user id of a client on the admin socket. ok is false for a remote client.
@@ -144,7 +130,11 @@ func (r *Request) Flush() error {
 
 // StreamContext returns the context for a long-running reply. It also ends when the server shuts down. The
 // caller must call release when it is done.
+//
+// StreamContext also asks reverse proxies to pass the reply on as it is written, so it must be called before the
+// reply starts. nginx would otherwise hold it back until a buffer is full.
 func (r *Request) StreamContext() (ctx context.Context, release func()) {
+	r.Writer.Header().Set("X-Accel-Buffering", "no")
 	ctx, cancel := context.WithCancelCause(r.Context())
 	unregister := context.AfterFunc(r.gate.streams, func() {
 		cancel(api.Errorf(api.Retry, "the agent is stopping"))
