@@ -71,7 +71,7 @@ func NewRemote(url, token, fingerprints string, timeout time.Duration) *Client {
 		baseURL: url,
 		token:   token,
 		timeout: timeout,
-		http:    &http.Client{Transport: transport},
+		http:    &http.Client{Transport: transport, CheckRedirect: checkRedirect},
 	}
 }
 

@@ -45,14 +45,13 @@ func (c *Client) Export(ctx context.Context, table string, w io.Writer) error {
 // key is folded as Postfix folds it. With consistent, Get fails if there is no leader, instead of
 // returning a value that may be stale.
 func (c *Client) Get(ctx context.Context, table string, key []byte, exact, consistent bool) (tables.Explanation, error) {
-	return call[tables.Explanation](ctx, c, request{
-		path: apiPath("tables", table, "entries", string(key)),
-		query: url.Values{
-			"explain":    {""},
-			"exact":      {strconv.FormatBool(exact)},
-			"consistent": {strconv.FormatBool(consistent)},
-		},
-	})
+	query := url.Values{
+		"explain":    {""},
+		"exact":      {strconv.FormatBool(exact)},
+		"consistent": {strconv.FormatBool(consistent)},
+	}
+	path := entryPath(table, key, query)
+	return call[tables.Explanation](ctx, c, request{path: path, query: query})
 }
 
 // Lookup returns the values of many keys, in the order of the keys. It does not fold them.

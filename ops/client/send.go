@@ -31,7 +31,7 @@ const (
 	recentShutdown = time.Minute
 )
 
-// sendWithRetry sends a request and returns the reply, whatever its status. It repeats the request
+// sendWithRetry sends a request and returns the agent's reply, whatever its status. It repeats the request
 // after connection errors for as long as that is safe and the agent may be restarting.
 func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response, error) {
 	start := time.Now()
@@ -63,7 +63,12 @@ func (c *Client) sendOnce(ctx context.Context, req request, timeout time.Duratio
 	}
 	resp, err = c.http.Do(httpReq)
 	if err == nil {
-		return resp, false, nil
+		if resp.Header.Get(api.VersionHeader) != "" {
+			return resp, false, nil
+		}
+		resp.Body.Close()
+		repeatable := req.effect == readsOnly && req.upload == nil && isGatewayError(resp.StatusCode)
+		return nil, repeatable, c.foreignReplyError(req, resp)
 	}
 
 	if certErr, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {

@@ -37,10 +37,12 @@ func (c *Client) Delete(ctx context.Context, table string, key []byte, force boo
 }
 
 func entryRequest(method, table string, key []byte, force bool) request {
+	query := url.Values{"exact": {""}, "force": {strconv.FormatBool(force)}}
+	path := entryPath(table, key, query)
 	return request{
 		method: method,
-		path:   apiPath("tables", table, "entries", string(key)),
-		query:  url.Values{"exact": {""}, "force": {strconv.FormatBool(force)}},
+		path:   path,
+		query:  query,
 		effect: changesTables,
 	}
 }
