@@ -59,6 +59,8 @@ type agent struct {
 	logging  *logging
 	log      *slog.Logger
 
+	pastEvents eventCounts // of the earlier runs in this process
+
 	// These exist before the node is open.
 	warnings *task.Warnings
 	monitor  *monitor.Server
@@ -115,12 +117,16 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 			return configError("%v", err)
 		}
 	}
+	pastEvents := eventCounts{}
 	for {
-		err := newAgent(settings, options, logging).run(ctx, hangupCh)
+		a := newAgent(settings, options, logging)
+		a.pastEvents = pastEvents
+		err := a.run(ctx, hangupCh)
 		if !errors.Is(err, cluster.ErrRestart) || ctx.Err() != nil {
 			return err
 		}
 		log.Warn("restarting the node", "reason", err)
+		pastEvents = a.totalEvents()
 	}
 }
 

@@ -30,6 +30,7 @@ func (a *agent) serveMonitor(ctx context.Context) {
 // Status implements monitor.Agent. It combines the states of the node and of all other components.
 func (a *agent) Status() api.Status {
 	status := api.NewStatus(a.node)
+	status.Events = a.pastEvents.plus(status.Events)
 	status.AddProxymap(a.node, a.proxy.Counts())
 	for _, text := range a.frontEnds.Warnings() {
 		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text})

@@ -2,6 +2,8 @@ package agent
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -266,7 +268,9 @@ func TestAgent_WithoutDNS(t *testing.T) {
 	}
 	addHost(t, "n1", "cable; ip -n $host address add 203.0.113.1/24 dev eth0")
 	enter(t, "n1")
-	c, agent := addressAgent(t, "n1", trust.NewSecret(), "--bootstrap-expect", "1", "--advertise", "mx1.example.com")
+	const metricsAddress = "127.0.0.1:7952"
+	c, agent := addressAgent(t, "n1", trust.NewSecret(), "--bootstrap-expect", "1", "--advertise", "mx1.example.com",
+		"--http", metricsAddress)
 	c.WaitFor("the agent warns", warnsOfAddress)
 	c.OK("table", "create", "t")
 	c.OK("put", "t", "k", "v")
@@ -281,4 +285,27 @@ func TestAgent_WithoutDNS(t *testing.T) {
 	if n := strings.Count(agent.Out.String(), startsAgain); n != 1 {
 		t.Errorf("the node has started again %d times", n)
 	}
+
+	// The node has won one election in each run. Alerts on the causes of a restart need counters that outlive it.
+	request := "GET /metrics HTTP/1.0\r\n\r\n"
+	clitest.Has(t, exchange(t, metricsAddress, request), "\npostraft_events_total{event=\"election\"} 2\n")
+}
+
+// exchange sends a request from the host that the test has entered, and returns the whole reply. An http.Client would connect from
+// another thread, which is not in that host's network namespace.
+func exchange(t *testing.T, address, request string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := io.WriteString(conn, request); err != nil {
+		t.Fatal(err)
+	}
+	reply, err := io.ReadAll(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(reply)
 }

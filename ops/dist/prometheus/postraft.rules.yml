@@ -98,8 +98,10 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} is too slow for a leader'
 
+      # Nodes are scraped at different moments, so a node is compared with where the others were two minutes ago. With a
+      # scrape_interval of more than two minutes, raise the offset.
       - alert: PostraftBehind
-        expr: postraft_behind_entries > 1000 or (max without (instance) (postraft_tables_index) - ignoring (instance) group_right () postraft_tables_index) > 1000
+        expr: postraft_behind_entries > 1000 or (max without (instance) (postraft_tables_index offset 2m) - ignoring (instance) group_right () postraft_tables_index) > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -136,8 +138,9 @@ groups:
           summary: 'Lookups in table {{ $labels.table }} on {{ $labels.instance }} get RETRY: mail is deferred'
           description: 'postraft status there says why.'
 
+      # The series of a table appears with its first request, so increase() alone would miss the first denial.
       - alert: PostraftDenials
-        expr: increase(postraft_denials_total[10m]) > 0
+        expr: increase(postraft_denials_total[10m]) > 0 or ((postraft_denials_total > 0 unless postraft_denials_total offset 10m) and on (job, instance) postraft_build_info offset 10m)
         labels: {severity: warning}
         annotations:
           summary: 'Postfix on {{ $labels.instance }} asks service {{ $labels.service }} for a table that is not approved'
