@@ -19,6 +19,11 @@ DAEMONDIR ?= $(shell postconf -h daemon_directory 2>/dev/null || echo /usr/lib/p
 GO          ?= go
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 NFPM         = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+GOVULNCHECK  = golang.org/x/vuln/cmd/govulncheck@v1.11.0
+# What is released is built with this version of Go, which the go command downloads. All other targets use the installed one.
+TOOLCHAIN   ?= go1.26.10
+# The URL of a copy of the Go vulnerability database, for "make vuln" without access to the public one.
+VULNDB      ?=
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 # With the settings of the build, the other tools find most packages compiled already.
@@ -33,12 +38,13 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build packages packages-check image vuln cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
 	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
+	@echo 'vuln     known vulnerabilities that the programs in packages and image can reach'
 	@echo 'run      build, then a three-node cluster on loopback; Ctrl-C ends it'
 	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
@@ -59,6 +65,8 @@ build: bin/NOTICES
 bin/NOTICES: go.mod .ci/licenses
 	@mkdir -p bin && sh .ci/licenses '$(GO)' >$@.new && mv $@.new $@
 
+packages packages-check image vuln: export GOTOOLCHAIN = $(TOOLCHAIN)
+
 packages: build
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/packages '$(GO)' '$(NFPM)' '$(VERSION)'
 
@@ -70,6 +78,10 @@ image: bin/NOTICES
 	set -e; for arch in amd64 arm64; do \
 	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build $(BUILDFLAGS) -o bin/$$arch/postraft ./cmd/postraft; done
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/image bin/postraft-image.tar '$(VERSION)' '$(COMMIT)' bin
+
+# The database changes daily, so this is not part of "make test". Run it before a release.
+vuln:
+	CGO_ENABLED=0 $(GO) run $(GOVULNCHECK) $(if $(VULNDB),-db $(VULNDB)) ./cmd/postraft ./cmd/postraft-proxymap
 
 # Whether the programs compile for other systems; the tests run on Linux.
 cross:
