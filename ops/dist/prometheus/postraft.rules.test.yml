@@ -288,7 +288,7 @@ tests:
         eval_time: 13m
         exp_samples:
           - {labels: '{alertname="PostraftTaskFails", instance="mx1"}', value: 1}
-          - {labels: '{alertname="PostraftSnapshotTooOld"}', value: 1}
+          - {labels: '{alertname="PostraftSnapshotTooOld", instance="mx1"}', value: 1}
 
   # This alert fires after a day, which would take long to evaluate.
   - name: an upgrade is left unfinished
