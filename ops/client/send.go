@@ -27,6 +27,10 @@ const (
 	// retryInterval is the pause between two attempts to reach the agent.
 	retryInterval = 50 * time.Millisecond
 
+	// maxRemoteRetryInterval limits that pause for a remote agent. There it doubles with each attempt,
+	// because a proxy logs every failure.
+	maxRemoteRetryInterval = time.Second
+
 	// recentShutdown is how long after removing its socket an agent is expected to return.
 	recentShutdown = time.Minute
 )
@@ -36,17 +40,21 @@ const (
 func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response, error) {
 	start := time.Now()
 	giveUpAt := start.Add(min(c.timeout, restartWait))
+	interval := retryInterval
 	for {
 		elapsed := time.Since(start).Truncate(time.Millisecond)
 		resp, retryable, err := c.sendOnce(ctx, req, c.timeout-elapsed)
 		if err == nil {
 			return resp, nil
 		}
-		outOfTime := ctx.Err() != nil || time.Until(giveUpAt) <= retryInterval
+		outOfTime := ctx.Err() != nil || time.Until(giveUpAt) <= interval
 		if !retryable || req.noRetry || outOfTime {
 			return nil, err
 		}
-		pause(ctx, retryInterval)
+		pause(ctx, interval)
+		if c.token != "" {
+			interval = min(2*interval, maxRemoteRetryInterval)
+		}
 	}
 }
 

@@ -84,6 +84,7 @@ func startNginx(t *testing.T, site string, apis []string, relaysCA string) rever
 		"/etc/nginx/mail.example.com.pem", files.Cert,
 		"/etc/nginx/mail.example.com.key", files.Key,
 		"/etc/nginx/relays-ca.pem", relaysCA,
+		"proxy_connect_timeout 2s", "proxy_connect_timeout 60s", // The machine may be busy.
 	).Replace(site)
 	clitest.WriteFile(t, filepath.Join(dir, "site.conf"), []byte(site))
 	clitest.WriteFile(t, filepath.Join(dir, "nginx.conf"), []byte(nginxMain))

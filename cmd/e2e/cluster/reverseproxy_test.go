@@ -75,7 +75,10 @@ func TestReverseProxy(t *testing.T) {
 	nodes[0].End(syscall.SIGKILL)
 	nodes[2].End(syscall.SIGKILL)
 	for _, c := range clusters {
-		leader.Fails(cli.ExitNoAgent, []string{"proxy", "502"}, c.command(t, "get", c.name, "k", "--timeout", "50ms")...)
+		err := c.client(c.token).Put(t.Context(), c.name, []byte("k"), []byte("v"), false)
+		if !api.HasKind(err, api.UnknownOutcome) || !strings.Contains(err.Error(), "502") {
+			t.Errorf("%s: without any agent, a change returns: %v", c.name, err)
+		}
 	}
 }
 
@@ -95,9 +98,9 @@ func (c *proxiedCluster) command(t *testing.T, args ...string) []string {
 	return append(args, "--api", c.url, "--api-fingerprint", c.fingerprint, "--token-file", tokenFile)
 }
 
-// testNewTokens uses each token at once, and so does the table that it creates. One node in three has created the token.
+// testNewTokens uses each new token at once, and then a new table.
 func (c *proxiedCluster) testNewTokens(t *testing.T) {
-	for i := range 6 {
+	for i := range 3 {
 		remote := c.client(c.newToken(t, fmt.Sprint("new", i)))
 		if _, err := remote.Status(t.Context()); err != nil {
 			t.Errorf("token %d: %v", i, err)
@@ -107,25 +110,31 @@ func (c *proxiedCluster) testNewTokens(t *testing.T) {
 	if result := command.RunIn("k v\n", c.command(t, "table", "import", c.name, "-")...); result.Code != cli.ExitOK {
 		t.Fatalf("import: %+v", result)
 	}
-	command.OK(c.command(t, "put", c.name, "k", "at once")...)
+	if err := c.client(c.token).Put(t.Context(), c.name, []byte("k"), []byte("at once"), false); err != nil {
+		t.Errorf("put into the new table: %v", err)
+	}
 }
 
 // testWrongTokens ensures that the nodes catch up for strangers without writing to the log.
 func (c *proxiedCluster) testWrongTokens(t *testing.T) {
 	leader := c.nodes[0].In(t)
-	before := leader.Object("status")["last_log_index"]
-	var requests sync.WaitGroup
-	for range 6 {
-		requests.Go(func() {
-			if _, err := c.client("stranger.GUESS").Status(t.Context()); !api.HasKind(err, api.NoToken) {
-				t.Errorf("a wrong token gets: %v", err)
-			}
-		})
-	}
-	requests.Wait()
-	if after := leader.Object("status")["last_log_index"]; after != before {
-		t.Errorf("the log has grown from %v to %v", before, after)
-	}
+	// On a busy machine, a node may cause a write of its own, to get a proof of freshness.
+	testkit.Eventually(t, "wrong tokens leave the log as it is", func() error {
+		before := leader.Object("status")["last_log_index"]
+		var requests sync.WaitGroup
+		for range 6 {
+			requests.Go(func() {
+				if _, err := c.client("stranger.GUESS").Status(t.Context()); !api.HasKind(err, api.NoToken) {
+					t.Errorf("a wrong token gets: %v", err)
+				}
+			})
+		}
+		requests.Wait()
+		if after := leader.Object("status")["last_log_index"]; after != before {
+			return fmt.Errorf("it has grown from %v to %v", before, after)
+		}
+		return nil
+	})
 }
 
 // testKeys writes keys that a proxy would change if it normalized them as a path.

@@ -119,6 +119,9 @@ func TestConsole_NoMajority(t *testing.T) {
 		}
 	}
 	r.wants(200, "No change can be saved", "GET", "/relays", "")
+
+	// Without a leader from which to catch up, the node decides on an unknown token by itself.
+	r.wants(401, "", "GET", "/v1/status", "", "Authorization", "Bearer unknown.TOKEN")
 }
 
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
