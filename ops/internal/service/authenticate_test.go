@@ -1,0 +1,55 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// TestAuthenticate_LaggingNode ensures that a node which lags behind the leader accepts new tokens and sessions, and that it
+// serves no read to a revoked token.
+func TestAuthenticate_LaggingNode(t *testing.T) {
+	t.Parallel()
+	var disk testkit.Disk
+	c := clustertest.New(t, 1, clustertest.Growing)
+	nonvoter := c.Add(func(config *cluster.Config) {
+		config.Nonvoter = true
+		config.LogFault = disk.Fault
+	})
+	nonvoter.WaitReady()
+	leader := newService(c.Nodes[0].Node)
+	lagging := newService(nonvoter.Node)
+	operator := leader.Session(Operator())
+	newToken := func(name string) string {
+		secret, err := operator.CreateToken(t.Context(), api.Token{Name: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return secret
+	}
+	disk.Slow(200 * time.Millisecond)
+
+	if _, err := lagging.Authenticate(t.Context(), newToken("script")); err != nil {
+		t.Errorf("a new token is rejected: %v", err)
+	}
+
+	credential, err := leader.LogIn(t.Context(), newToken("person"), time.Now().Add(time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	caller, err := lagging.AuthenticateSession(t.Context(), credential)
+	if err != nil {
+		t.Fatalf("the session of a new token is rejected: %v", err)
+	}
+
+	if err := operator.RevokeToken(t.Context(), "person"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := lagging.Session(caller).AwaitCurrent(t.Context(), PreferCurrent); !api.HasKind(err, api.NoToken) {
+		t.Errorf("a read with a revoked token gets: %v", err)
+	}
+}
