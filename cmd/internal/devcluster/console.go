@@ -146,8 +146,15 @@ func (c *console) rewriteRequest(r *httputil.ProxyRequest) {
 	}
 }
 
-// rewriteResponse makes the agent's cookies usable over plain HTTP. It does not interpret their values.
+// rewriteResponse makes the agent's redirects and cookies usable in the browser, which uses plain HTTP. It does not interpret
+// the values of the cookies.
 func (c *console) rewriteResponse(response *http.Response) error {
+	// A location is relative to the agent's URL, which for the login link is not the one that the browser has requested.
+	location, err := response.Location()
+	if err == nil {
+		response.Header.Set("Location", location.RequestURI())
+	}
+
 	cookies := response.Cookies()
 	response.Header.Del("Set-Cookie")
 	for _, cookie := range cookies {
