@@ -38,24 +38,25 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image vuln cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs packages packages-check image vuln cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
-	@echo 'build    bin/postraft and bin/postraft_proxymap'
-	@echo 'packages .deb and .rpm for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
-	@echo 'image    a container image for amd64 and arm64, in bin/postraft-image.tar'
-	@echo 'vuln     known vulnerabilities that the programs in packages and image can reach'
+	@echo 'build    build bin/postraft and bin/postraft_proxymap'
+	@echo 'docs     regenerate the reference of commands and settings in ops/docs, and the man pages'
+	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
+	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
+	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
-	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
-	@echo 'test     every check, with the race detector and a genuine Postfix'
-	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
-	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
-	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
-	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
-	@echo 'explore  SCENARIOS (default 2000) random membership changes and failures on a simulated network, from SEED on'
-	@echo 'growth   25, 50 and 100 agents, 20 ms apart: forming, an import, a killed leader, a restart of half'
-	@echo 'fuzz     each fuzz target for FUZZTIME (default 60s)'
-	@echo 'install  into DESTDIR and PREFIX (default /usr/local)'
+	@echo 'quick    run the unit tests in under a minute: one node at a time, no race detector, no servers'
+	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
+	@echo 'long     run the tests at full size, without the race detector and without a time limit'
+	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
+	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
+	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
+	@echo 'explore  run SCENARIOS (default 2000) random membership changes and failures on a simulated network, starting at SEED'
+	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
+	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
+	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
 
 build: bin/NOTICES
 	CGO_ENABLED=0 $(GO) build $(BUILDFLAGS) -o $(BIN)/ ./cmd/postraft ./cmd/postraft-proxymap
@@ -64,6 +65,10 @@ build: bin/NOTICES
 # What the licences of the linked modules ask for. It fails at a licence that does not suit.
 bin/NOTICES: go.mod .ci/licenses
 	@mkdir -p bin && sh .ci/licenses '$(GO)' >$@.new && mv $@.new $@
+
+# See cmd/internal/gendocs, whose tests fail if this would change anything.
+docs:
+	$(GO) run ./cmd/internal/gendocs
 
 packages packages-check image vuln: export GOTOOLCHAIN = $(TOOLCHAIN)
 
@@ -166,7 +171,10 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
 	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
-	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example ops/dist/console/*.png $(DOCDIR)
+	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example $(DOCDIR)
+	install -d $(DOCDIR)/ops/docs/images
+	set -e; for page in ops/docs/*.md; do sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $(DOCDIR)/$$page; chmod 644 $(DOCDIR)/$$page; done
+	install -m 644 ops/docs/images/* $(DOCDIR)/ops/docs/images
 	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(ZSHDIR) $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 	bin/postraft completion bash > $(DESTDIR)$(PREFIX)/share/bash-completion/completions/postraft
 	bin/postraft completion zsh > $(DESTDIR)$(ZSHDIR)/_postraft

@@ -77,7 +77,7 @@ func TestNode_LeaderRefusesOne(t *testing.T) {
 	}
 }
 
-// TestNode_TransferToSilent ensures that writes go on when the leadership is to go to a voter that the leader cannot reach, and
+// TestNode_TransferToSilent ensures that writes continue when the leadership is to go to a voter that the leader cannot reach, and
 // that the caller is told why it stays.
 func TestNode_TransferToSilent(t *testing.T) {
 	t.Parallel()
@@ -88,7 +88,7 @@ func TestNode_TransferToSilent(t *testing.T) {
 	links.Part(silent)
 	leader.Put("t", "k", "1") // the silent voter lacks it
 	err := leader.TransferLeader(t.Context(), silent.Config.Name)
-	if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" does not answer") {
+	if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" is unreachable") {
 		t.Errorf("the error is %v", err)
 	}
 	leader.Put("t", "k", "2")

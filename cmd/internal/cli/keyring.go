@@ -43,10 +43,11 @@ use and remove are its individual steps; they exit 1 if the members do not agree
 func newKeyringSubcommand(a *app, operation, use, short string) *cobra.Command {
 	c := &keyringCommand{app: a, operation: operation}
 	cmd := &cobra.Command{
-		Use:   use,
-		Short: short,
-		Args:  exactArgs(0),
-		RunE:  a.runE(c.run),
+		Use:     use,
+		Short:   short,
+		Example: "  postraft keyring " + strings.Replace(use, "FINGERPRINT", "f54bfdbeb61d5989", 1),
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
 	}
 	if c.takesKey() {
 		cmd.Args = exactArgs(1)

@@ -16,10 +16,11 @@ import (
 
 func newSnapshotCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "snapshot",
-		Short: "Save, inspect and restore snapshots of all tables",
-		Args:  exactArgs(0),
-		RunE:  showHelp,
+		Use:     "snapshot",
+		Short:   "Save, inspect and restore snapshots of all tables",
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(newSnapshotSaveCommand(a), newSnapshotInspectCommand(a), newSnapshotRestoreCommand(a))
 	return cmd
@@ -68,8 +69,9 @@ func newSnapshotSaveCommand(a *app) *cobra.Command {
 		Short: "Save all tables to a file",
 		Long: `Saves a snapshot of all tables to FILE, or to standard output. FILE only appears once it is complete, synced to disk
 and verified.`,
-		Args: exactArgs(1),
-		RunE: a.runE(a.runSnapshotSave),
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotSave),
 	}
 }
 
@@ -107,10 +109,11 @@ func (a *app) downloadSnapshot(ctx context.Context, name string, file *os.File) 
 
 func newSnapshotInspectCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "inspect FILE|-",
-		Short: "Verify a snapshot file and list its tables",
-		Args:  exactArgs(1),
-		RunE:  a.runE(a.runSnapshotInspect),
+		Use:     "inspect FILE|-",
+		Short:   "Verify a snapshot file and list its tables",
+		Example: "  postraft snapshot inspect /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotInspect),
 	}
 }
 

@@ -19,14 +19,14 @@ import (
 const tokenCatchUpTimeout = electionGrace
 
 var (
-	errTokenMissing = api.Errorf(api.NoToken, "this needs a token").Because(api.ReasonInvalidToken)
+	errTokenMissing = api.Errorf(api.NoToken, "a token is required").Because(api.ReasonInvalidToken)
 
 	errTokenUndecided = api.Errorf(api.Retry, "the token cannot be verified, because this node is behind the cluster").
 				Because(api.ReasonUnavailable)
 
 	// ErrWrongToken means that a credential matches no token. A server should delay its reply to slow
 	// down guessing.
-	ErrWrongToken error = api.Errorf(api.NoToken, "the token is wrong or revoked").Because(api.ReasonInvalidToken)
+	ErrWrongToken error = api.Errorf(api.NoToken, "the token is invalid or revoked").Because(api.ReasonInvalidToken)
 )
 
 // A tokenProof reports whether a client has shown that it holds a stored token.
@@ -88,7 +88,7 @@ func (s *Service) verifyLocally(name string, proof tokenProof) (Caller, error) {
 		return Caller{}, ErrWrongToken
 	}
 	if !token.Expires.IsZero() && time.Now().After(token.Expires) {
-		return Caller{}, api.Errorf(api.NoToken, "the token %s has expired at %s", token.Name, formatTime(token.Expires)).
+		return Caller{}, api.Errorf(api.NoToken, "the token %s expired at %s", token.Name, formatTime(token.Expires)).
 			Because(api.ReasonInvalidToken)
 	}
 
