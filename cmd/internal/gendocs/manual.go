@@ -48,7 +48,7 @@ var manPages = []manPage{
 		pages: []string{
 			"concepts.md", "guarantees.md", "limits.md", "installation.md", "postfix.md", "migration.md", "adopt.md", "nodes.md",
 			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
-			"troubleshooting.md", "benchmarks.md", "platforms.md",
+			"reverse-proxy.md", "troubleshooting.md", "benchmarks.md", "platforms.md",
 		},
 	},
 	{
