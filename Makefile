@@ -27,13 +27,17 @@ AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath"
 # Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
 ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
 RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=false)
+# These packages compare results with those of Postfix, SQL servers and earlier releases, or only drive other programs. The race
+# detector would triple their processor time, so "make test" omits it there. "make race" does not.
+WITHOUT_RACE = /cmd/(bench|chaos|e2e/(packaging|routing|sources|tables|upgrade))$$
+TESTFLAGS    = -vet=off -shuffle=on -parallel 4 -timeout 9m
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build docs packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs packages packages-check image cross run quick test race long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
@@ -43,6 +47,7 @@ help:
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    run the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
+	@echo 'race     run all tests with the race detector, including the comparisons that make test runs without it'
 	@echo 'long     run the tests at full size, without the race detector and without a time limit'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
@@ -107,7 +112,13 @@ lint:
 
 # Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
 unit: build
-	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 4 -timeout 9m ./...
+	@status=0; \
+	  sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $$($(GO) list ./... | grep -Ev '$(WITHOUT_RACE)') || status=1; \
+	  $(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(WITHOUT_RACE)') || status=1; \
+	  exit $$status
+
+race: postfix build
+	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
 
 # Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build

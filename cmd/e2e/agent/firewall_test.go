@@ -27,7 +27,8 @@ func blockPort(t *testing.T, host, port string) {
 // removed.
 func TestFirewall_Gossip(t *testing.T) {
 	t.Parallel()
-	for role, blocked := range map[string]int{"leader": 0, "follower": 2} {
+	blockedNodes := testkit.Size(map[string]int{"leader": 0}, map[string]int{"leader": 0, "follower": 2})
+	for role, blocked := range blockedNodes {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
 			ownHosts(t)

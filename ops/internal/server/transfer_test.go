@@ -146,11 +146,12 @@ func TestAPI_SlowDownload(t *testing.T) {
 // TestClient_SlowUpload ensures that the time limit of a client is not for the time in which it sends entries.
 func TestClient_SlowUpload(t *testing.T) {
 	t.Parallel()
-	c := serveLocal(t, opstest.NewNode(t, nil), nil).WithTimeout(time.Second)
+	const timeout = testkit.Busy * time.Second
+	c := serveLocal(t, opstest.NewNode(t, nil), nil).WithTimeout(timeout)
 	result, err := c.Import(t.Context(), "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
 		large := bytes.Repeat([]byte("x"), 100_000) // so that each entry is sent at once
 		for i := range byte(30) {
-			time.Sleep(3 * time.Second / 25)
+			time.Sleep(timeout / 15)
 			if !yield([]byte{'A' + i}, large) {
 				return
 			}
