@@ -200,7 +200,11 @@ func TestConsole_Rights(t *testing.T) {
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("{table}", "virtual", "{$}", "").Replace(pattern), " ")
 		if method == "POST" {
-			r.send(403, "reader is read-only", path+query, hidden(preview)...)
+			reason := "reader is read-only"
+			if strings.HasPrefix(path, "/people") {
+				reason = "reader may not manage tokens"
+			}
+			r.send(403, reason, path+query, hidden(preview)...)
 		} else if status, page, _ := r.do(method, path+query, ""); status != 200 && status != 403 ||
 			strings.Count(page, `method="post"`) > 1 || strings.Contains(page, "<i>") && !strings.HasSuffix(path, "/download") {
 			t.Errorf("%s: %d %s", path, status, page)
