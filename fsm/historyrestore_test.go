@@ -134,7 +134,7 @@ func TestRestore_BadHistory(t *testing.T) {
 				encoded := encode(saved)
 				return encoded[:bytes.Index(encoded, []byte("second"))]
 			},
-			reason: `from table "bad" on`,
+			reason: `for table "bad" and all tables that sort after it`,
 			kept:   []string{"a"},
 		},
 		"newer format": {

@@ -160,7 +160,7 @@ func (c *comparison) round(t *testing.T, round int) {
 	var mine []int
 	for _, p := range notes {
 		// postmap does not name the line, or does not tell
-		ours := strings.HasPrefix(p.Text, "white space") || strings.HasPrefix(p.Text, "NUL byte")
+		ours := strings.Contains(p.Text, "starts with white space") || strings.HasPrefix(p.Text, "NUL byte")
 		if !ours && !slices.Contains(mine, p.Line) {
 			mine = append(mine, p.Line)
 		}

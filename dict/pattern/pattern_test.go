@@ -140,7 +140,7 @@ func TestCompile_Refuses(t *testing.T) {
 		{dict.TypePCRE, "/(/ x", "missing closing parenthesis"}, {dict.TypePCRE, "/a**/ x", "quantifier"},
 		{dict.TypePCRE, "/a/X x", "obsolete"}, {dict.TypePCRE, "/(*UTF)a/ x", "not supported"},
 		{dict.TypePCRE, "/a(*COMMIT)b/ x", "not supported"}, {dict.TypePCRE, "/(?<=a*)/ x", "not fixed length"},
-		{dict.TypePCRE, `/\1/ x`, "non-existent"}, {dict.TypePCRE, "/(?C)a/ x", "callout is not served"},
+		{dict.TypePCRE, `/\1/ x`, "non-existent"}, {dict.TypePCRE, "/(?C)a/ x", "callout is not supported"},
 		{dict.TypePCRE, "/(a(?1)?b)/ x", "not supported"}, {dict.TypePCRE, "/a(?R)?b/ x", "not supported"},
 		{dict.TypePCRE, "/(?<n>a)(?&n)/ x", "not supported"}, {dict.TypePCRE, `/(a)\g<1>/ x`, "not supported"},
 		{dict.TypePCRE, "/(a)?(?(1)b|c)/ x", "not supported"}, {dict.TypePCRE, "/(?J)(?<n>a)|(?<n>b)/ x", "not supported"},

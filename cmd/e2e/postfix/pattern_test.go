@@ -85,7 +85,7 @@ func TestMail_PatternTables(t *testing.T) {
 	if out := nodes[2].must("", "get", "--explain", "nets", "127.9.9.9"); !strings.Contains(out, "line 2: !127.0.0.1 REJECT local") {
 		t.Errorf("explain: %s", out)
 	}
-	if out := nodes[0].must("", "status"); strings.Count(out, p.config()+"/master.cf has postraft-proxymap: write") != 1 {
+	if out := nodes[0].must("", "status"); strings.Count(out, p.config()+"/master.cf has postraft-proxymap: replace") != 1 {
 		t.Errorf("status: %s", out)
 	}
 	nodes[0].end(syscall.SIGTERM)

@@ -63,9 +63,9 @@ func (s *slowSource) goesOn() { s.gate.Close() }
 func TestSource_OlderReading(t *testing.T) {
 	t.Parallel()
 	s := newSlowSource(t, "old 1\n")
-	leader := clitest.StartAgent(t, "--source", "t="+s.setting(), "--source-interval", "1s")
+	leader := clitest.StartAgent(t, "--source", "t="+s.setting(), "--source-interval", "1s", "--heartbeat-timeout", "2s")
 	s.stops()
-	other := clitest.JoinAgent(t, leader, "--name", "n2", "--source", "t="+s.setting())
+	other := clitest.JoinAgent(t, leader, "--name", "n2", "--source", "t="+s.setting(), "--heartbeat-timeout", "2s")
 	has := func(node *clitest.Node, key, value string) {
 		t.Helper()
 		if r := node.Run("get", "t", key); r.Out != value+"\n" {
