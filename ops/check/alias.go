@@ -28,7 +28,7 @@ type candidateKind int
 const (
 	virtualAlias  candidateKind = iota // the key is an address, a local part or @domain
 	localAlias                         // the key is a name in aliases(5)
-	recipientList                      // the key is no address, so each member is traced by itself
+	recipientList                      // the key is not an address, so each member is traced by itself
 	newDomain                          // the key is a domain that has joined an address class
 	domainRoute                        // the key has been deleted from a transport(5) table
 )

@@ -27,26 +27,34 @@ const (
 	// retryInterval is the pause between two attempts to reach the agent.
 	retryInterval = 50 * time.Millisecond
 
+	// maxRemoteRetryInterval limits that pause for a remote agent. There it doubles with each attempt,
+	// because a proxy logs every failure.
+	maxRemoteRetryInterval = time.Second
+
 	// recentShutdown is how long after removing its socket an agent is expected to return.
 	recentShutdown = time.Minute
 )
 
-// sendWithRetry sends a request and returns the reply, whatever its status. It repeats the request
+// sendWithRetry sends a request and returns the agent's reply, whatever its status. It repeats the request
 // after connection errors for as long as that is safe and the agent may be restarting.
 func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response, error) {
 	start := time.Now()
 	giveUpAt := start.Add(min(c.timeout, restartWait))
+	interval := retryInterval
 	for {
 		elapsed := time.Since(start).Truncate(time.Millisecond)
 		resp, retryable, err := c.sendOnce(ctx, req, c.timeout-elapsed)
 		if err == nil {
 			return resp, nil
 		}
-		outOfTime := ctx.Err() != nil || time.Until(giveUpAt) <= retryInterval
+		outOfTime := ctx.Err() != nil || time.Until(giveUpAt) <= interval
 		if !retryable || req.noRetry || outOfTime {
 			return nil, err
 		}
-		pause(ctx, retryInterval)
+		pause(ctx, interval)
+		if c.token != "" {
+			interval = min(2*interval, maxRemoteRetryInterval)
+		}
 	}
 }
 
@@ -63,7 +71,12 @@ func (c *Client) sendOnce(ctx context.Context, req request, timeout time.Duratio
 	}
 	resp, err = c.http.Do(httpReq)
 	if err == nil {
-		return resp, false, nil
+		if resp.Header.Get(api.VersionHeader) != "" {
+			return resp, false, nil
+		}
+		resp.Body.Close()
+		repeatable := req.effect == readsOnly && req.upload == nil && isGatewayError(resp.StatusCode)
+		return nil, repeatable, c.foreignReplyError(req, resp)
 	}
 
 	if certErr, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {

@@ -85,7 +85,8 @@ synchronized from a source.`,
 	cmd.Flags().BoolVar(&c.request.Remove, "remove", false, "remove the recipient OLD instead of replacing it")
 	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&c.request.Force, "force", false,
-		"delete aliases that would have no recipient left, override --on-problem refuse, and change a --table that is synchronized from a source")
+		"delete aliases that would have no recipient left, override --on-problem refuse, "+
+			"and change a --table that is synchronized from a source")
 	return cmd
 }
 

@@ -115,7 +115,8 @@ func (c *retireCommand) runRename(ctx context.Context, args []string) error {
 	if c.dryRun {
 		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
 	}
-	return c.printResult(changeResult{Index: agent.Index(), Review: c.review}, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
+	result := changeResult{Index: agent.Index(), Review: c.review}
+	return c.printResult(result, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
 }
 
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.

@@ -32,7 +32,7 @@ func (r *remote) send(status int, text, path string, fields ...string) (page str
 	}
 	got, page, header := r.do("POST", path, values.Encode(), form("")...)
 	if got == 303 {
-		_, page, _ = r.do("GET", header.Get("Location"), "")
+		_, page, _ = r.do("GET", resolve(r.t, path, header.Get("Location")), "")
 	}
 	_, page, _ = strings.Cut(page, "<main")
 	if got != status || !strings.Contains(html.UnescapeString(page), text) || shellWords.MatchString(page) {
@@ -119,6 +119,9 @@ func TestConsole_NoMajority(t *testing.T) {
 		}
 	}
 	r.wants(200, "Changes cannot be saved", "GET", "/relays", "")
+
+	// Without a leader from which to catch up, the node decides on an unknown token by itself.
+	r.wants(401, "", "GET", "/v1/status", "", "Authorization", "Bearer unknown.TOKEN")
 }
 
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
@@ -132,14 +135,14 @@ func TestConsole_ExpiredSession(t *testing.T) {
 		t.Errorf("the page has the token: %s", page)
 	}
 	r.send(303, "", "/tables/t/entry", hidden(page, "token", desk)...)
-	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", form(desk)...)
+	r.wants(200, "my words", "GET", "/v1/tables/t/entries/k", "", "Authorization", "Bearer "+desk)
 	upload := "--x\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nnew 1\n" + strings.Repeat("#\n", smallForm)
 	_, page, _ = r.do("POST", "/tables/t/import", upload+"\r\n--x--\r\n", "Content-Type", "multipart/form-data; boundary=x")
 	r.send(200, "add 1, change 0", "/tables/t/import", hidden(page, "token", desk)...)
 	for next, want := range map[string]string{"/changes?by=x": "/changes?by=x", "//example.com": "/", `/\example.com`: "/",
-		`/tables/../\example.com`: "/", "https://example.com": "/"} {
+		`/tables/../\example.com`: "/", "https://example.com": "/", "/../other": "/"} {
 		got := r.wants(303, "", "POST", "/login?next="+url.QueryEscape(next), "token="+desk, form("")...)
-		if got.Get("Location") != want {
+		if resolve(t, "/sub/login", got.Get("Location")) != "/sub"+want {
 			t.Errorf("a login for %s leads to %s", next, got.Get("Location"))
 		}
 	}
@@ -200,7 +203,11 @@ func TestConsole_Rights(t *testing.T) {
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("{table}", "virtual", "{$}", "").Replace(pattern), " ")
 		if method == "POST" {
-			r.send(403, "reader is read-only", path+query, hidden(preview)...)
+			reason := "reader is read-only"
+			if strings.HasPrefix(path, "/people") {
+				reason = "reader may not manage tokens"
+			}
+			r.send(403, reason, path+query, hidden(preview)...)
 		} else if status, page, _ := r.do(method, path+query, ""); status != 200 && status != 403 ||
 			strings.Count(page, `method="post"`) > 1 || strings.Contains(page, "<i>") && !strings.HasSuffix(path, "/download") {
 			t.Errorf("%s: %d %s", path, status, page)
