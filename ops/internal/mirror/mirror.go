@@ -68,7 +68,7 @@ type Mirror struct {
 	// format even if this is false.
 	Aliases bool
 
-	// Warnings reports why the files are out of date. Only Run needs it.
+	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
 
 	Postmap   string        // path of postmap(1); empty means that of the installed Postfix

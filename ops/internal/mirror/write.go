@@ -69,7 +69,7 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	defer os.RemoveAll(tempDir)
 	tempPath := filepath.Join(tempDir, filepath.Base(path))
 
-	suffixes, err := m.build(ctx, table, dict.Name{Type: databaseType, Map: tempPath})
+	suffixes, omitted, err := m.build(ctx, table, dict.Name{Type: databaseType, Map: tempPath})
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +78,7 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 		return nil, err
 	}
 	m.Logger.Info("mirror written", "table", m.Table, "target", m.Target.String(), "entries", table.Entries, "version", table.Version)
+	m.reportOmissions(omitted)
 	if err := fsutil.Sync(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
@@ -99,25 +100,25 @@ func makeTempDir(path string) (string, error) {
 
 // build creates the files of the mirror at a temporary target. It returns their suffixes in the
 // order in which they must be installed.
-func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name) (suffixes []string, err error) {
+func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name) (suffixes []string, omitted omissions, err error) {
 	format := dict.SourceOptions{
 		Verbatim: true,
 		NoUTF8:   table.Settings.NoUTF8,
 		Aliases:  m.writesAliases(),
 	}
-	entries, err := m.writeText(ctx, temp.Map, dict.IsPattern(table.Type), format)
+	entries, omitted, err := m.writeText(ctx, temp, format)
 	if err != nil {
-		return nil, fmt.Errorf("write the text: %w", err)
+		return nil, omitted, fmt.Errorf("write the text: %w", err)
 	}
 	databaseSuffix := dict.DatabaseSuffix(temp.Type)
 	if databaseSuffix == "" {
-		return []string{""}, nil
+		return []string{""}, omitted, nil
 	}
 	if err := m.buildDatabase(ctx, temp, entries, format); err != nil {
-		return nil, err
+		return nil, omitted, err
 	}
 	// Postfix warns about a database that is older than its text file, so the database goes first.
-	return []string{databaseSuffix, ""}, nil
+	return []string{databaseSuffix, ""}, omitted, nil
 }
 
 // install moves the files with the given suffixes from tempPath to path, with the owner and mode of
@@ -184,20 +185,24 @@ func (m *Mirror) writesAliases() bool {
 
 // writeText writes the table as source text, or as the lines of a pattern table. It returns the
 // number of entries that Postfix will read from the text.
-func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool, format dict.SourceOptions) (int, error) {
-	file, err := os.Create(path)
+func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.SourceOptions) (entries int, omitted omissions, err error) {
+	file, err := os.Create(target.Map)
 	if err != nil {
-		return 0, err
+		return 0, omitted, err
 	}
 	defer file.Close()
 	out := bufio.NewWriterSize(file, 64<<10)
 	source := dict.NewSourceWriter(out)
 	source.Options = format
 
-	entries := 0
+	isPattern := dict.IsPattern(target.Type)
 	err = m.Node.Entries(ctx, m.Table, nil, func(key, value []byte) error {
 		if format.Aliases && dict.IsAliasMarker(key) {
 			return nil // postalias adds its own markers
+		}
+		if !canStore(target.Type, key) {
+			omitted.tooLong++
+			return nil
 		}
 		entries++
 		if isPattern {
@@ -207,16 +212,13 @@ func (m *Mirror) writeText(ctx context.Context, path string, isPattern bool, for
 		return source.Entry(key, value)
 	})
 	if err != nil {
-		return 0, err
+		return 0, omitted, err
 	}
 	if err := out.Flush(); err != nil {
-		return 0, err
+		return 0, omitted, err
 	}
 
 	// Entries that postmap's syntax cannot express were written as comments.
-	if source.Directives > 0 {
-		m.Logger.Warn("mirror omits entries that postmap(1) cannot read",
-			"table", m.Table, "target", m.Target.String(), "entries", source.Directives)
-	}
-	return entries - source.Directives, nil
+	omitted.unreadable = source.Directives
+	return entries - source.Directives, omitted, nil
 }
