@@ -139,8 +139,8 @@ func writeEntryDifference(out *bufio.Writer, d difference) {
 
 func writeRuleDifference(out *bufio.Writer, d difference) {
 	if d.Old != nil {
-		fmt.Fprintf(out, "-%d\t%s\n", d.line, *d.Old)
+		fmt.Fprintf(out, "-%d\t%s\n", d.line, escapeControls(*d.Old))
 	} else {
-		fmt.Fprintf(out, "+%d\t%s\n", d.line, *d.New)
+		fmt.Fprintf(out, "+%d\t%s\n", d.line, escapeControls(*d.New))
 	}
 }

@@ -33,10 +33,11 @@ func formatLastField(text []byte) string {
 	return string(text)
 }
 
-// oneLine replaces each run of ASCII control characters with a space, and drops those at the ends.
+// oneLine replaces each run of ASCII control characters with a space, and drops those at the ends. It escapes the
+// other control characters.
 func oneLine(text string) string {
 	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
-	return strings.Join(strings.FieldsFunc(text, isControl), " ")
+	return escapeControls(strings.Join(strings.FieldsFunc(text, isControl), " "))
 }
 
 func textOrDash(text string) string {

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
-	"text/tabwriter"
 )
 
 // outputBufferSize is the size of the buffer for output that may be as large as a table.
@@ -63,35 +61,6 @@ func (a *app) printResult(document any, format string, args ...any) error {
 // --wait-index, to wait until other nodes have applied the change.
 type indexResult struct {
 	Index uint64 `json:"index"`
-}
-
-// A grid is text output in aligned columns.
-type grid struct {
-	text strings.Builder // cells separated by tabs
-}
-
-// newGrid returns a grid with a row of headings.
-func newGrid(headings ...string) *grid {
-	g := &grid{}
-	g.text.WriteString(strings.Join(headings, "\t") + "\n")
-	return g
-}
-
-// add appends a row. The cells are formatted as by fmt.Print.
-func (g *grid) add(cells ...any) {
-	for i, cell := range cells {
-		if i > 0 {
-			g.text.WriteByte('\t')
-		}
-		fmt.Fprint(&g.text, cell)
-	}
-	g.text.WriteByte('\n')
-}
-
-func (a *app) printGrid(g *grid) {
-	aligner := tabwriter.NewWriter(a.stdout, 0, 8, 2, ' ', 0)
-	io.WriteString(aligner, g.text.String())
-	aligner.Flush()
 }
 
 // A listPrinter prints a list of any length one item at a time, as lines of text or as a JSON array.

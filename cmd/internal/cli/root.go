@@ -25,7 +25,7 @@ const (
 func NewRootCommand(config Config) *cobra.Command {
 	a := &app{
 		config: config,
-		stdout: &stickyWriter{w: config.Stdout},
+		stdout: &stickyWriter{w: resultWriter(config.Stdout)},
 	}
 	root := &cobra.Command{
 		Use:   "postraft",
