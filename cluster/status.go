@@ -70,7 +70,7 @@ func (n *Node) Status() Status {
 		State: strings.ToLower(n.raft.State().String()), Leader: nameOf(n.raft.leaderID()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
 		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
-		Tables: state.Tables(), TableMemory: n.tableMemory(), GossipHealth: n.members.HealthScore(),
+		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
 		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),

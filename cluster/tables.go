@@ -129,7 +129,7 @@ func (n *Node) checkWrite(w *write) error {
 		body = w.command.Body
 	}
 	queued, _ := n.queue.load()
-	if m := n.tableMemory(); m.Limit > 0 && !n.fsm.Fits(body, int64(queued), m.Limit) {
+	if m := n.TableMemory(); m.Limit > 0 && !n.fsm.Fits(body, int64(queued), m.Limit) {
 		return fmt.Errorf("%w: %v; nothing was changed; delete entries or drop a table, or raise --max-table-bytes on every "+
 			"node", dict.ErrFull, m)
 	}
@@ -159,7 +159,8 @@ func (m TableMemory) String() string {
 		float64(m.Limit)/mb)
 }
 
-func (n *Node) tableMemory() TableMemory {
+// TableMemory returns how much memory the tables use, and how much they may use.
+func (n *Node) TableMemory() TableMemory {
 	m := TableMemory{Taken: n.fsm.State().Size()}
 	for _, s := range n.raft.servers() {
 		member, _ := n.members.Member(string(s.ID))

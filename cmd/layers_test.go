@@ -48,7 +48,7 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":     {},
 
 	"internal/service": {
-		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task"},
+		ops:       []string{"api", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task", "internal/tenant"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
@@ -66,6 +66,7 @@ var layers = map[string]layerRule{
 
 	"internal/postfix": {ops: []string{"api", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
 	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
+	"internal/tenant":  {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
 	"internal/monitor": {ops: []string{"api"}},
 	"internal/apicert": {ops: []string{"api"}},
 	"internal/task":    {ops: []string{"api"}},

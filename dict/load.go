@@ -9,6 +9,8 @@ import (
 	"iter"
 	"runtime"
 	"slices"
+
+	"postraft/dict/budget"
 )
 
 // A Source holds the entries of a source text in memory. Their keys are folded, sorted and unique. It is immutable, so
@@ -33,6 +35,9 @@ type entryRef struct {
 	keyPart uint64 // see sort.go
 	at      uint64
 }
+
+// entryRefBytes is the size of an entryRef.
+const entryRefBytes = 16
 
 // A block of 1 MiB can hold the largest entry. The first blocks are smaller, so that short texts need little memory.
 const (
@@ -86,11 +91,14 @@ func (s *Source) key(r entryRef) []byte {
 // the lines where a key has another value than on an earlier line. The same entry on two lines is not an error. With
 // Lenient the first line of each key counts, as in postmap, and the others are warnings.
 func LoadSource(r io.Reader, opts SourceOptions) (source *Source, warnings []Problem, err error) {
-	var builder SourceBuilder
+	builder := NewSourceBuilder(opts.Memory)
 	found := &Diagnostics{Lenient: opts.Lenient}
-	builder.MayBeEmpty, err = readSource(r, opts, found, func(e sourceEntry) {
+	builder.MayBeEmpty, err = readSource(opts.Memory.Reader(r, 0), opts, found, func(e sourceEntry) {
 		builder.Add(e.line, e.key, e.value)
 	})
+	if refusal := builder.Finish(); refusal != nil {
+		return nil, nil, refusal
+	}
 	if err != nil {
 		if _, isWrongFormat := errors.AsType[*FormatError](err); !isWrongFormat {
 			warnings, _ = found.Result()
@@ -114,12 +122,35 @@ type SourceBuilder struct {
 
 	source Source
 	count  int
+	memory *budget.Reservation
+	input  budget.Input
+	err    error // the refusal of the memory budget
 }
 
-// Add copies an entry. The key must be folded already, and the entry must pass CheckEntry.
+// NewSourceBuilder returns a builder that is subject to a memory budget. The caller must call Finish before Build.
+func NewSourceBuilder(memory *budget.Reservation) *SourceBuilder {
+	return &SourceBuilder{memory: memory, input: memory.NewInput()}
+}
+
+// Add copies an entry. The key must be folded already, and the entry must pass CheckEntry. Once the memory budget has refused, Add
+// drops all entries, and Finish reports that.
 func (b *SourceBuilder) Add(line int, key, value []byte) {
+	if b.err == nil {
+		b.err = b.input.AddEntry(key, value)
+	}
+	if b.err != nil {
+		return
+	}
 	b.source.add(sourceEntry{line: line, key: key, value: value})
 	b.count++
+}
+
+// Finish reserves the memory for Build. It fails if the memory budget has refused that or any entry.
+func (b *SourceBuilder) Finish() error {
+	if b.err != nil {
+		return b.err
+	}
+	return b.memory.Reserve(int64(b.count) * entryRefBytes)
 }
 
 // Build returns the Source with the first entry of each key, and reports the others to found. It may be called only once.

@@ -105,8 +105,8 @@ func bareAddress(address string) string {
 	return string(AppendFold(nil, bare))
 }
 
-// bareRecipients returns the bareAddress of each recipient of a list.
-func bareRecipients(list string) (bare []string) {
+// BareRecipients returns each address of a list folded, and without names, quotes, blanks and comments.
+func BareRecipients(list string) (bare []string) {
 	for _, r := range splitRecipients(list) {
 		bare = append(bare, bareAddress(list[r.from:r.to]))
 	}
@@ -120,7 +120,7 @@ func AddressWords(address string) []string {
 
 // HasExtended reports whether a list has an address with an extension: user+anything@domain for user@domain.
 func HasExtended(list, address string) bool {
-	return strings.Contains(list, "+") && slices.ContainsFunc(bareRecipients(list), func(r string) bool {
+	return strings.Contains(list, "+") && slices.ContainsFunc(BareRecipients(list), func(r string) bool {
 		return strings.Contains(r, "+") && extension.ReplaceAllString(r, "") == bareAddress(address)
 	})
 }
@@ -134,7 +134,7 @@ func OneRecipient(text string) (address string, ok bool) {
 	}
 	// An open quote or bracket would swallow the comma.
 	return address, indexUnquoted(address+",", 0, recipientSeparators+"()<>") == len(address) && bareAddress(address) != "" &&
-		slices.Equal(bareRecipients(address+",next"), []string{bareAddress(address), "next"}) &&
+		slices.Equal(BareRecipients(address+",next"), []string{bareAddress(address), "next"}) &&
 		!strings.ContainsFunc(address, func(r rune) bool { return r < ' ' })
 }
 
@@ -152,7 +152,7 @@ func IsActionOrTransport(value string) bool {
 // ReplaceRecipient puts the address with in the place of old in a list. It removes old if with is empty or in the list already.
 // The rest of the list stays as it is written. The result is empty if nobody is left.
 func ReplaceRecipient(list, old, with string) string {
-	bare := bareRecipients(list)
+	bare := BareRecipients(list)
 	if old = bareAddress(old); !slices.Contains(bare, old) {
 		return list
 	}
@@ -182,7 +182,7 @@ func ReplaceRecipient(list, old, with string) string {
 		return ""
 	}
 	next, plain := list[:all[0].start]+string(kept)+list[all[len(all)-1].end:], strings.Join(texts, ", ")
-	if !slices.Equal(bareRecipients(next), bareRecipients(plain)) { // a group has lost its end, or two neighbours have merged
+	if !slices.Equal(BareRecipients(next), BareRecipients(plain)) { // a group has lost its end, or two neighbours have merged
 		return plain
 	}
 	return next

@@ -3,6 +3,8 @@ package dict
 import (
 	"bytes"
 	"fmt"
+
+	"postraft/dict/budget"
 )
 
 // LoadRows returns the entries of an SQL or LDAP server. read passes each row to add. Keys are folded, and rows with an empty
@@ -13,7 +15,13 @@ import (
 //
 // Errors contain no keys, because the agent logs them.
 func LoadRows(read func(add func(key, value []byte) error) error) (*Source, error) {
+	return LoadRowsWithin(nil, read)
+}
+
+// LoadRowsWithin is LoadRows, subject to a memory budget.
+func LoadRowsWithin(memory *budget.Reservation, read func(add func(key, value []byte) error) error) (*Source, error) {
 	source := &Source{}
+	input := memory.NewInput()
 	var folded []byte
 	rows, stored := 0, 0
 	err := read(func(key, value []byte) error {
@@ -25,6 +33,9 @@ func LoadRows(read func(add func(key, value []byte) error) error) (*Source, erro
 		if err := CheckEntry(folded, value); err != nil {
 			return fmt.Errorf("row %d: %w", rows, err)
 		}
+		if err := input.AddEntry(folded, value); err != nil {
+			return err
+		}
 		source.add(sourceEntry{key: folded, value: value})
 		stored++
 		return nil
@@ -33,16 +44,19 @@ func LoadRows(read func(add func(key, value []byte) error) error) (*Source, erro
 		return nil, err
 	}
 
+	if err := memory.Reserve(int64(stored) * entryRefBytes); err != nil {
+		return nil, err
+	}
 	source.index(stored)
 	source.sort()
-	if err := source.joinValues(); err != nil {
+	if err := source.joinValues(memory); err != nil {
 		return nil, err
 	}
 	return source, nil
 }
 
 // joinValues replaces the entries of each key with a single one. The entries must be sorted.
-func (s *Source) joinValues() error {
+func (s *Source) joinValues(memory *budget.Reservation) error {
 	kept := s.refs[:0]
 	for rest := s.refs; len(rest) > 0; {
 		ref := rest[0]
@@ -55,6 +69,9 @@ func (s *Source) joinValues() error {
 			if err := CheckEntry(entry.key, entry.value); err != nil {
 				return fmt.Errorf("join the %d rows of one key: %w", len(values), err)
 			}
+			if err := memory.Check(int64(len(entry.value))); err != nil {
+				return err
+			}
 			ref.at = s.add(entry)
 		}
 		kept = append(kept, ref)
@@ -64,15 +81,18 @@ func (s *Source) joinValues() error {
 	return nil
 }
 
-// leadingValues returns the values of the entries at the start of refs that have the given key.
+// leadingValues returns the values of the entries at the start of refs that have the given key. It stops once they are too
+// long for one entry, so that a key with millions of rows is refused before it is joined.
 func (s *Source) leadingValues(refs []entryRef, key []byte) [][]byte {
 	var values [][]byte
+	joinedLen := 0
 	for _, ref := range refs {
 		entry, _ := s.entry(ref.at)
-		if !bytes.Equal(entry.key, key) {
+		if !bytes.Equal(entry.key, key) || joinedLen > 2*MaxValueLen {
 			break
 		}
 		values = append(values, entry.value)
+		joinedLen += len(entry.value) + len(",")
 	}
 	return values
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"postraft/dict/budget"
 )
 
 // entryDirective starts a comment that holds an entry; see the package comment.
@@ -20,6 +22,9 @@ type SourceOptions struct {
 	Aliases  bool // the text has the format of aliases(5)
 	Verbatim bool // take the text byte for byte as Postfix does, without Clean and Doubt
 	IsText   bool // the text is known to be source text, so it is not refused if it looks like CSV
+
+	// Memory limits what the entries may take. Nil means no limit.
+	Memory *budget.Reservation
 }
 
 // refusesCSV reports whether text that looks like CSV is an error.

@@ -48,7 +48,7 @@ func (b *batch) finish() *State {
 	}
 	s := &State{Index: b.index, Term: b.term, tables: b.tables, tail: b.tail.afterEntry(b.index, b.term)}
 	for _, t := range s.tables {
-		s.size += t.size()
+		s.size += t.Size()
 	}
 	return s
 }

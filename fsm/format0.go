@@ -53,7 +53,7 @@ func readFormat0(in *snapshotReader) (*Snapshot, error) {
 			return nil, err
 		}
 		s.State.tables[name] = t
-		s.State.size += t.size()
+		s.State.size += t.Size()
 	}
 	for r.nextKind() != end0 {
 		if _, err := r.frame(); err != nil {

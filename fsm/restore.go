@@ -89,7 +89,7 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 			return nil, in.bad("table %s occurs twice", h.Name)
 		}
 		s.State.tables[h.Name] = t
-		s.State.size += t.size()
+		s.State.size += t.Size()
 	}
 	for _, h := range head.Sessions {
 		s.sessions[h.ID] = session{h.Seq, h.Index, h.Result}

@@ -1,6 +1,10 @@
 package fsm
 
-import "postraft/fsm/packed"
+import (
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm/packed"
+)
 
 // Estimated memory of a table and of an entry, in bytes, besides keys and values. Measured with a million entries:
 // short entries written in random order take up to 17 bytes more than their keys and values. Addresses in order take
@@ -10,12 +14,29 @@ const (
 	entryOverhead = 16
 )
 
-// Size estimates how many bytes of memory the tables take.
+// Size estimates how many bytes of memory the tables take, with their compiled rules.
 func (s *State) Size() int64 { return s.size }
 
 func sizeOf(t *packed.Table) int64 { return t.Bytes() + int64(t.Len())*entryOverhead }
 
-// size returns the size of a table, 0 where t is nil.
+// SizeOf returns what a table with this type and these entries adds to State.Size, unless it is a cache.
+func SizeOf(typ string, entries *packed.Table) int64 {
+	return tableOverhead + sizeOf(entries) + rulesSize(typ, entries)
+}
+
+func rulesSize(typ string, entries *packed.Table) int64 {
+	return pattern.Footprint(typ, entries.Len(), entries.Bytes())
+}
+
+// Size returns what a table adds to State.Size. It is 0 if t is nil.
+func (t *Table) Size() int64 {
+	if t == nil {
+		return 0
+	}
+	return t.size() + rulesSize(t.Type, t.Table)
+}
+
+// size returns the size of a table without its compiled rules, 0 where t is nil.
 func (t *Table) size() int64 {
 	if t == nil {
 		return 0
@@ -78,8 +99,8 @@ func (f *FSM) commitGrowth(s *State, c *StageCommit) (growth int64) {
 	}
 	for i, staged := range stage.tables {
 		t, next := tables[staged.name], staged.blocks.Table()
-		if t == nil || !c.Merge && (c.IfVersion == 0 || c.Restore) {
-			growth += sizeOf(next) - t.size()
+		if t == nil || dict.IsPattern(staged.typ) || !c.Merge && (c.IfVersion == 0 || c.Restore) {
+			growth += sizeOf(next) + rulesSize(staged.typ, next) - t.Size()
 			continue
 		}
 		kind := OpUpdate

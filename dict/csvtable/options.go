@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 )
 
 // NoHeader is the value of Options.Header for a file without a header row.
@@ -34,6 +35,7 @@ type Options struct {
 	Lenient bool
 	NoFold  bool
 	NoUTF8  bool
+	Memory  *budget.Reservation
 }
 
 // OptionNames returns the names that Set accepts.

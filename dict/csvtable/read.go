@@ -56,11 +56,14 @@ func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (R
 // Load returns the entries of a CSV file without their metadata. As in dict.LoadSource, the error for bad rows and conflicting
 // keys is a *dict.SourceError.
 func Load(r io.Reader, opts Options) (*dict.Source, Report, error) {
-	var builder dict.SourceBuilder
+	builder := dict.NewSourceBuilder(opts.Memory)
 	found := &dict.Diagnostics{Lenient: opts.Lenient}
-	report, err := Read(r, opts, found, func(row Row) {
+	report, err := Read(opts.Memory.Reader(r, 0), opts, found, func(row Row) {
 		builder.Add(row.Line, row.Key, row.Value)
 	})
+	if refusal := builder.Finish(); refusal != nil {
+		return nil, Report{}, refusal
+	}
 	if err != nil {
 		return nil, Report{}, err
 	}

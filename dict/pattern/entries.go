@@ -8,6 +8,7 @@ import (
 	"iter"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 )
 
 // A pattern table is stored as entries of a raft table, one for each line of its text. The key is the line number with
@@ -54,7 +55,11 @@ func Count(entries iter.Seq2[[]byte, []byte]) int {
 // CheckText returns an ErrBadSource that lists the bad lines, unless a raft table of this type can hold the text. If
 // lenient, the rules that Postfix skips are only warnings.
 func CheckText(typ string, text []byte, lenient bool) (warnings []dict.Problem, err error) {
-	_, warnings, err = parse(typ, text, lenient)
+	return checkText(nil, typ, text, lenient)
+}
+
+func checkText(memory *budget.Reservation, typ string, text []byte, lenient bool) (warnings []dict.Problem, err error) {
+	_, warnings, err = parse(memory, typ, text, lenient)
 	if !lenient {
 		warnings = nil
 	}
@@ -67,10 +72,22 @@ func CheckText(typ string, text []byte, lenient bool) (warnings []dict.Problem, 
 // CheckEntries returns an ErrBadSource unless entries are the lines 1, 2, 3 and so on of a text that a raft table of
 // this type can hold.
 func CheckEntries(typ string, entries iter.Seq2[[]byte, []byte]) error {
+	return CheckEntriesWithin(nil, typ, entries)
+}
+
+// CheckEntriesWithin is CheckEntries, subject to a memory budget.
+func CheckEntriesWithin(memory *budget.Reservation, typ string, entries iter.Seq2[[]byte, []byte]) error {
 	if err := checkLines(typ, entries); err != nil {
 		return err
 	}
-	_, _, err := parse(typ, Text(entries), true)
+	// Rules that are too large are refused before their text is copied.
+	meter := memory.NewInput()
+	for _, line := range entries {
+		if err := meter.Add(int(Footprint(typ, 1, int64(len(line))))); err != nil {
+			return err
+		}
+	}
+	_, _, err := parse(memory, typ, Text(entries), true)
 	return err
 }
 
@@ -112,7 +129,7 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	if !opts.Verbatim {
 		r = dict.Clean(r)
 	}
-	text, err := io.ReadAll(r)
+	text, err := readText(opts.Memory, r, typ)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,11 +138,11 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	}
 	if err == nil {
 		var more []dict.Problem
-		more, err = CheckText(typ, text, opts.Lenient)
+		more, err = checkText(opts.Memory, typ, text, opts.Lenient)
 		warnings = append(warnings, more...)
 	}
 	if bad := new(dict.SourceError); errors.As(err, &bad) && bad.Skippable {
-		if _, hard := CheckText(typ, text, true); hard != nil {
+		if _, hard := checkText(opts.Memory, typ, text, true); hard != nil {
 			err = hard
 		}
 	}
@@ -146,7 +163,7 @@ func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
 			if _, isIf := cutKeyword(rule, "if"); isIf {
 				rule += "\nendif"
 			}
-			if _, _, err := parse(typ, []byte(rule), false); err == nil {
+			if _, _, err := parse(nil, typ, []byte(rule), false); err == nil {
 				if typ == dict.TypeCIDR {
 					found.Note(line.Line, why)
 				}

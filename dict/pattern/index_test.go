@@ -124,7 +124,7 @@ type scanner struct {
 
 func newScanner(t *testing.T, typ, text string) *scanner {
 	t.Helper()
-	parsed, _, err := parse(typ, []byte(text), true)
+	parsed, _, err := parse(nil, typ, []byte(text), true)
 	if err != nil {
 		t.Fatal(err)
 	}

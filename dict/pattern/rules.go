@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/pattern/internal/memsize"
 )
 
@@ -47,7 +48,7 @@ type Match struct {
 // Compile compiles the text of a table. It refuses the text if Postfix would skip a rule or warn about one. The error
 // is a *dict.SourceError that lists the lines.
 func Compile(typ string, text []byte) (*Rules, error) {
-	r, _, err := compile(typ, text, false)
+	r, _, err := compile(nil, typ, text, false)
 	return r, err
 }
 
@@ -55,11 +56,11 @@ func Compile(typ string, text []byte) (*Rules, error) {
 // that are valid in Postfix but not supported by this package. Then the error is both a dict.ErrUnsupported and a
 // *dict.SourceError.
 func CompileLenient(typ string, text []byte) (r *Rules, warnings []dict.Problem, err error) {
-	return compile(typ, text, true)
+	return compile(nil, typ, text, true)
 }
 
-func compile(typ string, text []byte, lenient bool) (*Rules, []dict.Problem, error) {
-	parsed, warnings, err := parse(typ, text, lenient)
+func compile(memory *budget.Reservation, typ string, text []byte, lenient bool) (*Rules, []dict.Problem, error) {
+	parsed, warnings, err := parse(memory, typ, text, lenient)
 	if err != nil {
 		return nil, warnings, err
 	}
@@ -82,7 +83,7 @@ type parsedText struct {
 }
 
 // parse finds all problems of a text. Building the index cannot fail, so callers that only validate stop here.
-func parse(typ string, text []byte, lenient bool) (parsedText, []dict.Problem, error) {
+func parse(memory *budget.Reservation, typ string, text []byte, lenient bool) (parsedText, []dict.Problem, error) {
 	diagnostics := &dict.Diagnostics{Lenient: lenient}
 	builder := &outlineBuilder{}
 	var parsed parsedText
@@ -94,7 +95,10 @@ func parse(typ string, text []byte, lenient bool) (parsedText, []dict.Problem, e
 	default:
 		return parsed, nil, fmt.Errorf("%w: %q is not a type of pattern table", dict.ErrBadSource, typ)
 	}
-	readErr := eachRule(text, diagnostics, parsed.parser.parse)
+	readErr := eachRule(text, diagnostics, withinBudget(memory, typ, parsed.parser))
+	if refusal := memory.Err(); refusal != nil {
+		return parsed, nil, refusal
+	}
 	if readErr == nil {
 		parsed.outline = builder.finish(diagnostics)
 	}

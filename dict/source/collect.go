@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 )
 
 // An addFunc takes one value of a key. The slices are valid only during the call.
@@ -19,6 +20,7 @@ type collector struct {
 	expansion *limit
 	rows      *atomic.Int64
 	store     addFunc
+	memory    *budget.Reservation
 
 	replacements map[string][]byte // final values by folded key; see replace
 }
@@ -30,9 +32,10 @@ func (f *file) collect(ctx context.Context, rows *atomic.Int64, find Finder) (*d
 		domains:      f.newDomainList(),
 		expansion:    f.newLimit("expansion_limit"),
 		rows:         rows,
+		memory:       f.memory,
 		replacements: map[string][]byte{},
 	}
-	entries, err := dict.LoadRows(func(store addFunc) error {
+	entries, err := dict.LoadRowsWithin(f.memory, func(store addFunc) error {
 		c.store = store
 		if f.kind == kindLDAP {
 			return f.readLDAP(ctx, c)
@@ -84,7 +87,7 @@ func (c *collector) replace(key string, values [][]byte) error {
 	if len(formatted) > 0 {
 		c.replacements[key] = bytes.Join(formatted, []byte(","))
 	}
-	return nil
+	return c.memory.Check(int64(len(c.replacements[key])))
 }
 
 // formatValue applies result_format. The result is empty if Postfix would not return the value for this key.
@@ -101,7 +104,7 @@ func (c *collector) formatValue(key, value []byte) ([]byte, error) {
 
 // revise applies what is known only after the last row: the replacements, and the tables in the setting "domain".
 func (c *collector) revise(entries *dict.Source) (*dict.Source, error) {
-	return dict.LoadRows(func(store addFunc) error {
+	return dict.LoadRowsWithin(c.memory, func(store addFunc) error {
 		for key, value := range entries.All() {
 			if !c.domains.allows(key) {
 				continue

@@ -23,8 +23,10 @@ func (s Source) program() string {
 // runCommand returns the content that a command prints.
 func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) (*Reading, error) {
 	output, outputWriter := io.Pipe()
-	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, s.program(), strings.Fields(s.what)[1:]...)
+	var stderr tailBuffer
+	cmdCtx, kill := context.WithCancel(ctx)
+	defer kill()
+	cmd := exec.CommandContext(cmdCtx, s.program(), strings.Fields(s.what)[1:]...)
 	cmd.Stdout = outputWriter
 	cmd.Stderr = &stderr
 	cmd.WaitDelay = time.Second // A child process that keeps the output open must not block the sync.
@@ -37,7 +39,14 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 		outputWriter.Close()
 	}()
 
-	content, _, parseErr := pattern.Load(io.TeeReader(output, lineCounter{rows}), typ, dict.SourceOptions{})
+	content, _, parseErr := pattern.Load(io.TeeReader(output, lineCounter{rows}), typ, dict.SourceOptions{Memory: s.Memory})
+	if refusal := s.Memory.Err(); refusal != nil {
+		// The output may have no end. Closing it also stops the children of the command.
+		kill()
+		output.Close()
+		<-exitCh
+		return nil, refusal
+	}
 	io.Copy(io.Discard, output) // After a syntax error, the command must still be able to finish.
 	exitErr := <-exitCh
 
@@ -46,7 +55,7 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case exitErr != nil:
-		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(stderr.String()))
+		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(string(stderr.tail)))
 	case looksLikeCSV:
 		return nil, fmt.Errorf("%w: output of %s: %w; let it print postmap source text, with the line %q if it already does",
 			ErrData, s.program(), parseErr, dict.TextDirective)
@@ -59,6 +68,20 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 func lastLine(text string) string {
 	text = strings.TrimSpace(text)
 	return text[strings.LastIndexByte(text, '\n')+1:]
+}
+
+// maxStderr is how much of a command's standard error is kept. Only the last line is reported.
+const maxStderr = 4 << 10
+
+// A tailBuffer is an io.Writer that keeps the last maxStderr bytes.
+type tailBuffer struct {
+	tail []byte
+}
+
+func (b *tailBuffer) Write(data []byte) (int, error) {
+	b.tail = append(b.tail, data...)
+	b.tail = b.tail[max(0, len(b.tail)-maxStderr):]
+	return len(data), nil
 }
 
 // A lineCounter is an io.Writer that counts the lines written to it.

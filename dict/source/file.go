@@ -11,13 +11,15 @@ import (
 	"sync"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 )
 
 // A file holds the settings of mysql_table(5), pgsql_table(5) or ldap_table(5), and what one reading has to report about them.
 type file struct {
 	kind     string
 	settings map[string]string
-	secrets  []string // must not appear in errors
+	secrets  []string            // must not appear in errors
+	memory   *budget.Reservation // limits the entries; may be nil
 
 	notices messageSet // see Reading
 	remarks messageSet

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/private"
 )
 
@@ -46,6 +47,9 @@ type Source struct {
 
 	// Text is used instead of the content of FILE. FromQuery sets it for a file that does not exist yet.
 	Text string
+
+	// Memory limits what Read may take. Nil means no limit.
+	Memory *budget.Reservation
 }
 
 // Parse checks only the syntax of a source; see Check for the rest.
@@ -169,6 +173,7 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 		return nil, fmt.Errorf("%w: the source of a %s table must be a command", ErrConfig, typ)
 	}
 
+	f.memory = s.Memory
 	entries, err := f.collect(ctx, rows, find)
 	if isUnconvertible(err) && f.settings["encoding"] != "" {
 		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.

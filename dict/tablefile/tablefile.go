@@ -28,7 +28,7 @@ const (
 // Options select the format of a file. The zero value infers it.
 type Options struct {
 	Format Format
-	CSV    csvtable.Options // Load sets its fields Lenient, NoFold and NoUTF8
+	CSV    csvtable.Options // Load sets its fields Lenient, NoFold, NoUTF8 and Memory
 
 	flags []string // what Set was called with
 }
@@ -126,6 +126,7 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	csv.Lenient = text.Lenient
 	csv.NoFold = text.NoFold
 	csv.NoUTF8 = text.NoUTF8
+	csv.Memory = text.Memory
 	content, report, err := csvtable.Load(r, csv)
 	if err != nil {
 		return File{Problems: report.Warnings}, err

@@ -18,6 +18,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/store"
+	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/adopted"
@@ -61,6 +62,7 @@ type agent struct {
 
 	// These exist before the node is open.
 	warnings *task.Warnings
+	budget   *budget.Budget
 	monitor  *monitor.Server
 	keyring  *keyring.Ring
 	sources  *sourcesync.Syncer
@@ -104,7 +106,7 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 	}
 	settings.logWarnings(log)
 
-	stopTuning := tuneCollector()
+	stopTuning := tuneCollector(settings.maxMemory)
 	defer stopTuning()
 	hangupCh := make(chan os.Signal, 1)
 	signal.Notify(hangupCh, syscall.SIGHUP)
@@ -127,24 +129,27 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	log := logging.logger
 	warnings := &task.Warnings{Logger: log}
-	return &agent{
-		options:  options,
-		settings: settings,
-		logging:  logging,
-		log:      log,
-		warnings: warnings,
-		monitor:  monitor.New(monitor.Config{Version: options.Version, Logger: log}),
-		keyring:  &keyring.Ring{File: settings.secretFile, Logger: log},
-		sources: sourcesync.New(sourcesync.Config{
-			Tables:           settings.sourceTables(),
-			Logger:           log,
-			Warnings:         warnings,
-			PostfixConfigDir: settings.postfixConfig,
-			CompareEvery:     options.WatchPoll,
-		}),
+	a := &agent{
+		options:        options,
+		settings:       settings,
+		logging:        logging,
+		log:            log,
+		warnings:       warnings,
+		monitor:        monitor.New(monitor.Config{Version: options.Version, Logger: log}),
+		keyring:        &keyring.Ring{File: settings.secretFile, Logger: log},
 		serviceReadyCh: make(chan struct{}),
 		failedCh:       make(chan error, 1),
 	}
+	a.budget = a.newBudget()
+	a.sources = sourcesync.New(sourcesync.Config{
+		Tables:           settings.sourceTables(),
+		Logger:           log,
+		Warnings:         warnings,
+		Budget:           a.budget,
+		PostfixConfigDir: settings.postfixConfig,
+		CompareEvery:     options.WatchPoll,
+	})
+	return a
 }
 
 // run opens the node, serves until the agent has to stop, and closes everything again.

@@ -125,8 +125,9 @@ func (s *Settings) warnOfOddities() {
 
 // deriveDefaults fills in the values that depend on the host or on other settings.
 func (s *Settings) deriveDefaults() {
+	s.maxMemory = usableMemory(s.maxMemory, memoryLimit("/"))
 	if s.Node.MaxTableBytes == 0 {
-		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes("/"))
+		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes(s.maxMemory))
 	}
 	s.Node.Rejoin = s.leaveOnStop || s.Node.RemoveAfter > 0
 

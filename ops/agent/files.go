@@ -38,6 +38,7 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 		Path:   file.path,
 		Type:   file.typ,
 		Format: format,
+		Budget: a.budget,
 		To: client.ChangeLimit{
 			Importer: a.service.Session(service.Job()),
 			Percent:  a.settings.watchMaxChange,

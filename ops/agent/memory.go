@@ -12,6 +12,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"postraft/cluster"
+	"postraft/dict/budget"
+	"postraft/ops/internal/service"
 )
 
 const (
@@ -25,10 +29,31 @@ const (
 	unlimited = math.MaxInt64
 )
 
-// tuneCollector adapts the garbage collector to the host's memory and to the heap, until stop is
+// budgetPercent is the share of the agent's memory that the heap and all reservations may take. The rest is for garbage,
+// fragmentation, the program itself, and the changes that other nodes commit.
+const budgetPercent = 80
+
+// newBudget returns the memory budget of the agent, or nil if the size of its memory is unknown. The budget must not be used
+// before the node is open.
+func (a *agent) newBudget() *budget.Budget {
+	memory := a.settings.maxMemory
+	if memory == 0 {
+		return nil
+	}
+	return service.NewBudget(memory/100*budgetPercent, func() cluster.TableMemory { return a.node.TableMemory() })
+}
+
+// usableMemory returns the lower of the setting max_memory and the limit of the host. Zero stands for unknown.
+func usableMemory(setting, host int64) int64 {
+	if setting == 0 || host == 0 {
+		return max(setting, host)
+	}
+	return min(setting, host)
+}
+
+// tuneCollector adapts the garbage collector to the agent's memory and to the heap, until stop is
 // called. GOMEMLIMIT and GOGC in the environment take precedence.
-func tuneCollector() (stop func()) {
-	memory := memoryLimit("/")
+func tuneCollector(memory int64) (stop func()) {
 	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory / 10 * 9)
 	}
@@ -86,8 +111,7 @@ func gcPercent(liveBytes, scannableBytes uint64) int {
 
 // defaultTableBytes returns the default of max_table_bytes, which is a quarter of the memory. The
 // rest is for the second copy of a table that is being replaced, for fragmentation, and for garbage.
-func defaultTableBytes(root string) string {
-	memory := memoryLimit(root)
+func defaultTableBytes(memory int64) string {
 	if memory == 0 {
 		return "256M"
 	}

@@ -28,6 +28,7 @@ type Settings struct {
 	leaveOnStop  bool
 	leaveTimeout time.Duration
 
+	maxMemory     int64 // in bytes; 0 if unknown
 	snapshotDir   string
 	snapshotEvery time.Duration
 	snapshotKeep  int
@@ -159,6 +160,8 @@ func (s *Settings) addTableFlags() {
 	node := &s.Node
 	s.Flags.Var(single(&node.MaxStaleness, "DURATION", "0", duration(0)), "max-staleness",
 		"defer lookups after this long without a leader (0: never)")
+	s.Flags.Var(single(&s.maxMemory, "SIZE", "", parseSize), "max-memory",
+		"memory of the agent, beyond which it refuses large requests (default: the memory of the host or cgroup)")
 	s.Flags.Var(single(&node.MaxTableBytes, "SIZE", "", parseSize), "max-table-bytes",
 		"memory limit for all tables (default: a quarter of the memory of the host or cgroup)")
 	s.Flags.Var(single(&node.CheckEvery, "DURATION", "1m", duration(time.Second)), "check-every",

@@ -56,6 +56,7 @@ func (a *agent) open(ctx context.Context) error {
 		Status:  a.Status,
 		Postfix: &a.postfix,
 		Adopted: a.adopted,
+		Budget:  a.budget,
 	})
 	close(a.serviceReadyCh)
 

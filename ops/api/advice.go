@@ -50,6 +50,12 @@ var fixedAdvice = map[Reason]string{
 // errorAdvice returns what an operator should do about an error, or "" if there is no advice.
 func errorAdvice(reason Reason, subject Subject) string {
 	switch reason {
+	case ReasonAffectsOthers:
+		return "nothing was changed; an operator, or a token without --domain, can make it"
+	case ReasonMemoryBudget:
+		return "nothing was changed; send or request less at a time, or give the agent more memory"
+	case ReasonTooManyRequests:
+		return "close some of them, or use another relay"
 	case ReasonTokenExists:
 		return "revoke it first: postraft token revoke " + subject.Token
 	case ReasonNoSuchChange:
@@ -96,6 +102,10 @@ func spellQueryParameter(option, value string) string {
 // warningAdvice returns what an operator should do about a warning, or "" if there is no advice.
 func warningAdvice(w Warning) string {
 	switch w.Kind {
+	case WarnMemory:
+		return "if that work is legitimate, give the agent more memory"
+	case WarnTooManyRequests:
+		return "find the client that opens them, or spread the clients over more tokens and relays"
 	case WarnRejoining:
 		return "name one with: postraft join HOST"
 	case WarnNoCluster:

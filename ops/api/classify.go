@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -44,6 +45,7 @@ var errorClasses = []struct {
 
 	{dict.ErrUnknownOutcome, UnknownOutcome, ReasonNone},
 	{dict.ErrNoTable, NoTable, ReasonUnknownTable},
+	{budget.ErrExhausted, Full, ReasonMemoryBudget},
 	{dict.ErrFull, Full, ReasonNone},
 	{dict.ErrRetry, Retry, ReasonUnavailable},
 	{dict.ErrReadOnly, Config, ReasonPatternTable},

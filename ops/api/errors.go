@@ -43,12 +43,17 @@ const (
 	ReasonUnknownMember
 	ReasonUnknownTable
 
+	ReasonMemoryBudget    // the node has no memory for the request
+	ReasonTooManyRequests // the token or the node has too many requests in progress
+
 	ReasonOperatorOnly // no token allows the request
 	ReasonAdminOnly    // the request needs a token with Admin
 	ReasonInvalidToken // the token is missing, wrong, expired or revoked
 	ReasonUnknownToken // the token to revoke does not exist
 	ReasonTokenExists  // Subject.Token is taken
 	ReasonTokenTable   // the table of tokens cannot be edited like this
+
+	ReasonAffectsOthers // the change of a token with domains would affect other domains or the relay
 
 	ReasonModified        // the entry or table was modified since the caller read it
 	ReasonConditionFailed // the condition of a change in a batch does not hold

@@ -46,6 +46,9 @@ const (
 	// MaxPageSize is the largest number of entries in one page of a listing or a search.
 	MaxPageSize = 1000
 
+	// MaxHeaderBytes limits the URL and the headers of a request.
+	MaxHeaderBytes = 64 << 10
+
 	// MaxBatchSize is the largest number of changes in one batch.
 	MaxBatchSize = 10_000
 )

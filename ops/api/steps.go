@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables"
@@ -38,6 +39,9 @@ func WriteStep(w io.Writer, step tables.Step) error {
 
 // A StepReader reads the steps that WriteStep has written.
 type StepReader struct {
+	// Budget limits the memory for one step. Nil means no limit.
+	Budget *budget.Budget
+
 	in *bufio.Reader
 }
 
@@ -87,9 +91,16 @@ func (r *StepReader) readHeader() ([]byte, error) {
 
 // readEntries reads one entry stream into a table.
 func (r *StepReader) readEntries() (*packed.Table, error) {
+	memory := r.Budget.NewReservation("")
+	defer memory.Release()
+	input := memory.NewInput()
+
 	var readErr error
 	table, err := packed.Build(func(yield func(key, value []byte) bool) {
 		readErr = fsm.ReadChanges(r.in, func(change fsm.Change) error {
+			if err := input.AddEntry(change.Key, change.New); err != nil {
+				return err
+			}
 			if !yield(change.Key, change.New) {
 				return dict.ErrBadSource // Build reports the actual cause
 			}

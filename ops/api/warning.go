@@ -32,6 +32,9 @@ const (
 	WarnTask         // a background task fails
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
 
+	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause
+	WarnTooManyRequests // requests have recently been refused with status 429; the details are in Cause
+
 	WarnStale       // the reply may lack recent changes
 	WarnWatchedFile // a watched file will overwrite a change of Table
 	WarnSourceOwned // a source will overwrite a change of Table

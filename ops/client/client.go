@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/dict/budget"
 	"postraft/ops/api"
 )
 
@@ -34,6 +35,9 @@ type Client struct {
 
 	// Warn, if not nil, is called with the warning of a reply, for example if it may be stale.
 	Warn func(text string)
+
+	// Budget limits the memory for the steps that Steps receives. Nil means no limit.
+	Budget *budget.Budget
 
 	address string // socket path or URL, as shown in errors
 	baseURL string

@@ -98,6 +98,9 @@ func (c *Client) stream(ctx context.Context, req request, read func(body io.Read
 	if strings.Contains(req.path+"/", "/tables//") {
 		return api.Errorf(api.Usage, "the name of the table is empty")
 	}
+	if err := checkURLLength(req); err != nil {
+		return err
+	}
 	ctx, watchdog := startWatchdog(ctx, c.timeout+replyMargin)
 	defer watchdog.close()
 	if req.upload != nil {

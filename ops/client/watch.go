@@ -126,6 +126,7 @@ func (c *Client) Steps(ctx context.Context, table, signature string, from uint64
 	}
 	return c.stream(ctx, req, func(body io.Reader) error {
 		steps := api.NewStepReader(body)
+		steps.Budget = c.Budget
 		for {
 			step, err := steps.Next()
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -49,6 +50,9 @@ type Watcher struct {
 	// Type is the type of the table, or dict.TypeAliases. Empty means the type of the existing
 	// table, or hash if there is none.
 	Type string
+
+	// Budget limits the memory for reading the file. Nil means no limit.
+	Budget *budget.Budget
 
 	// Format selects text or CSV. By default, the name of the file decides.
 	Format tablefile.Options

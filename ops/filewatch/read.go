@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -55,14 +56,21 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		return nil, err
 	}
 	defer file.Close()
+	memory := w.Budget.NewReservation("")
+	defer memory.Release()
+	textOptions.Memory = memory
+
 	var text io.Reader = file
 	if isBusy {
-		text, err = file.copyWholeLines()
+		text, err = file.copyWholeLines(memory)
 		if err != nil {
 			return nil, err
 		}
 	}
 	parsed, parseErr := tablefile.Load(text, w.Path, typ, textOptions, w.Format)
+	if refusal := memory.Err(); refusal != nil {
+		return nil, refusal
+	}
 
 	// A concurrent write invalidates the result, whether or not the text could be parsed.
 	if !isBusy && file.hasChanged() {
@@ -126,8 +134,8 @@ func (f openFile) hasChanged() bool {
 
 // copyWholeLines returns a copy of a file that keeps changing. Parsing the file itself might take
 // longer than the pause between two writes.
-func (f openFile) copyWholeLines() (io.Reader, error) {
-	text, err := io.ReadAll(f)
+func (f openFile) copyWholeLines(memory *budget.Reservation) (io.Reader, error) {
+	text, err := io.ReadAll(memory.Reader(f, 1))
 	if err != nil {
 		return nil, err
 	}

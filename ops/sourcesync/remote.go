@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -133,6 +134,9 @@ func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, h
 		if connErr != nil {
 			c.nextRelay++
 		}
+		if errors.Is(connErr, budget.ErrExhausted) {
+			return connErr // every relay would send the same table
+		}
 		if stream.received {
 			return stream.applyErr
 		}
@@ -163,7 +167,9 @@ type stepStream struct {
 // readFrom applies the steps from one relay. It returns only errors of the connection.
 func (s *stepStream) readFrom(ctx context.Context, url string) error {
 	remoteTable := cmp.Or(s.remote.Table, s.copier.table.Table)
-	return newRemoteClient(s.remote, url).Steps(ctx, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
+	relay := newRemoteClient(s.remote, url)
+	relay.Budget = s.copier.syncer.config.Budget
+	return relay.Steps(ctx, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
 		s.received = true
 		s.copier.logNewRelay(url)
 		start := time.Now()

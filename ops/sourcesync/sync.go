@@ -120,9 +120,17 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 // read reads the whole source of a table.
 func (s *Syncer) read(ctx context.Context, table Table, typ string, rows *atomic.Int64) (*source.Reading, error) {
 	finder := PostmapFinder(proxy.Commands(s.config.PostfixConfigDir))
-	return runAbandonable(ctx, &s.reads, table.Table, func() (*source.Reading, error) {
+	memory := s.config.Budget.NewReservation("")
+	defer memory.Release()
+	table.Source.Memory = memory
+
+	reading, err := runAbandonable(ctx, &s.reads, table.Table, func() (*source.Reading, error) {
 		return table.Source.Read(ctx, typ, rows, finder)
 	})
+	if refusal := memory.Err(); refusal != nil {
+		return nil, api.Classify(refusal)
+	}
+	return reading, err
 }
 
 // unchangedResult returns the result of a sync if the table already has opts.Digest and nothing needs

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
@@ -44,6 +45,9 @@ type Config struct {
 	Tables   []Table
 	Logger   *slog.Logger
 	Warnings *task.Warnings
+
+	// Budget limits the memory for reading sources. Nil means no limit.
+	Budget *budget.Budget
 
 	// PostfixConfigDir selects the Postfix instance whose postmap(1) a source may query. Empty means
 	// the default instance.

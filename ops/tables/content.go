@@ -9,35 +9,49 @@ import (
 	"iter"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
 
 // WriteText writes a table as source text that imports to the same table.
 func WriteText(w io.Writer, t *fsm.Table) error {
-	if dict.IsPattern(t.Type) {
-		_, err := w.Write(pattern.Text(t.All()))
-		return err
-	}
+	return WriteEntriesAsText(w, t, t.All())
+}
+
+// WriteEntriesAsText is WriteText for some of the entries of a table.
+func WriteEntriesAsText(w io.Writer, t *fsm.Table, entries iter.Seq2[[]byte, []byte]) error {
 	out := bufio.NewWriterSize(w, 64<<10)
-	if t.Len() == 0 {
-		// Importing a text without any comment would be refused, see ImportOptions.MayBeEmpty.
-		out.WriteString("# no entries\n")
+	if dict.IsPattern(t.Type) {
+		// After an error, out discards everything, and Flush reports it.
+		for _, line := range entries {
+			out.Write(line)
+			out.WriteByte('\n')
+		}
+		return out.Flush()
 	}
+
+	isEmpty := true
 	source := dict.NewSourceWriter(out)
 	source.Options.NoUTF8 = t.Settings.NoUTF8
-	for key, value := range t.All() {
+	for key, value := range entries {
+		isEmpty = false
 		if err := source.Entry(key, value); err != nil {
 			return err
 		}
+	}
+	if isEmpty {
+		// Importing a text without any comment would be refused, see ImportOptions.MayBeEmpty.
+		out.WriteString("# no entries\n")
 	}
 	return out.Flush()
 }
 
 // build packs entries into a table. It fails if ctx has ended, because entries may then be missing.
-func build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
-	table, err := packed.Build(entries)
+func (n Node) build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
+	table, err := n.pack(entries)
+	if refusal := n.Memory.Err(); refusal != nil {
+		return nil, refusal
+	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -49,9 +63,9 @@ func build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Tabl
 
 // packChanges splits changes into the written entries and the removed keys. It iterates over the
 // changes twice, and they must be ordered by key.
-func packChanges(changes iter.Seq[fsm.Change]) (written, removed *packed.Table, err error) {
+func (n Node) packChanges(changes iter.Seq[fsm.Change]) (written, removed *packed.Table, err error) {
 	pack := func(removals bool) (*packed.Table, error) {
-		return packed.Build(func(yield func(key, value []byte) bool) {
+		return n.pack(func(yield func(key, value []byte) bool) {
 			for change := range changes {
 				isRemoval := change.New == nil
 				if isRemoval == removals && !yield(change.Key, change.New) {
@@ -113,4 +127,13 @@ func valueIn(table *fsm.Table, key []byte) []byte {
 // sameValue compares two values. Nil stands for no entry, which differs from an empty value.
 func sameValue(a, b []byte) bool {
 	return bytes.Equal(a, b) && (a == nil) == (b == nil)
+}
+
+// pack builds a table from valid entries in ascending order, subject to the memory budget.
+func (n Node) pack(entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
+	table, err := packed.Build(n.Memory.Entries(entries))
+	if refusal := n.Memory.Err(); refusal != nil {
+		return nil, refusal
+	}
+	return table, err
 }

@@ -142,17 +142,40 @@ func (n Node) countOwn(table string, content *packed.Table) int {
 
 // Part returns a version of a table with only the own entries. It returns nil if table is nil.
 func (n Node) Part(name string, table *fsm.Table) *fsm.Table {
+	// Without a budget this cannot fail, because the entries come from a valid table.
+	n.Memory = nil
+	part, _ := n.partWithin(name, table)
+	return part
+}
+
+// partWithin is Part, subject to the memory budget.
+func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	if !n.hasDomains() || table == nil {
-		return table
+		return table, nil
 	}
-	// Build cannot fail, because the entries come from a valid table.
-	entries, _ := packed.Build(n.ownEntries(name, table.After(nil)))
+	entries, err := n.pack(n.ownEntries(name, table.After(nil)))
+	if err != nil {
+		return nil, err
+	}
 	return &fsm.Table{
 		Table:    entries,
 		Type:     table.Type,
 		Version:  table.Version,
 		Settings: table.Settings,
+	}, nil
+}
+
+// PartEntries yields the own entries of a version of a table. Unlike Part, it does not copy them.
+func (n Node) PartEntries(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] {
+	return n.ownEntries(name, table.All())
+}
+
+// PartDigest returns the digest of the own entries of a version of a table. Unlike Part, it does not copy them.
+func (n Node) PartDigest(name string, table *fsm.Table) packed.Digest {
+	if !n.hasDomains() {
+		return table.Digest()
 	}
+	return packed.DigestOf(n.ownEntries(name, table.After(nil)))
 }
 
 // PartInfo returns the description of a table as it applies to the own entries. Unlike Part, it

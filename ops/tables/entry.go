@@ -208,9 +208,10 @@ func (op *AlterTable) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 
 // addWholeTable adds a structural change after which a table has the entries next. Nil stands for
 // no entries.
-func (p *Plan) addWholeTable(name string, next *packed.Table) {
+func (p *Plan) addWholeTable(name string, next *packed.Table) *TableChange {
 	current, exists := p.state.Table(name)
 	table := p.addTable(name, fsm.Diff(entriesOf(current), next))
 	table.Creates = !exists
 	table.Structural = true
+	return table
 }

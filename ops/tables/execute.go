@@ -169,6 +169,7 @@ type TableChange struct {
 	plan    *Plan
 	changes iter.Seq[fsm.Change]
 	limits  *importLimits // nil unless the change is subject to the limits of an import
+	rules   *newRules     // nil unless the change replaces the content of a pattern table
 }
 
 // Writes yields each key that the change writes, with its new value. The value is nil for a

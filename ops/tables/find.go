@@ -130,6 +130,9 @@ func (n Node) Find(ctx context.Context, search Search) (Found, error) {
 				found.Next = last.String()
 				return found, nil
 			}
+			if err := n.Memory.ReserveReply(key, value); err != nil {
+				return Found{}, err
+			}
 			found.Entries = append(found.Entries, Hit{Table: name, Entry: fsm.NewEntry(key, value), Rule: isPattern})
 			last = cursor{table: name, key: bytes.Clone(key)}
 		}

@@ -54,6 +54,11 @@ func (n Node) History(table string, key []byte) (History, error) {
 	}
 
 	keyHistory := n.keyHistory(state, table, key)
+	for _, event := range keyHistory.Events {
+		if err := n.Memory.ReserveReply(event.Key, event.Old, event.New); err != nil {
+			return History{}, err
+		}
+	}
 	return History{
 		Table:    table,
 		Events:   keyHistory.Events,
@@ -100,6 +105,9 @@ func (n Node) forgotten(table string) error {
 	return fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from)
 }
 
+// listedChangeBytes is the memory of an fsm.TableRecord in a growing list.
+const listedChangeBytes = 80
+
 // A Filter selects changes from the history. The zero value selects all.
 type Filter struct {
 	Table    string
@@ -130,7 +138,11 @@ func (n Node) Changes(filter Filter, visible func(table string) bool) ([]fsm.Tab
 	changes := []fsm.TableRecord{}
 	for _, table := range n.FSM().History().Names() {
 		if visible(table) && (filter.Table == "" || filter.Table == table) {
-			changes = append(changes, n.tableChanges(state, table, filter)...)
+			found := n.tableChanges(state, table, filter)
+			if err := n.Memory.Reserve(int64(len(found)) * listedChangeBytes); err != nil {
+				return nil, err
+			}
+			changes = append(changes, found...)
 		}
 	}
 	slices.SortStableFunc(changes, func(a, b fsm.TableRecord) int { return cmp.Compare(b.Index, a.Index) })

@@ -111,13 +111,13 @@ func (op *ImportTable) readEntries(ctx context.Context, n Node) error {
 		// A previous version contains the keys of all domains.
 		entries = n.ownEntries(op.Table, entries)
 	}
-	next, err := build(ctx, entries)
+	next, err := n.build(ctx, entries)
 	if err != nil {
 		return err
 	}
 
 	if dict.IsPattern(opts.Type) {
-		err = pattern.CheckEntries(opts.Type, next.All())
+		err = pattern.CheckEntriesWithin(n.Memory, opts.Type, next.All())
 	} else if !opts.Force && !opts.isCopy {
 		err = dict.CheckNoRules(next.All(), next.Len())
 	}
@@ -142,7 +142,10 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 		return nil, n.otherDomain("it cannot create a table, or change how a table folds its keys")
 	}
 
-	current = n.Part(op.Table, current)
+	current, err := n.partWithin(op.Table, current)
+	if err != nil {
+		return nil, err
+	}
 	if !opts.accepts(current) {
 		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
 	}
@@ -157,6 +160,9 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 	table := plan.addTable(op.Table, op.changes(current))
 	table.Creates = !exists
 	table.Structural = !exists || refolds || dict.IsPattern(opts.Type)
+	if dict.IsPattern(opts.Type) {
+		table.rules = &newRules{typ: opts.Type, entries: op.next}
+	}
 	table.limits = newImportLimits(opts, current, op.next, counts)
 	plan.result.Import = op.result(current, counts)
 
@@ -314,7 +320,7 @@ func (c *importCommit) sendDifference(ctx context.Context) (fsm.Result, error) {
 		rest.Delete(first)
 		base = &fsm.Table{Table: rest.Table()}
 	}
-	written, removed, err := packChanges(c.op.changes(base))
+	written, removed, err := c.node.packChanges(c.op.changes(base))
 	if err != nil {
 		return fsm.Result{}, err
 	}

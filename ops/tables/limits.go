@@ -3,8 +3,11 @@ package tables
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
+	"postraft/dict/budget"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
@@ -137,4 +140,58 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 		refusal.Percent = (100*limits.removed + limits.entries - 1) / limits.entries
 	}
 	return refusal
+}
+
+// Every node compiles the rules of a pattern table, and cannot refuse to. The limit for all tables therefore includes an
+// estimate for compiled rules, pattern.Footprint. Repeat counts such as {5000} make regular expressions much larger than that
+// estimate. CheckRuleMemory checks that excess, which only a compilation reveals.
+
+// newRules is the content that a change gives to a pattern table.
+type newRules struct {
+	typ     string
+	entries *packed.Table
+}
+
+// CheckRuleMemory refuses a plan whose regular expressions would exceed the limit for all tables once they are compiled.
+func (n Node) CheckRuleMemory(plan *Plan) error {
+	var excess, growth int64
+	var replaced []string
+	for _, table := range plan.Tables {
+		if table.rules == nil || !hasExpressions(table.rules.typ) {
+			continue
+		}
+		rules, err := pattern.CompileWithin(n.Memory, table.rules.typ, table.rules.entries.All())
+		if err != nil {
+			return err
+		}
+		excess += excessOf(rules, table.rules.typ, table.rules.entries)
+		current, _ := plan.state.Table(table.Name)
+		growth += fsm.SizeOf(table.rules.typ, table.rules.entries) - current.Size()
+		replaced = append(replaced, table.Name)
+	}
+	if excess == 0 {
+		return nil
+	}
+
+	for name, table := range plan.state.Each() {
+		if !hasExpressions(table.Type) || slices.Contains(replaced, name) {
+			continue
+		}
+		// Rules that cannot be compiled take no memory.
+		rules, err := table.Rules()
+		if err == nil {
+			excess += excessOf(rules, table.Type, table.Table)
+		}
+	}
+	memory := n.TableMemory()
+	if memory.Limit == 0 || memory.Taken+growth+excess <= memory.Limit {
+		return nil
+	}
+	return fmt.Errorf("%w: %v, and the repeat counts of all regular expressions need another %s; nothing was changed; "+
+		"use smaller {repeat counts}, or raise --max-table-bytes on every node", dict.ErrFull, memory, budget.FormatSize(excess))
+}
+
+// excessOf returns by how many bytes compiled rules exceed the estimate for their entries.
+func excessOf(rules *pattern.Rules, typ string, entries *packed.Table) int64 {
+	return max(0, rules.Bytes()-pattern.Footprint(typ, entries.Len(), entries.Bytes()))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/fsm"
 )
 
@@ -69,6 +70,8 @@ type ReplaceRecipient struct {
 
 	// SkipReason returns why a table must be left unchanged, or "" if it may be changed.
 	SkipReason func(table string) string
+
+	memory *budget.Reservation // for the list of changes
 }
 
 // Targets implements Operation.
@@ -105,6 +108,7 @@ func (op *ReplaceRecipient) plan(ctx context.Context, n Node, _ int) (*Plan, err
 	}
 	plan := newPlan(n.FSM().State())
 	plan.Forced = op.Request.Force
+	op.memory = n.Memory
 	replaced, err := op.findChanges(plan.state)
 	if err != nil {
 		return nil, err
@@ -182,6 +186,9 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 		}
 		if len(replaced.Changes) == maxEdits {
 			return errTooManyEdits
+		}
+		if err := op.memory.ReserveReply(key, value, []byte(next)); err != nil {
+			return err
 		}
 		replaced.Changes = append(replaced.Changes, ReplacedEntry{Table: name, Entry: fsm.NewEntry(key, []byte(next)), Old: list})
 	}

@@ -166,7 +166,11 @@ func (op *LoadSnapshot) plan(ctx context.Context, n Node, attempt int) (*Plan, e
 	plan.Forced = true
 	plan.mayBeStale = attempt == 1
 	for _, name := range op.restored {
-		plan.addWholeTable(name, op.loads[name].table)
+		load := op.loads[name]
+		table := plan.addWholeTable(name, load.table)
+		if dict.IsPattern(load.typ) {
+			table.rules = &newRules{typ: load.typ, entries: load.table}
+		}
 	}
 	if len(op.Tables) == 0 {
 		for _, info := range plan.state.Tables() {

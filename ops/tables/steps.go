@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
@@ -32,7 +33,19 @@ func Signature(t *fsm.Table) string {
 	if t == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, t.Digest())
+	return signatureOf(t, t.Digest())
+}
+
+// partSignature returns the Signature of the own entries of a table.
+func (n Node) partSignature(name string, t *fsm.Table) string {
+	if t == nil {
+		return ""
+	}
+	return signatureOf(t, n.PartDigest(name, t))
+}
+
+func signatureOf(t *fsm.Table, digest packed.Digest) string {
+	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, digest)
 }
 
 // A Stepper produces the steps for one copy of a table. They contain only keys of Node.Domains.
@@ -50,12 +63,12 @@ func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
 	state := n.FSM().State()
 	if from > 0 && from < state.Index {
 		previous, known := n.FSM().History().At(state, name, from)
-		if known && Signature(n.Part(name, previous)) == signature {
+		if known && n.partSignature(name, previous) == signature {
 			return &Stepper{node: n, name: name, last: previous, index: from}
 		}
 	}
 	current, exists := state.Table(name)
-	if exists && signature != "" && Signature(n.Part(name, current)) == signature {
+	if exists && signature != "" && n.partSignature(name, current) == signature {
 		return &Stepper{node: n, name: name, last: current, index: state.Index}
 	}
 	return &Stepper{node: n, name: name}
@@ -63,7 +76,14 @@ func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
 
 // Next returns the step from the previous call to the current content of the table.
 func (s *Stepper) Next() (Step, error) {
-	state, err := s.node.State()
+	return s.NextWithin(nil)
+}
+
+// NextWithin is Next, subject to a memory budget.
+func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
+	node := s.node
+	node.Memory = memory
+	state, err := node.State()
 	if err != nil {
 		return Step{}, err
 	}
@@ -84,9 +104,13 @@ func (s *Stepper) Next() (Step, error) {
 		// Nothing has changed.
 	case s.last == nil || dict.IsPattern(current.Type) || s.last.Type != current.Type || s.last.Settings.NoUTF8 != step.NoUTF8:
 		step.Whole = true
-		step.Put = s.node.Part(s.name, current).Table
+		part, err := node.partWithin(s.name, current)
+		if err != nil {
+			return Step{}, err
+		}
+		step.Put = part.Table
 	default:
-		step.Put, step.Removed, err = packChanges(s.ownChanges(state, current))
+		step.Put, step.Removed, err = node.packChanges(s.ownChanges(state, current))
 		if err != nil {
 			return Step{}, err
 		}

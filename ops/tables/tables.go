@@ -3,11 +3,14 @@ package tables
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/budget"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 )
 
@@ -22,6 +25,9 @@ type Node struct {
 	// imports and restores to the keys of these domains. It does not restrict State, Tables or the
 	// methods of a Table.
 	Domains []string
+
+	// Memory limits what imports, diffs, pages, searches and replacements may take. Nil means no limit.
+	Memory *budget.Reservation
 }
 
 // Apply adds the token to a command and calls cluster.Node.Apply.
@@ -81,9 +87,13 @@ func (n Node) Page(name string, prefix, after []byte, limit int) ([]fsm.Entry, e
 		if len(page) == limit || !bytes.HasPrefix(key, prefix) {
 			break
 		}
-		if owns(key) {
-			page = append(page, fsm.NewEntry(key, value))
+		if !owns(key) {
+			continue
 		}
+		if err := n.Memory.ReserveReply(key, value); err != nil {
+			return nil, err
+		}
+		page = append(page, fsm.NewEntry(key, value))
 	}
 	return page, nil
 }
@@ -115,7 +125,7 @@ func (n Node) Fold(table string, key []byte) []byte {
 
 // Diff returns what an import of entries would change. A missing table counts as empty.
 func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
-	next, err := build(ctx, entries)
+	next, err := n.build(ctx, entries)
 	if err != nil {
 		return nil, fmt.Errorf("diff with table %s: %w", name, err)
 	}
@@ -127,7 +137,11 @@ func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, [
 		return nil, err
 	}
 	current, _ := state.Table(name)
-	return fsm.Diff(entriesOf(n.Part(name, current)), next), nil
+	part, err := n.partWithin(name, current)
+	if err != nil {
+		return nil, err
+	}
+	return fsm.Diff(entriesOf(part), next), nil
 }
 
 // An Explanation is the result of a lookup on this node, with the facts that led to it.
@@ -202,6 +216,11 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 	if _, _, err := state.Lookup(name, folded); err != nil {
 		return Explanation{}, err
 	}
+	release, err := n.ReserveMatch(name, folded)
+	if err != nil {
+		return Explanation{}, err
+	}
+	defer release()
 	match, err := table.Match(folded, flags&dict.NoRegSub)
 	if err == nil && !match.Found {
 		err = n.CheckComplete()
@@ -238,4 +257,38 @@ func (n Node) LastChange(e Explanation) Event {
 		return Event{}
 	}
 	return newest
+}
+
+const (
+	// cheapMatchSteps is the work up to which a lookup in a pattern table needs no memory worth reserving.
+	cheapMatchSteps = 20_000
+
+	// matcherBytes is the memory that a regular expression can need for backtracking.
+	matcherBytes = 64 << 20
+)
+
+// ReserveMatch reserves the memory for looking up a key, if that takes much backtracking in a table of regular expressions. The
+// caller must call release after the lookup.
+func (n Node) ReserveMatch(name string, key []byte) (release func(), err error) {
+	table, exists := n.FSM().State().Table(name)
+	if n.Memory == nil || !exists || !hasExpressions(table.Type) {
+		return func() {}, nil
+	}
+	// MatchWithin gives up on rules that are not compiled. The lookup itself reports if they cannot be.
+	table.Rules()
+	_, err = table.MatchWithin(key, 0, cheapMatchSteps)
+	if !errors.Is(err, pattern.ErrOverBudget) {
+		return func() {}, nil
+	}
+
+	memory := n.Memory.Sibling()
+	if err := memory.Reserve(matcherBytes); err != nil {
+		return nil, err
+	}
+	return memory.Release, nil
+}
+
+// hasExpressions reports whether the rules of a type of table are regular expressions.
+func hasExpressions(typ string) bool {
+	return typ == dict.TypeRegexp || typ == dict.TypePCRE
 }

@@ -5,6 +5,7 @@
 package role
 
 import (
+	"iter"
 	"regexp"
 	"strings"
 
@@ -70,9 +71,14 @@ const (
 
 // Guess returns the role that more than half of the first entries of a table fit, or Other.
 func Guess(table *fsm.Table) Role {
+	return GuessFrom(table.After(nil))
+}
+
+// GuessFrom is Guess for some of the entries of a table.
+func GuessFrom(entries iter.Seq2[[]byte, []byte]) Role {
 	votes := map[Role]int{}
 	sampled := 0
-	for _, value := range table.After(nil) {
+	for _, value := range entries {
 		votes[guessFromValue(string(value[:min(len(value), sampleValueBytes)]))]++
 		sampled++
 		if sampled == sampleEntries {

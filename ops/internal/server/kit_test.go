@@ -31,6 +31,7 @@ type serverOptions struct {
 	Postfix   *postfix.Host
 	MaxUpload int64
 	Silence   time.Duration
+	Requests  service.RequestLimits
 }
 
 // A localClient is a client on the admin socket.
@@ -57,6 +58,8 @@ func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config
 			Logger:  opts.Logger,
 			Status:  opts.Status,
 			Postfix: opts.Postfix,
+
+			RequestLimits: opts.Requests,
 		}),
 	}
 }

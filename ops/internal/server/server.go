@@ -36,8 +36,7 @@ const (
 	defaultMaxUpload = 256 << 20
 	defaultSilence   = time.Minute
 
-	maxHeaderBytes = 64 << 10
-	headerTimeout  = 5 * time.Second
+	headerTimeout = 5 * time.Second
 
 	// anonymousTimeout limits a remote request and its reply until its token has been verified.
 	anonymousTimeout = 5 * time.Second
@@ -47,6 +46,9 @@ const (
 
 	// maxRemoteConnections limits the open HTTPS connections. Further clients wait.
 	maxRemoteConnections = 512
+
+	// spareConnections is the number of those that idle connections leave free.
+	spareConnections = 32
 )
 
 // Config is the configuration of a Server.
@@ -99,15 +101,16 @@ func Listen(config Config) (*Server, error) {
 	remote.ReadTimeout = anonymousTimeout
 	remote.WriteTimeout = anonymousTimeout
 	remote.IdleTimeout = idleTimeout
+	remote.ConnState = newIdleCloser(maxRemoteConnections - spareConnections).track
 
 	return &Server{gate: g, socket: socket, local: local, remote: remote}, nil
 }
 
 func newHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	return &http.Server{
-		Handler:           handler,
+		Handler:           gate.ReleaseMemory(handler),
 		ReadHeaderTimeout: headerTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
+		MaxHeaderBytes:    api.MaxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 	}
 }

@@ -54,6 +54,9 @@ func (s *Session) Browse(req BrowseRequest) (BrowseResult, error) {
 			continue
 		}
 		if len(result.Entries) < req.PageSize {
+			if err := s.Memory().Reserve(int64(len(key) + len(value))); err != nil {
+				return BrowseResult{}, err
+			}
 			result.add(position, tables.Hit{
 				Table: req.Table,
 				Entry: fsm.NewEntry(key, value),

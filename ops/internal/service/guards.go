@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -17,6 +18,7 @@ type guard func(r *review) error
 
 // A review is what a guard decides on.
 type review struct {
+	ctx     context.Context // of the submission
 	session *Session
 	change  Change
 	plan    *tables.Plan
@@ -25,12 +27,14 @@ type review struct {
 // standardGuards returns the guards in the order in which they run.
 func standardGuards() []guard {
 	return []guard{
+		guardTenant,
 		guardSourceOwnership,
 		guardChangeLimit,
 		guardContent,
 		guardRemovalLimit,
 		guardMaxEntries,
 		guardEmptyAliases,
+		guardRuleMemory,
 	}
 }
 

@@ -87,10 +87,20 @@ func (s *Session) parseText(ctx context.Context, req ImportRequest, r io.Reader)
 		return Text{}, err
 	}
 
-	format := dict.SourceOptions{NoUTF8: req.Options.TakesBytes(s.node.SettingsOf(req.Table))}
+	if err := s.Memory().Reserve(BufferBytes); err != nil {
+		return Text{}, err
+	}
+
+	format := dict.SourceOptions{
+		NoUTF8: req.Options.TakesBytes(s.node.SettingsOf(req.Table)),
+		Memory: s.Memory(),
+	}
 	requestedType, format := format.ForType(req.Options.Type)
 	typ := s.node.TypeOf(req.Table, requestedType)
 	file, err := tablefile.Load(r, "", typ, format, req.Format)
+	if refusal := s.Memory().Err(); refusal != nil {
+		return Text{}, refusal
+	}
 	if err != nil {
 		return Text{}, api.InvalidText(err)
 	}

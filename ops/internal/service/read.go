@@ -71,12 +71,12 @@ type TableView struct {
 
 // Entries yields the entries of the table in key order.
 func (v TableView) Entries() iter.Seq2[[]byte, []byte] {
-	return v.session.node.Part(v.Info.Name, v.table).All()
+	return v.session.node.PartEntries(v.Info.Name, v.table)
 }
 
 // WriteText writes the table as source text that imports to the same table.
 func (v TableView) WriteText(w io.Writer) error {
-	return tables.WriteText(w, v.session.node.Part(v.Info.Name, v.table))
+	return tables.WriteEntriesAsText(w, v.table, v.Entries())
 }
 
 // Table returns the current version of a table. If it does not exist, the error has the kind
@@ -108,7 +108,7 @@ func (s *Session) DigestAt(table string, index uint64) (digest string, ok bool) 
 	if version == nil {
 		return "", false
 	}
-	return s.node.Part(table, version).Digest().String(), true
+	return s.node.PartDigest(table, version).String(), true
 }
 
 // Get looks up a key and explains the result. Unless exact is set, the key is folded first.
@@ -116,7 +116,11 @@ func (s *Session) Get(table string, key []byte, exact bool) (tables.Explanation,
 	if err := s.RequireKey(table, key); err != nil {
 		return tables.Explanation{}, err
 	}
-	return s.node.Explain(table, key, exact)
+	explanation, err := s.node.Explain(table, key, exact)
+	if err != nil {
+		return explanation, err
+	}
+	return explanation, s.Memory().ReserveReply([]byte(explanation.Value))
 }
 
 // CurrentValue returns the value of a key, even while the node is catching up. It returns nil if there
@@ -147,9 +151,17 @@ func (s *Session) Lookup(ctx context.Context, table string, keys [][]byte) ([]ap
 		if err := s.RequireKey(table, key); err != nil {
 			return nil, err
 		}
+		release, err := s.node.ReserveMatch(table, key)
+		if err != nil {
+			return nil, err
+		}
 		value, found, err := handle.Lookup(key)
+		release()
 		if err != nil {
 			return nil, fmt.Errorf("table %s: %w", table, err)
+		}
+		if err := s.Memory().ReserveReply(value); err != nil {
+			return nil, err
 		}
 		values[i] = api.Value{Found: found, Value: value}
 	}
@@ -159,6 +171,9 @@ func (s *Session) Lookup(ctx context.Context, table string, keys [][]byte) ([]ap
 // Entries returns all entries whose keys start with prefix, in key order.
 func (s *Session) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte], error) {
 	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	if err := s.Memory().Reserve(BufferBytes); err != nil {
 		return nil, err
 	}
 	return s.node.Entries(table, prefix)

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict/budget"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/tables"
@@ -58,31 +59,41 @@ type Config struct {
 
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
+
+	// Budget limits the memory of all operations; see NewBudget. Nil means no limit.
+	Budget *budget.Budget
+
+	// RequestLimits bound the parallel requests of tokens. The zero value means DefaultRequestLimits.
+	RequestLimits RequestLimits
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
 type Service struct {
-	node    tables.Node
-	sources Sources
-	logger  *slog.Logger
-	status  func() api.Status
-	postfix *postfix.Host
-	adopted AdoptedFiles
-	guards  []guard
-	started time.Time
+	node     tables.Node
+	sources  Sources
+	logger   *slog.Logger
+	status   func() api.Status
+	postfix  *postfix.Host
+	adopted  AdoptedFiles
+	budget   *budget.Budget
+	requests *requestCounter
+	guards   []guard
+	started  time.Time
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
 func New(config Config) *Service {
 	s := &Service{
-		node:    tables.Node{Node: config.Node},
-		sources: config.Sources,
-		logger:  config.Logger,
-		status:  config.Status,
-		postfix: config.Postfix,
-		adopted: config.Adopted,
-		guards:  standardGuards(),
-		started: time.Now(),
+		node:     tables.Node{Node: config.Node},
+		sources:  config.Sources,
+		logger:   config.Logger,
+		status:   config.Status,
+		postfix:  config.Postfix,
+		adopted:  config.Adopted,
+		budget:   config.Budget,
+		requests: newRequestCounter(config.RequestLimits),
+		guards:   standardGuards(),
+		started:  time.Now(),
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"postraft/dict/budget"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -32,6 +33,12 @@ func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
 		if err := s.reauthenticate(); err != nil {
 			return err
 		}
+		// A client that does not read keeps the encoded event in memory.
+		memory := s.NewReservation()
+		defer memory.Release()
+		if err := memory.ReserveReply(event.Key, event.Old, event.New); err != nil {
+			return err
+		}
 		return req.OnEvent(event)
 	}
 	onProgress := func(index uint64) error {
@@ -50,10 +57,12 @@ type Feed struct {
 	table     string
 	signature string
 	from      uint64
-	stepper   *tables.Stepper // created by the first call of Next, because that can be slow
+	stepper   *tables.Stepper     // created by the first call of Next, because that can be slow
+	memory    *budget.Reservation // of the last step
 }
 
-// OpenFeed returns the feed for a copy of a table. See tables.Node.NewStepper for signature and from.
+// OpenFeed returns the feed for a copy of a table. See tables.Node.NewStepper for signature and from. The
+// caller must close it.
 func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) {
 	if err := s.Require(ReadTable, table); err != nil {
 		return nil, err
@@ -79,7 +88,9 @@ func (f *Feed) Next() (tables.Step, error) {
 	if f.stepper == nil {
 		f.stepper = f.session.node.NewStepper(f.table, f.signature, f.from)
 	}
-	step, err := f.stepper.Next()
+	f.memory.Release()
+	f.memory = f.session.NewReservation()
+	step, err := f.stepper.NextWithin(f.memory)
 	if err != nil {
 		return tables.Step{}, err
 	}
@@ -88,6 +99,11 @@ func (f *Feed) Next() (tables.Step, error) {
 		return tables.Step{}, err
 	}
 	return step, nil
+}
+
+// Close releases the memory of the last step.
+func (f *Feed) Close() {
+	f.memory.Release()
 }
 
 // check returns an error unless this node is current and the caller may still read the table.

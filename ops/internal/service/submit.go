@@ -48,14 +48,19 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 	if err := s.admit(change); err != nil {
 		return Result{}, err
 	}
+	if s.Memory() == nil {
+		// A background job has no request whose reservation it could use.
+		s = s.WithMemory(s.NewReservation())
+		defer s.Memory().Release()
+	}
 
 	var result Result
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
 		}
-		refusal := s.runGuards(change, plan)
-		if !change.DryRun {
+		refusal := s.runGuards(ctx, change, plan)
+		if !change.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
 		result.Refusal = refusal
@@ -73,8 +78,13 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 }
 
 // runGuards returns the refusal of the first guard that objects to a plan.
-func (s *Session) runGuards(change Change, plan *tables.Plan) error {
-	review := &review{session: s, change: change, plan: plan}
+func (s *Session) runGuards(ctx context.Context, change Change, plan *tables.Plan) error {
+	review := &review{
+		ctx:     ctx,
+		session: s,
+		change:  change,
+		plan:    plan,
+	}
 	for _, guard := range s.service.guards {
 		if err := guard(review); err != nil {
 			return err

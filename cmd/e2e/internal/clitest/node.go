@@ -26,12 +26,18 @@ type Node struct {
 // StartAgent starts an agent that forms a cluster alone, and waits until it is ready.
 func StartAgent(t *testing.T, args ...string) *Node {
 	t.Helper()
+	return StartAgentWithEnv(t, nil, args...)
+}
+
+// StartAgentWithEnv is StartAgent with more environment variables.
+func StartAgentWithEnv(t *testing.T, env []string, args ...string) *Node {
+	t.Helper()
 	dir := ShortDir(t)
 	secret := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return StartAgentIn(t, dir, append([]string{"--bootstrap-expect", "1"}, args...)...)
+	return startAgentIn(t, dir, env, append([]string{"--bootstrap-expect", "1"}, args...)...)
 }
 
 // JoinAgent starts another agent of the same cluster.
@@ -51,9 +57,14 @@ func JoinAgent(t *testing.T, member *Node, args ...string) *Node {
 // StartAgentIn starts an agent on a directory that has a secret.
 func StartAgentIn(t *testing.T, dir string, args ...string) *Node {
 	t.Helper()
+	return startAgentIn(t, dir, nil, args...)
+}
+
+func startAgentIn(t *testing.T, dir string, env []string, args ...string) *Node {
+	t.Helper()
 	runDir := filepath.Join(dir, "run")
 	n := &Node{CLI: CLI{t, runDir}, Dir: dir, Gossip: testkit.FreePort(t)}
-	n.Child = StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append([]string{
+	n.Child = StartChild(t, append([]string{"POSTRAFT_CONFIG=" + os.DevNull}, env...), append([]string{
 		"agent", "--name", "n1", "--data-dir", filepath.Join(dir, "data"), "--run-dir", runDir, "--secret-file",
 		filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", n.Gossip, "--heartbeat-timeout", "200ms", "--http", "",

@@ -3,8 +3,10 @@ package apiv1
 import (
 	"encoding/json"
 	"io"
+	"slices"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -27,6 +29,10 @@ func listChanges(r *gate.Request) error {
 		return err
 	}
 
+	if err := reserveLargest(r, changes); err != nil {
+		return err
+	}
+
 	// There can be many changes, so the array is encoded one element at a time.
 	r.Writer.Header().Set("Content-Type", "application/json")
 	encoder := json.NewEncoder(r.Writer)
@@ -41,6 +47,17 @@ func listChanges(r *gate.Request) error {
 	}
 	io.WriteString(r.Writer, "]\n")
 	return nil
+}
+
+// reserveLargest reserves the memory for encoding the largest of the changes.
+func reserveLargest(r *gate.Request, changes []fsm.TableRecord) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	largest := slices.MaxFunc(changes, func(a, b fsm.TableRecord) int {
+		return len(a.Old) + len(a.New) - len(b.Old) - len(b.New)
+	})
+	return r.Session.Memory().ReserveReply(largest.Key, largest.Old, largest.New)
 }
 
 // parseFilter returns the filter that the query describes.

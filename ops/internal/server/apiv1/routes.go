@@ -29,6 +29,7 @@ func endpoints() map[string]endpoint {
 		searchKeys     = gate.Policy{Needs: service.Authenticated, Fresh: true, AboutKeys: true}
 		replaceKeys    = gate.Policy{Needs: service.Authenticated, AboutKeys: true}
 		reader         = gate.Policy{Needs: service.ReadTable, Fresh: true}
+		follower       = gate.Policy{Needs: service.ReadTable, Fresh: true, Endless: true}
 		readerOfKeys   = gate.Policy{Needs: service.ReadTable, Fresh: true, AboutKeys: true}
 		readerUpload   = gate.Policy{Needs: service.ReadTable, Fresh: true, Stream: true}
 		writer         = gate.Policy{Needs: service.WriteTable}
@@ -49,8 +50,8 @@ func endpoints() map[string]endpoint {
 		"PUT /v1/tables/{table}":          {writerUpload, withResult(importTable)},
 		"POST /v1/tables/{table}/diff":    {readerUpload, diffTable},
 		"POST /v1/tables/{table}/restore": {writer, withResult(restoreTable)},
-		"GET /v1/tables/{table}/watch":    {reader, watchTable},
-		"GET /v1/tables/{table}/steps":    {reader, streamSteps},
+		"GET /v1/tables/{table}/watch":    {follower, watchTable},
+		"GET /v1/tables/{table}/steps":    {follower, streamSteps},
 
 		"GET /v1/tables/{table}/entries":             {reader, listEntries},
 		"POST /v1/tables/{table}/entries":            {readerOfKeys, withResult(lookUpKeys)},

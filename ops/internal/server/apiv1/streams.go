@@ -63,6 +63,7 @@ func streamSteps(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
+	defer feed.Close()
 	ctx, release := r.StreamContext()
 	defer release()
 	r.Writer.Header().Set("Content-Type", "application/octet-stream")

@@ -34,6 +34,11 @@ func getTable(r *gate.Request) error {
 	if format.Format == tablefile.CSV && dict.IsPattern(table.Info.Type) {
 		return api.Errorf(api.Usage, "table %s has rules, and CSV is for tables of fixed keys", r.Table).Advise("export it as text")
 	}
+	if format.Format != tablefile.Auto {
+		if err := r.Session.Memory().Reserve(service.BufferBytes); err != nil {
+			return err
+		}
+	}
 
 	header := r.Writer.Header()
 	header.Set("ETag", strconv.Quote(table.Info.Digest))
@@ -183,6 +188,9 @@ func diffText(r *gate.Request) error {
 	}
 	reply := diffReply{Changes: []api.EntryChange{}, Reading: api.ReadingOf(text.File)}
 	for change := range changes {
+		if err := r.Session.Memory().ReserveReply(change.Key, change.Old, change.New); err != nil {
+			return err
+		}
 		reply.Changes = append(reply.Changes, api.NewEntryChange(change))
 	}
 	writeJSON(r, reply)

@@ -74,7 +74,7 @@ func showImportForm(r *request) (response, error) {
 		return response{}, err
 	}
 	var rules strings.Builder
-	if err := table.WriteText(&rules); err != nil {
+	if err := table.WriteText(r.Session.Memory().Buffer(&rules)); err != nil {
 		return response{}, err
 	}
 	if !utf8.ValidString(rules.String()) {

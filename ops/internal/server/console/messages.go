@@ -49,6 +49,7 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonFileFormat:      "Write each key, a space and its value on a line. If the text is right, add the line " + dict.TextDirective,
 	api.ReasonLooksLikeRules:  "Rules need a table of their own, which the person who runs the relays can create.",
 	api.ReasonEmptyAlias:      "Name a successor, or confirm that those aliases are deleted.",
+	api.ReasonAffectsOthers:   "Only the person who runs the relays can make it.",
 	api.ReasonUpgradeNeeded:   askOperator,
 	api.ReasonHistoryTooShort: "A relay only remembers recent changes.",
 	api.ReasonNewestEvicted:   "A relay only remembers recent changes.",
@@ -67,6 +68,10 @@ func explainError(err error, isSave bool) string {
 	case classified.Kind == api.UnknownOutcome:
 		return "This may have been saved, or not: the other relays did not confirm it in time. " +
 			"When they answer again, check whether it is there, or send it once more."
+	case classified.Kind == api.Full && classified.Reason == api.ReasonMemoryBudget:
+		return "This is too large for the memory of this relay, and nothing was saved. Try a smaller part, or try again later."
+	case classified.Kind == api.Retry && classified.Reason == api.ReasonTooManyRequests:
+		return "This relay is busy with too many requests, and nothing was saved. Try again in a moment."
 	case classified.Kind == api.Full:
 		return "Nothing was saved: the tables have reached their memory limit. " + askOperator
 	case classified.Kind == api.Retry && !isSave:

@@ -18,6 +18,9 @@ import (
 // maxFormBytes limits a form, including an uploaded file.
 const maxFormBytes = 16 << 20
 
+// formCopies is the memory for each byte of a form: the body, the decoded field, and the copies that a handler makes.
+const formCopies = 5
+
 // A request is a request for a page.
 type request struct {
 	*gate.Request
@@ -44,11 +47,16 @@ func (r *request) parseForm() error {
 		return nil
 	}
 	r.Body = http.MaxBytesReader(r.Writer, r.Body, maxFormBytes)
+	memory := r.NewReservation()
+	r.LimitBody(memory, formCopies)
 
 	// ParseMultipartForm alone would hide the errors of a URL-encoded form, such as one that is too large.
 	err := r.ParseForm()
 	if err == nil {
 		err = r.ParseMultipartForm(maxFormBytes)
+	}
+	if refusal := memory.Err(); refusal != nil {
+		return refusal
 	}
 	if err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return api.Errorf(api.Usage, "the form cannot be read: %v; a form takes at most %d MB", err, maxFormBytes>>20)

@@ -98,7 +98,13 @@ func (c *console) render(r *request, p page, err error) {
 
 	// The page is buffered so that a failing template does not produce half a page.
 	var body bytes.Buffer
-	if err := c.templates.ExecuteTemplate(&body, p.template()+".html", v); err != nil {
+	memory := r.NewReservation()
+	err = c.templates.ExecuteTemplate(memory.Buffer(&body), p.template()+".html", v)
+	if refusal := memory.Err(); refusal != nil {
+		http.Error(r.Writer, "This page is too large for the free memory of this relay. Try again later.", gate.StatusOf(refusal))
+		return
+	}
+	if err != nil {
 		c.logger.Error("cannot render a page of the console", "page", p.template(), "err", err)
 		http.Error(r.Writer, "the page cannot be rendered; the agent's log says why", http.StatusInternalServerError)
 		return

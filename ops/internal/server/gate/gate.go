@@ -65,6 +65,9 @@ type Policy struct {
 	// Stream leaves the body for the handler to read. Otherwise it is read into Request.Payload.
 	Stream bool
 
+	// Endless says that the reply is a stream which only the client ends.
+	Endless bool
+
 	// AboutKeys says that the endpoint deals with keys even if the request has no Key. For such requests
 	// a missing table is api.NoTable, to tell it from a missing key. For all others it is api.NotFound.
 	AboutKeys bool
@@ -82,6 +85,7 @@ func WithLocalUser(ctx context.Context, uid int) context.Context {
 // send that as the reply.
 func (g *Gate) Serve(r *Request, policy Policy, handle func() error) error {
 	err := g.admitAndHandle(r, policy, handle)
+	err = r.memoryRefusal(err)
 	if err != nil && r.transfer != nil && r.transfer.stalled {
 		// Whatever the handler made of the truncated body, this is the real cause.
 		err = errUploadTimeout
@@ -102,6 +106,11 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 	if err := authorize(r, policy); err != nil {
 		return err
 	}
+	end, err := r.applyLimits(policy)
+	if err != nil {
+		return err
+	}
+	defer end()
 
 	stop := r.startTimeout()
 	defer stop()

@@ -64,6 +64,9 @@ func DecodeJSON[T any](r *Request) (T, error) {
 			Advise("convert the text, or send the bytes of a value as value_base64")
 	}
 
+	if err := r.reserveDecoded(); err != nil {
+		return value, err
+	}
 	decoder := json.NewDecoder(bytes.NewReader(r.Payload))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&value); err != nil {

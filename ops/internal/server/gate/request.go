@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -40,6 +41,8 @@ type Request struct {
 	gate      *Gate
 	transfer  *transfer  // nil unless a token has been verified
 	timeLimit *timeLimit // nil unless the request has a timeout
+
+	unlimitedBody io.Reader // the body without the memory budget; nil until the request is admitted
 }
 
 // NewRequest prepares a request for Serve. The route may have the wildcards {table} and {key...}, and the

@@ -1,0 +1,207 @@
+package agent
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/dict"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// The tests in this file drive the limits in the manual to ten times their values. The agent must refuse, stay within its memory,
+// and answer Postfix all the time.
+
+const (
+	budgetIsFull = "the memory budget is full"
+	largeAlias   = 200_000 // bytes
+)
+
+// memoryCap returns the memory of the agent under attack.
+func memoryCap() int64 {
+	return testkit.Size[int64](48, 1024) * megabyte
+}
+
+// aliasLine returns a line of source text. Long lines reach a limit with less work.
+func aliasLine(number int) string {
+	recipients := testkit.Size(300, 1)
+	return fmt.Sprintf("user%09d@example.com %s\n", number, strings.Repeat("someone.else@mail.example.org,", recipients))
+}
+
+// TestLimits_Requests ensures that no request of a token takes the agent down.
+func TestLimits_Requests(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	a := startCappedAgent(t, memoryCap())
+	a.importText("virtual", "all@example.com "+strings.Repeat("x", largeAlias)+"\n")
+	writer := a.newToken("writer", "--write")
+
+	a.whileLookingUp("sizes of one request", func() { a.exceedRequestSizes(writer) })
+	a.whileLookingUp("replies", func() { a.exceedReplies(writer) })
+	a.whileLookingUp("uploads", func() { a.exceedUploads(writer) })
+	a.whileLookingUp("rules", func() { a.exceedRules(writer) })
+	a.whileLookingUp("streams", func() { a.exceedStreams(writer, a.newToken("reader")) })
+
+	clitest.Has(t, a.OK("status"), "refused for lack of memory", "API requests have been refused", "token reader")
+	a.wants(http.StatusOK, "", apiRequest{token: writer, line: "PUT /v1/tables/small", body: strings.NewReader("still works\n")})
+	a.Fails(cli.ExitData, []string{"too long"}, "get", "t", strings.Repeat("a.", 5*dict.MaxKeyLen))
+}
+
+// exceedRequestSizes sends ten times the limits for a key, a value, a line, a body, a batch, a form and the headers.
+func (a *cappedAgent) exceedRequestSizes(token string) {
+	send := func(status int, text, line, body string) {
+		a.wants(status, text, apiRequest{token: token, line: line, body: strings.NewReader(body)})
+	}
+	const entry = "PUT /v1/tables/t/entries/"
+	send(422, "key of", "PUT /v1/tables/t", strings.Repeat("k", 10*dict.MaxKeyLen)+" v\n")
+	send(422, "longer than", "PUT /v1/tables/t", "k "+strings.Repeat("v", 10*dict.MaxLineLen))
+	send(400, "too large", entry+"k", `{"value":"`+strings.Repeat("v", 10*dict.MaxValueLen)+`"}`)
+	send(431, "", entry+strings.Repeat("k", 10*api.MaxHeaderBytes), "{}")
+
+	// A batch is refused for its length, or before that for the memory that decoding it would take.
+	batch := `{"changes":[{}` + strings.Repeat(",{}", 10*api.MaxBatchSize) + "]}"
+	send(testkit.Size(507, 400), testkit.Size(budgetIsFull, "want 1 to"), "POST /v1/batch", batch)
+
+	form := generate(160*megabyte, func(int) string { return strings.Repeat("x", 4096) })
+	a.wants(testkit.Size(507, 400), testkit.Size("too large for the memory", "a form takes at most"), apiRequest{
+		token:     token,
+		line:      "POST /tables/t/import",
+		mediaType: "multipart/form-data; boundary=b",
+		body:      io.MultiReader(strings.NewReader("--b\r\nContent-Disposition: form-data; name=text\r\n\r\n"), form),
+	})
+}
+
+// exceedReplies asks for replies of ten times the memory with small requests.
+func (a *cappedAgent) exceedReplies(token string) {
+	key := `"` + base64.StdEncoding.EncodeToString([]byte("all@example.com")) + `"`
+	keys := "[" + key + strings.Repeat(","+key, int(10*a.memory/largeAlias)) + "]"
+	var requests sync.WaitGroup
+	for range 10 {
+		requests.Go(func() {
+			a.wants(507, budgetIsFull, apiRequest{token: token, line: "POST /v1/tables/virtual/entries", body: strings.NewReader(keys)})
+		})
+	}
+	requests.Wait()
+}
+
+// exceedUploads sends tables of ten times the limit in each format, all at once.
+func (a *cappedAgent) exceedUploads(token string) {
+	size := 10 * a.memory / 4
+	value := strings.Repeat("v", 10_000)
+	streamEntry := func(number int) string {
+		entry := fmt.Appendf([]byte{10}, "%09d\x00", number)
+		return string(binary.AppendUvarint(entry, uint64(len(value)+1))) + value
+	}
+	csvLine := func(number int) string { return fmt.Sprintf("user%09d@example.com,%s\n", number, value) }
+	uploads := []apiRequest{
+		{line: "PUT /v1/tables/text", body: generate(size, aliasLine)},
+		{line: "PUT /v1/tables/csv", mediaType: api.CSVMediaType, body: generate(size, csvLine)},
+		{line: "PUT /v1/tables/stream", mediaType: api.EntriesMediaType, body: generate(size, streamEntry)},
+		{line: "POST /v1/tables/t/diff", mediaType: "text/plain", body: generate(size, aliasLine)},
+	}
+
+	var requests sync.WaitGroup
+	for _, upload := range uploads {
+		upload.token = token
+		requests.Go(func() {
+			// With enough memory, the last upload reaches the limit for one request body first.
+			reply := a.open(upload)
+			if reply.status != 507 && !strings.Contains(reply.text, "request body too large") {
+				a.t.Errorf("%s: got %d %.300q", upload.line, reply.status, reply.text)
+			}
+		})
+	}
+	requests.Wait()
+}
+
+// exceedRules sends rules whose text fits into the limit for all tables, while the compiled rules take a multiple of it.
+func (a *cappedAgent) exceedRules(token string) {
+	limit := a.memory / 4
+	network := func(number int) string {
+		return fmt.Sprintf("%d.%d.%d.0/24 OK\n", 1+number>>16, number>>8&255, number&255)
+	}
+	a.wants(507, budgetIsFull, apiRequest{token: token, line: "PUT /v1/tables/nets?type=cidr", body: generate(limit*3/4, network)})
+
+	// Each of these tables is tiny, and takes 4 MB once it is compiled.
+	repeats := strings.Repeat("/(abcdefgh){200}x/ OK\n", 200)
+	for i := range 10 * limit / (4 * megabyte) {
+		reply := a.open(apiRequest{token: token, line: fmt.Sprintf("PUT /v1/tables/r%d?type=pcre", i), body: strings.NewReader(repeats)})
+		reply.Close()
+		if reply.status != http.StatusOK {
+			if i == 0 || reply.status != 507 {
+				a.t.Errorf("table %d of repeats: %d %s", i, reply.status, reply.text)
+			}
+			return
+		}
+		a.OK("get", fmt.Sprint("r", i), strings.Repeat("abcdefgh", 200)+"x")
+	}
+	a.t.Error("compiled rules of ten times the limit were accepted")
+}
+
+// exceedStreams opens more watches than one token may have, and ensures that another token is still served.
+func (a *cappedAgent) exceedStreams(other, token string) {
+	const limit = 128
+	statuses := map[int]int{}
+	attempts := testkit.Size(limit+10, 10*limit)
+	for range attempts {
+		statuses[a.open(apiRequest{token: token, line: "GET /v1/tables/t/watch"}).status]++
+	}
+	if statuses[http.StatusOK] != limit || statuses[http.StatusTooManyRequests] != attempts-limit {
+		a.t.Errorf("the statuses of %d watches are %v", attempts, statuses)
+	}
+	a.wants(http.StatusOK, "", apiRequest{token: other, line: "GET /v1/tables/t/watch"})
+
+	// The connections of finished requests must not keep others out either.
+	for range testkit.Size(1, 5120) {
+		if reply := a.open(apiRequest{token: token, line: "GET /v1/tables/t/entries/probe"}); reply.status != http.StatusOK {
+			a.t.Errorf("beside idle connections: %d %s", reply.status, reply.text)
+			return
+		}
+	}
+}
+
+// TestLimits_Sources ensures that a command without end and a watched file of ten times the limit leave their tables as they are.
+func TestLimits_Sources(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	dir := clitest.ShortDir(t)
+	script, flood, watched := filepath.Join(dir, "dump"), filepath.Join(dir, "flood"), filepath.Join(dir, "watched")
+	text := fmt.Sprintf("#!/bin/sh\necho 'good entry'\nif rm %s; then yes '%s' | cat; fi\n", flood, strings.TrimSpace(aliasLine(0)))
+	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	clitest.WriteFile(t, watched, []byte("good entry\n"))
+	a := startCappedAgent(t, memoryCap(), "--source", "dump=command:"+script, "--source-interval", "1h", "--watch-file", "file="+watched)
+	a.Finds("dump", "good", "entry")
+	a.Finds("file", "good", "entry")
+
+	a.whileLookingUp("source", func() {
+		clitest.WriteFile(t, flood, nil)
+		a.Fails(cli.ExitTempFail, []string{budgetIsFull, "max_table_bytes"}, "source", "sync", "dump")
+	})
+	a.whileLookingUp("watched file", func() {
+		// The file ends with a hole, which makes it large without taking the space.
+		file, err := os.Create(watched + ".new")
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		io.Copy(file, generate(a.memory*3/5, aliasLine))
+		file.Truncate(10 * a.memory / 4)
+		file.Close()
+		os.Rename(file.Name(), watched)
+		a.WarnsOfFile(budgetIsFull)
+	})
+	a.Finds("dump", "good", "entry")
+	a.Finds("file", "good", "entry")
+}

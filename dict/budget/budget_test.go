@@ -1,0 +1,108 @@
+package budget_test
+
+import (
+	"errors"
+	"io"
+	"runtime"
+	"strings"
+	"testing"
+
+	"postraft/dict/budget"
+)
+
+const mb = 1 << 20
+
+// newBudget returns a budget of 100 MB for a process whose heap has the size that inUse points to.
+func newBudget(inUse *int64) *budget.Budget {
+	return budget.New(budget.Config{
+		Limit: 100 * mb,
+		InUse: func() int64 { return *inUse },
+	})
+}
+
+func wantGranted(t *testing.T, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Errorf("%s: %v", what, err)
+	}
+}
+
+func wantRefused(t *testing.T, what string, err error) {
+	t.Helper()
+	if !errors.Is(err, budget.ErrExhausted) {
+		t.Errorf("%s: got %v, want a refusal", what, err)
+	}
+}
+
+// TestBudget_Reservations ensures that reservations count together with the heap until they are released.
+func TestBudget_Reservations(t *testing.T) {
+	b := newBudget(new(int64(40 * mb)))
+	first, second := b.NewReservation(""), b.NewReservation("")
+	wantGranted(t, "50 of 60 free", first.Reserve(50*mb))
+	wantRefused(t, "20 of 10 free", second.Reserve(20*mb))
+	wantRefused(t, "the recorded refusal", b.LastRefusal().Err)
+
+	first.Release()
+	wantRefused(t, "a reservation that was refused before", second.Reserve(1))
+	wantGranted(t, "55 of 60 free", b.NewReservation("").Reserve(55*mb))
+	if first.Reserve(mb) == nil {
+		t.Error("a released reservation has grown")
+	}
+}
+
+// TestBudget_SmallWorkIsFree ensures that an exhausted budget admits small requests, and stops a reader that goes on.
+func TestBudget_SmallWorkIsFree(t *testing.T) {
+	b := newBudget(new(int64(200 * mb)))
+	wantGranted(t, "a small reply", b.NewReservation("a").ReserveReply([]byte("key"), make([]byte, 1000)))
+
+	read, err := io.Copy(io.Discard, b.NewReservation("").Reader(strings.NewReader(strings.Repeat("x", mb)), 0))
+	wantRefused(t, "a large body", err)
+	if read > mb/8 {
+		t.Errorf("%d bytes were read before the refusal", read)
+	}
+}
+
+// TestBudget_Shares ensures that one owner cannot take the memory of the others.
+func TestBudget_Shares(t *testing.T) {
+	b := newBudget(new(int64(0)))
+	wantRefused(t, "more than half at once", b.NewReservation("a").Reserve(51*mb))
+
+	upload := b.NewReservation("a").NewInput()
+	wantGranted(t, "one large upload", upload.Add(60*mb))
+	wantGranted(t, "20 beside it", b.NewReservation("a").Reserve(20*mb))
+	wantRefused(t, "30 beside it", b.NewReservation("a").Reserve(10*mb))
+	wantGranted(t, "another owner", b.NewReservation("b").Reserve(40*mb))
+}
+
+// TestInput_Limit ensures that entries end at the limit for one input, and that the consumer can tell.
+func TestInput_Limit(t *testing.T) {
+	checkInput := func(bytes int64) error {
+		if bytes > mb {
+			return budget.ErrExhausted
+		}
+		return nil
+	}
+	memory := budget.New(budget.Config{Limit: 1 << 40, CheckInput: checkInput}).NewReservation("")
+	value := make([]byte, 1000)
+	endless := func(yield func(key, value []byte) bool) {
+		for yield([]byte("key"), value) {
+		}
+	}
+	count := 0
+	for range memory.Entries(endless) {
+		count++
+	}
+	wantRefused(t, "endless entries", memory.Err())
+	if count < 1000 || count > 1100 {
+		t.Errorf("%d entries of 1 kB have passed a limit of 1 MB", count)
+	}
+}
+
+// TestBudget_Garbage ensures that the real heap counts, and that garbage does not.
+func TestBudget_Garbage(t *testing.T) {
+	b := budget.New(budget.Config{Limit: 64 * mb})
+	held := make([]byte, 40*mb)
+	wantRefused(t, "30 beside 40 in use", b.NewReservation("").Reserve(30*mb))
+	runtime.KeepAlive(held)
+	wantGranted(t, "30 beside 40 of garbage", b.NewReservation("").Reserve(30*mb))
+}

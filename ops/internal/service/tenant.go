@@ -1,0 +1,93 @@
+package service
+
+import (
+	"context"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/role"
+	"postraft/ops/internal/tenant"
+	"postraft/ops/tables"
+)
+
+// maxGuessScan limits the entries that are read to guess the role of a table, which happens for each write.
+const maxGuessScan = 10_000
+
+// guardTenant refuses the entries with which a token for some domains would affect other domains, or the relay itself. Forcing
+// does not help.
+//
+// It reads the current tables without pinning them. They only inform a guess, and pinning would serialize all tenants.
+func guardTenant(r *review) error {
+	session := r.session
+	if !session.caller.hasDomains() {
+		return nil
+	}
+	uses := session.service.usesInAllInstances(r.ctx)
+	if r.ctx.Err() != nil {
+		return context.Cause(r.ctx) // some uses may be missing
+	}
+
+	state := session.node.FSM().State()
+	return r.eachTable(func(change *tables.TableChange) error {
+		current, exists := state.Table(change.Name)
+		if !exists {
+			return nil // the commit reports that
+		}
+		rules, isConfigured := tenant.Configured(uses[change.Name])
+		if !isConfigured {
+			rules = tenant.Guessed(session.guessFromOthers(change.Name, current))
+		}
+		for key, value := range change.Writes() {
+			old, _ := current.Get(key)
+			if err := rules.Check(key, old, value); err != nil {
+				return denied("the token %s is limited to domains, and may not make this change to table %s: %v",
+					session.caller.token.Name, change.Name, err).Because(api.ReasonAffectsOthers)
+			}
+		}
+		return nil
+	})
+}
+
+// usesInAllInstances returns the uses of each table in all Postfix instances of this host whose configuration can be read.
+func (s *Service) usesInAllInstances(ctx context.Context) map[string][]postfix.Use {
+	all := map[string][]postfix.Use{}
+	for _, dir := range s.postfix.Directories(ctx) {
+		instance, err := s.postfix.OpenDir(ctx, dir)
+		if err != nil {
+			continue
+		}
+		for table, uses := range instance.RaftTableUses() {
+			all[table] = append(all[table], uses...)
+		}
+		instance.Close()
+	}
+	return all
+}
+
+// guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's
+// own entries decide.
+func (s *Session) guessFromOthers(name string, table *fsm.Table) role.Role {
+	owns := s.node.Owner(name)
+	hasOthers := false
+	guess := role.GuessFrom(func(yield func(key, value []byte) bool) {
+		scanned := 0
+		for key, value := range table.After(nil) {
+			scanned++
+			if scanned > maxGuessScan {
+				return
+			}
+			if owns(key) {
+				continue
+			}
+			hasOthers = true
+			if !yield(key, value) {
+				return
+			}
+		}
+	})
+	if !hasOthers {
+		return role.Guess(table)
+	}
+	return guess
+}
