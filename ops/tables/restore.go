@@ -9,8 +9,10 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 )
 
 // RestoreTable is the Operation that replaces the content of a table with its content as of a
@@ -111,6 +113,9 @@ type LoadSnapshot struct {
 	// not in the snapshot are dropped.
 	Tables []string
 
+	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
+	Memory *budget.Reservation
+
 	restored    []string
 	loads       map[string]load     // the verified content, by table name
 	writeOrders map[string][][]byte // keys of each cache, least recently written first
@@ -147,7 +152,7 @@ func (op *LoadSnapshot) validate() error {
 		if !ok {
 			return fmt.Errorf("restore snapshot: it has no table %s: %w", name, dict.ErrBadSource)
 		}
-		if err := checkEntries(table); err != nil {
+		if err := checkEntries(op.Memory, table); err != nil {
 			return fmt.Errorf("restore snapshot: table %s: %w", name, err)
 		}
 		op.loads[name] = loadOf(name, table)
@@ -156,18 +161,16 @@ func (op *LoadSnapshot) validate() error {
 	return nil
 }
 
-func (op *LoadSnapshot) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
-	if attempt > 1 {
-		if err := n.Barrier(ctx); err != nil {
-			return nil, err
-		}
+func (op *LoadSnapshot) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
+	// The counts must include every write that was acknowledged before the request.
+	if err := n.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("restore snapshot: %w", err)
 	}
 	plan := newPlan(n.FSM().State())
 	plan.Forced = true
-	plan.mayBeStale = attempt == 1
 	for _, name := range op.restored {
 		load := op.loads[name]
-		table := plan.addWholeTable(name, load.table)
+		table := plan.addRestoredTable(name, load.table)
 		if dict.IsPattern(load.typ) {
 			table.rules = &newRules{typ: load.typ, entries: load.table}
 		}
@@ -175,12 +178,46 @@ func (op *LoadSnapshot) plan(ctx context.Context, n Node, attempt int) (*Plan, e
 	if len(op.Tables) == 0 {
 		for _, info := range plan.state.Tables() {
 			if !slices.Contains(op.restored, info.Name) {
-				plan.addWholeTable(info.Name, nil)
+				plan.addRestoredTable(info.Name, nil)
 			}
 		}
 	}
 	plan.commit = func(ctx context.Context) error { return op.commit(ctx, n, plan) }
 	return plan, nil
+}
+
+// A RestoredTable describes the effect of a snapshot on one table.
+type RestoredTable struct {
+	Table   string `json:"table"`
+	Added   int    `json:"added"`
+	Changed int    `json:"changed"`
+	Removed int    `json:"removed"`
+	Created bool   `json:"created"` // the table exists only in the snapshot
+	Dropped bool   `json:"dropped"` // the table is not in the snapshot
+
+	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
+	PreviousVersion uint64 `json:"previous_version"`
+}
+
+// addRestoredTable adds a table to the plan of a LoadSnapshot. content is nil for a table that is dropped.
+//
+// The counts do not pin the table. Postfix writes to its caches all the time, so a restore that
+// depended on their versions might never be committed.
+func (p *Plan) addRestoredTable(name string, content *packed.Table) *TableChange {
+	table := p.addWholeTable(name, content)
+	effect := table.count()
+	previous, _ := p.state.Table(name)
+	p.result.Restored = append(p.result.Restored, RestoredTable{
+		Table:   name,
+		Added:   effect.Added,
+		Changed: effect.Changed,
+		Removed: effect.Removed,
+		Created: table.Creates,
+		Dropped: content == nil,
+
+		PreviousVersion: versionOf(previous),
+	})
+	return table
 }
 
 func (op *LoadSnapshot) commit(ctx context.Context, n Node, plan *Plan) error {
@@ -234,9 +271,9 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 }
 
 // checkEntries returns dict.ErrBadSource if the table has an invalid entry or rule.
-func checkEntries(table *fsm.Table) error {
+func checkEntries(memory *budget.Reservation, table *fsm.Table) error {
 	if dict.IsPattern(table.Type) {
-		return pattern.CheckEntries(table.Type, table.All())
+		return pattern.CheckEntriesWithin(memory, table.Type, table.All())
 	}
 	for key, value := range table.All() {
 		if err := dict.CheckEntry(key, value); err != nil {

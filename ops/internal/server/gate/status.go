@@ -89,8 +89,12 @@ func (g *Gate) log(r *Request, policy Policy, err error) {
 		return
 	}
 
-	kind := api.Classify(err).Kind
+	classified := api.Classify(err)
+	kind := classified.Kind
 	level := failureLevel(kind)
+	if classified.Reason == api.ReasonMemoryBudget || classified.Reason == api.ReasonTooManyRequests {
+		level = slog.LevelWarn
+	}
 	logger = logger.With("kind", kind)
 	// The errors that are logged at debug level can quote a key.
 	if level != slog.LevelDebug {
