@@ -146,6 +146,10 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 // estimate for compiled rules, pattern.Footprint. Repeat counts such as {5000} make regular expressions much larger than that
 // estimate. CheckRuleMemory checks that excess, which only a compilation reveals.
 
+// excessShare is the fraction of the limit for all tables that the excess may take. It must be small, because later writes to other
+// tables do not count the excess.
+const excessShare = 4
+
 // newRules is the content that a change gives to a pattern table.
 type newRules struct {
 	typ     string
@@ -184,11 +188,13 @@ func (n Node) CheckRuleMemory(plan *Plan) error {
 		}
 	}
 	memory := n.TableMemory()
-	if memory.Limit == 0 || memory.Taken+growth+excess <= memory.Limit {
+	allowed := min(memory.Limit-memory.Taken-growth, memory.Limit/excessShare)
+	if memory.Limit == 0 || excess <= allowed {
 		return nil
 	}
-	return fmt.Errorf("%w: %v, and the repeat counts of all regular expressions need another %s; nothing was changed; "+
-		"use smaller {repeat counts}, or raise --max-table-bytes on every node", dict.ErrFull, memory, budget.FormatSize(excess))
+	return fmt.Errorf("%w: %v, and the repeat counts of all regular expressions need another %s instead of at most %s; nothing was changed; "+
+		"use smaller {repeat counts}, or raise --max-table-bytes on every node",
+		dict.ErrFull, memory, budget.FormatSize(excess), budget.FormatSize(max(allowed, 0)))
 }
 
 // excessOf returns by how many bytes compiled rules exceed the estimate for their entries.

@@ -140,9 +140,15 @@ type apiRequest struct {
 
 // An apiReply is the start of a reply. Its connection stays open until it is closed.
 type apiReply struct {
-	net.Conn
-	status int    // 0 if there was no reply
-	text   string // the body of an error, or why there was no reply
+	conn   net.Conn // nil if there is none
+	status int      // 0 if there was no reply
+	text   string   // the body of an error, or why there was no reply
+}
+
+func (r apiReply) Close() {
+	if r.conn != nil {
+		r.conn.Close()
+	}
 }
 
 // open sends a request on a new connection. It reads the reply while it is still sending, and does not read the body of a success.
@@ -155,7 +161,7 @@ func (a *cappedAgent) open(req apiRequest) apiReply {
 	method, path, _ := strings.Cut(req.line, " ")
 	httpReq, err := http.NewRequest(method, "https://"+a.api+path, req.body)
 	if err != nil {
-		return apiReply{Conn: conn, text: err.Error()}
+		return apiReply{conn: conn.NetConn(), text: err.Error()}
 	}
 	httpReq.Header.Set("Authorization", "Bearer "+req.token)
 	httpReq.Header.Set("Content-Type", req.mediaType)
@@ -175,9 +181,9 @@ func (a *cappedAgent) open(req apiRequest) apiReply {
 		resp, err = http.ReadResponse(in, httpReq)
 	}
 	if err != nil {
-		return apiReply{Conn: conn.NetConn(), text: err.Error()}
+		return apiReply{conn: conn.NetConn(), text: err.Error()}
 	}
-	reply := apiReply{Conn: conn.NetConn(), status: resp.StatusCode}
+	reply := apiReply{conn: conn.NetConn(), status: resp.StatusCode}
 	if resp.StatusCode != http.StatusOK {
 		text, _ := io.ReadAll(resp.Body)
 		reply.text = string(text)
@@ -188,9 +194,7 @@ func (a *cappedAgent) open(req apiRequest) apiReply {
 // wants sends a request, and ensures that the reply has a status and, for an error, a text.
 func (a *cappedAgent) wants(status int, text string, req apiRequest) {
 	reply := a.open(req)
-	if reply.Conn != nil {
-		reply.Close()
-	}
+	reply.Close()
 	if reply.status != status || !strings.Contains(reply.text, text) {
 		a.t.Errorf("%.60s: got %d %.300q, want %d %q", req.line, reply.status, reply.text, status, text)
 	}

@@ -5,18 +5,21 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/proxy"
 )
 
 // The tests in this file drive the limits in the manual to ten times their values. The agent must refuse, stay within its memory,
@@ -47,22 +50,26 @@ func TestLimits_Requests(t *testing.T) {
 	writer := a.newToken("writer", "--write")
 
 	a.whileLookingUp("sizes of one request", func() { a.exceedRequestSizes(writer) })
+	a.whileLookingUp("request of Postfix", a.exceedProxymapRequest)
 	a.whileLookingUp("replies", func() { a.exceedReplies(writer) })
 	a.whileLookingUp("uploads", func() { a.exceedUploads(writer) })
 	a.whileLookingUp("rules", func() { a.exceedRules(writer) })
 	a.whileLookingUp("streams", func() { a.exceedStreams(writer, a.newToken("reader")) })
+	a.whileLookingUp("tables and slow readers", func() { a.exceedTables(writer) })
 
 	clitest.Has(t, a.OK("status"), "refused for lack of memory", "API requests have been refused", "token reader")
-	a.wants(http.StatusOK, "", apiRequest{token: writer, line: "PUT /v1/tables/small", body: strings.NewReader("still works\n")})
+	a.wants(http.StatusOK, "", apiRequest{token: writer, line: "DELETE /v1/tables/virtual/entries/all@example.com"})
 	a.Fails(cli.ExitData, []string{"too long"}, "get", "t", strings.Repeat("a.", 5*dict.MaxKeyLen))
 }
 
-// exceedRequestSizes sends ten times the limits for a key, a value, a line, a body, a batch, a form and the headers.
+// exceedRequestSizes sends ten times the limits for a name, a key, a value, a line, a row, a body, a batch, a form and the headers.
 func (a *cappedAgent) exceedRequestSizes(token string) {
 	send := func(status int, text, line, body string) {
 		a.wants(status, text, apiRequest{token: token, line: line, body: strings.NewReader(body)})
 	}
 	const entry = "PUT /v1/tables/t/entries/"
+	send(422, "table name", "PUT /v1/tables/"+strings.Repeat("n", 10*128), "k v\n")
+	send(422, "", "PUT /v1/tables/t?format=csv", "k,"+strings.Repeat("v", 10*4*megabyte))
 	send(422, "key of", "PUT /v1/tables/t", strings.Repeat("k", 10*dict.MaxKeyLen)+" v\n")
 	send(422, "longer than", "PUT /v1/tables/t", "k "+strings.Repeat("v", 10*dict.MaxLineLen))
 	send(400, "too large", entry+"k", `{"value":"`+strings.Repeat("v", 10*dict.MaxValueLen)+`"}`)
@@ -79,6 +86,59 @@ func (a *cappedAgent) exceedRequestSizes(token string) {
 		mediaType: "multipart/form-data; boundary=b",
 		body:      io.MultiReader(strings.NewReader("--b\r\nContent-Disposition: form-data; name=text\r\n\r\n"), form),
 	})
+}
+
+// exceedProxymapRequest sends a lookup of ten times the limit on Postfix's socket.
+func (a *cappedAgent) exceedProxymapRequest() {
+	conn, err := net.Dial("unix", a.proxymap)
+	if err != nil {
+		a.t.Error(err)
+		return
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(testkit.Patience))
+	fmt.Fprintf(conn, "request\x00lookup\x00table\x00raft:t\x00flags\x0016448\x00key\x00%s\x00\x00", strings.Repeat("k", 10*proxy.MaxList))
+	conn.(*net.UnixConn).CloseWrite()
+	if reply, err := io.ReadAll(conn); !strings.Contains(string(reply), "status\x002\x00") {
+		a.t.Errorf("got %q, %v; want RETRY", reply, err)
+	}
+}
+
+// exceedTables fills the tables to their limit. It then asks for all of that many times, and reads none of the replies.
+func (a *cappedAgent) exceedTables(token string) {
+	const parts = 8
+	limit := a.memory / 4
+	refusedAt := 0
+	for part := 1; part <= 10*parts && refusedAt == 0; part++ {
+		line := func(number int) string {
+			return fmt.Sprintf("user%d.%06d@example.com %s\n", part, number, strings.Repeat("v", largeAlias))
+		}
+		reply := a.open(apiRequest{token: token, line: "PUT /v1/tables/virtual?merge&force", body: generate(limit/parts, line)})
+		reply.Close()
+		if reply.status == http.StatusInsufficientStorage {
+			refusedAt = part
+		}
+	}
+	if refusedAt < parts/2 || refusedAt > parts {
+		a.t.Errorf("part %d of a table was refused, and %d fill the limit", refusedAt, parts)
+	}
+
+	tenant := a.newToken("tenant", "--domain", "example.com")
+	for _, path := range []string{"/v1/tables/virtual/entries?limit=10000", "/v1/find?text=user&limit=10000", "/tables/virtual",
+		"/v1/tables/virtual?format=text", "/v1/tables/virtual/steps", "/v1/history"} {
+		var held []apiReply
+		for range testkit.Size(4, 40) {
+			reply := a.open(apiRequest{token: tenant, line: "GET " + path})
+			if reply.status != http.StatusOK && reply.status != http.StatusInsufficientStorage {
+				a.t.Errorf("%s: %d %.300s", path, reply.status, reply.text)
+				return
+			}
+			held = append(held, reply)
+		}
+		for _, reply := range held {
+			reply.Close()
+		}
+	}
 }
 
 // exceedReplies asks for replies of ten times the memory with small requests.
@@ -132,9 +192,9 @@ func (a *cappedAgent) exceedRules(token string) {
 	}
 	a.wants(507, budgetIsFull, apiRequest{token: token, line: "PUT /v1/tables/nets?type=cidr", body: generate(limit*3/4, network)})
 
-	// Each of these tables is tiny, and takes 4 MB once it is compiled.
-	repeats := strings.Repeat("/(abcdefgh){200}x/ OK\n", 200)
-	for i := range 10 * limit / (4 * megabyte) {
+	// Each of these tables is tiny, and takes 2 MB once it is compiled.
+	repeats := strings.Repeat("/(abcdefgh){200}x/ OK\n", 100)
+	for i := range 10 * limit / (2 * megabyte) {
 		reply := a.open(apiRequest{token: token, line: fmt.Sprintf("PUT /v1/tables/r%d?type=pcre", i), body: strings.NewReader(repeats)})
 		reply.Close()
 		if reply.status != http.StatusOK {
@@ -154,7 +214,9 @@ func (a *cappedAgent) exceedStreams(other, token string) {
 	statuses := map[int]int{}
 	attempts := testkit.Size(limit+10, 10*limit)
 	for range attempts {
-		statuses[a.open(apiRequest{token: token, line: "GET /v1/tables/t/watch"}).status]++
+		reply := a.open(apiRequest{token: token, line: "GET /v1/tables/t/watch"})
+		defer reply.Close()
+		statuses[reply.status]++
 	}
 	if statuses[http.StatusOK] != limit || statuses[http.StatusTooManyRequests] != attempts-limit {
 		a.t.Errorf("the statuses of %d watches are %v", attempts, statuses)

@@ -32,6 +32,10 @@ func (s *Session) Route(ctx context.Context, mail route.Mail) (route.Result, err
 	tracer := s.newTracer(ctx, instance)
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
+	// The trace would report a refused lookup as a fault of the table.
+	if refusal := s.Memory().Err(); refusal != nil {
+		return route.Result{}, refusal
+	}
 	if err != nil {
 		return route.Result{}, err
 	}
@@ -158,6 +162,9 @@ func (s *Session) lookupForRoute(table string, query route.Query, flags dict.Fla
 	}
 	if !lookup.Found {
 		return route.Answer{}, nil
+	}
+	if err := s.Memory().ReserveReply([]byte(lookup.Value)); err != nil {
+		return route.Answer{}, err
 	}
 
 	entry := &route.Entry{
