@@ -156,9 +156,31 @@ type newRules struct {
 	entries *packed.Table
 }
 
-// CheckRuleMemory refuses a plan whose regular expressions would exceed the limit for all tables once they are compiled.
+// CheckRuleMemory refuses a plan whose rules would exceed the limit for all tables once they are compiled.
 func (n Node) CheckRuleMemory(plan *Plan) error {
-	var excess, growth int64
+	var size, growth int64
+	for _, table := range plan.Tables {
+		// A restore may also shrink or drop tables, so its growth is left to the commit.
+		if table.rules != nil && len(plan.Tables) == 1 {
+			current, _ := plan.state.Table(table.Name)
+			size = fsm.SizeOf(table.rules.typ, table.rules.entries)
+			growth = size - current.Size()
+		}
+	}
+	if growth > 0 {
+		memory := n.TableMemory()
+		if memory.Limit > 0 && memory.Taken+growth > memory.Limit {
+			return fmt.Errorf("%w: %v, and these rules would take %s once they are compiled; nothing was changed; "+
+				"use fewer rules, or raise --max-table-bytes on every node", dict.ErrFull, memory, budget.FormatSize(size))
+		}
+	}
+	return n.checkExcess(plan, growth)
+}
+
+// checkExcess refuses a plan whose regular expressions exceed their estimate by too much. The plan makes the tables grow by
+// growth bytes.
+func (n Node) checkExcess(plan *Plan, growth int64) error {
+	var excess int64
 	var replaced []string
 	for _, table := range plan.Tables {
 		if table.rules == nil || !hasExpressions(table.rules.typ) {
@@ -169,8 +191,6 @@ func (n Node) CheckRuleMemory(plan *Plan) error {
 			return err
 		}
 		excess += excessOf(rules, table.rules.typ, table.rules.entries)
-		current, _ := plan.state.Table(table.Name)
-		growth += fsm.SizeOf(table.rules.typ, table.rules.entries) - current.Size()
 		replaced = append(replaced, table.Name)
 	}
 	if excess == 0 {
