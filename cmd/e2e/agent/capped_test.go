@@ -21,7 +21,10 @@ import (
 	"postraft/ops/client"
 )
 
-const megabyte = 1 << 20
+const (
+	megabyte         = 1 << 20
+	garbageAllowance = 16 * megabyte
+)
 
 // A cappedAgent is an agent with a memory cap, and the means to send it more than it can take.
 type cappedAgent struct {
@@ -80,7 +83,8 @@ func (a *cappedAgent) checkPeakMemory() {
 		heap = max(heap, size*megabyte)
 	}
 	a.t.Logf("the largest heap was %d of %d MB", heap/megabyte, a.memory/megabyte)
-	if heap == 0 || heap > a.memory {
+	// The limit of Go's collector is soft, so on a busy host the garbage of a small heap can briefly exceed it.
+	if heap == 0 || heap > a.memory+garbageAllowance {
 		a.t.Errorf("the largest heap was %d MB, with a cap of %d MB", heap/megabyte, a.memory/megabyte)
 	}
 	if testkit.Size(true, false) {

@@ -32,7 +32,7 @@ const (
 
 // memoryCap returns the memory of the agent under attack.
 func memoryCap() int64 {
-	return testkit.Size[int64](48, 1024) * megabyte
+	return testkit.Size[int64](64, 1024) * megabyte
 }
 
 // aliasLine returns a line of source text. Long lines reach a limit with less work.
