@@ -47,9 +47,9 @@ func tryStart(n *clustertest.Node) (err error) {
 	return err
 }
 
-// TestNode_DiskFull ensures that a leader whose disk is full hands over within seconds, that writes go on
+// TestNode_DiskFull ensures that a leader whose disk is full hands over within seconds, that writes continue
 // through the others and lookups everywhere, that its own writes are refused with the reason, and that it
-// goes on by itself when there is room again.
+// continues on its own when there is room again.
 func TestNode_DiskFull(t *testing.T) {
 	t.Parallel()
 	c, disks := onFaultyDisks(t, 3)
@@ -78,7 +78,7 @@ func TestNode_DiskFull(t *testing.T) {
 		t.Error("a write was answered on a full disk")
 	}
 	c.Eventually("the node warns of its disk", func() error {
-		warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no room")
+		warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no space left in")
 		if !warned || old.Status().Events[cluster.EventDiskFailing] == 0 {
 			return fmt.Errorf("warnings: %q, events %v", troubles(old), old.Status().Events)
 		}
@@ -97,7 +97,7 @@ func TestNode_DiskFull(t *testing.T) {
 }
 
 // TestNode_AllDisksFull ensures that writes are refused in time with the reason while no node has room, that
-// lookups go on, and that writes resume by themselves.
+// lookups continue, and that writes resume by themselves.
 func TestNode_AllDisksFull(t *testing.T) {
 	t.Parallel()
 	c, disks := onFaultyDisks(t, 3)
@@ -113,7 +113,7 @@ func TestNode_AllDisksFull(t *testing.T) {
 		if err == nil {
 			t.Fatal("a write was answered while no disk has room")
 		}
-		if strings.Contains(err.Error(), "no room") {
+		if strings.Contains(err.Error(), "no space left in") {
 			break
 		}
 		if time.Since(began) > testkit.Patience {

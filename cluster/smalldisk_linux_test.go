@@ -63,7 +63,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 		t.Fatalf("fill the disk: %v", err)
 	}
 	err := leader.TransferLeader(t.Context(), successor)
-	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no room") {
+	if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no space left in") {
 		t.Fatalf("transfer to a full disk: %v", err)
 	}
 
@@ -74,7 +74,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 }
 
 // TestSnapshot_NoRoom ensures that a snapshot that does not fit on the disk leaves nothing behind there, that every node says so as
-// long as that lasts, and that it ends by itself when there is room. The first node makes the snapshot itself, the second one gets it
+// long as that lasts, and that it ends on its own when there is room. The first node makes the snapshot itself, the second one gets it
 // from the first.
 func TestSnapshot_NoRoom(t *testing.T) {
 	testkit.Slow(t)
@@ -100,7 +100,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 		}
 		testkit.Within(t, testkit.LongPatience, "every node says so, and nothing is left behind", func() error {
 			for _, n := range c.Nodes {
-				if w := troubles(n); !strings.Contains(w, "snapshots fail on "+full.Config.Name+": no room in") {
+				if w := troubles(n); !strings.Contains(w, "snapshot failure on "+full.Config.Name+": no space left in") {
 					return fmt.Errorf("%s warns of %q, there are %q", n.Config.Name, w, snapshots())
 				}
 			}

@@ -124,7 +124,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			both, swapped := string(before)+next+"\n", next+"\n"+string(before)
 
 			write(both, relays[:2]...)
-			says(n1.OK("keyring", "list"), 2, "keyring reload loads", "line 1 ("+oldKey+"), line 2 ("+newKey+")")
+			says(n1.OK("keyring", "list"), 2, "keyring reload would load", "line 1 ("+oldKey+"), line 2 ("+newKey+")")
 			r := n1.Run("keyring", "reload")
 			if r.Code != cli.ExitNotFound || r.Err != "" {
 				t.Errorf("reload while one lacks the key: %+v", r)

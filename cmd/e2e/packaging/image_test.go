@@ -162,12 +162,12 @@ func TestImage_Examples(t *testing.T) {
 		}
 		return string(b)
 	}
-	page := strings.ReplaceAll(read("ops/dist/man/postraft-containers.7"), `\-`, "-")
+	page := read("ops/docs/containers.md")
 	version := regexp.MustCompile(`\n## (\d\S*)`).FindStringSubmatch(read("CHANGELOG.md"))[1]
 	for _, name := range []string{"compose.yaml", "statefulset.yaml"} {
 		_, text, _ := strings.Cut(read("ops/dist/containers/"+name), "\n") // the first line points to the manual
 		if !strings.Contains(page, text) || !strings.Contains(text, "localhost/postraft:"+version) {
-			t.Errorf("%s differs from postraft-containers(7), or lacks the image of version %s", name, version)
+			t.Errorf("%s differs from containers.md, or lacks the image of version %s", name, version)
 		}
 		settings := regexp.MustCompile(`(POSTRAFT_\w+)(?:, value)?: "(.*)"`).FindAllStringSubmatch(text, -1)
 		if len(settings) == 0 || len(settings) != strings.Count(text, agent.EnvPrefix) {
@@ -190,7 +190,7 @@ func TestImage_HealthCheck(t *testing.T) {
 		"--secret-file", dir+"/secret", "--bind", testkit.FreePort(t), "--gossip", gossip, "--http", "", "--bootstrap-expect", "2")
 	c := clitest.NewCLI(t, dir)
 	c.WaitFor("the agent runs", func(map[string]any) bool { return true })
-	c.Fails(cli.ExitTempFail, []string{"does not answer lookups"}, "status", "--ready")
+	c.Fails(cli.ExitTempFail, []string{"is not serving lookups"}, "status", "--ready")
 	other := clitest.JoinAgent(t, &clitest.Node{Dir: dir, Gossip: gossip}, "--bootstrap-expect", "2")
 	c.OK("table", "list")
 	other.Cmd.Process.Kill()

@@ -108,7 +108,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 	}
 	entries, omitted, err := m.writeText(ctx, temp, format)
 	if err != nil {
-		return nil, omitted, fmt.Errorf("write the text: %w", err)
+		return nil, omitted, fmt.Errorf("write the source file: %w", err)
 	}
 	databaseSuffix := dict.DatabaseSuffix(temp.Type)
 	if databaseSuffix == "" {
