@@ -19,6 +19,7 @@ func TestTenant_EveryWay(t *testing.T) {
 	n := opstest.NewNode(t, nil)
 	opstest.Import(t, n, "virtual", opstest.Pairs("a@john.li", "a@store.test", "ceo@other.test", "ceo@store.test", "john.li", "john"))
 	opstest.Import(t, n, "access", opstest.Pairs("a@john.li", "HOLD"))
+	opstest.Import(t, n, "aliases", opstest.Pairs("postmaster", "root"))
 	withHold := n.FSM().State().Index
 	local, r := serveRemote(t, n, nil)
 	r.token = token(t, local, api.Token{Name: "owner", Write: true, Domains: []string{"john.li"}})
@@ -38,6 +39,7 @@ func TestTenant_EveryWay(t *testing.T) {
 	r.wants(403, wholeMessage, "POST", fmt.Sprint("/v1/tables/access/restore?index=", withHold), "")
 	r.wants(403, "a file", "POST", "/v1/replace", `{"old":"a@store.test","new":"/tmp/mail"}`)
 	r.wants(403, localUser, "PUT", entryPath("virtual", "JOHN.LI"), `{"value":"mine"}`)
+	r.wants(403, localUser, "PUT", entryPath("aliases", "john.li"), `{"value":"mine"}`)
 	r.wants(403, localUser, "DELETE", entryPath("virtual", "john.li"), "")
 	r.wants(403, localUser, "PUT", "/v1/tables/virtual?force", "a@john.li a@store.test\n")
 	if after := n.FSM().State().Tables(); !reflect.DeepEqual(after, before) {

@@ -68,6 +68,13 @@ func (s *Service) usesInAllInstances(ctx context.Context) map[string][]postfix.U
 // guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's
 // own entries decide.
 func (s *Session) guessFromOthers(name string, table *fsm.Table) role.Role {
+	// The aliases of local(8) reach Postfix through a mirror, so main.cf never names their table.
+	for _, user := range []string{"postmaster", "root"} {
+		if _, found := table.Get([]byte(user)); found {
+			return role.LocalAliases
+		}
+	}
+
 	owns := s.node.Owner(name)
 	hasOthers := false
 	guess := role.GuessFrom(func(yield func(key, value []byte) bool) {

@@ -91,7 +91,7 @@ func classify(place postfix.Use) use {
 // Guessed returns the rules for a table whose role is only known from its entries. A guess can add restrictions to those of an
 // unknown table, but never lifts one.
 func Guessed(guess role.Role) Rules {
-	if guess == role.Aliases {
+	if guess.HoldsRecipientLists() {
 		return Rules{uses: []use{unknownUse, addressMap}}
 	}
 	return Rules{uses: []use{unknownUse}}
