@@ -76,13 +76,7 @@ func TestBudget_Shares(t *testing.T) {
 
 // TestInput_Limit ensures that entries end at the limit for one input, and that the consumer can tell.
 func TestInput_Limit(t *testing.T) {
-	checkInput := func(bytes int64) error {
-		if bytes > mb {
-			return budget.ErrExhausted
-		}
-		return nil
-	}
-	memory := budget.New(budget.Config{Limit: 1 << 40, CheckInput: checkInput}).NewReservation("")
+	memory := smallInputs()
 	value := make([]byte, 1000)
 	endless := func(yield func(key, value []byte) bool) {
 		for yield([]byte("key"), value) {
