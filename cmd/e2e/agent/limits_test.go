@@ -55,7 +55,10 @@ func TestLimits_Requests(t *testing.T) {
 	a.whileLookingUp("uploads", func() { a.exceedUploads(writer) })
 	a.whileLookingUp("rules", func() { a.exceedRules(writer) })
 	a.whileLookingUp("streams", func() { a.exceedStreams(writer, a.newToken("reader")) })
-	a.whileLookingUp("tables and slow readers", func() { a.exceedTables(writer) })
+	// TestAgent_TableLimit is the quick form of this step.
+	if testkit.Size(false, true) {
+		a.whileLookingUp("tables and slow readers", func() { a.exceedTables(writer) })
+	}
 
 	clitest.Has(t, a.OK("status"), "refused for lack of memory", "API requests have been refused", "token reader")
 	a.wants(http.StatusOK, "", apiRequest{token: writer, line: "DELETE /v1/tables/virtual/entries/all@example.com"})
@@ -127,7 +130,7 @@ func (a *cappedAgent) exceedTables(token string) {
 	for _, path := range []string{"/v1/tables/virtual/entries?limit=10000", "/v1/find?text=user&limit=10000", "/tables/virtual",
 		"/v1/tables/virtual?format=text", "/v1/tables/virtual/steps", "/v1/history"} {
 		var held []apiReply
-		for range testkit.Size(4, 40) {
+		for range 40 {
 			reply := a.open(apiRequest{token: tenant, line: "GET " + path})
 			if reply.status != http.StatusOK && reply.status != http.StatusInsufficientStorage {
 				a.t.Errorf("%s: %d %.300s", path, reply.status, reply.text)
