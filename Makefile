@@ -19,6 +19,11 @@ DAEMONDIR ?= $(shell postconf -h daemon_directory 2>/dev/null || echo /usr/lib/p
 GO          ?= go
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 NFPM         = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+GOVULNCHECK  = golang.org/x/vuln/cmd/govulncheck@v1.11.0
+# What is released is built with this version of Go, which the go command downloads. All other targets use the installed one.
+TOOLCHAIN   ?= go1.26.10
+# The URL of a copy of the Go vulnerability database, for "make vuln" without access to the public one.
+VULNDB      ?=
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 # With the settings of the build, the other tools find most packages compiled already.
@@ -27,22 +32,28 @@ AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath"
 # Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
 ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
 RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=false)
+# These packages compare results with those of Postfix, SQL servers and earlier releases, or only drive other programs. The race
+# detector would triple their processor time, so "make test" omits it there. "make race" does not.
+WITHOUT_RACE = /cmd/(bench|chaos|e2e/(packaging|routing|sources|tables|upgrade))$$
+TESTFLAGS    = -vet=off -shuffle=on -parallel 4 -timeout 9m
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build docs packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs packages packages-check image vuln cross run quick test race long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
 	@echo 'docs     regenerate the reference of commands and settings in ops/docs, and the man pages'
 	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
+	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    run the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
+	@echo 'race     run all tests with the race detector, including the comparisons that make test runs without it'
 	@echo 'long     run the tests at full size, without the race detector and without a time limit'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
@@ -64,6 +75,8 @@ bin/NOTICES: go.mod .ci/licenses
 docs:
 	$(GO) run ./cmd/internal/gendocs
 
+packages packages-check image vuln: export GOTOOLCHAIN = $(TOOLCHAIN)
+
 packages: build
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/packages '$(GO)' '$(NFPM)' '$(VERSION)'
 
@@ -75,6 +88,10 @@ image: bin/NOTICES
 	set -e; for arch in amd64 arm64; do \
 	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build $(BUILDFLAGS) -o bin/$$arch/postraft ./cmd/postraft; done
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/image bin/postraft-image.tar '$(VERSION)' '$(COMMIT)' bin
+
+# The database changes daily, so this is not part of "make test". Run it before a release.
+vuln:
+	CGO_ENABLED=0 $(GO) run $(GOVULNCHECK) $(if $(VULNDB),-db $(VULNDB)) ./cmd/postraft ./cmd/postraft-proxymap
 
 # Whether the programs compile for other systems; the tests run on Linux.
 cross:
@@ -107,7 +124,13 @@ lint:
 
 # Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
 unit: build
-	@sh .ci/test '$(GO)' $(RACE) -vet=off -shuffle=on -parallel 4 -timeout 9m ./...
+	@status=0; \
+	  sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $$($(GO) list ./... | grep -Ev '$(WITHOUT_RACE)') || status=1; \
+	  $(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(WITHOUT_RACE)') || status=1; \
+	  exit $$status
+
+race: postfix build
+	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
 
 # Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build

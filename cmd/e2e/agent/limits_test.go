@@ -255,13 +255,15 @@ func TestLimits_Sources(t *testing.T) {
 		a.Fails(cli.ExitTempFail, []string{budgetIsFull, "max_table_bytes"}, "source", "sync", "dump")
 	})
 	a.whileLookingUp("watched file", func() {
+		longLine := func(number int) string { return fmt.Sprintf("key%09d %s\n", number, strings.Repeat("v", 10_000)) }
+
 		// The file ends with a hole, which makes it large without taking the space.
 		file, err := os.Create(watched + ".new")
 		if err != nil {
 			t.Error(err)
 			return
 		}
-		io.Copy(file, generate(a.memory*3/5, aliasLine))
+		io.Copy(file, generate(a.memory*3/5, longLine))
 		file.Truncate(10 * a.memory / 4)
 		file.Close()
 		os.Rename(file.Name(), watched)
