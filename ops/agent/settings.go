@@ -28,6 +28,7 @@ type Settings struct {
 	leaveOnStop  bool
 	leaveTimeout time.Duration
 
+	maxMemory     int64 // in bytes; 0 if unknown
 	snapshotDir   string
 	snapshotEvery time.Duration
 	snapshotKeep  int
@@ -159,8 +160,10 @@ func (s *Settings) addTableFlags() {
 	node := &s.Node
 	s.Flags.Var(single(&node.MaxStaleness, "DURATION", "0", duration(0)), "max-staleness",
 		"defer lookups after this long without contact with a leader (default: 0, no limit)")
+	s.Flags.Var(single(&s.maxMemory, "SIZE", "", parseSize), "max-memory",
+		"memory of the agent, from which its memory budget is derived (default: the memory of the host or cgroup)")
 	s.Flags.Var(single(&node.MaxTableBytes, "SIZE", "", parseSize), "max-table-bytes",
-		"memory limit for all tables (default: a quarter of the memory of the host or cgroup)")
+		"memory limit for all tables and their compiled rules (default: a quarter of the agent's memory)")
 	s.Flags.Var(single(&node.CheckEvery, "DURATION", "1m", duration(time.Second)), "check-every",
 		"how often the leader compares the table digests of all nodes")
 

@@ -208,10 +208,11 @@ func (op *AlterTable) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 }
 
 // addWholeTable adds a structural change that replaces a table with next. Nil stands for no table.
-func (p *Plan) addWholeTable(name string, next *fsm.Table) {
+func (p *Plan) addWholeTable(name string, next *fsm.Table) *TableChange {
 	current, exists := p.state.Table(name)
 	table := p.addTable(name, fsm.Diff(entriesOf(current), entriesOf(next)))
 	table.draft = func() *fsm.Table { return next }
 	table.Creates = !exists
 	table.Structural = true
+	return table
 }

@@ -189,6 +189,7 @@ type TableChange struct {
 	plan    *Plan
 	changes iter.Seq[fsm.Change]
 	limits  *importLimits // nil unless the change is subject to the limits of an import
+	rules   *newRules     // nil unless the change replaces the content of a pattern table
 
 	// draft returns the result of After. It is nil if the result follows from applying the changes one by one.
 	draft func() *fsm.Table

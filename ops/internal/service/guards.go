@@ -19,23 +19,25 @@ type guard func(r *review) error
 
 // A review is what a guard decides on.
 type review struct {
+	ctx     context.Context // of the submission
 	session *Session
 	change  Change
 	plan    *tables.Plan
 
-	ctx      context.Context // of the request
-	problems *problemSearch  // outlives the review
+	problems *problemSearch // outlives the review
 }
 
 // standardGuards returns the guards in the order in which they run.
 func standardGuards() []guard {
 	return []guard{
+		guardTenant,
 		guardSourceOwnership,
 		guardChangeLimit,
 		guardContent,
 		guardRemovalLimit,
 		guardMaxEntries,
 		guardEmptyAliases,
+		guardRuleMemory,
 		guardProblems,
 	}
 }

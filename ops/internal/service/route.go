@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/role"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -32,6 +34,10 @@ func (s *Session) Route(ctx context.Context, mail route.Mail) (route.Result, err
 	tracer := s.newTracer(ctx, instance)
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
+	// The trace would report a refused lookup as a fault of the table.
+	if refusal := s.Memory().Err(); refusal != nil {
+		return route.Result{}, refusal
+	}
 	if err != nil {
 		return route.Result{}, err
 	}
@@ -159,6 +165,9 @@ func (s *Session) lookupForRoute(table string, query route.Query, flags dict.Fla
 	if !lookup.Found {
 		return route.Answer{}, nil
 	}
+	if err := s.Memory().ReserveReply([]byte(lookup.Value)); err != nil {
+		return route.Answer{}, err
+	}
 
 	entry := &route.Entry{
 		Table: table,
@@ -169,4 +178,50 @@ func (s *Session) lookupForRoute(table string, query route.Query, flags dict.Fla
 		entry.Key = lookup.Asked
 	}
 	return route.Answer{Found: true, Value: lookup.Value, Entry: entry}, nil
+}
+
+// Roles tells what this relay's Postfix uses each table for. It reflects the configuration and the tables
+// at the time of its creation.
+type Roles struct {
+	// RestrictionClasses are the names from smtpd_restriction_classes, which are valid actions in an
+	// access table.
+	RestrictionClasses []string
+
+	uses  map[string][]postfix.Use // by raft table
+	state *fsm.State
+}
+
+// Roles reads the roles of the tables from main.cf. If that cannot be read, for example because this host
+// has no Postfix, all roles are guessed.
+func (s *Session) Roles(ctx context.Context) *Roles {
+	roles := &Roles{state: s.node.FSM().State()}
+	instance, err := s.service.postfix.Open(ctx)
+	if err != nil {
+		return roles
+	}
+	defer instance.Close()
+
+	roles.uses = instance.RaftTableUses()
+	roles.RestrictionClasses = dict.Words(instance.Config.Value("smtpd_restriction_classes"))
+	return roles
+}
+
+// Of returns the role of a table. Unless IsConfigured, it is a guess from the table's entries.
+func (r *Roles) Of(name string) role.Role {
+	table, exists := r.state.Table(name)
+	switch {
+	case exists && dict.IsPattern(table.Type):
+		return role.Rules
+	case r.IsConfigured(name):
+		return role.FromUses(r.uses[name])
+	case exists:
+		return role.Guess(table)
+	default:
+		return role.Other
+	}
+}
+
+// IsConfigured reports whether main.cf refers to a table.
+func (r *Roles) IsConfigured(name string) bool {
+	return len(r.uses[name]) > 0
 }

@@ -55,6 +55,11 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 	if err := s.admit(change); err != nil {
 		return Result{}, err
 	}
+	if s.Memory() == nil {
+		// A background job has no request whose reservation it could use.
+		s = s.WithMemory(s.NewReservation())
+		defer s.Memory().Release()
+	}
 
 	var result Result
 	problems := &problemSearch{started: time.Now()}
@@ -74,6 +79,9 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 			return err
 		}
 		result.Refusal = s.runGuards(review)
+		if s.Memory().Err() != nil {
+			return result.Refusal
+		}
 		result.Preview = previewOf(plan)
 		return nil
 	}
@@ -99,7 +107,7 @@ func (s *Session) runGuards(r *review) error {
 	var refusal error
 	for _, guard := range s.service.guards {
 		err := guard(r)
-		if err != nil && !r.change.DryRun {
+		if err != nil && (!r.change.DryRun || s.Memory().Err() != nil) {
 			return err
 		}
 		if refusal == nil {

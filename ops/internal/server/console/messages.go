@@ -50,6 +50,7 @@ var adviceByReason = map[api.Reason]string{
 		"If the text is correct, add the line " + dict.TextDirective,
 	api.ReasonLooksLikeRules:  "Rules need a pattern table, which your mail administrator can create.",
 	api.ReasonEmptyAlias:      "Enter a replacement address, or confirm that those aliases will be deleted.",
+	api.ReasonAffectsOthers:   "Only your mail administrator can make this change.",
 	api.ReasonProblems:        "Nothing was saved.",
 	api.ReasonUpgradeNeeded:   askOperator,
 	api.ReasonHistoryTooShort: "The history only contains recent changes.",
@@ -69,6 +70,10 @@ func explainError(err error, isSave bool) string {
 	case classified.Kind == api.UnknownOutcome:
 		return "The change may or may not have been saved: the other relays did not confirm it in time. When they are reachable again, " +
 			"check the result or submit it again."
+	case classified.Kind == api.Full && classified.Reason == api.ReasonMemoryBudget:
+		return "This is too large for the memory of this relay, and nothing was saved. Try a smaller part, or try again later."
+	case classified.Kind == api.Retry && classified.Reason == api.ReasonTooManyRequests:
+		return "This relay is busy with too many requests, and nothing was saved. Try again in a moment."
 	case classified.Kind == api.Full:
 		return "Nothing was saved: the tables have reached their memory limit. " + askOperator
 	case classified.Kind == api.Retry && !isSave:
