@@ -12,7 +12,7 @@ import (
 func (s *Server) ServeFrontEnd(ctx context.Context, front *master.FrontEnd) {
 	svc := &Service{
 		Name: front.Service, Instance: front.ConfigDir, Write: front.Write, SMTPUTF8: front.SMTPUTF8,
-		RefreshApproval: front.EndIfOld, Warn: front.Warn,
+		RefreshApproval: front.EndIfOld, Warn: front.Warn, Deferred: front.NoteDeferral,
 		Hint: "keep the stock proxymap(8) in master.cf under another service name and name that with --passthrough",
 	}
 	svc.SetVersion(front.MailVersion)

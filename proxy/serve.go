@@ -17,6 +17,7 @@ func (c *conn) answerRequest(raw []byte) bool {
 		return true
 	}
 	if c.svc.RetryAll {
+		c.noteDeferral()
 		c.replyUnavailable(dict.TrimProxy(string(r.table)))
 		return true
 	}
@@ -75,6 +76,13 @@ func (c *conn) replyUnavailable(table string) {
 	c.reply(statusRetry, nil, nil)
 }
 
+// noteDeferral calls Service.Deferred if the request is a lookup.
+func (c *conn) noteDeferral() {
+	if c.req.op == opLookup && c.svc.Deferred != nil {
+		c.svc.Deferred()
+	}
+}
+
 // forward sends a request to the stock service. It returns false if the front end that connects to that service has
 // ended. Then the connection must end too; the client connects to the next front end and repeats the request.
 func (c *conn) forward(t *table, raw []byte) bool {
@@ -87,6 +95,7 @@ func (c *conn) forward(t *table, raw []byte) bool {
 	if err != nil {
 		c.counters.notPassed.Add(1)
 		c.warn("forward", t.name, "no answer for table %s from the stock proxymap(8): %v", t.name, err)
+		c.noteDeferral()
 		c.replyUnavailable(t.name)
 		return true
 	}
@@ -280,5 +289,6 @@ func (c *conn) errorStatus(t *table, err error) status {
 	if !errors.Is(err, dict.ErrRetry) && (errors.Is(err, dict.ErrConfig) || errors.Is(err, dict.ErrBadSource)) {
 		return statusConfig
 	}
+	c.noteDeferral()
 	return statusRetry
 }

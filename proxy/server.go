@@ -61,6 +61,10 @@ type Service struct {
 	// Warn gets each warning in addition to Config.Logger. It may be nil.
 	Warn func(text string)
 
+	// Deferred is called for each lookup that is answered with RETRY because a table is unavailable. It may be nil. The
+	// event loop may call it, so it should not block.
+	Deferred func()
+
 	approved atomic.Pointer[Approval]
 }
 

@@ -34,6 +34,8 @@ type service struct {
 	env  master.Environment
 	opts master.Options
 	log  *master.Log
+
+	deferrals *master.DeferralFile // set by run
 }
 
 // newLog returns a log with the format and the destination of the Postfix daemons.
@@ -78,6 +80,10 @@ func (s *service) run() error {
 	if err != nil {
 		return err
 	}
+	s.openDeferralFile(status)
+	defer s.deferrals.Close()
+	hello.FirstDeferral = s.deferrals.First()
+
 	path := filepath.Join(cmp.Or(s.opts.LongOptions["run-dir"], os.Getenv("POSTRAFT_RUN_DIR"), defaultRunDir), "handoff.sock")
 	findCtx, stop := context.WithTimeout(ctx, findAgentTimeout)
 	// This process is still root here. The agent accepts sockets from root only.
@@ -91,11 +97,18 @@ func (s *service) run() error {
 		if err := s.dropPrivileges(instance, false); err != nil {
 			return err
 		}
-		return s.serveRetry(ctx, path, hello, sockets, findErr)
+		if err := s.serveRetry(ctx, path, hello, sockets, findErr); err != nil {
+			return err
+		}
+		if ctx.Err() == nil {
+			s.reportDeferrals()
+		}
+		return nil
 	}
 	if err := s.dropPrivileges(instance, s.opts.Chroot); err != nil {
 		return err
 	}
+	agent.Deferred = s.recordDeferral
 	agent.Serve(ctx, s.dialStock, s.warn)
 	return nil
 }
@@ -110,6 +123,7 @@ func (s *service) serveRetry(ctx context.Context, path string, hello *master.Hel
 	s.warn(text)
 	server := proxy.New(proxy.Config{PatternsFile: filepath.Join(filepath.Dir(path), proxy.PatternsFile)})
 	svc := &proxy.Service{Name: hello.Service, Write: hello.Write, RetryAll: true, Warn: s.warn}
+	svc.Deferred = func() { s.recordDeferral(time.Now()) }
 	svc.SetVersion(hello.MailVersion)
 	serving, stop := context.WithCancel(ctx)
 	var tasks sync.WaitGroup

@@ -34,7 +34,7 @@ func (a *agent) Status() api.Status {
 	for _, text := range a.frontEnds.Warnings() {
 		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text})
 	}
-	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings()) {
+	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings(), a.deferralWarnings()) {
 		status.AddWarning(warning)
 	}
 

@@ -114,6 +114,8 @@ func warningAdvice(w Warning) string {
 		return missingTableAdvice(w)
 	case WarnWatchedFile:
 		return "change the file too"
+	case WarnDeferred:
+		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}
 	return ""
 }
@@ -128,4 +130,12 @@ func missingTableAdvice(w Warning) string {
 	default:
 		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
 	}
+}
+
+// postfixReloadCommand returns the command that reloads the Postfix instance in configDir.
+func postfixReloadCommand(configDir string) string {
+	if configDir == "/etc/postfix" {
+		return "postfix reload"
+	}
+	return "postfix reload (for this instance: postfix -c " + configDir + " reload)"
 }

@@ -31,6 +31,7 @@ const (
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
+	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
 	WarnStale       // the reply may lack recent changes
 	WarnWatchedFile // a watched file will overwrite a change of Table
@@ -46,6 +47,9 @@ type Warning struct {
 	Nodes  []string
 	Voters int
 	Table  string
+
+	// For WarnDeferred: the configuration directory of the Postfix instance.
+	ConfigDir string
 
 	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
 	RenamedTo string

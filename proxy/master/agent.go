@@ -18,7 +18,12 @@ var ErrRefused = errors.New("the agent refuses this front end")
 
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
-type Agent struct{ link link }
+type Agent struct {
+	// Deferred, unless it is nil, is called by Serve when the agent reports that it has deferred a lookup.
+	Deferred func(at time.Time)
+
+	link link
+}
 
 // FindAgent connects to the agent at path and sends it the listening sockets. It tries until ctx ends or the agent
 // refuses.
@@ -62,7 +67,7 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 	if err != nil {
 		return nil, err
 	}
-	a := &Agent{link{conn: conn.(*net.UnixConn)}}
+	a := &Agent{link: link{conn: conn.(*net.UnixConn)}}
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if err = a.link.send(&message{Hello: hello}, sockets...); err == nil {
@@ -92,6 +97,8 @@ func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn f
 			warn(m.Log)
 		case m.Dial != 0:
 			a.sendStockConn(m.Dial, dial)
+		case !m.FirstDeferral.IsZero() && a.Deferred != nil:
+			a.Deferred(m.FirstDeferral)
 		}
 	}
 }

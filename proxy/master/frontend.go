@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/dict/throttle"
@@ -38,6 +39,8 @@ type FrontEnd struct {
 	link      link
 	connected time.Time
 	gone      chan struct{} // closed when the link has ended
+
+	deferred atomic.Pointer[time.Time] // see NoteDeferral
 
 	dialing    sync.Mutex // held by DialStock, so that there is one request at a time
 	lastDial   int        // number of the last request for a connection; guarded by dialing
@@ -201,7 +204,7 @@ func (d stockConn) close() {
 	}
 }
 
-// sendHeartbeats sends an empty message each heartbeatInterval until the link ends.
+// sendHeartbeats sends a message each heartbeatInterval until the link ends.
 func (f *FrontEnd) sendHeartbeats() {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
@@ -210,7 +213,7 @@ func (f *FrontEnd) sendHeartbeats() {
 		case <-f.gone:
 			return
 		case <-tick.C:
-			if f.link.send(&message{}) != nil {
+			if f.link.send(&message{FirstDeferral: f.firstDeferral()}) != nil {
 				return
 			}
 		}

@@ -14,7 +14,7 @@ import (
 const (
 	maxMessage        = 16 << 20
 	linkTimeout       = 5 * time.Second // for sending a message, and for the next message from the agent
-	heartbeatInterval = time.Second     // pause between empty messages from the agent
+	heartbeatInterval = time.Second     // pause between heartbeats of the agent
 )
 
 // A Hello has what the agent must know about a front end.
@@ -28,6 +28,9 @@ type Hello struct {
 	SMTPUTF8    bool     // smtputf8_enable
 	Approved    [][]byte // tables that main.cf approves, as maptype:mapname; JSON would change a string that is not UTF-8
 	Passthrough bool     // the front end can connect to the stock proxymap(8)
+
+	// FirstDeferral is when the first lookup since the last reload of Postfix was deferred. It is zero if none was.
+	FirstDeferral time.Time `json:",omitzero"`
 }
 
 // A message is sent between front end and agent. An empty one from the agent accepts the sockets; after that it is a
@@ -37,6 +40,9 @@ type message struct {
 
 	Refused string `json:",omitempty"` // from the agent: why it does not accept the sockets
 	Log     string `json:",omitempty"` // from the agent: a warning for the log of Postfix
+
+	// FirstDeferral in a heartbeat is like the field of Hello, but includes the lookups that the agent has deferred.
+	FirstDeferral time.Time `json:",omitzero"`
 
 	// Dial is the number of a request from the agent for a connection to the stock service. The front end replies with the same
 	// number and the connection attached, or with Error.

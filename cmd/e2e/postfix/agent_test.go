@@ -66,6 +66,8 @@ type memAgent struct {
 	runDir string
 	stop   func()
 
+	frontEnds *master.FrontEnds // of the last start
+
 	mu     sync.Mutex // guards tables
 	tables map[string]map[string]string
 }
@@ -89,6 +91,7 @@ func (a *memAgent) start() {
 	a.t.Helper()
 	server := proxy.New(proxy.Config{Tables: a, Logger: slog.New(slog.DiscardHandler)})
 	fronts := &master.FrontEnds{Serve: server.ServeFrontEnd, Logger: slog.New(slog.NewTextHandler(a.t.Output(), nil))}
+	a.frontEnds = fronts
 	path := filepath.Join(a.runDir, "handoff.sock")
 	ln, err := net.Listen("unix", path)
 	if err == nil {
