@@ -55,8 +55,12 @@ func Check(ctx context.Context, settings *Settings, loadErr error) *Report {
 		c.Errors = append(c.Errors, joined.Unwrap()...)
 	}
 
+	if loadErr == nil && c.unit.user != "" {
+		c.checkConfigReadable()
+	}
 	c.checkCredentials()
 	c.checkDirectories()
+	c.checkRequiredPaths()
 	c.checkListenAddresses()
 	c.checkNodeAddresses(ctx)
 	c.checkSockets(ctx)

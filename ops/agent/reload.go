@@ -10,6 +10,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/task"
 	"postraft/proxy"
 )
 
@@ -26,15 +27,29 @@ type reloadable struct {
 // reloadableFlags names the flags of the fields of reloadable.
 var reloadableFlags = []string{"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft"}
 
-// reload handles SIGHUP. After an error, the previous values stay in effect.
+// reload handles SIGHUP. After an error, the previous values stay in effect, and the status has a
+// warning until a reload succeeds.
 func (a *agent) reload(ctx context.Context) {
 	// A new secret may be urgent, so it must not depend on a valid configuration file.
-	if err := a.keyring.Reload(a.node.Node); err != nil {
-		a.log.Error("secret file or certificates not reloaded", "err", err)
+	keysErr := a.keyring.Reload(a.node.Node)
+	if keysErr != nil {
+		a.log.Error("secret file or certificates not reloaded", "err", keysErr)
 	}
-	if err := a.reloadSettings(ctx); err != nil {
-		a.log.Error("configuration not reloaded", "err", err)
+	settingsErr := a.reloadSettings(ctx)
+	if settingsErr != nil {
+		a.log.Error("configuration not reloaded", "err", settingsErr)
 	}
+	a.settings.reloadErr = errors.Join(keysErr, settingsErr)
+	a.reportReload()
+}
+
+// reportReload sets or clears the warning about a failed reload.
+func (a *agent) reportReload() {
+	failure := task.Failure{
+		Setting: "config",
+		Effect:  "the last reload failed, so the previous settings are in effect and a restart may fail",
+	}
+	a.warnings.Report(failure, a.settings.reloadErr)
 }
 
 // reloadSettings reads the configuration file again and applies the reloadable settings.

@@ -57,6 +57,9 @@ type Settings struct {
 	environ  []string          // the environment that Load was given
 	origin   map[string]string // where each flag was set; defaults have no element
 	warnings []string
+
+	// reloadErr is why the last reload failed. It is kept here because it outlives a restart of the node.
+	reloadErr error
 }
 
 // NewSettings returns settings with their default values.

@@ -59,6 +59,7 @@ func (a *agent) open(ctx context.Context) error {
 	})
 	close(a.serviceReadyCh)
 
+	a.reportReload()
 	a.createJobs()
 	if err := a.openAPI(); err != nil {
 		return err

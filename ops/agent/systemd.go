@@ -2,14 +2,24 @@ package agent
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const systemctlTimeout = 5 * time.Second
+
+// postraft.service creates these directories before each start, and lets the agent write to them.
+const (
+	standardSnapshotDir = "/var/backups/postraft"
+	standardMirrorDir   = "/var/lib/postraft-mirrors"
+)
 
 // A systemdUnit describes how systemd runs the agent. The zero value is an agent without systemd.
 type systemdUnit struct {
@@ -21,6 +31,9 @@ type systemdUnit struct {
 	// If strict is set, the agent can write only to managedDirs and writableDirs.
 	strict       bool
 	writableDirs []string
+
+	// requiredPaths are in ReadWritePaths= without a leading "-". The service fails if one is missing.
+	requiredPaths []string
 }
 
 // readSystemdUnit asks systemd about postraft.service. It returns the zero value if there is no
@@ -46,7 +59,13 @@ func readSystemdUnit(ctx context.Context, settings *Settings) systemdUnit {
 		unit.managedDirs = append(unit.managedDirs, filepath.Join("/run", name))
 	}
 	for _, path := range strings.Fields(properties["ReadWritePaths"]) {
-		unit.writableDirs = append(unit.writableDirs, strings.TrimLeft(path, "-+"))
+		dir := strings.TrimLeft(path, "-+")
+		unit.writableDirs = append(unit.writableDirs, dir)
+		if isStandardDir(dir) && isMissing(dir) {
+			unit.managedDirs = append(unit.managedDirs, dir)
+		} else if filepath.IsAbs(path) {
+			unit.requiredPaths = append(unit.requiredPaths, path)
+		}
 	}
 
 	usesServiceData := slices.Contains(unit.managedDirs, filepath.Clean(settings.Node.DataDir))
@@ -54,6 +73,31 @@ func readSystemdUnit(ctx context.Context, settings *Settings) systemdUnit {
 		return systemdUnit{}
 	}
 	return unit
+}
+
+func isStandardDir(dir string) bool {
+	return dir == standardSnapshotDir || dir == standardMirrorDir
+}
+
+// checkRequiredPaths checks the paths without which systemd does not start the service.
+func (c *checker) checkRequiredPaths() {
+	const advice = "write -%[1]s in the drop-in of postraft.service, and run: systemctl daemon-reload"
+	for _, path := range c.unit.requiredPaths {
+		if isMissing(path) {
+			c.fail("ReadWritePaths=%[1]s does not exist, so systemd cannot start the agent; "+advice, path)
+		} else if !isStandardDir(path) {
+			c.warn("ReadWritePaths=%[1]s keeps the agent from starting if it is ever missing; "+advice, path)
+		}
+	}
+}
+
+// checkConfigReadable checks that the unit's user can read the configuration file, which root may
+// have loaded.
+func (c *checker) checkConfigReadable() {
+	err := unix.Access(c.settings.config, unix.R_OK)
+	if errors.Is(err, fs.ErrPermission) {
+		c.fail("user %s cannot read %s: %v", c.User, c.settings.config, err)
+	}
 }
 
 // manages reports whether systemd takes care of a directory.

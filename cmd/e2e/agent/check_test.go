@@ -165,7 +165,7 @@ func TestCheckConfig_Unit(t *testing.T) {
 	r := check("--snapshot-dir", dir+"/other", "--mirror", "v=texthash:"+dir+"/v")
 	for _, want := range []string{
 		"snapshot_dir: cannot write to " + dir + "/other: ",
-		"ReadWritePaths=" + dir + "/other, see",
+		"ReadWritePaths=-" + dir + "/other, see",
 		"mirror: cannot write to " + dir + ": ",
 	} {
 		if r.Code != cli.ExitConfig || !strings.Contains(r.Out, want) {

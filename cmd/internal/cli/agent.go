@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"postraft/ops/agent"
 	"postraft/ops/api"
@@ -13,8 +14,10 @@ import (
 // agentCommand implements "postraft agent".
 type agentCommand struct {
 	*app
+	flags      *pflag.FlagSet
 	settings   *agent.Settings
 	supervised bool
+	restartPID int // the value of --check-restart
 }
 
 func newAgentCommand(a *app) *cobra.Command {
@@ -30,9 +33,12 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
 	}
+	c.flags = cmd.Flags()
 	cmd.Flags().AddFlagSet(c.settings.Flags)
 	cmd.Flags().BoolVar(&c.supervised, "supervised", false,
 		"exit 77 instead of 78 if the node has left its cluster (command line only)")
+	cmd.Flags().IntVar(&c.restartPID, "check-restart", 0,
+		"check that the running agent with this `PID` would start again, and exit (command line only)")
 
 	// These hide the global flags that mean nothing to the agent.
 	for _, name := range []string{"json", "timeout", "token-file", "api-fingerprint"} {
@@ -43,6 +49,9 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 }
 
 func (c *agentCommand) run(ctx context.Context, _ []string) error {
+	if c.flags.Changed("check-restart") {
+		return agent.CheckRestart(ctx, c.restartPID)
+	}
 	err := c.settings.Load(c.config.Environ)
 	if c.settings.CheckConfig {
 		return c.printReport(agent.Check(ctx, c.settings, err))

@@ -68,7 +68,7 @@ func CheckWritable(dir string) error {
 // sandbox of the agent's systemd unit.
 func ReadOnlyError(dir string) error {
 	return api.Errorf(api.Config, "cannot write to %s: it is read-only for the agent", dir).
-		Advise("its systemd unit needs ReadWritePaths=%s, see postraft.cf(5)", dir)
+		Advise("its systemd unit needs ReadWritePaths=-%s, see postraft.cf(5)", dir)
 }
 
 // Unchanged reports whether two results of os.Stat describe the same file with the same size and

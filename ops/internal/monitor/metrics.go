@@ -13,7 +13,7 @@ import (
 
 // taskSettings are the settings for which tasks_failing is reported, even when it is zero.
 var taskSettings = []string{
-	"advertise", "api", "data_dir", "mirror", "proxymap_socket", "proxywrite_socket",
+	"advertise", "api", "config", "data_dir", "mirror", "proxymap_socket", "proxywrite_socket",
 	"snapshot_dir", "source", "syslog", "tls_cert", "watch_file",
 }
 

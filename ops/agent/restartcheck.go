@@ -1,0 +1,143 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/proxy/master"
+)
+
+// CheckRestart returns an error if this program could not take the place of the running agent with
+// the given process ID. It uses that agent's command line, environment and user, and the files as
+// they are now. Unlike Check, it ignores problems with which an agent starts anyway, such as a
+// missing snapshot directory.
+//
+// It requires Linux. If the process runs as root, it permanently switches to the agent's user.
+func CheckRestart(ctx context.Context, pid int) error {
+	process, err := readProcess(pid)
+	if err != nil {
+		return api.Errorf(api.Usage, "cannot inspect process %d: %v", pid, err).
+			Advise("give the process ID of a running agent, and run the check as root")
+	}
+	if os.Geteuid() == 0 {
+		if err := master.DropPrivileges(&process.account, ""); err != nil {
+			return configError("run as the user of process %d: %v", pid, err)
+		}
+	}
+
+	settings := NewSettings()
+	// The command line also has flags that are not settings, such as --supervised.
+	settings.Flags.ParseErrorsAllowlist.UnknownFlags = true
+	if err := settings.Flags.Parse(process.args); err != nil {
+		return configError("command line of process %d: %v", pid, err)
+	}
+	if err := settings.Load(process.environ); err != nil {
+		return restartError(err)
+	}
+
+	// An agent runs without these, and warns.
+	settings.http = ""
+	settings.api = ""
+	settings.snapshotDir = ""
+
+	c := &checker{
+		Report:   Report{User: userName()},
+		settings: settings,
+		unit:     readSystemdUnit(ctx, settings),
+	}
+	c.checkCredentials()
+	c.checkDirectories()
+	c.checkRequiredPaths()
+	c.checkListenAddresses()
+	c.checkUsableAddress(ctx)
+	_, err = settings.postfixInstance(ctx)
+	c.add(err)
+	if len(c.Errors) > 0 {
+		return restartError(errors.Join(c.Errors...))
+	}
+	return nil
+}
+
+func restartError(cause error) error {
+	return configError("the agent would not start again: %s", strings.ReplaceAll(cause.Error(), "\n", "; "))
+}
+
+// checkUsableAddress checks that the node has an address, even if it is not the configured one.
+func (c *checker) checkUsableAddress(ctx context.Context) {
+	node := c.settings.Node
+	err := setAddress(ctx, &node)
+	if node.GossipIP == nil {
+		c.add(err)
+	}
+}
+
+// A process describes how a running program was started.
+type process struct {
+	args    []string // without the name of the program
+	environ []string
+	account master.Account
+}
+
+// readProcess reads the description of a process from /proc.
+func readProcess(pid int) (process, error) {
+	dir := fmt.Sprintf("/proc/%d/", pid)
+	cmdline, err := os.ReadFile(dir + "cmdline")
+	if err != nil {
+		return process{}, err
+	}
+	status, err := os.ReadFile(dir + "status")
+	if err != nil {
+		return process{}, err
+	}
+	account, err := parseAccount(string(status))
+	if err != nil {
+		return process{}, fmt.Errorf("%sstatus: %w", dir, err)
+	}
+	// In a container, even root may lack the capability to read the environment of another user.
+	environ := os.Environ()
+	text, err := os.ReadFile(dir + "environ")
+	if err == nil {
+		environ = splitAtNUL(text)
+	}
+	return process{
+		args:    splitAtNUL(cmdline)[1:],
+		environ: environ,
+		account: account,
+	}, nil
+}
+
+// splitAtNUL splits a list of NUL-terminated strings. The result has at least one element.
+func splitAtNUL(list []byte) []string {
+	return strings.Split(strings.TrimSuffix(string(list), "\x00"), "\x00")
+}
+
+// parseAccount returns the user and the groups in the text of /proc/PID/status.
+func parseAccount(status string) (master.Account, error) {
+	ids := map[string][]int{}
+	for line := range strings.Lines(status) {
+		name, values, _ := strings.Cut(line, ":")
+		if name != "Uid" && name != "Gid" && name != "Groups" {
+			continue
+		}
+		for _, value := range strings.Fields(values) {
+			id, err := strconv.Atoi(value)
+			if err != nil {
+				return master.Account{}, err
+			}
+			ids[name] = append(ids[name], id)
+		}
+	}
+	if len(ids["Uid"]) == 0 || len(ids["Gid"]) == 0 {
+		return master.Account{}, errors.New("no user or group ID")
+	}
+	return master.Account{
+		UID:    ids["Uid"][0],
+		GID:    ids["Gid"][0],
+		Groups: ids["Groups"],
+	}, nil
+}
