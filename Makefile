@@ -33,7 +33,7 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build packages packages-check image cross run quick test long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build packages packages-check image cross run quick test long vet lint unit installation vm testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    bin/postraft and bin/postraft_proxymap'
@@ -43,6 +43,7 @@ help:
 	@echo 'quick    the unit tests in under a minute: one node at a time, no race detector, no servers'
 	@echo 'test     every check, with the race detector and a genuine Postfix'
 	@echo 'long     the tests at their full sizes, without the race detector and without a time limit'
+	@echo 'vm       upgrades, reboots and removes the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'bench    measures postraft beside the stock proxymap, etcd and postmap, in a few minutes. Some of it:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help shows what there is'
 	@echo 'chaos    five agents for DURATION (default 1h) while everything around them fails, as SEED says'
@@ -108,6 +109,15 @@ unit: build
 installation: build
 	@sh .ci/installation
 
+# Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
+VM_FROM   ?= a3851cf
+VM_SUITES ?= bookworm trixie
+vm: build $(VM_SUITES:%=bin/vm/%/root.img)
+	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/vm/run '$(GO)' '$(NFPM)' '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
+
+bin/vm/%/root.img: .ci/vm/image
+	@sh .ci/vm/image $* $(@D)
+
 # What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
 	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/e2e/upgrade
@@ -150,6 +160,8 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
 	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
+	install -d $(UNITDIR)/postfix@.service.d
+	install -m 644 ops/dist/postfix-instance.conf $(UNITDIR)/postfix@.service.d/postraft.conf
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
@@ -161,8 +173,9 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	bin/postraft completion fish > $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/postraft.fish
 	install -d $(DESTDIR)$(DAEMONDIR)
 	echo '.so man8/postraft-proxymap.8' > $(MANDIR)/man8/postraft_proxymap.8
-	ln -sfn $(PREFIX)/sbin/postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft_proxymap
-	ln -sfn postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft-proxymap
+	@# Postfix warns of symbolic links here. The rename is atomic, because master(8) may start the front end at any time.
+	set -e; for name in postraft_proxymap postraft-proxymap; do to=$(DESTDIR)$(DAEMONDIR)/$$name; \
+	  install -m 755 $(BIN)/postraft_proxymap $$to.new; mv -f $$to.new $$to; done
 
 clean:
 	rm -rf bin

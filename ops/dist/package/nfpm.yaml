@@ -15,6 +15,8 @@ rpm: {buildhost: localhost}
 overrides:
   deb:
     depends: [systemd | systemd-standalone-sysusers | systemd-sysusers]
+    scripts:
+      preinstall: ops/dist/package/preinstall
   rpm:
     depends: [systemd]
 contents:
