@@ -113,7 +113,7 @@ installation: build
 VM_FROM   ?= a3851cf
 VM_SUITES ?= bookworm trixie
 vm: build $(VM_SUITES:%=bin/vm/%/root.img)
-	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/vm/run '$(GO)' '$(NFPM)' '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
+	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
 
 bin/vm/%/root.img: .ci/vm/image
 	@sh .ci/vm/image $* $(@D)
