@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -15,10 +16,13 @@ import (
 )
 
 // ErrNoState says that a data directory contains no raft state.
-var ErrNoState = errors.New("no state of a cluster")
+var ErrNoState = errors.New("no cluster state found")
+
+// ErrInUse says that a running agent has the data directory open.
+var ErrInUse = store.ErrInUse
 
 // A Recovery is the open data directory of a stopped agent. Run makes it a new cluster with a single voter. This is needed
-// when a majority of the voters is lost for good.
+// when quorum is lost permanently.
 type Recovery struct {
 	ID           string   // raft server id
 	Servers      []string // names in the last known configuration
@@ -31,9 +35,13 @@ type Recovery struct {
 	self   raft.Server
 }
 
-// OpenRecovery opens the data directory of the stopped node with this name. The caller must call Close.
+// OpenRecovery opens the data directory of a stopped node. If name is not empty, the directory must belong to the
+// node with that name. The caller must call Close.
 func OpenRecovery(dir, name string) (r *Recovery, err error) {
 	r = &Recovery{dir: store.Dir(dir)}
+	if name == "" {
+		name = r.storedName()
+	}
 	r.ID, err = r.dir.RequireID(name)
 	switch {
 	case errors.Is(err, store.ErrDamaged) && !r.dir.Has(store.IDFile) && !r.dir.Has(store.ReadyMark):
@@ -50,6 +58,21 @@ func OpenRecovery(dir, name string) (r *Recovery, err error) {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
+}
+
+// storedName returns the node name in the ID file. If that is unusable, RequireID reports why, and the
+// result serves only for its message.
+func (r *Recovery) storedName() string {
+	id, err := r.dir.Read(store.IDFile)
+	if err != nil || !strings.Contains(id, "/") {
+		return "this node"
+	}
+	return nameOf(id)
+}
+
+// Name returns the name of the node.
+func (r *Recovery) Name() string {
+	return nameOf(r.ID)
 }
 
 // inspect reads what the directory contains.
@@ -73,7 +96,7 @@ func (r *Recovery) inspect() (err error) {
 		}
 	}
 	if r.self.ID == "" {
-		return fmt.Errorf("%w: %s was not a server of its cluster", ErrRefused, r.ID)
+		return fmt.Errorf("%w: %s was not a member of its cluster", ErrRefused, r.ID)
 	}
 	snapshots, err := r.stores.Snapshots.List()
 	if err != nil {

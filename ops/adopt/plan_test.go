@@ -23,9 +23,9 @@ func TestPlan_Outcomes(t *testing.T) {
 			[]string{"hash:/x/t: mx-t"}},
 		{[]string{"virtual_alias_maps = hash:/x/a, ldap:/l, nis:n, static:y, regexp:{{/a/ b}}, raft:r, proxy:raft:s, " +
 			"proxy:unix:passwd.byname, sqlite:/q"}, Options{},
-			[]string{"hash:/x/a: a", "ldap:/l: l", "nis:n: asked of a server", "static:y: in the configuration",
-				"regexp:{{/a/ b}}: in the configuration", "raft:r: a raft table already",
-				"raft:s: a raft table already", "unix:passwd.byname: the accounts", "sqlite:/q: a database of another kind"}},
+			[]string{"hash:/x/a: a", "ldap:/l: l", "nis:n: queried from a server", "static:y: defined inline",
+				"regexp:{{/a/ b}}: defined inline", "raft:r: already a raft table",
+				"raft:s: already a raft table", "unix:passwd.byname: the accounts", "sqlite:/q: an unsupported database type"}},
 		{[]string{"alias_maps = hash:/etc/aliases", "local_recipient_maps = $alias_maps"}, Options{},
 			[]string{"hash:/etc/aliases: local(8) refuses"}},
 		{[]string{"alias_maps = $mine", "mine = hash:/a"}, Options{}, []string{"hash:/a: alias_maps uses it: local(8) refuses"}},
@@ -38,20 +38,20 @@ func TestPlan_Outcomes(t *testing.T) {
 			[]string{"hash:/m: virtual(8) refuses"}},
 		{[]string{"mailbox_command_maps = hash:/m", "authorized_flush_users = hash:/f",
 			"smtp_tls_session_cache_database = btree:/s"}, Options{},
-			[]string{"hash:/f: read by commands", "hash:/m: local(8) refuses", "btree:/s: a cache of this host"}},
+			[]string{"hash:/f: read by commands", "hash:/m: local(8) refuses", "btree:/s: a per-host cache"}},
 		{[]string{"default address_verify_map = btree:/var/v", "default authorized_mailq_users = static:anyone"}, Options{},
-			[]string{"btree:/var/v: a cache of this host"}},
+			[]string{"btree:/var/v: a per-host cache"}},
 		{[]string{"default address_verify_map = btree:/var/v"}, Options{Caches: true}, []string{"btree:/var/v: v"}},
 		{[]string{"virtual_alias_maps = hash:/a", "relocated_maps = hash:/b", "transport_maps = $more", "more = hash:/c"},
 			Options{Only: []string{"transport_maps", "hash:/a"}},
-			[]string{"hash:/c: c", "hash:/b: not chosen", "hash:/a: a"}},
+			[]string{"hash:/c: c", "hash:/b: not selected", "hash:/a: a"}},
 		{[]string{"virtual_alias_maps = hash:/a", "submission/inet/smtpd_client_restrictions = check_client_access,cidr:/nets"},
 			Options{Only: []string{"smtpd_client_restrictions"}},
-			[]string{"hash:/a: not chosen", "cidr:/nets: nets"}},
+			[]string{"hash:/a: not selected", "cidr:/nets: nets"}},
 		{[]string{"virtual_alias_maps = proxy:unionmap:{hash:/v,pipemap:{lmdb:/w inline:{a=b}}}", "relocated_maps = hash:/v"},
-			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: in the configuration"}},
+			Options{}, []string{"hash:/v: v", "lmdb:/w: inside a table that is proxied", "inline:{a=b}: defined inline"}},
 		{[]string{"a = debug:hash:/a debug:proxy:raft:x proxy:debug:hash:/b", "non_bdb_custom_mapping = texthash:/n"}, Options{},
-			[]string{"hash:/a: a", "raft:x: a raft table", "hash:/b: inside a table", "texthash:/n: Postfix opens it before"}},
+			[]string{"hash:/a: a", "raft:x: already a raft table", "hash:/b: inside a table", "texthash:/n: Postfix opens it before"}},
 		{[]string{"type = lmdb", "default address_verify_map = $type:/var/v"}, Options{Caches: true}, []string{"lmdb:/var/v: v"}},
 		{[]string{"sql = proxy:mysql:/sql/", "a = unionmap:{${sql}a.cf,${sql}b.cf}"}, Options{},
 			[]string{"mysql:/sql/a.cf: a", "mysql:/sql/b.cf: b"}},
@@ -122,9 +122,9 @@ func TestPlan_Names(t *testing.T) {
 // TestPlan_Refused ensures that wishes that cannot be met are errors.
 func TestPlan_Refused(t *testing.T) {
 	for want, o := range map[string]Options{
-		"no parameter that holds a table":  {Only: []string{"hash:/nowhere"}},
+		"no table or table parameter":      {Only: []string{"hash:/nowhere"}},
 		"it cannot be shared: local(8)":    {Only: []string{"hash:/etc/aliases"}},
-		"no table that can be shared":      {Names: map[string]string{"hash:/etc/aliases": "x"}},
+		"no shareable table":               {Names: map[string]string{"hash:/etc/aliases": "x"}},
 		"only A-Z":                         {Names: map[string]string{"hash:/v": "a/b"}},
 		"hash:/v and hash:/w would both":   {Names: map[string]string{"hash:/w": "v"}},
 		"/: only A-Z a-z 0-9 . _ - are al": {Prefix: "a/"},
@@ -263,7 +263,7 @@ postconf -MX proxywrite-local/unix`},
 		t.Errorf("with the front end there: %q, %v", s.FrontEnd, err)
 	}
 	if notes := done.Settings.FrontEndNotes(newSteps()); len(notes) != 3 ||
-		!strings.Contains(notes[0], "has postraft-proxymap: write postraft_proxymap") || !strings.Contains(notes[1], "postraft1") {
+		!strings.Contains(notes[0], "has postraft-proxymap: replace it with postraft_proxymap") || !strings.Contains(notes[1], "postraft1") {
 		t.Errorf("with former names: %q", notes)
 	}
 }

@@ -100,7 +100,7 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 		return err
 	}
 	if os.Geteuid() != startedAs {
-		log.Info("agent runs as the owner of its data directory", "uid", os.Geteuid(), "data_dir", settings.Node.DataDir)
+		log.Info("running as the owner of the data directory", "uid", os.Geteuid(), "data_dir", settings.Node.DataDir)
 	}
 	settings.logWarnings(log)
 
@@ -134,7 +134,11 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		log:      log,
 		warnings: warnings,
 		monitor:  monitor.New(monitor.Config{Version: options.Version, Logger: log}),
-		keyring:  &keyring.Ring{File: settings.secretFile, Logger: log},
+		keyring: &keyring.Ring{
+			File:      settings.secretFile,
+			StateFile: store.Dir(settings.Node.DataDir).Path(store.KeyringFile),
+			Logger:    log,
+		},
 		sources: sourcesync.New(sourcesync.Config{
 			Tables:           settings.sourceTables(),
 			Logger:           log,
@@ -163,7 +167,7 @@ func (a *agent) run(ctx context.Context, hangupCh <-chan os.Signal) error {
 	}
 	a.serve(servingCtx)
 	a.monitor.SetAgent(a)
-	a.log.Info("agent runs", "node", a.settings.Node.Name, "version", a.options.Version, "run_dir", a.settings.runDir)
+	a.log.Info("agent started", "node", a.settings.Node.Name, "version", a.options.Version, "run_dir", a.settings.runDir)
 	a.notifySystemd("READY=1")
 
 	err := a.wait(ctx, hangupCh)
@@ -192,7 +196,7 @@ func (a *agent) wait(ctx context.Context, hangupCh <-chan os.Signal) error {
 		case <-hangupCh:
 			a.reload(ctx)
 		case <-ctx.Done():
-			a.log.Info("agent stops")
+			a.log.Info("agent stopping")
 			return nil
 		case <-a.node.Done():
 			return a.nodeExitError()
@@ -210,7 +214,7 @@ func (a *agent) nodeExitError() error {
 	err := a.node.Err()
 	switch {
 	case err == nil:
-		a.log.Info("agent stops: its node has left the cluster")
+		a.log.Info("agent stopping because its node has left the cluster")
 		return nil
 	case errors.Is(err, cluster.ErrRestart):
 		return err

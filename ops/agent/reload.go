@@ -33,11 +33,11 @@ func (a *agent) reload(ctx context.Context) {
 	// A new secret may be urgent, so it must not depend on a valid configuration file.
 	keysErr := a.keyring.Reload(a.node.Node)
 	if keysErr != nil {
-		a.log.Error("secret file or certificates not reloaded", "err", keysErr)
+		a.log.Error("cannot reload the secret file or certificates", "err", keysErr)
 	}
 	settingsErr := a.reloadSettings(ctx)
 	if settingsErr != nil {
-		a.log.Error("configuration not reloaded", "err", settingsErr)
+		a.log.Error("cannot reload the configuration", "err", settingsErr)
 	}
 	a.settings.reloadErr = errors.Join(keysErr, settingsErr)
 	a.reportReload()

@@ -21,7 +21,7 @@ const (
 	WarnNoCluster    // the node has not joined a cluster yet
 	WarnNoLeader     // no leader is known
 	WarnDisk         // the node cannot write to its disk
-	WarnDiscarded    // the node has recently discarded its data by itself
+	WarnDiscarded    // the node has recently discarded its data automatically
 	WarnUnreachable  // Nodes are down
 	WarnQuorumAtRisk // one more failure loses quorum, because Nodes are down
 	WarnFewVoters    // there are fewer Voters than configured
@@ -30,6 +30,7 @@ const (
 	WarnTables       // about the memory or the freshness of the tables
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
+	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
 	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 

@@ -20,8 +20,11 @@ func CompareFile(member Member) (state, advice string) {
 		return "unusable", ""
 	case member.InFile[0] == member.Uses && sameKeys(member.InFile, member.Accepts):
 		return "same", ""
-	case member.OldFile:
-		return "differs", fmt.Sprintf("in %s %s: the agent could not, and its next start or reload would undo this",
+	case member.OldFile && slices.Equal(member.restartsWith(), member.Accepts):
+		return "differs", fmt.Sprintf("the agent cannot write %s and keeps the change in its data directory; to update the file, %s",
+			member.File, updateAdvice(member.Uses))
+	case member.OldFile && slices.Equal(member.restartsWith(), member.InFile):
+		return "differs", fmt.Sprintf("in %s, %s: the agent could not edit the file, so its next start or reload would revert the change",
 			member.File, strings.Join(pendingEdits(member), " and "))
 	}
 
@@ -29,7 +32,7 @@ func CompareFile(member Member) (state, advice string) {
 	for i := range member.InFile {
 		lines[i] = describeLine(member, i)
 	}
-	return "differs", fmt.Sprintf("keyring reload loads what %s has: %s", member.File, strings.Join(lines, ", "))
+	return "differs", fmt.Sprintf("keyring reload would load the keys in %s: %s", member.File, strings.Join(lines, ", "))
 }
 
 func sameKeys(a, b []string) bool {
@@ -91,7 +94,7 @@ func Check(selfID string, members []Member, action, key string, force bool) erro
 	if action == Use {
 		return refusal.Advise("add it to the secret file there and reload, or use --force")
 	}
-	return refusal.Advise("for what to write there see: postraft keyring list")
+	return refusal.Advise("for the required edits, see: postraft keyring list")
 }
 
 // checkKey returns an error if the action on the key makes no sense, even with force.
@@ -103,14 +106,14 @@ func checkKey(self Member, members []Member, action, key string) error {
 		return nil
 	}
 	if self.Uses == key {
-		return api.Errorf(api.Refused, "remove key %s: it is in use", key).Advise("use another one first: postraft keyring use")
+		return api.Errorf(api.Refused, "remove key %s: it is in use", key).Advise("switch to another key first: postraft keyring use")
 	}
 	for _, member := range members {
 		if slices.Contains(member.Accepts, key) || slices.Contains(member.InFile, key) {
 			return nil
 		}
 	}
-	return api.Errorf(api.Refused, "no member that answers has a key %s", key)
+	return api.Errorf(api.Refused, "no reachable member has the key %s", key)
 }
 
 // objection returns why the action would harm a member, or "" if it would not. The text is completed
@@ -133,7 +136,7 @@ func objection(self, member Member, action, key string) string {
 		return "it is still used by"
 	case !slices.Contains(member.Accepts, self.Uses):
 		return self.Uses + ", the key in use here, is not accepted by"
-	case len(member.InFile) > 0 && member.InFile[0] == key:
+	case len(member.restartsWith()) > 0 && member.restartsWith()[0] == key:
 		return "after a restart it would be used again, as the first in the secret file, by"
 	}
 	return ""

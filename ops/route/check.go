@@ -222,7 +222,7 @@ func (c *checker) lookupFailed(subj smtp.Subject) verdict {
 func (c *checker) skipUnspecified(r rule, reason string) verdict {
 	needsNoDNS := r.Name == "check_client_access" || r.Name == "check_reverse_client_hostname_access" ||
 		r.Name == "check_helo_access" || r.Name == "check_sender_access"
-	if needsNoDNS && c.searcher.checkTable(r.list.Parameter, r.Argument) != nil {
+	if needsNoDNS && c.searcher.requireUsableTable(r.list.Parameter, r.Argument) != nil {
 		return c.accessTableFailed(r)
 	}
 	return c.skip(r, reason)
@@ -250,7 +250,7 @@ func (c *checker) skipExternal(r rule) verdict {
 		check += " " + r.Argument
 		reason = "a policy service decides"
 	case strings.HasPrefix(r.Name, "reject_unverified_"):
-		reason = "it asks the server of the address whether that exists"
+		reason = "it verifies the address with its mail server"
 	}
 	c.recorder.skip(condition{
 		parameter: r.list.Parameter,

@@ -207,7 +207,7 @@ func (c *checker) rejectUnknownDomain(r rule, resolved resolvedAddress) verdict 
 		return c.skipExternal(r)
 	case relayClass:
 		// The outcome stays certain: outside mail reaches this host only if the relay domain is in the DNS.
-		return c.skip(r, "it asks the DNS whether "+resolved.domain()+" exists")
+		return c.skip(r, "it checks in the DNS whether "+resolved.domain()+" exists")
 	default:
 		// Postfix does not look up a domain for which it is the final destination.
 		return dunno
@@ -229,9 +229,9 @@ func (c *checker) rejectLoginMismatch(r rule, sender resolvedAddress) verdict {
 	}
 
 	maps := addressMaps{
-		parameter:   "smtpd_sender_login_maps",
-		matchFormat: "%[1]s belongs to the login %[2]s.",
-		check:       r.Name,
+		parameter:     "smtpd_sender_login_maps",
+		matchFormat:   "%[1]s belongs to the login %[2]s.",
+		conditionName: r.Name,
 	}
 	owners, err := c.finder.find(maps, sender.address)
 	if err != nil {

@@ -157,11 +157,12 @@ func (r *recorder) explainDetail(parameter, format string, args ...any) {
 	r.recordRoutine(Step{Detail: true}, newFinding(parameter, format, args...))
 }
 
-// explainCause records a step that makes a message fail, even while the recorder is muted.
-func (r *recorder) explainCause(cause Cause, parameter, format string, args ...any) {
+// explainCause records a step that makes a message fail, even while the recorder is muted. It returns the finding.
+func (r *recorder) explainCause(cause Cause, parameter, format string, args ...any) finding {
 	why := newFinding(parameter, format, args...)
 	why.cause = cause
 	r.record(Step{}, why)
+	return why
 }
 
 // assume adds a sentence to Result.Assumes.
@@ -266,7 +267,7 @@ func (r *recorder) aborted() bool {
 }
 
 // isolate runs a part of the trace that cannot change the outcome, such as the delivery of a message that has been
-// accepted. It keeps the steps and conditions of that part, and returns how certain the part is by itself.
+// accepted. It keeps the steps and conditions of that part, and returns how certain the part is on its own.
 func (r *recorder) isolate(part func()) certainty {
 	outer := r.certainty
 	part()

@@ -50,7 +50,7 @@ func TestUpgrade(t *testing.T) {
 			if got := n.OK("get", "virtual", "later"); got != "by request\n" {
 				t.Errorf("after the request: %q", got)
 			}
-			n.OK("snapshot", "restore", filepath.Join(from, "snapshot"))
+			n.Restore(filepath.Join(from, "snapshot"))
 			if got := n.Everything(); got != want {
 				t.Errorf("tables in the snapshot:\n%s\nwant\n%s", got, want)
 			}
@@ -70,7 +70,7 @@ func TestUpgrade_Back(t *testing.T) {
 	if code := agent.Exit(); code != cli.ExitConfig {
 		t.Errorf("exit %d", code)
 	}
-	want := "postraft 2.1.3 has written the data in " + dir + ", and this version 1.0.0 cannot read them; install 2.1.3 again"
+	want := "postraft 2.1.3 wrote the data in " + dir + ", and this version (1.0.0) cannot read it; reinstall 2.1.3"
 	if err := agent.Said(want); err != nil {
 		t.Error(err)
 	}

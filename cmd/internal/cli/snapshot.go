@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,10 +16,11 @@ import (
 
 func newSnapshotCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "snapshot",
-		Short: "Save, inspect and restore snapshots of all tables",
-		Args:  exactArgs(0),
-		RunE:  showHelp,
+		Use:     "snapshot",
+		Short:   "Save, inspect and restore snapshots of all tables",
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(0),
+		RunE:    showHelp,
 	}
 	cmd.AddCommand(newSnapshotSaveCommand(a), newSnapshotInspectCommand(a), newSnapshotRestoreCommand(a))
 	return cmd
@@ -69,8 +69,9 @@ func newSnapshotSaveCommand(a *app) *cobra.Command {
 		Short: "Save all tables to a file",
 		Long: `Saves a snapshot of all tables to FILE, or to standard output. FILE only appears once it is complete, synced to disk
 and verified.`,
-		Args: exactArgs(1),
-		RunE: a.runE(a.runSnapshotSave),
+		Example: "  postraft snapshot save /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotSave),
 	}
 }
 
@@ -108,10 +109,11 @@ func (a *app) downloadSnapshot(ctx context.Context, name string, file *os.File) 
 
 func newSnapshotInspectCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "inspect FILE|-",
-		Short: "Verify a snapshot file and list its tables",
-		Args:  exactArgs(1),
-		RunE:  a.runE(a.runSnapshotInspect),
+		Use:     "inspect FILE|-",
+		Short:   "Verify a snapshot file and list its tables",
+		Example: "  postraft snapshot inspect /var/backups/postraft.snap",
+		Args:    exactArgs(1),
+		RunE:    a.runE(a.runSnapshotInspect),
 	}
 }
 
@@ -127,78 +129,4 @@ func (a *app) runSnapshotInspect(_ context.Context, args []string) error {
 		return err
 	}
 	return a.printSnapshotInfo(info)
-}
-
-// snapshotRestoreCommand implements "postraft snapshot restore".
-type snapshotRestoreCommand struct {
-	*app
-	tables []string
-	force  bool
-}
-
-// A snapshotRestoreResult is the JSON result of "snapshot restore".
-type snapshotRestoreResult struct {
-	Index  uint64   `json:"index"`
-	Tables []string `json:"tables"`
-}
-
-func newSnapshotRestoreCommand(a *app) *cobra.Command {
-	c := &snapshotRestoreCommand{app: a}
-	cmd := &cobra.Command{
-		Use:   "restore FILE|-",
-		Short: "Restore the tables of a snapshot file on all nodes",
-		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
-
-Without --table, tables that are not in the snapshot are dropped, and a warning names those that a source or a watched file
-will overwrite. With --table, restoring a table that is synchronized from a source requires --force.`,
-		Args: exactArgs(1),
-		RunE: a.runE(c.run),
-	}
-	addOverrideSourceFlag(cmd, &c.force)
-	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "restore only the table with this `name` (repeatable)")
-	return cmd
-}
-
-func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
-	before, err := c.client().Tables(ctx)
-	if err != nil {
-		return err
-	}
-	result, err := c.upload(ctx, args[0])
-	if err != nil {
-		return err
-	}
-	if c.json {
-		return c.printJSON(result)
-	}
-
-	for _, name := range result.Tables {
-		c.printf("%s: restored", name)
-	}
-	if len(c.tables) > 0 {
-		return nil
-	}
-	for _, table := range before {
-		if !slices.Contains(result.Tables, table.Name) {
-			c.printDropped(table.Name, table.Version)
-		}
-	}
-	return nil
-}
-
-func (c *snapshotRestoreCommand) upload(ctx context.Context, name string) (snapshotRestoreResult, error) {
-	in, err := c.openInput(name)
-	if err != nil {
-		return snapshotRestoreResult{}, err
-	}
-	defer in.Close()
-	bar := c.startProgress("sending", in.size, countBytes)
-	defer bar.finish()
-
-	agent := c.bulkClient(max(in.size, 0))
-	restored, err := agent.RestoreSnapshot(ctx, io.TeeReader(in, bar), c.tables, c.force)
-	if err != nil {
-		return snapshotRestoreResult{}, err
-	}
-	return snapshotRestoreResult{Index: agent.Index(), Tables: restored}, nil
 }

@@ -83,7 +83,8 @@ func endpoints() map[string]endpoint {
 		"POST /v1/sources/{table}":    {operatorFresh, syncSource},
 		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
 		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
-		"PUT /v1/snapshot":            {operatorUpload, withResult(restoreSnapshot)},
+		"PUT /v1/snapshot":            {operatorUpload, restoreSnapshot},
+		"POST /v1/snapshot/diff":      {operatorUpload, withResult(diffSnapshot)},
 	}
 }
 
@@ -142,7 +143,7 @@ func rejectMethod(supported []string) handler {
 	allow := strings.Join(slices.Sorted(slices.Values(supported)), ", ")
 	return func(r *gate.Request) error {
 		r.Writer.Header().Set("Allow", allow)
-		err := api.Errorf(api.Usage, "%s takes %s, and not %s", r.URL.Path, allow, r.Method)
+		err := api.Errorf(api.Usage, "%s allows %s, not %s", r.URL.Path, allow, r.Method)
 		return gate.WithStatus(err, http.StatusMethodNotAllowed)
 	}
 }
