@@ -34,6 +34,9 @@ const (
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
 	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
+	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause
+	WarnTooManyRequests // requests have recently been refused with status 429; the details are in Cause
+
 	WarnStale       // the reply may lack recent changes
 	WarnWatchedFile // a watched file will overwrite a change of Table
 	WarnSourceOwned // a source will overwrite a change of Table

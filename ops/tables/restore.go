@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -112,6 +113,9 @@ type LoadSnapshot struct {
 	// not in the snapshot are dropped.
 	Tables []string
 
+	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
+	Memory *budget.Reservation
+
 	restored    []string
 	loads       map[string]load     // the verified content, by table name
 	writeOrders map[string][][]byte // keys of each cache, least recently written first
@@ -148,7 +152,7 @@ func (op *LoadSnapshot) validate() error {
 		if !ok {
 			return fmt.Errorf("restore snapshot: it has no table %s: %w", name, dict.ErrBadSource)
 		}
-		if err := checkEntries(table); err != nil {
+		if err := checkEntries(op.Memory, table); err != nil {
 			return fmt.Errorf("restore snapshot: table %s: %w", name, err)
 		}
 		op.loads[name] = loadOf(name, table)
@@ -165,7 +169,11 @@ func (op *LoadSnapshot) plan(ctx context.Context, n Node, _ int) (*Plan, error) 
 	plan := newPlan(n.FSM().State())
 	plan.Forced = true
 	for _, name := range op.restored {
-		plan.addRestoredTable(name, op.loads[name].table)
+		load := op.loads[name]
+		table := plan.addRestoredTable(name, load.table)
+		if dict.IsPattern(load.typ) {
+			table.rules = &newRules{typ: load.typ, entries: load.table}
+		}
 	}
 	if len(op.Tables) == 0 {
 		for _, info := range plan.state.Tables() {
@@ -195,9 +203,8 @@ type RestoredTable struct {
 //
 // The counts do not pin the table. Postfix writes to its caches all the time, so a restore that
 // depended on their versions might never be committed.
-func (p *Plan) addRestoredTable(name string, content *packed.Table) {
-	p.addWholeTable(name, content)
-	table := p.Tables[len(p.Tables)-1]
+func (p *Plan) addRestoredTable(name string, content *packed.Table) *TableChange {
+	table := p.addWholeTable(name, content)
 	effect := table.count()
 	previous, _ := p.state.Table(name)
 	p.result.Restored = append(p.result.Restored, RestoredTable{
@@ -210,6 +217,7 @@ func (p *Plan) addRestoredTable(name string, content *packed.Table) {
 
 		PreviousVersion: versionOf(previous),
 	})
+	return table
 }
 
 func (op *LoadSnapshot) commit(ctx context.Context, n Node, plan *Plan) error {
@@ -263,9 +271,9 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 }
 
 // checkEntries returns dict.ErrBadSource if the table has an invalid entry or rule.
-func checkEntries(table *fsm.Table) error {
+func checkEntries(memory *budget.Reservation, table *fsm.Table) error {
 	if dict.IsPattern(table.Type) {
-		return pattern.CheckEntries(table.Type, table.All())
+		return pattern.CheckEntriesWithin(memory, table.Type, table.All())
 	}
 	for key, value := range table.All() {
 		if err := dict.CheckEntry(key, value); err != nil {

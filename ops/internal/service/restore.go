@@ -45,7 +45,11 @@ type SnapshotRequest struct {
 // overwrite some of them. Result.Warnings then names those.
 func (s *Session) RestoreSnapshot(ctx context.Context, req SnapshotRequest) (Result, error) {
 	restoresAll := len(req.Tables) == 0
-	op := &tables.LoadSnapshot{Snapshot: req.Snapshot, Tables: req.Tables}
+	op := &tables.LoadSnapshot{
+		Snapshot: req.Snapshot,
+		Tables:   req.Tables,
+		Memory:   s.Memory(),
+	}
 	result, err := s.Submit(ctx, Change{
 		Op:             op,
 		DryRun:         req.DryRun,
