@@ -42,7 +42,7 @@ SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build docs packages packages-check image vuln cross run quick test race long vet lint unit installation testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs packages packages-check image vuln cross run quick test race long vet lint unit installation vm testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
@@ -55,6 +55,7 @@ help:
 	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
 	@echo 'race     run all tests with the race detector, including the comparisons that make test runs without it'
 	@echo 'long     run the tests at full size, without the race detector and without a time limit'
+	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
 	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
@@ -136,6 +137,15 @@ race: postfix build
 installation: build
 	@sh .ci/installation
 
+# Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
+VM_FROM   ?= a3851cf
+VM_SUITES ?= bookworm trixie
+vm: build $(VM_SUITES:%=bin/vm/%/root.img)
+	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
+
+bin/vm/%/root.img: .ci/vm/image
+	@sh .ci/vm/image $* $(@D)
+
 # What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
 	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/e2e/upgrade
@@ -178,6 +188,8 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
 	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
+	install -d $(UNITDIR)/postfix@.service.d
+	install -m 644 ops/dist/postfix-instance.conf $(UNITDIR)/postfix@.service.d/postraft.conf
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
@@ -192,8 +204,9 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	bin/postraft completion fish > $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/postraft.fish
 	install -d $(DESTDIR)$(DAEMONDIR)
 	echo '.so man8/postraft-proxymap.8' > $(MANDIR)/man8/postraft_proxymap.8
-	ln -sfn $(PREFIX)/sbin/postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft_proxymap
-	ln -sfn postraft_proxymap $(DESTDIR)$(DAEMONDIR)/postraft-proxymap
+	@# Postfix warns of symbolic links here. The rename is atomic, because master(8) may start the front end at any time.
+	set -e; for name in postraft_proxymap postraft-proxymap; do to=$(DESTDIR)$(DAEMONDIR)/$$name; \
+	  install -m 755 $(BIN)/postraft_proxymap $$to.new; mv -f $$to.new $$to; done
 
 clean:
 	rm -rf bin

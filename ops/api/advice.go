@@ -125,6 +125,8 @@ func warningAdvice(w Warning) string {
 		return missingTableAdvice(w)
 	case WarnWatchedFile:
 		return "update the file as well"
+	case WarnDeferred:
+		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}
 	return ""
 }
@@ -139,4 +141,12 @@ func missingTableAdvice(w Warning) string {
 	default:
 		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
 	}
+}
+
+// postfixReloadCommand returns the command that reloads the Postfix instance in configDir.
+func postfixReloadCommand(configDir string) string {
+	if configDir == "/etc/postfix" {
+		return "postfix reload"
+	}
+	return "postfix reload (for this instance: postfix -c " + configDir + " reload)"
 }

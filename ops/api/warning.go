@@ -32,6 +32,7 @@ const (
 	WarnTask         // a background task fails
 	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
 	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
+	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
 	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause
 	WarnTooManyRequests // requests have recently been refused with status 429; the details are in Cause
@@ -50,6 +51,9 @@ type Warning struct {
 	Nodes  []string
 	Voters int
 	Table  string
+
+	// For WarnDeferred: the configuration directory of the Postfix instance.
+	ConfigDir string
 
 	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
 	RenamedTo string
