@@ -55,10 +55,20 @@ func isPublicPage(pattern string) bool {
 
 var shellWords = regexp.MustCompile(` --[a-z]|postraft [a-z]`)
 
-// hidden returns the names and values of the hidden fields of a page, and more.
+// prefilledFields match the hidden fields of a page, and the visible ones that a preview is computed from.
+var prefilledFields = []*regexp.Regexp{
+	regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`),
+	regexp.MustCompile(`type="radio" name="(mode)" value="([^"]*)" checked`),
+	regexp.MustCompile(`<input name="(old|new)" value="([^"]*)"`),
+	regexp.MustCompile(`<textarea id="text" name="(text)"[^>]*>\n([^<]*)`),
+}
+
+// hidden returns more, followed by the names and values of the prefilled fields of a page. The first value of a name counts.
 func hidden(page string, more ...string) []string {
-	for _, m := range regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
-		more = append(more, m[1], html.UnescapeString(m[2]))
+	for _, field := range prefilledFields {
+		for _, m := range field.FindAllStringSubmatch(page, -1) {
+			more = append(more, m[1], html.UnescapeString(m[2]))
+		}
 	}
 	return more
 }

@@ -38,10 +38,31 @@ func TestConsole_RulesConflict(t *testing.T) {
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n/kim/ OK\n")
 	r.send(412, conflict, path, hidden(preview)...)
 	page := r.send(412, conflict, path, hidden(editor, "text", mine)...)
-	choice, correction, _ := strings.Cut(page, "Or correct the text")
-	r.send(412, "/kim/", path, hidden(correction, "text", mine)...)
+	r.send(412, "/kim/", path, hidden(page, "preview", "")...)
 	r.shows(true, "/kim/", path)
-	r.send(303, "/mine/", path, hidden(choice)...)
+	r.send(303, "/mine/", path, hidden(page)...)
+}
+
+// TestConsole_EditedAfterPreview ensures that input that differs from the preview is previewed, and neither lost nor saved.
+func TestConsole_EditedAfterPreview(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	const path, edited = "/tables/virtual/import", "edited the form since its preview"
+	preview := r.send(200, "add 1", path, "text", "abe@example.com typo@example.org\n")
+	r.send(412, "and remove 3", path, hidden(preview, "mode", "replace")...)
+	preview = r.send(412, edited, path, hidden(preview, "text", "abe@example.com abe@example.org\n")...)
+	r.wants(404, "", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
+	r.send(303, "Saved.", path, hidden(preview)...)
+	r.wants(200, "abe@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
+
+	preview = r.shows(true, "no recipient left", "/replace?old=abe@example.org")
+	if forms := strings.Count(preview, `action="./replace"`); forms != 1 {
+		t.Errorf("%d forms, so a browser would not submit the successor with the confirmation: %s", forms, preview)
+	}
+	preview = r.send(412, edited, "/replace", hidden(preview, "new", "eve@example.org", "force", "on")...)
+	r.wants(200, "abe@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
+	r.send(303, "Saved.", "/replace", hidden(preview)...)
+	r.wants(200, "eve@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
 }
 
 // TestConsole_NotUTF8 ensures that no form has text that a browser would send back changed.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -62,6 +63,11 @@ func (p *importPage) Overtaken() bool {
 	return p.Rules && p.Shown != p.Seen && p.Result != nil && p.Result.Modified() > 0
 }
 
+// InputDigest identifies the text and the mode. A browser turns every kind of line end into its own.
+func (p *importPage) InputDigest() string {
+	return inputDigest(strings.ReplaceAll(p.Text, "\r", "\n"), strconv.FormatBool(p.Replace))
+}
+
 // showImportForm shows an empty import form, or the editor with the current rules.
 func showImportForm(r *request) (response, error) {
 	page := &importPage{tableContext: newTableContext(r)}
@@ -98,24 +104,32 @@ func importText(r *request) (response, error) {
 		return show(page), errNotUTF8
 	}
 
-	previewedDigest := r.field("seen")
-	if previewedDigest == "" {
+	if !r.confirmsPreview() {
 		return show(page), page.addPreview(r)
 	}
+	if r.editedSincePreview(page.InputDigest()) {
+		return page.previewAgain(r, errEditedInput)
+	}
+	previewedDigest := r.field("seen")
 	result, _, err := page.submit(r, tables.ImportOptions{
 		Force:  r.checked("force"),
 		Accept: func(digest string) bool { return cmp.Or(digest, missingTableDigest) == previewedDigest },
 	})
 	if api.HasKind(err, api.Changed) {
-		if err := page.addPreview(r); err != nil {
-			return show(page), err
-		}
-		return show(page), errOutdatedPreview
+		return page.previewAgain(r, errOutdatedPreview)
 	}
 	if err != nil {
 		return show(page), err
 	}
 	return redirectTo(fmt.Sprintf("/tables/%s?done=%d", r.Table, result.Import.Version)), nil
+}
+
+// previewAgain shows a new preview, with the reason why the previous one was not saved.
+func (p *importPage) previewAgain(r *request, reason error) (response, error) {
+	if err := p.addPreview(r); err != nil {
+		return show(p), err
+	}
+	return show(p), reason
 }
 
 // typedText returns what was typed into the text field, without an uploaded file. It returns "" if that is not UTF-8.

@@ -16,8 +16,9 @@ import (
 type replacePage struct {
 	tables.Replaced // the preview
 
-	Difference difference
-	Emptied    int // number of aliases that would have no recipient left
+	InputDigest string // identifies the two addresses
+	Difference  difference
+	Emptied     int // number of aliases that would have no recipient left
 }
 
 func (*replacePage) template() string { return "replace" }
@@ -40,10 +41,14 @@ func replaceRecipient(r *request) (response, error) {
 		return show(page), quotedFormError(replacement.New, notAnAddress)
 	}
 
-	replacement.IfDigest = r.PostForm.Get("seen")
-	if replacement.IfDigest == "" {
+	page.InputDigest = inputDigest(replacement.Old, replacement.New)
+	if !r.confirmsPreview() {
 		return show(page), page.addPreview(r, replacement)
 	}
+	if r.editedSincePreview(page.InputDigest) {
+		return page.previewAgain(r, replacement, errEditedInput)
+	}
+	replacement.IfDigest = r.PostForm.Get("seen")
 	result, err := submitReplacement(r, replacement)
 	if err == nil {
 		return redirectTo(fmt.Sprintf("/search?q=%s&done=%d", url.QueryEscape(replacement.Old), result.Replaced.Index)), nil
@@ -55,10 +60,15 @@ func replaceRecipient(r *request) (response, error) {
 	} else if api.Classify(err).Reason != api.ReasonEmptyAlias {
 		return show(page), err
 	}
-	if previewErr := page.addPreview(r, replacement); previewErr != nil {
-		return show(page), previewErr
+	return page.previewAgain(r, replacement, err)
+}
+
+// previewAgain shows a new preview, with the reason why the previous one was not saved.
+func (p *replacePage) previewAgain(r *request, replacement tables.Replacement, reason error) (response, error) {
+	if err := p.addPreview(r, replacement); err != nil {
+		return show(p), err
 	}
-	return show(page), err
+	return show(p), reason
 }
 
 // submitReplacement submits a replacement that is limited to the tables that Postfix uses for aliases.
