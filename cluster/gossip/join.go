@@ -29,6 +29,9 @@ const (
 	// resolveEvery is how often a member that needs no join address checks whether the names in Config.Join still resolve.
 	resolveEvery = time.Minute
 
+	// reintroduceAfter is how long a member waits for its admission before it contacts all members of the cluster.
+	reintroduceAfter = 3 * time.Second
+
 	// resolveTimeout is how long ContactAll waits for DNS.
 	resolveTimeout = 3 * time.Second
 )
@@ -38,6 +41,7 @@ const (
 func (m *Members) Run(ctx context.Context) {
 	var saved map[string]string
 	var resolvedAt time.Time
+	introducedAt := time.Now()
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		known := m.refreshKnown()
 		if len(known) > 0 && !maps.Equal(known, saved) && m.saveKnown(known) {
@@ -62,6 +66,10 @@ func (m *Members) Run(ctx context.Context) {
 			m.resolveJoin(ctx)
 			resolvedAt = time.Now()
 		}
+		if len(m.cfg.Servers()) == 0 && time.Since(introducedAt) >= reintroduceAfter {
+			m.reintroduce(ctx)
+			introducedAt = time.Now()
+		}
 		rejoining.Wait()
 
 		changes := m.changes
@@ -75,6 +83,26 @@ func (m *Members) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// reintroduce exchanges the member list with the members of a small cluster that has not admitted this one yet.
+//
+// Below ten members, memberlist repeats a broadcast only four times, and each member misses a few percent of them. If the leader
+// misses the one about this member, it would learn of it only at its next full exchange, half a minute later. Larger clusters
+// repeat a broadcast often enough.
+func (m *Members) reintroduce(ctx context.Context) {
+	var addresses []string
+	for _, member := range m.Alive() {
+		if member.Formed {
+			addresses = append(addresses, member.Gossip)
+		}
+	}
+	if len(addresses) > maxContacts {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	m.contact(ctx, addresses, 0)
 }
 
 // contactJoinAddresses contacts some of the addresses in Config.Join. If warn is set and this member has no cluster, it logs a

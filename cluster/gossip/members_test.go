@@ -14,13 +14,19 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/peer"
 	"postraft/dict/testkit"
 )
 
 // start starts the member id, which keeps what it knows in dir, until the test ends or stop is called.
 func start(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) (m *gossip.Members, stop func()) {
 	t.Helper()
-	m = gossip.New(gossip.Config{
+	return startWith(t, configOf(t, dir, id, expect, join...))
+}
+
+// configOf returns the configuration of a member of the cluster of a and b.
+func configOf(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) gossip.Config {
+	return gossip.Config{
 		ID: id, Bind: testkit.FreePort(t), Advertise: net.IPv4(127, 0, 0, 1), Join: join,
 		KnownFile: filepath.Join(dir, id),
 		Self:      func() gossip.Meta { return gossip.Meta{Address: id + ":1", Expect: int(expect.Load())} },
@@ -30,7 +36,13 @@ func start(t *testing.T, dir, id string, expect *atomic.Int64, join ...string) (
 		Changed:   func(string, string) {},
 		Conflict:  func(string, string) {},
 		Logger:    slog.New(slog.DiscardHandler), Library: log.New(io.Discard, "", 0),
-	})
+	}
+}
+
+// startWith is start for any configuration.
+func startWith(t *testing.T, cfg gossip.Config) (m *gossip.Members, stop func()) {
+	t.Helper()
+	m = gossip.New(cfg)
 	if err := m.Start([][]byte{make([]byte, 32)}); err != nil {
 		t.Fatal(err)
 	}
@@ -127,4 +139,59 @@ func TestMembers_JoinSeveral(t *testing.T) {
 	if err := a.Join([]string{b.Address(), c.Address()}); err != nil || len(a.Alive()) != 3 {
 		t.Errorf("members %v, error %v", a.Alive(), err)
 	}
+}
+
+// A deafNetwork loses all UDP packets that it receives, and with them every broadcast.
+type deafNetwork struct {
+	peer.SystemNetwork
+}
+
+func (n deafNetwork) ListenPacket(address string) (net.PacketConn, error) {
+	conn, err := n.SystemNetwork.ListenPacket(address)
+	return deafConn{PacketConn: conn}, err
+}
+
+type deafConn struct {
+	net.PacketConn
+}
+
+func (c deafConn) ReadFrom(buffer []byte) (int, net.Addr, error) {
+	for {
+		_, _, err := c.PacketConn.ReadFrom(buffer)
+		if err != nil {
+			return 0, nil, err
+		}
+	}
+}
+
+// TestMembers_MissedBroadcast ensures that a leader learns of a new member well before memberlist's first full exchange after
+// 30 seconds, even if it misses the broadcast about that member.
+func TestMembers_MissedBroadcast(t *testing.T) {
+	t.Parallel()
+	dir, expect := t.TempDir(), new(atomic.Int64)
+	formed := func() gossip.Meta { return gossip.Meta{Address: "server:1", Formed: true} }
+
+	followerConfig := configOf(t, dir, "a", expect)
+	followerConfig.Self = formed
+	follower, _ := startWith(t, followerConfig)
+
+	leaderConfig := configOf(t, dir, "b", expect, follower.Address())
+	leaderConfig.Self = formed
+	leaderConfig.Network = deafNetwork{}
+	leader, _ := startWith(t, leaderConfig)
+	knows := func(member *gossip.Members, id string) func() error {
+		return func() error {
+			if _, alive := member.Alive()[id]; !alive {
+				return fmt.Errorf("it knows only %v", member.Alive())
+			}
+			return nil
+		}
+	}
+	testkit.Eventually(t, "the follower knows the leader", knows(follower, "b"))
+
+	newConfig := configOf(t, dir, "c", expect, follower.Address())
+	newConfig.Servers = func() []string { return nil }
+	newConfig.Led = func() bool { return false }
+	startWith(t, newConfig)
+	testkit.Within(t, 20*time.Second, "the leader knows the new member", knows(leader, "c"))
 }
