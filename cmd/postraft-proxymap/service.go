@@ -108,8 +108,7 @@ func (s *service) run() error {
 	if err := s.dropPrivileges(instance, s.opts.Chroot); err != nil {
 		return err
 	}
-	agent.Deferred = s.recordDeferral
-	agent.Serve(ctx, s.dialStock, s.warn)
+	agent.ServeWithDeferrals(ctx, s.dialStock, s.warn, s.recordDeferral)
 	return nil
 }
 

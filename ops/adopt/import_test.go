@@ -25,7 +25,7 @@ func TestPlan_ImportWithOldNode(t *testing.T) {
 		}
 		err := p.Import(t.Context(), agent)
 		if name != "ascii" {
-			if err == nil || !strings.Contains(err.Error(), "upgrade it first") {
+			if err == nil || !strings.Contains(err.Error(), "upgrade first") {
 				t.Errorf("%s: %v", name, err)
 			}
 			continue

@@ -19,9 +19,6 @@ var ErrRefused = errors.New("the agent rejected this front end")
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
 type Agent struct {
-	// Deferred, unless it is nil, is called by Serve when the agent reports that it has deferred a lookup.
-	Deferred func(at time.Time)
-
 	link link
 }
 
@@ -86,6 +83,11 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 // Serve handles requests of the agent until the link ends or ctx ends. dial connects to the stock proxymap(8). warn
 // writes to the log of Postfix.
 func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) {
+	a.ServeWithDeferrals(ctx, dial, warn, func(time.Time) {})
+}
+
+// ServeWithDeferrals is like Serve, and also calls deferred when the agent reports that it has deferred a lookup.
+func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) {
 	defer context.AfterFunc(ctx, a.Close)()
 	for {
 		a.link.conn.SetReadDeadline(time.Now().Add(linkTimeout)) // treat a stopped agent (SIGSTOP) as ended
@@ -97,8 +99,8 @@ func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn f
 			warn(m.Log)
 		case m.Dial != 0:
 			a.sendStockConn(m.Dial, dial)
-		case !m.FirstDeferral.IsZero() && a.Deferred != nil:
-			a.Deferred(m.FirstDeferral)
+		case !m.FirstDeferral.IsZero():
+			deferred(m.FirstDeferral)
 		}
 	}
 }
