@@ -233,7 +233,8 @@ func (e *experiment) experienceOf(f *fate) experience {
 		}
 		result.flawless = false
 		_, domain, _ := strings.Cut(address, "@")
-		if !strings.HasPrefix(e.site.tables["transport"][domain], "error:") {
+		isIntended := status == string(route.StatusBounced) && strings.HasPrefix(e.site.tables["transport"][domain], "error:")
+		if !isIntended {
 			result.faults = append(result.faults, address+" "+status)
 		}
 	}
