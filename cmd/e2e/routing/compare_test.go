@@ -54,6 +54,12 @@ func (c *comparison) ask(q question) bool {
 
 	id := fmt.Sprintf("m%d@lab.test", c.seen["messages"])
 	reply := c.lab.send(q, id, mayHang)
+	if result.Result == route.Unknown {
+		// The front end exits after a request for an unapproved table, which the bounce of an earlier message may cause at any
+		// time. Until mail starts a new one, the agent cannot read the tables that only Postfix may open.
+		result, err = c.lab.client.Route(t.Context(), q.Mail)
+		must(t, err)
+	}
 	c.count(result)
 	if reply == noReply {
 		c.hangs++
@@ -72,7 +78,7 @@ func (c *comparison) ask(q question) bool {
 	case namesCheck(result.Conditions, reply) && result.Outcome != route.Accepted:
 		c.seen["decided by a condition"]++
 	default:
-		t.Errorf("Postfix says %q to %s", reply, c.lab.explain(q))
+		t.Errorf("Postfix says %q, but route predicted %s %q (%s) for %s", reply, result.Result, result.Reply, result.Summary, c.lab.explain(q))
 	}
 	return false
 }
