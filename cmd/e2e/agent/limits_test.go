@@ -83,7 +83,7 @@ func (a *cappedAgent) exceedRequestSizes(token string) {
 	send(testkit.Size(507, 400), testkit.Size(budgetIsFull, "want 1 to"), "POST /v1/batch", batch)
 
 	form := generate(160*megabyte, func(int) string { return strings.Repeat("x", 4096) })
-	a.wants(testkit.Size(507, 400), testkit.Size("too large for the memory", "a form takes at most"), apiRequest{
+	a.wants(testkit.Size(507, 400), testkit.Size("too large for the memory", "the limit is 16 MB"), apiRequest{
 		token:     token,
 		line:      "POST /tables/t/import",
 		mediaType: "multipart/form-data; boundary=b",

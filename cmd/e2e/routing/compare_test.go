@@ -87,7 +87,10 @@ func (c *comparison) ask(q question) bool {
 func namesCheck(conditions []route.Condition, reply string) bool {
 	return slices.ContainsFunc(conditions, func(c route.Condition) bool {
 		asksDNSList := c.Check == "reject_rbl_client" || c.Parameter == "postscreen_dnsbl_sites"
-		return (strings.Contains(reply, "greylisted") && strings.HasPrefix(c.Check, "check_policy_service")) ||
+		// With the action drop, postscreen(8) may close the connection before the client has read the reason.
+		wasDropped := reply == "421 connection lost" && c.Parameter == "postscreen_dnsbl_sites"
+		return wasDropped ||
+			(strings.Contains(reply, "greylisted") && strings.HasPrefix(c.Check, "check_policy_service")) ||
 			(strings.Contains(reply, "blocked using") && asksDNSList)
 	})
 }
