@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,8 +51,11 @@ func (p *peers) address(id string) string {
 // stay the leader and commit nothing (hashicorp/raft issue 503).
 func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	address := p.address(string(id))
-	if err := p.raft.disk.err(); err != nil || address == "" {
-		return "", fmt.Errorf("cannot send a message to %s: %w", id, cmp.Or(err, ErrNoMember))
+	if err := p.raft.disk.err(); err != nil {
+		return "", fmt.Errorf("cannot send a message to %s: %w", id, err)
+	}
+	if address == "" {
+		return "", fmt.Errorf("cannot send a message to %s: %w", id, ErrNoMember)
 	}
 	return raft.ServerAddress(address) + "#" + raft.ServerAddress(id), nil
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -183,8 +182,12 @@ func (n *Node) peerStatus(from string) peerStatus {
 	if n.leader.Load() != nil {
 		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
-	if err := cmp.Or(n.disk.err(), n.disk.explain("snapshot failure", n.disk.Snapshots.Disk.Health())); err != nil {
-		s.Disk = err.Error()
+	diskErr := n.disk.err()
+	if diskErr == nil {
+		diskErr = n.disk.explain("snapshot failure", n.disk.Snapshots.Disk.Health())
+	}
+	if diskErr != nil {
+		s.Disk = diskErr.Error()
 	}
 	return s
 }

@@ -110,7 +110,8 @@ func (p *Plan) setStates(ctx context.Context, agent *client.Client) error {
 			continue
 		}
 		opts := tables.ImportOptions{Type: typ, DryRun: true, Force: true}
-		if t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all); err != nil {
+		t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
+		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.Raft, err)
 		}
 		t.State = Equal

@@ -122,7 +122,8 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 			Advise("choose another table for one of them with --name")
 	}
 	t.Raft = raft
-	if t.Cache = p.policy(place.Param).cache || isServerTable(name); t.Cache {
+	t.Cache = p.policy(place.Param).cache || isServerTable(name)
+	if t.Cache {
 		return nil
 	}
 	return mirror.CheckTarget(name)
