@@ -193,6 +193,7 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
+	install -D -m 644 ops/dist/fail2ban/postraft.conf $(SHAREDIR)/fail2ban/postraft.conf
 	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
 	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example $(DOCDIR)
 	install -d $(DOCDIR)/ops/docs/images

@@ -27,6 +27,8 @@ type Source struct {
 	refs      []entryRef
 	bytes     int64
 	commented bool // the text has a comment
+
+	annotations []Annotation
 }
 
 // An entryRef points to an entry. The upper bits of at are the index of the block, and the lower blockBits bits the
@@ -79,7 +81,7 @@ func (s *Source) entry(at uint64) (e sourceEntry, next uint64) {
 	pos += n
 	key, value := pos, pos+int(klen)
 	end := value + int(vlen)
-	return sourceEntry{int(line), block[key:value:value], block[value:end:end]}, at - at&(1<<blockBits-1) + uint64(end)
+	return sourceEntry{line: int(line), key: block[key:value:value], value: block[value:end:end]}, at - at&(1<<blockBits-1) + uint64(end)
 }
 
 func (s *Source) key(r entryRef) []byte {
@@ -95,6 +97,9 @@ func LoadSource(r io.Reader, opts SourceOptions) (source *Source, warnings []Pro
 	found := &Diagnostics{Lenient: opts.Lenient}
 	builder.MayBeEmpty, err = readSource(opts.Memory.Reader(r, 0), opts, found, func(e sourceEntry) {
 		builder.Add(e.line, e.key, e.value)
+		if e.note != "" {
+			builder.Annotate(Annotation{Key: e.key, Note: e.note})
+		}
 	})
 	if refusal := builder.Finish(); refusal != nil {
 		return nil, nil, refusal
@@ -143,6 +148,17 @@ func (b *SourceBuilder) Add(line int, key, value []byte) {
 	}
 	b.source.add(sourceEntry{line: line, key: key, value: value})
 	b.count++
+}
+
+// Annotate copies an annotation, subject to the memory budget like an entry.
+func (b *SourceBuilder) Annotate(a Annotation) {
+	if b.err == nil {
+		b.err = b.input.Add(a.Size())
+	}
+	if b.err != nil {
+		return
+	}
+	b.source.annotations = append(b.source.annotations, a.Clone())
 }
 
 // Finish reserves the memory for Build. It fails if the memory budget has refused that or any entry.
@@ -200,7 +216,10 @@ func (s *Source) Len() int { return len(s.refs) }
 func (s *Source) Bytes() int64 { return s.bytes }
 
 // IsBlank implements Content.
-func (s *Source) IsBlank() bool { return len(s.refs) == 0 && !s.commented }
+func (s *Source) IsBlank() bool { return len(s.refs) == 0 && len(s.annotations) == 0 && !s.commented }
+
+// Annotations returns the notes and the temporary values, in the order of the text. The caller must not modify them.
+func (s *Source) Annotations() []Annotation { return s.annotations }
 
 // All returns the entries, sorted by key. The caller must not modify them.
 func (s *Source) All() iter.Seq2[[]byte, []byte] {

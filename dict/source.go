@@ -11,8 +11,16 @@ import (
 	"postraft/dict/budget"
 )
 
-// entryDirective starts a comment that holds an entry; see the package comment.
-const entryDirective = "#postraft:entry"
+const (
+	// directivePrefix starts the comments that have a meaning to this package.
+	directivePrefix = "#postraft:"
+
+	// entryDirective starts a comment that holds an entry; see the package comment.
+	entryDirective = directivePrefix + "entry"
+
+	// TemporaryComment starts a comment with which an export mentions a temporary entry. An import ignores it.
+	TemporaryComment = directivePrefix + "temporary"
+)
 
 // SourceOptions are options for reading source text.
 type SourceOptions struct {
@@ -22,6 +30,7 @@ type SourceOptions struct {
 	Aliases  bool // the text has the format of aliases(5)
 	Verbatim bool // take the text byte for byte as Postfix does, without Clean and Doubt
 	IsText   bool // the text is known to be source text, so it is not refused if it looks like CSV
+	Notes    bool // the comment directly above an entry is its note; see Source.Annotations
 
 	// Memory limits what the entries may take. Nil means no limit.
 	Memory *budget.Reservation
@@ -36,6 +45,7 @@ func (o SourceOptions) refusesCSV() bool {
 type sourceEntry struct {
 	line       int
 	key, value []byte
+	note       string // not stored in the blocks of a Source
 }
 
 // readSource reads the source text of postmap(1) and calls emit for each good entry, in the order of the text. It reports
@@ -48,6 +58,7 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 		r = Clean(r)
 	}
 	var csv csvTally
+	var comments commentTracker
 	for line, err := range LogicalLines(r) {
 		if err != nil {
 			return commented, err
@@ -57,7 +68,10 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 			csv.add(line)
 		}
 		if key, value, ok := in.entry(line); ok {
-			emit(sourceEntry{line.Line, key, value})
+			emit(sourceEntry{line: line.Line, key: key, value: value, note: comments.noteAbove(line.Line)})
+		}
+		if opts.Notes {
+			comments.observe(line)
 		}
 	}
 	if !in.tally.isAliasFile() {
@@ -241,6 +255,16 @@ func NewSourceWriter(w io.Writer) *SourceWriter { return &SourceWriter{w: w} }
 
 // Entry writes one entry.
 func (s *SourceWriter) Entry(key, value []byte) error {
+	return s.EntryWithNote(key, value, "")
+}
+
+// EntryWithNote writes one entry below a comment with its note, which must pass CheckNote. An empty note has no comment.
+func (s *SourceWriter) EntryWithNote(key, value []byte, note string) error {
+	if note != "" {
+		if _, err := io.WriteString(s.w, "# "+note+"\n"); err != nil {
+			return err
+		}
+	}
 	s.buf = append(s.buf[:0], key...)
 	if s.Options.Aliases {
 		s.buf = append(append(s.buf[:0], aliasName(key)...), ':')

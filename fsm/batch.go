@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"postraft/fsm/packed"
+	"postraft/dict"
 )
 
 // maxSessions is how many sessions are remembered. All nodes must use the same number.
@@ -86,9 +86,9 @@ func (b *batch) forgetSession() {
 func (b *batch) table(name string) *Table {
 	if e := b.editors[name]; e != nil {
 		delete(b.editors, name)
-		next := e.next
-		next.Table, next.cache = e.entries.Table(), e.order.finish()
-		b.store(name, &next)
+		next := e.Table()
+		next.cache = e.order.finish()
+		b.store(name, next)
 	}
 	return b.tables[name]
 }
@@ -126,7 +126,7 @@ func (b *batch) recordWhole(name string, previous *Table, dropped bool) {
 	}
 	version := uint64(0)
 	if previous != nil {
-		r.Before = newTable(previous.Table, previous.Type, previous.Version, previous.Settings)
+		r.Before = previous.withVersion(previous.Version)
 		version = previous.Version
 	}
 	b.f.history.add(name, version, r)
@@ -134,35 +134,53 @@ func (b *batch) recordWhole(name string, previous *Table, dropped bool) {
 
 // An editor makes the next version of a table by changing single entries.
 type editor struct {
-	b       *batch
-	name    string
-	next    Table // without the changes of entries and order
-	entries *packed.Editor
-	order   *cacheEditor
+	*ItemEditor
+	b     *batch
+	name  string
+	order *cacheEditor
 }
 
 // edit returns the editor of a table, nil if the table does not exist.
 func (b *batch) edit(name string) *editor {
 	e := b.editors[name]
 	if t := b.tables[name]; e == nil && t != nil {
-		e = &editor{b, name, *t, t.Edit(), t.cache.edit()}
+		e = &editor{ItemEditor: t.EditItems(), b: b, name: name, order: t.cache.edit()}
 		b.editors[name] = e
 	}
 	return e
 }
 
-// put adds an entry, or replaces its value.
+// put adds an entry, or replaces its value. It ends a temporary value, and keeps the note.
 func (e *editor) put(key, value []byte, source Way) {
+	if _, isAnnotated := e.stored(key); isAnnotated {
+		e.set(key, e.Item(key).Put(value), source)
+		return
+	}
 	old, _ := e.entries.Put(key, value)
 	e.order.recordWrite(key)
-	e.record(Change{key, old, value}, source)
+	e.record(Change{Key: key, Old: old, New: value}, source)
 }
 
-// delete removes an entry, which must have this value.
-func (e *editor) delete(key, value []byte, source Way) {
-	e.entries.Delete(key)
-	e.order.recordDelete(key)
-	e.record(Change{key, value, nil}, source)
+// delete removes the whole item of a key, which must exist.
+func (e *editor) delete(key []byte, source Way) {
+	e.set(key, dict.Item{}, source)
+}
+
+// set replaces the item of a key.
+func (e *editor) set(key []byte, item dict.Item, source Way) {
+	previous := e.Item(key)
+	e.Set(key, item)
+	e.recordSet(NewChange(key, previous, item), source)
+}
+
+// recordSet adds the change of an item to the history, and to the order of a cache.
+func (e *editor) recordSet(change Change, source Way) {
+	if change.New == nil {
+		e.order.recordDelete(change.Key)
+	} else {
+		e.order.recordWrite(change.Key)
+	}
+	e.record(change, source)
 }
 
 // record adds a change to the history, with copies of key and values.
@@ -172,19 +190,11 @@ func (e *editor) record(c Change, source Way) {
 	if e.b.unrecorded {
 		return
 	}
-	memory := make([]byte, 0, len(c.Key)+len(c.Old)+len(c.New))
-	for _, part := range []*[]byte{&c.Key, &c.Old, &c.New} {
-		if *part != nil {
-			from := len(memory)
-			memory = append(memory, *part...)
-			*part = memory[from:len(memory):len(memory)]
-		}
-	}
 	e.b.f.history.add(e.name, previous, Record{
 		Index:    e.b.index,
 		Time:     e.b.time,
 		Origin:   Origin{Node: e.b.origin.Node, Way: source, Token: e.b.origin.Token},
-		Change:   c,
+		Change:   c.clone(),
 		Together: e.b.together,
 	})
 }

@@ -51,14 +51,14 @@ type Body interface {
 // Nodes of an older version stop at a type or a field that they do not know. So a type that was released gets no new
 // field, unless CommandLevel returns a new level for commands that use the field.
 var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(nil), (*Set)(nil), (*Expire)(nil),
-	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil)}
+	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil), (*ExpireItems)(nil)}
 
 // firstTypes is how many types of Body the first release has. Do not change it for a new type.
 const firstTypes = 9
 
 // Level is the highest level of commands that this program supports; it supports all lower levels too. The types of the
 // first release have level 1. A leader refuses commands that one of the servers does not support.
-const Level = onProblemLevel
+const Level = itemsLevel
 
 // The levels, each named after what it has added.
 const (
@@ -67,10 +67,11 @@ const (
 	mustNotExistLevel = 3 // of a StageCommit with that field
 	ifUnchangedLevel  = 4
 	onProblemLevel    = 5 // the setting OnProblem
+	itemsLevel        = 6 // notes, temporary values and single networks: StagePart.Type may be TypeItems
 )
 
 // laterTypeLevels has the level of each type of Body after firstTypes.
-var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedLevel}
+var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedLevel, itemsLevel}
 
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {
@@ -109,7 +110,7 @@ func (c *Set) level() int { return levelIf(c.Change.OnProblem != nil, onProblemL
 func (c *StageChunk) level() int {
 	level := 1
 	for _, part := range c.Parts {
-		level = max(level, settingsLevel(part.Settings))
+		level = max(level, settingsLevel(part.Settings), levelIf(part.Type == TypeItems, itemsLevel))
 	}
 	return level
 }

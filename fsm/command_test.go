@@ -28,6 +28,8 @@ func examples(t *testing.T) []example {
 	settings := dict.Settings{MaxEntries: 3, ExpireAfter: time.Minute, WriteDeadline: time.Second, MaxStaleness: 2 * time.Second,
 		MaxRemoval: 70}
 	block := blocksOf(t, map[string]string{"k": "new"})
+	const banned = "\x02\x09\x00\x01n\x02no" // until the Unix time 9, with the note "n" and the value "no"
+	items := blocksOf(t, map[string]string{"k": banned})
 	return []example{
 		{&Create{"t", dict.TypeHash, true, settings}, `{"Table":"t","Type":"hash","MustNotExist":true,"Settings":` + inJSON + `}`},
 		{&Write{[]Op{{OpUpdate, WayCommand, "t", []byte("k"), []byte("v")}}}, "\x01\x00\x02\x01t\x01k\x01v"},
@@ -65,6 +67,10 @@ func examples(t *testing.T) []example {
 		{&StageEdit{ID{5}}, `{"ID":[5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 		{&IfUnchanged{map[string]uint64{"none": 0}, Nested{&Write{[]Op{{OpUpdate, WayCommand, "u", []byte("k"), []byte("long")}}}}},
 			`{"Versions":{"none":0},"Then":"AQAAAAAAAAAAAAAAAAAAAAAAAAAAAQACAXUBawRsb25n"}`},
+		{&StageChunk{ID{8}, 1, []StagePart{{Table: "other", Type: TypeItems, Blocks: items}, {Table: "other", Type: dict.TypeHash}}},
+			"\x08" + id + "\x01\x05other\x05items\x02{}\x01\x0f\x01\x00\x04\x00\x01\x08k" + banned + "\x05other\x04hash\x02{}\x00"},
+		{&StageCommit{ID: ID{8}}, `{"ID":[8,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
+		{&ExpireItems{"other", 9}, `{"Table":"other","Now":9}`},
 	}
 }
 
@@ -121,6 +127,7 @@ func TestCommands(t *testing.T) {
 		&Set{Change: dict.Settings{MaxRemoval: 1}.Change()}: 1, &Set{Change: strict.Change()}: 5, &Create{Settings: strict}: 5,
 		&StageEdit{}: 3, &IfUnchanged{}: 4, &IfUnchanged{Then: Nested{Body: &Create{Settings: strict}}}: 5,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: strict}}}: 5,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeItems}}}:                       6, &ExpireItems{}: 6,
 		&StageCommit{IfVersion: 1}: 1, &StageCommit{MustNotExist: true}: 3,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,

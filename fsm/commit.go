@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"maps"
 
 	"postraft/dict"
@@ -15,9 +14,10 @@ const maxDifference = 1 << 16
 
 // A StageCommit ends an import: it puts all tables of a stage (stage.go) in place at once, or none.
 // An existing table must have the same type, and keeps its settings. Its entries are replaced; with Merge they are kept,
-// and those of the stage are added.
+// and those of the stage are added. Staged entries are permanent values, so the table keeps its temporary ones and its notes; see
+// Table.Reimported.
 //
-// With Restore each table gets the type and the settings of the stage. DropOthers also drops every table that is not in
+// With Restore each table gets exactly the content, the type and the settings of the stage. DropOthers also drops every table that is not in
 // the stage.
 //
 // With IfVersion the stage changes one table. The first staged table holds the entries to add. The second one, if there is
@@ -44,8 +44,12 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 	if stage == nil {
 		return Result{Status: NoStage}
 	}
-	whole := c.IfVersion == 0 || c.Restore || len(stage.tables) == 0
-	for i, s := range stage.tables {
+	staged, items := stage.split()
+	whole := c.IfVersion == 0 || c.Restore || len(staged) == 0
+	for i, s := range staged {
+		if err := checkItems(s.typ, items[s.name]); err != nil {
+			return refused(err)
+		}
 		whole = whole || dict.IsPattern(s.typ)
 		t := b.table(s.name)
 		if c.MustNotExist && t != nil || c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion) {
@@ -66,28 +70,24 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 			}
 		}
 	}
+	delete(b.f.stages, c.ID)
 	if !whole {
-		c.applyDifference(b, stage.tables)
+		b.importDifference(staged, items[staged[0].name])
 		return r
 	}
-	delete(b.f.stages, c.ID)
 	others := map[string]*Table{}
 	if c.DropOthers {
 		others = maps.Clone(b.tables)
 	}
-	for _, s := range stage.tables {
+	for _, s := range staged {
 		delete(others, s.name)
 	}
-	b.together = uint32(len(stage.tables) + len(others))
-	for _, s := range stage.tables {
-		t, entries, settings := b.table(s.name), s.blocks.Table(), s.settings
-		if t != nil && c.Merge {
-			entries = merge(t.Table, entries)
-		}
-		if t != nil && !c.Restore {
-			settings = t.Settings
-		}
-		b.replace(s.name, t, newTable(entries, s.typ, b.index, settings))
+	b.together = uint32(len(staged) + len(others))
+	for _, s := range staged {
+		t := b.table(s.name)
+		next := c.nextVersion(t, s).withItems(items[s.name])
+		next.Version = b.index
+		b.replace(s.name, t, next)
 	}
 	for name := range others {
 		b.replace(name, b.table(name), nil)
@@ -95,57 +95,29 @@ func (c *StageCommit) apply(b *batch) (r Result) {
 	return r
 }
 
-// applyDifference applies a StageCommit with IfVersion to a table of fixed keys.
-func (c *StageCommit) applyDifference(b *batch, staged []stagedTable) {
-	delete(b.f.stages, c.ID)
-	added, removed := staged[0].blocks.Table(), &packed.Table{}
+// nextVersion returns the table that replaces t, which may be nil.
+func (c *StageCommit) nextVersion(t *Table, staged stagedTable) *Table {
+	entries := staged.blocks.Table()
+	if t != nil && c.Merge {
+		entries = merge(t.Permanent(), entries)
+	}
+	if t == nil || c.Restore {
+		return newTable(entries, staged.typ, 0, staged.settings)
+	}
+	return t.Reimported(entries)
+}
+
+// importDifference applies a StageCommit with IfVersion to a table of fixed keys. items may be nil.
+func (b *batch) importDifference(staged []stagedTable, items *packed.Table) {
+	changes := entryChanges{
+		table:    staged[0].name,
+		added:    staged[0].blocks.Table(),
+		removed:  &packed.Table{},
+		items:    items,
+		isImport: true,
+	}
 	if len(staged) > 1 {
-		removed = staged[1].blocks.Table()
+		changes.removed = staged[1].blocks.Table()
 	}
-	b.changeEntries(staged[0].name, added, removed, added.Len()+removed.Len() > maxDifference)
-}
-
-// changeEntries writes and deletes entries of a hash table. With whole, it replaces the table by the result. The history then
-// has one record for all changes, as it has when single records would be too large.
-func (b *batch) changeEntries(name string, added, removed *packed.Table, whole bool) {
-	if whole {
-		t := b.table(name)
-		e := merge(t.Table, added).Edit()
-		for key := range removed.All() {
-			e.Delete(key)
-		}
-		b.replace(name, t, newTable(e.Table(), t.Type, b.index, t.Settings))
-		return
-	}
-	previous := b.table(name)
-	if recordsSize(previous, added, removed) > b.f.history.maxEntryRecords() {
-		// The entries still change one by one, because their order in a cache is replicated state.
-		b.recordWhole(name, previous, false)
-		b.unrecorded = true
-		defer func() { b.unrecorded = false }()
-	}
-	for key := range removed.All() { // before the updates, which could otherwise exceed max-entries and remove other entries
-		b.applyOp(&Op{Kind: OpDelete, Way: b.origin.Way, Table: name, Key: key})
-	}
-	for key, value := range added.All() {
-		b.applyOp(&Op{Kind: OpUpdate, Way: b.origin.Way, Table: name, Key: key, Value: value})
-	}
-}
-
-// recordsSize estimates how many bytes the history needs for the single changes that added and removed make to t.
-func recordsSize(t *Table, added, removed *packed.Table) int64 {
-	size := int64(0)
-	for key := range removed.After(nil) {
-		old, found := t.Get(key)
-		if found {
-			size += int64(recordOverhead + len(key) + len(old))
-		}
-	}
-	for key, value := range added.After(nil) {
-		old, found := t.Get(key)
-		if !found || !bytes.Equal(old, value) {
-			size += int64(recordOverhead + len(key) + len(old) + len(value))
-		}
-	}
-	return size
+	b.changeEntries(changes, changes.len() > maxDifference)
 }

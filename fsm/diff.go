@@ -10,7 +10,12 @@ import (
 )
 
 // A Change is a difference between two tables at one key. Old or New is nil if that table does not have the key.
-type Change struct{ Key, Old, New []byte }
+type Change struct {
+	Key, Old, New []byte // the values are those that lookups see
+
+	// Items is nil unless the key has a note or a temporary value on either side. Old and New may then be equal.
+	Items *ItemChange
+}
 
 // Diff yields the changes that turn from into to, sorted by key. A nil table counts as empty. The key of a Change is
 // valid until the next one is yielded.
@@ -89,17 +94,18 @@ func merge(base, over *packed.Table) *packed.Table {
 	return merged
 }
 
-// CountRemoved returns how many entries of t are missing in next, and how many t has. Lines of a pattern table have no
+// CountRemoved returns how many permanent entries of t are missing in next, and how many t has. Lines of a pattern table have no
 // fixed keys. There it returns how many rules next has less than t, and how many rules t has.
 func (t *Table) CountRemoved(next *packed.Table) (removed, entries int) {
+	permanent := t.Permanent()
 	if dict.IsPattern(t.Type) {
-		entries = pattern.Count(t.All())
+		entries = pattern.Count(permanent.All())
 		return max(0, entries-pattern.Count(next.All())), entries
 	}
-	for c := range Diff(t.Table, next) {
+	for c := range Diff(permanent, next) {
 		if c.New == nil {
 			removed++
 		}
 	}
-	return removed, t.Len()
+	return removed, permanent.Len()
 }

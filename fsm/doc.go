@@ -11,6 +11,12 @@
 // The History records recent changes, for undo, restore and watch. It follows from the log too, but no command depends on it,
 // and it is not part of a Checkpoint. So releases may differ in what they record and evict.
 //
+// # Notes and temporary values
+//
+// What a table holds for one key is a dict.Item. The entries of a Table have only the current values, and its sparse metadata has
+// the rest. Ordinary writes act on the whole item, and imports on its permanent value. Anything else is computed by the sender and
+// staged as finished items, on the condition that the old ones are unchanged. The leader ends temporary values with ExpireItems.
+//
 // # Log entries
 //
 // Each log entry holds one Command. To add a command, write a type that implements Body, in a file of its own, and add it

@@ -57,8 +57,7 @@ func (b *batch) removeDue(table string) {
 		if oldest > due && !tooMany {
 			break
 		}
-		value, _ := e.entries.Get(key)
-		e.delete(key, value, WayExpiry)
+		e.delete(key, WayExpiry)
 		if oldest <= due {
 			order.Expired++
 		} else {

@@ -39,6 +39,9 @@ type FSM struct {
 	checkpoints []Checkpoint // ascending
 
 	history History
+
+	itemsUsedCh   chan struct{} // see ItemsUsed
+	noteItemsUsed func()        // closes itemsUsedCh; it may be called repeatedly
 }
 
 var (
@@ -49,6 +52,8 @@ var (
 // New returns an FSM without tables, at index 0.
 func New(opts Options) *FSM {
 	f := &FSM{opts: opts, sessions: map[ID]session{}, stages: map[ID]*stage{}, changed: make(chan struct{})}
+	f.itemsUsedCh = make(chan struct{})
+	f.noteItemsUsed = sync.OnceFunc(func() { close(f.itemsUsedCh) })
 	f.state.Store(&State{tables: map[string]*Table{}})
 	f.history = History{
 		historyLimits: historyLimits{maxChanges: defaultMaxChanges, maxOlder: defaultMaxOlder, maxAll: opts.MaxTableBytes},
@@ -67,6 +72,10 @@ func (f *FSM) State() *State { return f.state.Load() }
 
 // History returns the recent changes of all tables.
 func (f *FSM) History() *History { return &f.history }
+
+// ItemsUsed returns a channel that is closed once the log or a snapshot has had a note, a temporary value or a single network.
+// Earlier releases cannot read such data.
+func (f *FSM) ItemsUsed() <-chan struct{} { return f.itemsUsedCh }
 
 // Err returns why this node cannot apply any more entries, nil if it can.
 func (f *FSM) Err() error {

@@ -102,9 +102,9 @@ func (h *History) Imports(s *State, table string) (list []Record, entries []int)
 		case r.Whole:
 			count = entryCount(r.Before)
 			continue
-		case r.Old == nil:
+		case r.Old == nil && r.New != nil:
 			count--
-		case r.New == nil:
+		case r.Old != nil && r.New == nil:
 			count++
 		}
 		isFirst := i == 0 || records[i-1].Index != r.Index

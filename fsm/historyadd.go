@@ -88,5 +88,5 @@ func versionSince(t *Table, index uint64) *Table {
 	if t.Version >= index {
 		return t
 	}
-	return newTable(t.Table, t.Type, index, t.Settings)
+	return t.withVersion(index)
 }

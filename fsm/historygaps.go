@@ -104,7 +104,7 @@ func markSuperseded(kept, all []Record, evicted []bool) {
 			// evidence that the entry had changed before it.
 			markWholesAfter(-1)
 			for key, position := range newest {
-				if !sameValue(valueIn(r.Before, kept[position].Key), kept[position].New) {
+				if !r.Before.Item(kept[position].Key).Equal(kept[position].NewItem()) {
 					kept[position].superseded = true
 					delete(newest, key)
 				}

@@ -24,41 +24,29 @@ type KeyHistory struct {
 func (h *History) Key(s *State, table string, key []byte) KeyHistory {
 	records, begin := h.Records(s, table)
 	found := KeyHistory{Events: []Record{}, Begin: begin}
-	current := valueIn(s.tables[table], key)
-	value := current // as of the record at hand, if that is rebuildable
+	current := s.tables[table].Item(key)
+	item := current // as of the record at hand, if that is rebuildable
 	differed := false
 	for _, r := range slices.Backward(records) {
 		if r.Whole {
-			r.Change = Change{Key: key, Old: valueIn(r.Before, key), New: value}
+			r.Change = NewChange(key, r.Before.Item(key), item)
 		} else if !bytes.Equal(r.Key, key) {
 			continue
 		}
-		value = r.Old
-		changed := !sameValue(r.Old, r.New)
+		item = r.OldItem()
+		changed := !r.IsEmpty()
 		if r.Whole && !(changed && r.rebuildable) {
-			differed = differed || !sameValue(r.Old, current)
+			differed = differed || !r.OldItem().Equal(current)
 			continue
 		}
 		found.Events = append(found.Events, r)
 		if changed && found.Newest == nil {
 			found.Newest = new(r)
-			found.Superseded = r.superseded || differed || !sameValue(r.New, current)
+			found.Superseded = r.superseded || differed || !r.NewItem().Equal(current)
 		}
 	}
 	slices.Reverse(found.Events)
 	return found
-}
-
-// valueIn returns the value of a key, or nil if there is no such key or no table. An empty value is not nil.
-func valueIn(t *Table, key []byte) []byte {
-	if t == nil {
-		return nil
-	}
-	value, found := t.Get(key)
-	if !found {
-		return nil
-	}
-	return append([]byte{}, value...)
 }
 
 // sameValue compares two values. Nil stands for no entry, which differs from an empty value.

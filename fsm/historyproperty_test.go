@@ -243,7 +243,7 @@ func (s *simulation) checkKey(t *testing.T, name string, key []byte) {
 		isLastOfEntry := i == len(found.Events)-1 || found.Events[i+1].Index != e.Index
 		table := s.truth[name][e.Index]
 		mayHaveExpired := table != nil && table.Settings.IsCache()
-		if isLastOfEntry && e.Whole && !mayHaveExpired && !sameValue(e.New, valueIn(table, key)) {
+		if isLastOfEntry && e.Whole && !mayHaveExpired && !sameValue(e.New, table.Item(key).Current().Value) {
 			t.Fatalf("at %d, table %s, key %s: wrong value after change %d", s.index, name, key, e.Index)
 		}
 	}
@@ -257,7 +257,7 @@ func (s *simulation) checkKey(t *testing.T, name string, key []byte) {
 		return
 	}
 	for index := found.Newest.Index + 1; index <= s.index; index++ {
-		if !sameValue(found.Newest.New, valueIn(s.truth[name][index], key)) {
+		if !sameValue(found.Newest.New, s.truth[name][index].Item(key).Current().Value) {
 			t.Fatalf("at %d, table %s, key %s: change %d is called the newest, but the entry differs at %d\n%s", s.index, name,
 				key, found.Newest.Index, index, describeHistory(s.f.History()))
 		}

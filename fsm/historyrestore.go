@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict"
 	"postraft/fsm/packed"
 )
 
@@ -84,6 +85,7 @@ func (t *decodedTable) rebuildRenames(now *Table) error {
 			return fmt.Errorf("the changes since its rename at index %d do not match the table", r.Index)
 		}
 		r.Before = newTable(after.Table, r.Before.Type, r.Before.Version, r.Before.Settings)
+		r.Before.meta = after.meta
 	}
 	return nil
 }
@@ -105,6 +107,8 @@ type historyReader struct {
 	err   error // the first error
 	buf   []byte
 	names map[string]string // lets records share the names of nodes and tokens
+
+	withItems bool // the history began with historyMagicWithItems
 }
 
 // decodeHistory reads the history of the snapshot at index, up to the end of in.
@@ -114,7 +118,9 @@ func decodeHistory(in io.Reader, index uint64) decodedHistory {
 		return decodedHistory{}
 	}
 	decoded := decodedHistory{present: true}
-	if string(d.take(uint64(len(historyMagic)))) != historyMagic {
+	magic := string(d.take(uint64(len(historyMagic))))
+	d.withItems = magic == historyMagicWithItems
+	if magic != historyMagic && !d.withItems {
 		decoded.err = errors.New("its history has an unknown format, probably that of a newer version")
 		return decoded
 	}
@@ -170,25 +176,54 @@ func (d *historyReader) record(t *decodedTable) Record {
 	r.Dropped = flags&isDropped != 0
 	r.rebuildable = flags&isRebuildable != 0 || r.Index >= t.completeSince
 	r.superseded = flags&isSuperseded != 0
-	if flags&hasBefore == 0 {
-		return r
+	if flags&hasBefore != 0 {
+		r.Before = d.version(t, r)
 	}
+	if d.withItems {
+		d.items(t, &r)
+	}
+	return r
+}
+
+// items reads the end of a record in a history with items.
+func (d *historyReader) items(t *decodedTable, r *Record) {
+	encodedOld := d.textIf(true)
+	encodedNew := d.textIf(true)
+	if len(encodedOld) == 0 {
+		return
+	}
+	before, oldErr := dict.DecodeItem(encodedOld)
+	after, newErr := dict.DecodeItem(encodedNew)
+	if err := errors.Join(oldErr, newErr); err != nil {
+		t.err = fmt.Errorf("change %d: %w", r.Index, err)
+		return
+	}
+	r.Change = NewChange(r.Key, before, after)
+}
+
+// version reads the previous version of the table in a record of t.
+func (d *historyReader) version(t *decodedTable, r Record) *Table {
 	var head tableHead
 	err := json.Unmarshal(d.bytes(), &head)
 	if err != nil {
 		d.fail(err)
 	}
-	entries := &packed.Table{}
 	if r.Way == WayRename {
 		t.renames[r.Index] = head.Entries.Digest
-	} else {
-		entries = d.entries(head.Entries.Count)
-		if entries.Digest() != head.Entries.Digest {
-			t.err = fmt.Errorf("version %d does not match its digest", head.Version)
-		}
+		return newTable(&packed.Table{}, head.Type, head.Version, head.Settings)
 	}
-	r.Before = newTable(entries, head.Type, head.Version, head.Settings)
-	return r
+
+	version := newTable(d.entries(head.Entries.Count), head.Type, head.Version, head.Settings)
+	isIntact := version.Digest() == head.Entries.Digest
+	if head.Metadata != nil {
+		items := d.entries(head.Metadata.Count)
+		version.meta, err = newMetadata(version, items)
+		isIntact = isIntact && err == nil && items.Digest() == head.Metadata.Digest
+	}
+	if !isIntact {
+		t.err = fmt.Errorf("version %d does not match its digest", head.Version)
+	}
+	return version
 }
 
 // entries reads blocks with count entries. It skips invalid blocks, so that the records after them can still be read, and

@@ -139,7 +139,7 @@ func TestRestore_BadHistory(t *testing.T) {
 		},
 		"newer format": {
 			spoil: func(saved *savedHistory) []byte {
-				return bytes.Replace(encode(saved), []byte("history 1"), []byte("history 2"), 1)
+				return bytes.Replace(encode(saved), []byte("history 1"), []byte("history 9"), 1)
 			},
 			reason: "unknown format",
 		},

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+
+	"postraft/fsm/packed"
 )
 
 // In raft's snapshots the history follows the JSON of the head, within the first frame. Version 1.0 reads that frame only up to
@@ -17,7 +19,14 @@ import (
 //
 // Earlier releases discard the whole history if a table has no records, or if they cannot rebuild a rename. So a writer must
 // never produce either.
-const historyMagic = "\nhistory 1\n"
+//
+// A history with notes or temporary values begins with historyMagicWithItems instead. Each record then ends with two more texts,
+// the encoded old and new item, which are empty if both items are plain. The blocks of a previous version are followed by those of
+// its metadata, if its tableHead lists any.
+const (
+	historyMagic          = "\nhistory 1\n"
+	historyMagicWithItems = "\nhistory 2\n"
+)
 
 // The flags of a record. Earlier releases ignore isRebuildable and isSuperseded, and write neither.
 const (
@@ -55,13 +64,22 @@ func (s *savedHistory) encode(emit func([]byte)) {
 	if s == nil {
 		return
 	}
-	emit(binary.AppendUvarint([]byte(historyMagic), s.completeSince))
+	magic := historyMagic
+	withItems := slices.ContainsFunc(s.tables, tableHistory.hasItems)
+	if withItems {
+		magic = historyMagicWithItems
+	}
+	emit(binary.AppendUvarint([]byte(magic), s.completeSince))
 	for i := range s.tables {
-		s.tables[i].encode(emit)
+		s.tables[i].encode(emit, withItems)
 	}
 }
 
-func (t *tableHistory) encode(emit func([]byte)) {
+func (t tableHistory) hasItems() bool {
+	return slices.ContainsFunc(t.records, func(r Record) bool { return r.Items != nil || r.Before.HasMetadata() })
+}
+
+func (t *tableHistory) encode(emit func([]byte), withItems bool) {
 	part := appendBytes(nil, t.name)
 	part = binary.AppendUvarint(part, t.completeSince)
 	part = binary.AppendUvarint(part, uint64(len(t.records)))
@@ -70,14 +88,28 @@ func (t *tableHistory) encode(emit func([]byte)) {
 		r := &t.records[i]
 		part = r.encode(part[:0])
 		emit(part)
-		if !r.isVersion() {
-			continue
+		if r.isVersion() {
+			for _, content := range []*packed.Table{r.Before.Table, r.Before.storedItems()} {
+				for block := range content.Blocks() {
+					part = appendBytes(part[:0], block)
+					emit(part)
+				}
+			}
 		}
-		for block := range r.Before.Blocks() {
-			part = appendBytes(part[:0], block)
+		if withItems {
+			part = r.Items.encode(part[:0])
 			emit(part)
 		}
 	}
+}
+
+// encode appends both items. c may be nil.
+func (c *ItemChange) encode(dst []byte) []byte {
+	if c == nil {
+		return append(dst, 0, 0)
+	}
+	dst = appendBytes(dst, c.Old.Encode())
+	return appendBytes(dst, c.New.Encode())
 }
 
 // encode appends the record without its blocks.
@@ -102,6 +134,9 @@ func (r *Record) encode(dst []byte) []byte {
 		Version:  r.Before.Version,
 		Settings: r.Before.Settings,
 		Entries:  blocksHead{Count: r.Before.Len(), Digest: r.Before.Digest()},
+	}
+	if r.Before.meta != nil {
+		head.Metadata = &blocksHead{Count: r.Before.meta.items.Len(), Digest: r.Before.meta.items.Digest()}
 	}
 	return appendBytes(dst, toJSON(head))
 }

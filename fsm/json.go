@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"postraft/dict"
 )
 
 // An Entry is an entry in JSON. Text that is not UTF-8 is there in base64 too.
@@ -15,11 +17,31 @@ type Entry struct {
 	Value       string `json:"value"`
 	KeyBase64   string `json:"key_base64,omitempty"`
 	ValueBase64 string `json:"value_base64,omitempty"`
+
+	Note      string    `json:"note,omitempty"`
+	Expires   time.Time `json:"expires,omitzero"`    // of a temporary value
+	Permanent string    `json:"permanent,omitempty"` // the value that returns then; empty if the entry will be deleted
+}
+
+// NewItemEntry returns the entry for an item.
+func NewItemEntry(key []byte, item dict.Item) Entry {
+	entry := NewEntry(key, item.Current().Value)
+	entry.Note = item.Current().Note
+	if item.IsTemporary() {
+		entry.Expires = item.Expires
+		entry.Permanent = string(item.Permanent.Value)
+	}
+	return entry
 }
 
 // NewEntry returns an entry for JSON.
 func NewEntry(key, value []byte) Entry {
-	return Entry{string(key), string(value), Base64IfBinary(key), Base64IfBinary(value)}
+	return Entry{
+		Key:         string(key),
+		Value:       string(value),
+		KeyBase64:   Base64IfBinary(key),
+		ValueBase64: Base64IfBinary(value),
+	}
 }
 
 // Base64IfBinary returns the base64 of text that is not UTF-8, else an empty string.
@@ -55,6 +77,26 @@ type recordJSON struct {
 	KeyBase64   string `json:"key_base64,omitempty"`
 	OldBase64   string `json:"old_base64,omitempty"`
 	ValueBase64 string `json:"value_base64,omitempty"`
+
+	// These have the meaning that they have in an Entry.
+	OldNote      string    `json:"old_note,omitempty"`
+	OldExpires   time.Time `json:"old_expires,omitzero"`
+	OldPermanent string    `json:"old_permanent,omitempty"`
+	Note         string    `json:"note,omitempty"`
+	Expires      time.Time `json:"expires,omitzero"`
+	Permanent    string    `json:"permanent,omitempty"`
+}
+
+// itemFromJSON is the inverse of NewItemEntry, except for the note of a hidden permanent value.
+func itemFromJSON(value []byte, note string, expires time.Time, permanent string) dict.Item {
+	item := dict.PlainItem(value)
+	if !expires.IsZero() {
+		item = dict.Item{}.PutTemporary(value, expires)
+	}
+	if permanent != "" {
+		item = item.WithPermanent([]byte(permanent))
+	}
+	return item.WithNote(note)
 }
 
 // Op returns "put" or "delete".
@@ -78,9 +120,30 @@ func (r Record) marshal(table, op string) ([]byte, error) {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false) // the outer encoder decides
-	err := encoder.Encode(recordJSON{Index: r.Index, Time: r.Time, Op: op, Node: r.Node, Token: r.Token, Way: r.Way.String(),
-		Table: table, Whole: r.Whole, Key: string(r.Key), Old: text(r.Old), Value: text(r.New),
-		KeyBase64: Base64IfBinary(r.Key), OldBase64: Base64IfBinary(r.Old), ValueBase64: Base64IfBinary(r.New)})
+	before := NewItemEntry(r.Key, r.OldItem())
+	after := NewItemEntry(r.Key, r.NewItem())
+	err := encoder.Encode(recordJSON{
+		Table:        table,
+		Index:        r.Index,
+		Time:         r.Time,
+		Op:           op,
+		Node:         r.Node,
+		Token:        r.Token,
+		Way:          r.Way.String(),
+		Whole:        r.Whole,
+		Key:          after.Key,
+		Old:          text(r.Old),
+		Value:        text(r.New),
+		KeyBase64:    after.KeyBase64,
+		OldBase64:    before.ValueBase64,
+		ValueBase64:  after.ValueBase64,
+		OldNote:      before.Note,
+		OldExpires:   before.Expires,
+		OldPermanent: before.Permanent,
+		Note:         after.Note,
+		Expires:      after.Expires,
+		Permanent:    after.Permanent,
+	})
 	return out.Bytes(), err
 }
 
@@ -96,6 +159,9 @@ func (r *Record) UnmarshalJSON(text []byte) error {
 	if j.Value != nil {
 		r.New = ToBytes(*j.Value, j.ValueBase64)
 	}
+	before := itemFromJSON(r.Old, j.OldNote, j.OldExpires, j.OldPermanent)
+	after := itemFromJSON(r.New, j.Note, j.Expires, j.Permanent)
+	r.Change = NewChange(r.Key, before, after)
 	return err
 }
 

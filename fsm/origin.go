@@ -13,7 +13,7 @@ const (
 	WayImport     Way = 3
 	WayRestore    Way = 4 // from a snapshot file, or of an earlier version of the table
 	WayWatchFile  Way = 5 // an import that started because a watched file had changed
-	WayExpiry     Way = 6 // removed because of expire-after or max-entries
+	WayExpiry     Way = 6 // a temporary value has ended, or expire-after or max-entries has removed the entry
 	WayRename     Way = 7 // the table got another name
 	WayServer     Way = 8 // read from the SQL or LDAP server or command that the table follows
 )

@@ -1,13 +1,19 @@
 package fsm
 
 import (
+	"bytes"
 	"slices"
 	"sort"
 	"time"
+
+	"postraft/dict"
 )
 
 // recordOverhead estimates the memory of a Record in bytes, besides its key, values and previous version of the table.
 const recordOverhead = 200
+
+// itemsOverhead estimates the memory of an ItemChange in bytes, besides its values and notes.
+const itemsOverhead = 280
 
 // A Record is one change of a raft table: of one entry, or of the table as a whole. It must not be modified.
 type Record struct {
@@ -35,9 +41,14 @@ type Record struct {
 	Before *Table `json:"-"` // with Whole: the previous version of the table, nil if it was created
 }
 
-// ByCache reports whether Postfix changed the entry, or the entry expired.
+// ByCache reports whether Postfix changed the entry, or expire-after or max-entries removed it.
 func (r *Record) ByCache() bool {
-	return !r.Whole && (r.Way == WayProxywrite || r.Way == WayExpiry)
+	return !r.Whole && (r.Way == WayProxywrite || r.Way == WayExpiry && !r.EndsTemporary())
+}
+
+// EndsTemporary reports whether the record is the expiry of a temporary value.
+func (r *Record) EndsTemporary() bool {
+	return r.Way == WayExpiry && r.Items != nil && r.Items.Old.IsTemporary()
 }
 
 // isVersion reports whether the record holds a previous version of the table that takes memory.
@@ -48,13 +59,13 @@ func (r *Record) isRename() bool { return r.Before != nil && r.Way == WayRename 
 
 // changesEntry reports whether the record is of one entry and has changed it.
 func (r *Record) changesEntry() bool {
-	return !r.Whole && !sameValue(r.Old, r.New)
+	return !r.Whole && !r.IsEmpty()
 }
 
-// isUndoable reports whether an operator can undo the record. Undo leaves out what caches wrote, and refuses creations and
-// renames.
+// isUndoable reports whether an operator can undo the record. Undo leaves out what caches wrote, and refuses creations,
+// renames and expiries.
 func (r *Record) isUndoable() bool {
-	return r.isVersion() || r.changesEntry() && !r.ByCache()
+	return r.isVersion() || r.changesEntry() && !r.ByCache() && !r.EndsTemporary()
 }
 
 // isRefresh reports whether an import has written the entry again with its value, which only delays its expiry.
@@ -65,7 +76,7 @@ func (r *Record) isRefresh() bool {
 // size estimates the memory of the record in bytes. A previous version of a table counts in full, though it may share
 // memory with later versions.
 func (r *Record) size() int64 {
-	size := int64(recordOverhead + len(r.Key) + len(r.Old) + len(r.New))
+	size := r.Change.size()
 	if r.isVersion() {
 		size += r.Before.size()
 	}
@@ -95,13 +106,37 @@ func Undo(records []Record, now *Table) *Table {
 	if len(records) == 0 || now == nil {
 		return now
 	}
-	e := now.Edit()
+	e := now.EditItems()
 	for _, r := range slices.Backward(records) {
-		if r.Old == nil {
-			e.Delete(r.Key)
-		} else {
-			e.Put(r.Key, r.Old)
+		e.Set(r.Key, r.OldItem())
+	}
+	return e.Table().withVersion(records[0].Index - 1)
+}
+
+// clone returns a copy of the change that keeps no other memory alive.
+func (c Change) clone() Change {
+	if c.Items != nil {
+		return NewChange(bytes.Clone(c.Key), decodeStored(c.Items.Old.Encode()), decodeStored(c.Items.New.Encode()))
+	}
+	memory := make([]byte, 0, len(c.Key)+len(c.Old)+len(c.New))
+	for _, part := range []*[]byte{&c.Key, &c.Old, &c.New} {
+		if *part != nil {
+			from := len(memory)
+			memory = append(memory, *part...)
+			*part = memory[from:len(memory):len(memory)]
 		}
 	}
-	return newTable(e.Table(), now.Type, records[0].Index-1, now.Settings)
+	return c
+}
+
+// size estimates the memory of a Record with this change, in bytes.
+func (c Change) size() int64 {
+	if c.Items == nil {
+		return int64(recordOverhead + len(c.Key) + len(c.Old) + len(c.New))
+	}
+	size := recordOverhead + itemsOverhead + len(c.Key)
+	for _, layer := range []dict.Layer{c.Items.Old.Permanent, c.Items.Old.Temporary, c.Items.New.Permanent, c.Items.New.Temporary} {
+		size += len(layer.Value) + 2*len(layer.Note)
+	}
+	return int64(size)
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"postraft/dict"
 	"postraft/fsm/packed"
@@ -40,12 +41,30 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 		f.sessions, f.stages, f.checkpoints = s.sessions, s.stages, nil
 		f.history.restore(s.history, s.State)
 		f.publish(s.State)
+		if s.hasItems() {
+			f.noteItemsUsed()
+		}
 	}
 	f.mu.Unlock()
 	if f.opts.OnApplied != nil {
 		f.opts.OnApplied(f.State().Index)
 	}
 	return nil
+}
+
+// hasItems reports whether a table or a stage of the snapshot has notes or temporary values.
+func (s *Snapshot) hasItems() bool {
+	for _, t := range s.State.tables {
+		if t.meta != nil {
+			return true
+		}
+	}
+	for _, stage := range s.stages {
+		if slices.ContainsFunc(stage.tables, stagedTable.holdsItems) {
+			return true
+		}
+	}
+	return false
 }
 
 // ReadSnapshot reads a whole snapshot and verifies it. The error is that of r, or an ErrBadSnapshot that says what is
@@ -179,6 +198,16 @@ func (r *snapshotReader) table(head tableHead) (*Table, error) {
 		return nil, err
 	}
 	t := newTable(entries.Table(), head.Type, head.Version, head.Settings)
+	if head.Metadata != nil {
+		items, err := r.blocks(*head.Metadata)
+		if err != nil {
+			return nil, err
+		}
+		t.meta, err = newMetadata(t, items.Table())
+		if err != nil {
+			return nil, r.bad("table %s: %v", head.Name, err)
+		}
+	}
 	if head.Order == nil || !t.Settings.IsCache() {
 		t.continueOrder(nil)
 		return t, nil

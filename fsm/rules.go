@@ -33,14 +33,21 @@ func newTable(entries *packed.Table, typ string, version uint64, settings dict.S
 	return table
 }
 
+// withVersion returns the content of t under another version, without its compiled rules and the order of its entries.
+func (t *Table) withVersion(version uint64) *Table {
+	next := newTable(t.Table, t.Type, version, t.Settings)
+	next.meta = t.meta
+	return next
+}
+
 // DraftTable returns a version of a table that no state holds, such as the result of a change that is not committed yet.
 func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Table {
 	return newTable(entries, typ, 0, settings)
 }
 
-// DraftMerge returns the draft that has the entries of t and those of over, which take precedence.
+// DraftMerge returns the table after an import that adds the entries of over to the permanent ones of t.
 func (t *Table) DraftMerge(over *packed.Table) *Table {
-	return DraftTable(merge(t.Table, over), t.Type, t.Settings)
+	return t.Reimported(merge(t.Permanent(), over))
 }
 
 // Rules returns the rules of a pattern table. The first call for a version compiles them. Texts are compiled before
@@ -80,6 +87,12 @@ func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.M
 
 // matchRules looks up a key in a pattern table, and records a rule that exceeds the work limit.
 func (t *Table) matchRules(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
+	networks := t.networkRules()
+	if networks > 0 {
+		if m := t.matchNetwork(key); m.Found {
+			return m, nil
+		}
+	}
 	rules, err := t.Rules()
 	if err != nil {
 		return pattern.Match{}, err
@@ -87,6 +100,9 @@ func (t *Table) matchRules(key []byte, flags dict.Flags, budget int) (pattern.Ma
 	m, err := rules.MatchWithin(key, flags, budget)
 	if limit, ok := errors.AsType[*pattern.LimitError](err); ok {
 		t.compiled.limited.record(limit.Line)
+	}
+	if m.Found {
+		m.Line += networks // as in the Listing
 	}
 	return m, err
 }

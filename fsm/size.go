@@ -45,6 +45,9 @@ func (t *Table) size() int64 {
 	if t.cache != nil {
 		size += sizeOf(t.cache.byNumber) + sizeOf(t.cache.byKey)
 	}
+	if t.meta != nil {
+		size += sizeOf(t.meta.items) + sizeOf(t.meta.deadlines)
+	}
 	return size
 }
 
@@ -97,11 +100,18 @@ func (f *FSM) commitGrowth(s *State, c *StageCommit) (growth int64) {
 	if c.DropOthers {
 		growth, tables = -s.size, nil
 	}
-	for i, staged := range stage.tables {
+	content, items := stage.split()
+	for i, staged := range content {
 		t, next := tables[staged.name], staged.blocks.Table()
 		if t == nil || dict.IsPattern(staged.typ) || !c.Merge && (c.IfVersion == 0 || c.Restore) {
-			growth += sizeOf(next) + rulesSize(staged.typ, next) - t.Size()
+			growth += SizeOf(staged.typ, next) - t.Size() + itemsGrowth(nil, items[staged.name])
+			if !c.Restore {
+				growth += t.retainedSize()
+			}
 			continue
+		}
+		if i == 0 {
+			growth += itemsGrowth(t, items[staged.name])
 		}
 		kind := OpUpdate
 		if i > 0 { // the second table holds the keys to remove, see StageCommit.IfVersion
@@ -112,6 +122,44 @@ func (f *FSM) commitGrowth(s *State, c *StageCommit) (growth int64) {
 		}
 	}
 	return growth
+}
+
+// retainedSize estimates how much of t's memory an import keeps at most: the metadata and the temporary values. t may be nil.
+func (t *Table) retainedSize() int64 {
+	if !t.HasMetadata() {
+		return 0
+	}
+	size := sizeOf(t.meta.items) + sizeOf(t.meta.deadlines)
+	for key, item := range t.TemporaryItems() {
+		size += int64(len(key) + len(item.Temporary.Value) + entryOverhead)
+	}
+	return size
+}
+
+// itemsGrowth estimates by how many bytes t grows when staged items replace its own. Both may be nil.
+func itemsGrowth(t *Table, items *packed.Table) (growth int64) {
+	if items == nil {
+		return 0
+	}
+	for key, encoded := range items.After(nil) {
+		growth += itemSize(key, decodeStored(encoded)) - itemSize(key, t.Item(key))
+	}
+	return growth
+}
+
+// itemSize estimates the memory of an item, which has an element in up to three packed tables.
+func itemSize(key []byte, item dict.Item) int64 {
+	if item.Current().Value == nil {
+		return 0
+	}
+	size := len(key) + entryOverhead + len(item.Current().Value)
+	if !item.IsPlain() {
+		size += len(key) + entryOverhead + len(item.EncodeMetadata())
+	}
+	if item.IsTemporary() {
+		size += len(deadlineKey(key, item.Expires)) + entryOverhead
+	}
+	return int64(size)
 }
 
 // growth estimates by how many bytes t grows when one entry is changed. It is 0 if t is nil.

@@ -59,6 +59,9 @@ type tableHead struct {
 	Settings dict.Settings `json:",omitzero"`
 	Entries  blocksHead
 
+	// Metadata stands for metadata.items. Releases without notes and temporary values refuse a snapshot that has this field.
+	Metadata *blocksHead `json:",omitempty"`
+
 	// Order is the order in which the entries of a cache were written: cache.byKey. Only raft's own snapshots have it.
 	// Without it, all entries count as written when the snapshot is restored.
 	Order *orderHead `json:",omitempty"`
@@ -114,6 +117,9 @@ func newSnapshot(state *State, withOrder bool) *snapshot {
 	for _, name := range slices.Sorted(maps.Keys(state.tables)) {
 		t := state.tables[name]
 		head := tableHead{Name: name, Type: t.Type, Version: t.Version, Settings: t.Settings, Entries: s.add(t.Table)}
+		if t.meta != nil {
+			head.Metadata = new(s.add(t.meta.items))
+		}
 		if withOrder && t.cache != nil {
 			head.Order = &orderHead{t.cache.cacheMeta, s.add(t.cache.byKey)}
 		}

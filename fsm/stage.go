@@ -24,6 +24,40 @@ type stagedTable struct {
 	blocks    *packed.Assembler
 }
 
+// TypeItems is the Type of a StagePart whose values are results of dict.Item.Encode. A stage may have one for each table.
+// The command that ends the stage gives each of its keys exactly that item, after all other changes.
+const TypeItems = "items"
+
+func (t stagedTable) holdsItems() bool {
+	return t.typ == TypeItems
+}
+
+// split returns the tables of the stage that hold entries, and the others by name.
+func (s *stage) split() (tables []stagedTable, items map[string]*packed.Table) {
+	items = map[string]*packed.Table{}
+	for _, t := range s.tables {
+		if t.holdsItems() {
+			items[t.name] = t.blocks.Table()
+		} else {
+			tables = append(tables, t)
+		}
+	}
+	return tables, items
+}
+
+// checkItems returns an error unless a table of the given type can hold staged items, which may be nil.
+func checkItems(typ string, items *packed.Table) error {
+	if items == nil {
+		return nil
+	}
+	for key, encoded := range items.After(nil) {
+		if _, err := decodeItemFor(typ, key, encoded); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // A StageChunk adds tables and entries to a stage. The first chunk has the number 1 and creates the stage. A chunk is
 // refused unless its number is the next one.
 type StageChunk struct {
@@ -73,7 +107,7 @@ func (c *StageChunk) decode(d *decoder) {
 		p := StagePart{Table: string(d.bytes())}
 		if p.Table != "" {
 			p.Type = string(d.bytes())
-			if err := dict.CheckTableType(p.Type); err != nil { // see TableType
+			if err := dict.CheckTableType(p.Type); err != nil && p.Type != TypeItems { // see TableType
 				d.fail("%v", err)
 			}
 			d.json(d.bytes(), &p.Settings)
@@ -98,6 +132,9 @@ func (c *StageChunk) apply(b *batch) Result {
 	}
 	next := &stage{slices.Clone(s.tables), c.Number, b.index}
 	for _, p := range c.Parts {
+		if p.Type == TypeItems {
+			b.f.noteItemsUsed()
+		}
 		if err := next.add(p); err != nil {
 			return refused(err)
 		}
@@ -119,8 +156,12 @@ func (s *stage) add(p StagePart) error {
 	}
 	t := &s.tables[len(s.tables)-1]
 	t.blocks = t.blocks.Clone()
+	check := dict.CheckEntry
+	if t.holdsItems() {
+		check = nil // The command that ends the stage knows the type of the table; see checkItems.
+	}
 	for _, b := range p.Blocks {
-		if err := t.blocks.AppendChecked(b, dict.CheckEntry); err != nil {
+		if err := t.blocks.AppendChecked(b, check); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/fsm/packed"
@@ -33,20 +34,40 @@ func IfValue(value []byte) Condition {
 	return Condition(hex.EncodeToString(sum[:]))
 }
 
-func (c Condition) holds(value []byte) bool {
-	return c == "" || c == IfPresent && value != nil || c == IfValue(value)
+// itemConditionPrefix distinguishes the result of IfItem from that of IfValue.
+const itemConditionPrefix = "item:"
+
+// IfItem returns the condition that a key has exactly this item. Only a stage with a part of TypeItems may use it.
+func IfItem(item dict.Item) Condition {
+	return itemConditionPrefix + IfValue(item.Encode())
+}
+
+// Holds reports whether an item meets the condition.
+func (c Condition) Holds(item dict.Item) bool {
+	value := item.Current().Value
+	switch {
+	case c == "":
+		return true
+	case c == IfPresent:
+		return value != nil
+	case strings.HasPrefix(string(c), itemConditionPrefix):
+		return c == IfItem(item)
+	default:
+		return c == IfValue(value)
+	}
 }
 
 // A StageEdit changes entries of several hash tables: all of them, or none. The stage has three tables for each table to change:
-// the Condition of each key, the keys to delete, and the entries to write.
+// the Condition of each key, the keys to delete, and the entries to write. It may also have a part of TypeItems. A cidr
+// table can be changed with that alone.
 //
 // If a condition does not hold, the status is Conflict, and Result.Text names the entry. After a failure the stage is kept.
 type StageEdit struct{ ID ID }
 
 // A tableEdit is the part of a StageEdit for one table.
 type tableEdit struct {
-	name                         string
-	conditions, deletes, updates *packed.Table
+	entryChanges
+	conditions *packed.Table
 }
 
 func (c *StageEdit) apply(b *batch) Result {
@@ -54,25 +75,34 @@ func (c *StageEdit) apply(b *batch) Result {
 	if stage == nil {
 		return Result{Status: NoStage}
 	}
-	if len(stage.tables)%3 != 0 {
+	staged, items := stage.split()
+	if len(staged)%3 != 0 {
 		return refused(errors.New("the stage does not hold changes of entries"))
 	}
 	var edits []tableEdit
-	total := 0
-	for s := range slices.Chunk(stage.tables, 3) {
-		e := tableEdit{s[0].name, s[0].blocks.Table(), s[1].blocks.Table(), s[2].blocks.Table()}
-		t := b.table(e.name)
+	total := int64(0)
+	for s := range slices.Chunk(staged, 3) {
+		e := tableEdit{
+			conditions: s[0].blocks.Table(),
+			entryChanges: entryChanges{
+				table:   s[0].name,
+				removed: s[1].blocks.Table(),
+				added:   s[2].blocks.Table(),
+				items:   items[s[0].name],
+			},
+		}
+		t := b.table(e.table)
 		if r := e.check(t); r.Status != Applied {
 			return r
 		}
-		if size := e.historySize(t); size > 0 {
+		if size := e.historySize(t, true); size > 0 {
 			edits, total = append(edits, e), total+size
 		}
 	}
 	delete(b.f.stages, c.ID)
 	b.together = uint32(len(edits))
 	for _, e := range edits {
-		b.changeEntries(e.name, e.updates, e.deletes, total > maxEditHistory)
+		b.changeEntries(e.entryChanges, total > maxEditHistory)
 	}
 	return Result{}
 }
@@ -80,29 +110,19 @@ func (c *StageEdit) apply(b *batch) Result {
 // check returns why t cannot be changed. The status is Applied if it can.
 func (e tableEdit) check(t *Table) Result {
 	if t == nil {
-		return noTable(e.name)
+		return noTable(e.table)
 	}
-	if t.Type != dict.TypeHash {
-		return refused(fmt.Errorf("table %s holds rules, which only an import changes", e.name))
+	changesNetworks := t.Type == dict.TypeCIDR && e.items != nil && e.items.Len() == e.len()
+	if t.Type != dict.TypeHash && !changesNetworks {
+		return refused(fmt.Errorf("table %s holds rules, which only an import changes", e.table))
+	}
+	if err := checkItems(t.Type, e.items); err != nil {
+		return refused(err)
 	}
 	for key, condition := range e.conditions.All() {
-		if value, _ := t.Get(key); !Condition(condition).holds(value) {
-			return Result{Status: Conflict, Text: fmt.Sprintf("table %s, key %q", e.name, key)}
+		if !Condition(condition).Holds(t.Item(key)) {
+			return Result{Status: Conflict, Text: fmt.Sprintf("table %s, key %q", e.table, key)}
 		}
 	}
 	return Result{}
-}
-
-// historySize returns how many bytes the records of the changes take. It is 0 if t stays untouched.
-func (e tableEdit) historySize(t *Table) (size int) {
-	for key := range e.deletes.All() {
-		if old, found := t.Get(key); found {
-			size += recordOverhead + len(key) + len(old)
-		}
-	}
-	for key, value := range e.updates.All() {
-		old, _ := t.Get(key)
-		size += recordOverhead + len(key) + len(old) + len(value)
-	}
-	return size
 }

@@ -18,7 +18,8 @@ type Table struct {
 	Version uint64 // index of the log entry that changed it last
 
 	Settings dict.Settings
-	cache    *cache // nil unless the table has max-entries or expire-after
+	cache    *cache    // nil unless the table has max-entries or expire-after
+	meta     *metadata // nil unless some item has a note or a temporary value
 
 	compiled *compiled // nil unless the table holds patterns
 }
@@ -35,6 +36,9 @@ type TableInfo struct {
 	Expired  uint64        `json:"expired,omitempty"`  // entries removed by expire-after since it was set
 	Evicted  uint64        `json:"evicted,omitempty"`  // entries removed by max-entries since it was set
 	Earliest uint64        `json:"earliest,omitempty"` // earliest version in the history of the node; 0 if that was not asked for
+
+	Temporary      int    `json:"temporary,omitempty"`       // number of entries that will expire
+	MetadataDigest string `json:"metadata_digest,omitempty"` // of notes, expiries and hidden values; empty if there are none
 }
 
 // TableSettings are the settings of a table, with a JSON for operators: it has all settings, and durations in milliseconds.
@@ -92,8 +96,19 @@ func (s *State) Tables() []TableInfo {
 }
 
 func (t *Table) info(name string) TableInfo {
-	i := TableInfo{Name: name, Type: t.Type, Entries: t.Len(), Bytes: t.Bytes(), Version: t.Version,
-		Digest: t.Digest().String(), Settings: TableSettings{t.Settings}}
+	i := TableInfo{
+		Name:      name,
+		Type:      t.Type,
+		Entries:   t.Len() + t.networkRules(),
+		Bytes:     t.Bytes(),
+		Version:   t.Version,
+		Digest:    t.ContentDigest().String(),
+		Settings:  TableSettings{t.Settings},
+		Temporary: t.TemporaryLen(),
+	}
+	if t.meta != nil {
+		i.MetadataDigest = t.meta.items.Digest().String()
+	}
 	if t.cache != nil {
 		i.Expired, i.Evicted = t.cache.Expired, t.cache.Evicted
 	}

@@ -12,13 +12,16 @@ import (
 	"postraft/dict"
 )
 
+// StreamBufferSize is the size of the buffers for a stream of changes, in bytes.
+const StreamBufferSize = 64 << 10
+
 // WriteChanges writes a stream of changes. The agent's API sends whole tables and the differences between tables in this form.
 //
 // A change is a key, an old and a new value, each as its length plus 1 (an unsigned varint) and its bytes. The length 0 means
 // that there is no such value. The stream ends with a 0 and the number of changes, as a varint. So a reader never takes half a
 // table for a whole one.
 func WriteChanges(to io.Writer, changes iter.Seq[Change]) error {
-	out := bufio.NewWriterSize(to, 64<<10)
+	out := bufio.NewWriterSize(to, StreamBufferSize)
 	count := uint64(0)
 	for c := range changes {
 		b := append(binary.AppendUvarint(out.AvailableBuffer(), uint64(len(c.Key))+1), c.Key...)
@@ -49,10 +52,12 @@ func Additions(entries iter.Seq2[[]byte, []byte]) iter.Seq[Change] {
 	}
 }
 
-// ReadChanges calls emit for each change until the end of a stream. The slices are valid only during the call.
+// ReadChanges calls emit for each change until the end of a stream. The slices are valid only during the call. If
+// from is a *bufio.Reader of at least StreamBufferSize, it is left at the end of the stream.
 func ReadChanges(from io.Reader, emit func(Change) error) error {
-	in := bufio.NewReaderSize(from, 64<<10)
+	in := bufio.NewReaderSize(from, StreamBufferSize)
 	parts := [...][]byte{{}, {}, {}} // memory for key, old and new value
+	limits := [...]uint64{dict.MaxKeyLen, dict.MaxMetadataLen, dict.MaxValueLen}
 	for count := uint64(0); ; count++ {
 		var c Change
 		for i, part := range [...]*[]byte{&c.Key, &c.Old, &c.New} {
@@ -61,7 +66,7 @@ func ReadChanges(from io.Reader, emit func(Change) error) error {
 			case err != nil:
 				return streamError(err)
 			case length > 0:
-				if length > dict.MaxValueLen+1 || i == 0 && length > dict.MaxKeyLen+1 {
+				if length-1 > limits[i] {
 					return fmt.Errorf("%w: entry %d has a part of %d bytes, which is too long", dict.ErrBadSource, count, length-1)
 				}
 				parts[i] = slices.Grow(parts[i][:0], int(length)-1)[:length-1]

@@ -51,7 +51,7 @@ func FuzzReadChanges(f *testing.F) {
 				(a.Old == nil) == (b.Old == nil) && (a.New == nil) == (b.New == nil)
 		}
 		if second, err := read(again.Bytes()); err != nil || !slices.EqualFunc(list, second, same) {
-			t.Errorf("%q became %q, %v", list, second, err)
+			t.Errorf("%+v became %+v, %v", list, second, err)
 		}
 	})
 }

@@ -33,7 +33,8 @@ func (f *FSM) SetUncommittedTail(entries []*raft.Log) {
 	for name, h := range after.history.tables {
 		keys := map[string]struct{}{}
 		for _, r := range h.records {
-			if r.Whole {
+			// A network of a cidr table affects many keys.
+			if t := after.State().tables[name]; r.Whole || t != nil && t.Type == dict.TypeCIDR {
 				keys = nil
 				break
 			}

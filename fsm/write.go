@@ -108,11 +108,16 @@ func (b *batch) applyOp(op *Op) OpStatus {
 		if op.Kind == OpDeleteIf && !bytes.Equal(value, op.Value) {
 			return OpChanged
 		}
-		e.delete(op.Key, value, op.Way)
+		e.delete(op.Key, op.Way)
 	}
-	if e.next.Settings.MaxEntries > 0 {
-		b.removalsLeft++ // so a table that is within max-entries stays so, however many ops the command has
-		b.removeDue(op.Table)
-	}
+	e.evictSurplus()
 	return OpDone
+}
+
+// evictSurplus follows each write of an entry, so that a table within max-entries stays so, however many writes a command has.
+func (e *editor) evictSurplus() {
+	if e.next.Settings.MaxEntries > 0 {
+		e.b.removalsLeft++
+		e.b.removeDue(e.name)
+	}
 }

@@ -230,7 +230,7 @@ func TestRead_Report(t *testing.T) {
 			`expires in column 1 ("Expires")`,
 		`skipped line 1 ("sep=" line), line 2 (title), lines 3, 7-8 (empty), line 4 (header), line 9 (comment)`,
 	}
-	if !slices.Equal(report.Summary(), want) || report.Notes != 1 || report.Expiries != 1 {
+	if !slices.Equal(report.Summary(), want) {
 		t.Errorf("report %+v: %q", report, report.Summary())
 	}
 }
@@ -334,6 +334,10 @@ func FuzzLoad(f *testing.F) {
 			}
 			return
 		}
-		checkRoundTrip(t, slices.Collect(csvtable.Rows(source.All())), ',')
+		var rows []csvtable.Row
+		for key, value := range source.All() {
+			rows = csvtable.AppendRows(rows, key, dict.PlainItem(value))
+		}
+		checkRoundTrip(t, rows, ',')
 	})
 }

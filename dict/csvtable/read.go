@@ -53,37 +53,6 @@ func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (R
 	}
 }
 
-// Load returns the entries of a CSV file without their metadata. As in dict.LoadSource, the error for bad rows and conflicting
-// keys is a *dict.SourceError.
-func Load(r io.Reader, opts Options) (*dict.Source, Report, error) {
-	builder := dict.NewSourceBuilder(opts.Memory)
-	found := &dict.Diagnostics{Lenient: opts.Lenient}
-	report, err := Read(opts.Memory.Reader(r, 0), opts, found, func(row Row) {
-		builder.Add(row.Line, row.Key, row.Value)
-	})
-	if refusal := builder.Finish(); refusal != nil {
-		return nil, Report{}, refusal
-	}
-	if err != nil {
-		return nil, Report{}, err
-	}
-	for _, skip := range report.Skipped {
-		builder.MayBeEmpty = builder.MayBeEmpty || skip.Reason == skipHeader || skip.Reason == skipComment
-	}
-
-	source := builder.Build(found)
-	report.Warnings, err = found.Result()
-	if err != nil {
-		return nil, report, err
-	}
-	if source.Len() == 0 && len(report.Warnings) > 0 {
-		first := report.Warnings[0]
-		return nil, Report{}, formatError(first.Line, "no row of the CSV file is usable: "+first.Text,
-			remedy("columns", "KEY,VALUE", "to select other columns"))
-	}
-	return source, report, nil
-}
-
 // A rowReader turns records into rows.
 type rowReader struct {
 	opts   Options
@@ -253,12 +222,7 @@ func (r *rowReader) readMetadata(rec record, row *Row) error {
 	if err != nil {
 		return err
 	}
-	row.Note, row.Expires = string(note), string(expires)
-	if row.Note != "" {
-		r.report.Notes++
-	}
-	if row.Expires != "" {
-		r.report.Expiries++
-	}
+	row.Note = string(note)
+	row.Expires = string(expires)
 	return nil
 }

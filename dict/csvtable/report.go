@@ -17,9 +17,6 @@ type Report struct {
 	Columns  string         // describes the columns that were used
 	Skipped  []Skip         // lines that are not entries by their nature
 	Warnings []dict.Problem // bad rows that Options.Lenient has skipped, and doubtful rows
-
-	Notes    int // the number of rows with a note
-	Expiries int // the number of rows with an expiry
 }
 
 // A Skip describes the lines that were skipped for one reason.
@@ -42,7 +39,11 @@ func (r *Report) skip(line int, reason string) {
 		index = len(r.Skipped)
 		r.Skipped = append(r.Skipped, Skip{Reason: reason})
 	}
-	s := &r.Skipped[index]
+	r.Skipped[index].add(line)
+}
+
+// add records one more line.
+func (s *Skip) add(line int) {
 	s.Count++
 
 	last := len(s.ranges) - 1

@@ -9,17 +9,33 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"postraft/dict"
 )
 
-// Rows returns entries as rows without metadata.
-func Rows(entries iter.Seq2[[]byte, []byte]) iter.Seq[Row] {
+// AppendRows appends the rows for an item: one for its permanent value and one for its temporary value, as far as it has them.
+func AppendRows(rows []Row, key []byte, item dict.Item) []Row {
+	if item.Permanent.Value != nil {
+		rows = append(rows, Row{Key: key, Value: item.Permanent.Value, Note: item.Permanent.Note})
+	}
+	if item.IsTemporary() {
+		rows = append(rows, Row{Key: key, Value: item.Temporary.Value, Note: item.Temporary.Note, Expires: item.Expires.Format(time.RFC3339)})
+	}
+	return rows
+}
+
+// ItemRows yields the rows for items.
+func ItemRows(items iter.Seq2[[]byte, dict.Item]) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
-		for key, value := range entries {
-			if !yield(Row{Key: key, Value: value}) {
-				return
+		var rows []Row
+		for key, item := range items {
+			rows = AppendRows(rows[:0], key, item)
+			for _, row := range rows {
+				if !yield(row) {
+					return
+				}
 			}
 		}
 	}
@@ -129,4 +145,32 @@ func isInvisible(r rune) bool {
 func literal(text []byte) []byte {
 	escaper := strings.NewReplacer(",", `\x2c`, ";", `\x3b`, "|", `\x7c`)
 	return []byte(strings.TrimSuffix(literalPrefix, `"`) + escaper.Replace(strconv.Quote(string(text))))
+}
+
+// A Writer writes CSV with any columns, for a spreadsheet. As with Write, no cell is a formula.
+type Writer struct {
+	out *bufio.Writer
+}
+
+// NewWriter returns a Writer that has written a byte order mark. The caller must call Flush.
+func NewWriter(w io.Writer) *Writer {
+	out := bufio.NewWriterSize(w, readSize)
+	out.WriteString(byteOrderMark)
+	return &Writer{out: out}
+}
+
+// Write writes one row. Once it has failed, all later calls fail too.
+func (w *Writer) Write(cells ...string) error {
+	for i, cell := range cells {
+		if i > 0 {
+			w.out.WriteByte(',')
+		}
+		w.out.Write(quote(encodeText(cell)))
+	}
+	return w.out.WriteByte('\n')
+}
+
+// Flush writes what is still buffered.
+func (w *Writer) Flush() error {
+	return w.out.Flush()
 }

@@ -17,15 +17,15 @@ import (
 // maxLines is the largest number of lines of a table: more would need a longer key.
 const maxLines = 99_999_999
 
-// lineKey returns the key of line n. The first line is 1.
-func lineKey(n int) []byte { return fmt.Appendf(nil, "%08d", n) }
+// LineKey returns the key of line n. The first line is 1.
+func LineKey(n int) []byte { return fmt.Appendf(nil, "%08d", n) }
 
 // Entries yields the lines of a text as entries, sorted by key.
 func Entries(text []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		n := 0
 		for line := range bytes.Lines(text) {
-			if n++; !yield(lineKey(n), bytes.TrimSuffix(line, []byte("\n"))) {
+			if n++; !yield(LineKey(n), bytes.TrimSuffix(line, []byte("\n"))) {
 				return
 			}
 		}
@@ -96,9 +96,9 @@ func checkLines(typ string, entries iter.Seq2[[]byte, []byte]) error {
 	n := 0
 	for key, value := range entries {
 		n++
-		if n > maxLines || !bytes.Equal(key, lineKey(n)) {
+		if n > maxLines || !bytes.Equal(key, LineKey(n)) {
 			return fmt.Errorf("%w: entry %d of a %s table has the key %q: want the number of the line, %q", dict.ErrBadSource, n,
-				typ, key, lineKey(n))
+				typ, key, LineKey(n))
 		}
 		if err := dict.CheckEntry(key, value); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
@@ -134,6 +134,7 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 		return nil, nil, err
 	}
 	if !opts.Verbatim {
+		text = withoutTemporaryComments(text)
 		warnings, err = doubts(typ, text, opts.Lenient)
 	}
 	if err == nil {
@@ -147,6 +148,21 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 		}
 	}
 	return rules(text), warnings, err
+}
+
+// withoutTemporaryComments removes the comments about temporary entries from an export. A pattern table stores its comments, so
+// they would otherwise outlive those entries.
+func withoutTemporaryComments(text []byte) []byte {
+	if !bytes.Contains(text, []byte(dict.TemporaryComment)) {
+		return text
+	}
+	var kept []byte
+	for line := range bytes.Lines(text) {
+		if !bytes.HasPrefix(line, []byte(dict.TemporaryComment+" ")) {
+			kept = append(kept, line...)
+		}
+	}
+	return kept
 }
 
 // doubts reports the lines for which there is a dict.Doubt. A line is bad only if its rule is bad, or has a carriage return.

@@ -28,6 +28,7 @@ const (
 // Options select the format of a file. The zero value infers it.
 type Options struct {
 	Format Format
+	Notes  bool             // in source text, the comment directly above an entry is its note
 	CSV    csvtable.Options // Load sets its fields Lenient, NoFold, NoUTF8 and Memory
 
 	flags []string // what Set was called with
@@ -95,9 +96,9 @@ func (o Options) IsCSV(name string) bool {
 // A File is the content of a file, and what the reader has to say about it.
 type File struct {
 	dict.Content
+	Annotations []dict.Annotation
 
 	Problems []dict.Problem // lines that were skipped or are doubtful, but do not prevent an import
-	Warnings []string       // about content that the table does not store
 	Summary  []string       // how the file was read; nothing in it calls for action
 }
 
@@ -105,6 +106,7 @@ type File struct {
 // Problems.
 func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) (File, error) {
 	if !opts.IsCSV(name) {
+		text.Notes = opts.Notes
 		text.IsText = text.IsText || opts.Format == Text
 		content, problems, err := pattern.Load(r, typ, text)
 		if _, isWide := errors.AsType[*dict.EncodingError](err); isWide && !text.IsText && !dict.IsPattern(typ) {
@@ -113,7 +115,11 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 				Remedies: []dict.Remedy{{Option: "format", Value: string(CSV), Purpose: "if it is CSV, which may be in UTF-16"}},
 			}
 		}
-		return File{Content: content, Problems: problems}, err
+		file := File{Content: content, Problems: problems}
+		if source, isSource := content.(*dict.Source); isSource && err == nil {
+			file.Annotations = source.Annotations()
+		}
+		return file, err
 	}
 	if dict.IsPattern(typ) {
 		return File{}, &dict.FormatError{
@@ -132,28 +138,9 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 		return File{Problems: report.Warnings}, err
 	}
 	return File{
-		Content:  content,
-		Problems: report.Warnings,
-		Warnings: ignoredMetadata(report),
-		Summary:  report.Summary(),
+		Content:     content,
+		Annotations: content.Annotations(),
+		Problems:    report.Warnings,
+		Summary:     report.Summary(),
 	}, nil
-}
-
-// ignoredMetadata returns the warnings about the columns that a table cannot store.
-func ignoredMetadata(report csvtable.Report) []string {
-	var warnings []string
-	if report.Notes > 0 {
-		warnings = append(warnings, fmt.Sprintf("the note column is ignored (%s): tables do not store notes", rows(report.Notes)))
-	}
-	if report.Expiries > 0 {
-		warnings = append(warnings, fmt.Sprintf("the expires column is ignored (%s): these entries will not expire", rows(report.Expiries)))
-	}
-	return warnings
-}
-
-func rows(count int) string {
-	if count == 1 {
-		return "1 row"
-	}
-	return fmt.Sprintf("%d rows", count)
 }

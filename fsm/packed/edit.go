@@ -1,5 +1,7 @@
 package packed
 
+import "bytes"
+
 // An Editor makes the next version of a table. The original does not change. Only one goroutine may use an Editor. Keys
 // and values that it returns stay valid forever.
 type Editor struct {
@@ -43,6 +45,9 @@ func (e *Editor) Len() int { return e.t.Len() }
 
 // First returns the entry with the smallest key.
 func (e *Editor) First() (key, value []byte, ok bool) { return e.t.Next(nil) }
+
+// Next returns the entry with the smallest key after the given one.
+func (e *Editor) Next(after []byte) (key, value []byte, ok bool) { return e.t.Next(after) }
 
 // Put adds an entry, or replaces the value of its key. Key and value are copied. It returns the replaced value, if
 // there was one.
@@ -146,25 +151,55 @@ func middleByBytes(entries []entry) int {
 
 // Delete removes an entry. It returns false if the table does not have the key.
 func (e *Editor) Delete(key []byte) bool {
-	value, ok := e.t.Get(key)
-	if !ok {
-		return false
-	}
-	e.encoded = e.t.update(e.encoded, -1, key, value)
-	root := e.delete(e.t.root, key)
-	for root != nil && root.children != nil && len(root.children) == 1 {
-		root = root.children[0]
-	}
-	e.t.root = root
-	return true
+	before := e.Len()
+	e.DeleteAll([][]byte{key})
+	return e.Len() < before
 }
 
-// delete removes a key, which must exist, below n. It returns the replacement of n, nil if no entry is left.
-func (e *Editor) delete(n *node, key []byte) *node {
+// DeleteAll removes the entries of some keys, which must ascend. It rebuilds each leaf only once, so for neighbouring keys it
+// is many times faster than Delete.
+func (e *Editor) DeleteAll(keys [][]byte) {
+	for len(keys) > 0 {
+		if _, found := e.t.Get(keys[0]); !found {
+			keys = keys[1:]
+			continue
+		}
+		var root *node
+		root, keys = e.delete(e.t.root, keys)
+		for root != nil && root.children != nil && len(root.children) == 1 {
+			root = root.children[0]
+		}
+		e.t.root = root
+	}
+}
+
+// removeLoaded removes ascending keys from e.entries. It returns the keys that sort after all of those entries.
+func (e *Editor) removeLoaded(keys [][]byte) (rest [][]byte) {
+	kept := e.entries[:0]
+	for _, loaded := range e.entries {
+		for len(keys) > 0 && bytes.Compare(keys[0], loaded.key) < 0 {
+			keys = keys[1:]
+		}
+		if len(keys) == 0 || !bytes.Equal(keys[0], loaded.key) {
+			kept = append(kept, loaded)
+			continue
+		}
+		e.encoded = e.t.update(e.encoded, -1, loaded.key, loaded.value)
+		keys = keys[1:]
+	}
+	e.entries = kept
+	return keys
+}
+
+// delete removes the first key, which must exist below n, and the other keys that its leaf has. It returns the replacement
+// of n, which is nil if no entry is left, and the keys that belong to later leaves.
+func (e *Editor) delete(n *node, keys [][]byte) (replacement *node, rest [][]byte) {
 	n = e.writable(n)
-	i := n.separators.child(key)
+	i := n.separators.child(keys[0])
 	if n.children != nil {
-		if child := e.delete(n.children[i], key); child != nil {
+		var child *node
+		child, rest = e.delete(n.children[i], keys)
+		if child != nil {
 			n.children[i] = child
 			e.joinChildren(n, i)
 		} else {
@@ -172,9 +207,8 @@ func (e *Editor) delete(n *node, key []byte) *node {
 			n.separators.remove(i)
 		}
 	} else {
-		at, _, _ := n.leaves[i].lookup(key)
 		e.loadEntries(n.leaves[i])
-		e.entries = remove(e.entries, at)
+		rest = e.removeLoaded(keys)
 		if len(e.entries) == 0 {
 			n.leaves = remove(n.leaves, i)
 			n.separators.remove(i)
@@ -184,9 +218,9 @@ func (e *Editor) delete(n *node, key []byte) *node {
 		}
 	}
 	if n.len() == 0 {
-		return nil
+		return nil, rest
 	}
-	return n
+	return n, rest
 }
 
 // joinLeaves merges leaf i with a neighbour if both are small.

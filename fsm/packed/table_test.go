@@ -92,6 +92,14 @@ func TestEditor_Model(t *testing.T) {
 					e.Put([]byte(key), []byte(value))
 					m[key] = value
 				}
+				var doomed [][]byte
+				for range rng.IntN(2) * rng.IntN(space/3) {
+					key := fmt.Sprintf("key%d@example.com", rng.IntN(space))
+					doomed = append(doomed, []byte(key))
+					delete(m, key)
+				}
+				slices.SortFunc(doomed, bytes.Compare)
+				e.DeleteAll(doomed)
 				table = e.Table()
 				if round%10 == 0 {
 					m.check(t, table)

@@ -16,7 +16,7 @@ import (
 // loadFixed reads a table with fixed keys. It uses the text file if the database has the same entries, otherwise the
 // database.
 func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
-	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !utf8}
+	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !utf8, Notes: true}
 	if dict.DatabaseSuffix(name.Type) == "" { // Postfix reads the text itself
 		return readText(name.Map, opts)
 	}
@@ -41,6 +41,7 @@ func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 
 	listed.note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
 		"to import the text instead, first run: %s %s", name.Map, maker, name)
 	listed.extraKeys = text.extraKeys
+	listed.comments = text.comments
 	return listed, nil
 }
 
@@ -50,7 +51,7 @@ func parseFixed(kind, file string, text []byte, opts dict.SourceOptions) (*Sourc
 		return nil, err
 	}
 	return &Source{Kind: kind, File: file, Type: dict.TypeHash, Entries: entries.Len(), Bytes: entries.Bytes(),
-		Warnings: warnings, Aliases: opts.Aliases, noUTF8: opts.NoUTF8, all: entries.All()}, nil
+		Warnings: warnings, Aliases: opts.Aliases, noUTF8: opts.NoUTF8, all: entries.All(), comments: entries.Annotations()}, nil
 }
 
 // readText reads source text. Like postmap(1), it skips bad lines with a warning.

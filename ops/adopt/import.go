@@ -152,18 +152,25 @@ func (p *Plan) Import(ctx context.Context, agent *client.Client) error {
 	return nil
 }
 
-// importEntries fills the raft table of t. An agent or a node of version 1.0 refuses the setting NoUTF8. Then a table that does
-// not need the setting goes without.
+// importEntries fills the raft table of t. Older agents and nodes refuse notes, and those of version 1.0 the setting NoUTF8.
+// The table then goes without notes, and without the setting if it does not need it.
 func (p *Plan) importEntries(ctx context.Context, agent *client.Client, t *Table) (err error) {
 	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
 	if t.State == Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
 		opts.UTF8, opts.NoUTF8 = !t.Source.noUTF8, t.Source.noUTF8
 	}
-	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
-	if err == nil || !opts.NoUTF8 {
-		return err
+	// A table that another relay has adopted may have newer notes than this file.
+	if t.State != Equal && !p.Options.NoNotes {
+		opts.Annotations = t.Source.comments
 	}
-	if kind := api.Classify(err).Kind; kind != api.Refused && kind != api.Config || t.Source.needsNoUTF8() {
+	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
+	if len(opts.Annotations) > 0 && mayNeedUpgrade(err) {
+		opts.Annotations = nil
+		t.Notes = append(t.Notes, "its comments did not become notes, because a node runs an earlier version; after the upgrade, "+
+			"add them with: postraft table import --merge --notes")
+		t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
+	}
+	if !opts.NoUTF8 || !mayNeedUpgrade(err) || t.Source.needsNoUTF8() {
 		return err
 	}
 	opts.NoUTF8 = false
@@ -171,6 +178,11 @@ func (p *Plan) importEntries(ctx context.Context, agent *client.Client, t *Table
 		"postraft table import --no-utf8")
 	t.Counts, err = agent.Import(ctx, t.Raft, opts, t.Source.all)
 	return err
+}
+
+// mayNeedUpgrade reports whether an error is of the kind with which an older agent or cluster refuses a feature. err may be nil.
+func mayNeedUpgrade(err error) bool {
+	return api.HasKind(err, api.Refused) || api.HasKind(err, api.Config)
 }
 
 // needsNoUTF8 reports whether a key is not ASCII, or a value is not UTF-8.

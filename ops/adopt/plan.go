@@ -22,6 +22,7 @@ type Options struct {
 	Caches  bool              // also share the caches of Postfix daemons
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
+	NoNotes bool              // do not take the comment directly above an entry as its note
 }
 
 // A Plan says what happens to each table of a Postfix instance. Its methods must not be called concurrently.

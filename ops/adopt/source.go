@@ -46,9 +46,10 @@ type Source struct {
 	// keys of a source.Probe.
 	extraKeys []string
 
-	all   iter.Seq2[[]byte, []byte] // entries of the raft table
-	text  []byte                    // of a pattern table; nil for other tables
-	rules *pattern.Rules            // compiled from text
+	all      iter.Seq2[[]byte, []byte] // entries of the raft table
+	comments []dict.Annotation         // the comments directly above entries, which become their notes
+	text     []byte                    // of a pattern table; nil for other tables
+	rules    *pattern.Rules            // compiled from text
 }
 
 // keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.

@@ -71,20 +71,21 @@ type agent struct {
 	postfix  postfix.Host
 
 	// These are set by open. After a failed open, some are still zero.
-	node        tables.Node
-	address     nodeAddress
-	adopted     *adopted.Tracker
-	service     *service.Service
-	apiServer   *server.Server
-	certificate apicert.Certificate // of the HTTPS API
-	proxy       *proxy.Server
-	handoff     net.Listener // accepts front ends
-	frontEnds   *master.FrontEnds
-	sockets     []*socketService
-	instance    proxy.Instance // the last answer of postconf(1)
-	mirrors     []*mirror.Mirror
-	autosave    *autosave.Saver // nil if automatic snapshots are off
-	jobs        []func(context.Context)
+	formatAtStart int // of the data directory
+	node          tables.Node
+	address       nodeAddress
+	adopted       *adopted.Tracker
+	service       *service.Service
+	apiServer     *server.Server
+	certificate   apicert.Certificate // of the HTTPS API
+	proxy         *proxy.Server
+	handoff       net.Listener // accepts front ends
+	frontEnds     *master.FrontEnds
+	sockets       []*socketService
+	instance      proxy.Instance // the last answer of postconf(1)
+	mirrors       []*mirror.Mirror
+	autosave      *autosave.Saver // nil if automatic snapshots are off
+	jobs          []func(context.Context)
 
 	serviceReadyCh chan struct{} // closed once service is set
 

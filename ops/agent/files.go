@@ -76,7 +76,7 @@ func (a *agent) tableDigest(name string) string {
 	if !exists {
 		return ""
 	}
-	return table.Digest().String()
+	return table.Permanent().Digest().String()
 }
 
 // managesFile reports whether the agent imports an adopted file, or writes it as a mirror.

@@ -22,11 +22,13 @@ import (
 )
 
 const (
-	// dataFormat is the format of the data directory. A release increments it if earlier releases
-	// cannot read what it writes.
-	dataFormat = 1
+	// dataFormat is the newest format of the data directory. A release increments it if earlier releases
+	// cannot read what it writes. A directory keeps plainFormat until the cluster has used a note, a
+	// temporary entry or a single network, so that a downgrade remains possible until then.
+	dataFormat  = 2
+	plainFormat = 1
 
-	// versionFile records the release and the dataFormat that last wrote the data directory.
+	// versionFile records the release and the format that last wrote the data directory.
 	versionFile = "version"
 
 	// After a disk error, the start is retried every diskRetryInterval. Only one in
@@ -52,6 +54,7 @@ func (a *agent) openNode(ctx context.Context) error {
 	if format > dataFormat {
 		return a.newerDataError(writer)
 	}
+	a.formatAtStart = max(format, plainFormat)
 	err := a.openNodeWhenDiskWorks(ctx)
 	if errors.Is(err, fsm.ErrUnreadable) {
 		return a.newerDataError(writer)
@@ -188,13 +191,23 @@ func (a *agent) answerTableUses(node *cluster.Node, _ string, table []byte) []by
 	return answer
 }
 
-// writeVersionFile records this release in the data directory.
-func (a *agent) writeVersionFile(ctx context.Context) {
+// maintainVersionFile records this release in the data directory, and the newer format once that is used.
+func (a *agent) maintainVersionFile(ctx context.Context) {
 	path := filepath.Join(a.settings.Node.DataDir, versionFile)
 	failure := task.Failure{Setting: "data_dir", Effect: "the file " + versionFile + " cannot be written"}
 	a.retryLoop(ctx, failure, func(context.Context) error {
-		return private.WriteFile(path, fmt.Appendln(nil, a.options.Version, dataFormat))
+		return private.WriteFile(path, fmt.Appendln(nil, a.options.Version, a.formatInUse()))
 	})
+}
+
+// formatInUse returns the oldest format that describes the data directory.
+func (a *agent) formatInUse() int {
+	select {
+	case <-a.node.FSM().ItemsUsed():
+		return dataFormat
+	default:
+		return a.formatAtStart
+	}
 }
 
 // loadNodeCertificate reloads the operator's certificate for this node until it is usable.

@@ -166,7 +166,7 @@ func (a *agent) serve(ctx context.Context) {
 	a.serveSockets(ctx, caughtUpCh)
 
 	a.serveRemoteAPI(ctx)
-	a.writeVersionFile(ctx)
+	a.maintainVersionFile(ctx)
 	a.loadNodeCertificate(ctx)
 	a.watchAddress(ctx)
 	if a.logging.syslog != nil {

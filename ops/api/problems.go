@@ -37,6 +37,11 @@ type Problem struct {
 
 	Message string `json:"message"` // a clause that says what is wrong
 	Hint    string `json:"hint"`    // a clause that says what to do
+
+	// Mistake is a recipient in the entry's value that looks mistyped, and Suggestion the address that was probably meant. Both may
+	// be empty.
+	Mistake    string `json:"mistake,omitempty"`
+	Suggestion string `json:"suggestion,omitempty"`
 }
 
 // String renders the problem for an operator. It quotes entries, so it must not be logged.

@@ -38,8 +38,14 @@ const (
 	WarningHeader = "Postraft-Warning"
 )
 
-// FeatureDryRun in FeaturesHeader means that no request with the parameter dry_run changes a table.
-const FeatureDryRun = "dry-run"
+// The words in FeaturesHeader.
+const (
+	// FeatureDryRun means that no request with the parameter dry_run changes a table.
+	FeatureDryRun = "dry-run"
+
+	// FeatureNotes means that the agent knows notes and temporary entries.
+	FeatureNotes = "notes"
+)
 
 // EntriesMediaType is the media type of an entry stream, as written by fsm.WriteChanges.
 const EntriesMediaType = "application/vnd.postraft.entries"

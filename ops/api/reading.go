@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/tables"
@@ -12,7 +14,7 @@ const CSVMediaType = "text/csv"
 // A Reading says how the file of an import or a diff was read.
 type Reading struct {
 	Summary  []string `json:"summary,omitempty"`  // for CSV: the columns that were used, and the lines that were skipped
-	Warnings []string `json:"warnings,omitempty"` // about doubtful lines and ignored columns
+	Warnings []string `json:"warnings,omitempty"` // about doubtful lines
 }
 
 // ReadingOf returns the messages about a file.
@@ -21,7 +23,6 @@ func ReadingOf(file tablefile.File) Reading {
 	for _, problem := range file.Problems {
 		reading.Warnings = append(reading.Warnings, problem.String())
 	}
-	reading.Warnings = append(reading.Warnings, file.Warnings...)
 	return reading
 }
 
@@ -30,6 +31,12 @@ type ImportReply struct {
 	tables.ImportResult
 	Reading
 	Review
+}
+
+// A DiffReply is the answer to a diff of source text, of CSV, or of an entry stream with annotations.
+type DiffReply struct {
+	Changes []EntryChange `json:"changes"`
+	Reading
 }
 
 // An EntryChange is the difference in one key, as JSON. Null means that there is no entry. Text that
@@ -41,6 +48,11 @@ type EntryChange struct {
 	KeyBase64 string  `json:"key_base64,omitempty"`
 	OldBase64 string  `json:"old_base64,omitempty"`
 	NewBase64 string  `json:"new_base64,omitempty"`
+
+	OldNote    string    `json:"old_note,omitempty"`
+	NewNote    string    `json:"new_note,omitempty"`
+	OldExpires time.Time `json:"old_expires,omitzero"` // only if the value is temporary
+	NewExpires time.Time `json:"new_expires,omitzero"`
 }
 
 // NewEntryChange copies a change.
@@ -52,6 +64,11 @@ func NewEntryChange(change fsm.Change) EntryChange {
 		KeyBase64: fsm.Base64IfBinary(change.Key),
 		OldBase64: fsm.Base64IfBinary(change.Old),
 		NewBase64: fsm.Base64IfBinary(change.New),
+
+		OldNote:    change.OldItem().Current().Note,
+		NewNote:    change.NewItem().Current().Note,
+		OldExpires: change.OldItem().Expires,
+		NewExpires: change.NewItem().Expires,
 	}
 }
 

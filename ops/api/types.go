@@ -44,6 +44,10 @@ type BatchChange struct {
 	fsm.Entry
 	Delete bool `json:"delete,omitempty"`
 
+	// These shadow the fields of Entry, and have the meaning that they have in EntryDetails.
+	Note    *string `json:"note,omitempty"`
+	Expires string  `json:"expires,omitempty"`
+
 	IfExists *bool   `json:"if_exists,omitempty"`
 	IfValue  *string `json:"if_value,omitempty"`
 	IfMatch  *string `json:"if_match,omitempty"` // the ETag of the entry

@@ -202,8 +202,9 @@ func (c *checker) conclude(cand *candidate) {
 			}
 		}
 		if len(faults) > 0 {
-			message, hint := c.describe(cand, faults)
-			c.report(cand.entry, kind, message, hint)
+			corrections := c.corrections(cand, faults)
+			message, hint := describe(cand, faults, corrections)
+			c.reportWithCorrection(cand.entry, kind, message, hint, firstOfMember(corrections, cand.members))
 			c.found.noteAddress(&c.found.troubled, cand.entry, result.address)
 		}
 	}
@@ -213,7 +214,7 @@ func (c *checker) conclude(cand *candidate) {
 }
 
 // describe returns the message and the hint for faults of one kind.
-func (c *checker) describe(cand *candidate, faults []fault) (message, hint string) {
+func describe(cand *candidate, faults []fault, corrections []correction) (message, hint string) {
 	subject := shorten(cand.key)
 	first := faults[0]
 	isIndirect := func(f fault) bool { return !namesAddress(cand.members, f.address) }
@@ -236,7 +237,7 @@ func (c *checker) describe(cand *candidate, faults []fault) (message, hint strin
 	if len(faults) > 1 {
 		verb = "do"
 	}
-	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), c.hintForUnknown(cand, faults)
+	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), hintForUnknown(corrections)
 }
 
 // publicReason returns the reason of a fault, or a general one if the reason could quote a hidden entry.
@@ -245,25 +246,6 @@ func publicReason(cand *candidate, f fault, general string) string {
 		return general
 	}
 	return f.reason
-}
-
-// hintForUnknown says what to do about unknown recipients.
-func (c *checker) hintForUnknown(cand *candidate, faults []fault) string {
-	const general = "add the address, or take it out of the aliases that name it"
-	if cand.origin == unchanged {
-		return general // Its members were right until now, so they are not mistyped.
-	}
-	var suggestions []string
-	for _, f := range faults[:min(len(faults), maxNamedAddresses)] {
-		suggestion := c.suggestAddress(f.address, cand.key)
-		if suggestion != "" {
-			suggestions = append(suggestions, suggestion)
-		}
-	}
-	if len(suggestions) > 0 {
-		return "did you mean " + strings.Join(suggestions, " and ") + "?"
-	}
-	return general
 }
 
 // namesAddress reports whether an address is one of the members in a list.

@@ -83,6 +83,8 @@ func (c *checker) review(change Change) {
 			c.checkDropped(table)
 		case !c.found.site.Checks(table) || len(c.uses[table]) == 0 || c.after(table) == nil:
 			// The entries have no role in this instance.
+		case hasSameText(c.before(table), c.after(table)):
+			c.reviewNetworks(table, change.Entries[table])
 		case dict.IsPattern(c.after(table).Type):
 			c.reviewRules(table, c.before(table), c.after(table))
 		default:
@@ -120,11 +122,23 @@ func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
 	}
 }
 
+// hasSameText reports whether two versions of a table have the same text of rules. before may be nil.
+func hasSameText(before, after *fsm.Table) bool {
+	return before != nil && dict.IsPattern(after.Type) && before.Type == after.Type && before.Digest() == after.Digest()
+}
+
+// reviewNetworks checks the single networks that have been put into a cidr table, without reading its text.
+func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
+	for change := range changes {
+		if change.New != nil && !c.mustStop() {
+			// A new network is the first line of the table.
+			c.checkEntry(entry{table: table, key: string(change.Key), value: string(change.New), line: 1}, c.uses[table])
+		}
+	}
+}
+
 // reviewRules checks the rules of a pattern table that its previous version lacks. before is nil if there was none.
 func (c *checker) reviewRules(table string, before, after *fsm.Table) {
-	if before != nil && before.Type == after.Type && before.Digest() == after.Digest() {
-		return
-	}
 	type rule struct{ pattern, result string }
 	existing := map[rule]bool{}
 	if before != nil && dict.IsPattern(before.Type) {
@@ -273,16 +287,23 @@ func (c *checker) addConfigProblem(table string, problem conf.Problem) {
 
 // report records a problem of an entry.
 func (c *checker) report(e entry, kind api.ProblemKind, message, hint string) {
+	c.reportWithCorrection(e, kind, message, hint, correction{})
+}
+
+// reportWithCorrection is report for a problem that a correction may solve.
+func (c *checker) reportWithCorrection(e entry, kind api.ProblemKind, message, hint string, fix correction) {
 	if len(c.found.site.instances) > 1 && c.found.site.sees == nil {
 		message += " (" + c.config.Dir() + ")"
 	}
 	c.found.add(api.Problem{
-		Kind:    kind,
-		Table:   e.table,
-		Key:     e.key,
-		Line:    e.line,
-		Message: message,
-		Hint:    hint,
+		Kind:       kind,
+		Table:      e.table,
+		Key:        e.key,
+		Line:       e.line,
+		Message:    message,
+		Hint:       hint,
+		Mistake:    fix.mistake,
+		Suggestion: fix.suggestion,
 	})
 }
 
@@ -290,7 +311,7 @@ func (c *checker) report(e entry, kind api.ProblemKind, message, hint string) {
 func entriesOf(name string, table *fsm.Table) iter.Seq[entry] {
 	return func(yield func(entry) bool) {
 		if dict.IsPattern(table.Type) {
-			for rule := range pattern.RuleTexts(table.Type, pattern.Text(table.After(nil))) {
+			for rule := range pattern.RuleTexts(table.Type, pattern.Text(table.Listing().After(nil))) {
 				if !yield(entry{table: name, key: rule.Pattern, value: rule.Result, line: rule.Line}) {
 					return
 				}

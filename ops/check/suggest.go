@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 const (
@@ -178,4 +179,48 @@ func splitAddress(address string) (localPart, domain string) {
 		return address, ""
 	}
 	return address[:at], address[at+1:]
+}
+
+// A correction replaces an unknown address with a similar one that exists.
+type correction struct {
+	mistake    string
+	suggestion string
+}
+
+// corrections returns the corrections for the first of some faults of one kind.
+func (c *checker) corrections(cand *candidate, faults []fault) []correction {
+	// The members of an unchanged alias were right until now, so they are not mistyped.
+	if faults[0].kind != api.UnknownRecipient || cand.origin == unchanged {
+		return nil
+	}
+	var found []correction
+	for _, f := range faults[:min(len(faults), maxNamedAddresses)] {
+		suggestion := c.suggestAddress(f.address, cand.key)
+		if suggestion != "" {
+			found = append(found, correction{mistake: f.address, suggestion: suggestion})
+		}
+	}
+	return found
+}
+
+// firstOfMember returns the first correction that applies to a list of members itself, or the zero value.
+func firstOfMember(corrections []correction, members string) correction {
+	for _, fix := range corrections {
+		if namesAddress(members, fix.mistake) {
+			return fix
+		}
+	}
+	return correction{}
+}
+
+// hintForUnknown says what to do about unknown recipients.
+func hintForUnknown(corrections []correction) string {
+	if len(corrections) == 0 {
+		return "add the address, or take it out of the aliases that name it"
+	}
+	var suggestions []string
+	for _, fix := range corrections {
+		suggestions = append(suggestions, fix.suggestion)
+	}
+	return "did you mean " + strings.Join(suggestions, " and ") + "?"
 }

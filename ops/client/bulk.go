@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
@@ -24,8 +25,13 @@ func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOpt
 			return tables.ImportResult{}, err
 		}
 	}
+	if len(opts.Annotations) > 0 {
+		if err := c.requireNotes(ctx); err != nil {
+			return tables.ImportResult{}, err
+		}
+	}
 
-	upload, stop := encodeEntries(entries)
+	upload, stop := encodeEntries(opts.Annotations, entries)
 	defer stop()
 	req := request{
 		method:    http.MethodPut,
@@ -63,7 +69,7 @@ func (c *Client) checkNoUTF8Support(ctx context.Context, table, typ string) erro
 
 // Diff calls emit for each change that an import of the entries would make, in key order.
 func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], emit func(fsm.Change) error) error {
-	upload, stop := encodeEntries(entries)
+	upload, stop := encodeEntries(nil, entries)
 	defer stop()
 	req := request{
 		method:    http.MethodPost,
@@ -76,13 +82,34 @@ func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byt
 	})
 }
 
-// encodeEntries returns an entry stream that is encoded while it is read. The caller must call stop,
-// which ends the encoding goroutine and waits for it.
-func encodeEntries(entries iter.Seq2[[]byte, []byte]) (stream io.Reader, stop func()) {
+// DiffAnnotated returns the changes that an import of the entries and of at least one annotation would make, in key order.
+func (c *Client) DiffAnnotated(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte],
+	annotations []dict.Annotation) ([]api.EntryChange, error) {
+	if err := c.requireNotes(ctx); err != nil {
+		return nil, err
+	}
+	upload, stop := encodeEntries(annotations, entries)
+	defer stop()
+	reply, err := call[api.DiffReply](ctx, c, request{
+		method:    http.MethodPost,
+		path:      apiPath("tables", table, "diff"),
+		query:     url.Values{"annotated": {"true"}},
+		upload:    upload,
+		mediaType: api.EntriesMediaType,
+	})
+	return reply.Changes, err
+}
+
+// encodeEntries returns an upload that is encoded while it is read: the annotations, if there are any, and
+// the entries. The caller must call stop, which ends the encoding goroutine and waits for it.
+func encodeEntries(annotations []dict.Annotation, entries iter.Seq2[[]byte, []byte]) (stream io.Reader, stop func()) {
 	reader, writer := io.Pipe()
 	var encoder sync.WaitGroup
 	encoder.Go(func() {
 		// Writing fails only if the request has ended, and the request reports why.
+		if len(annotations) > 0 && api.WriteAnnotations(writer, annotations) != nil {
+			return
+		}
 		writer.CloseWithError(fsm.WriteChanges(writer, fsm.Additions(entries)))
 	})
 	return reader, func() {
@@ -93,7 +120,7 @@ func encodeEntries(entries iter.Seq2[[]byte, []byte]) (stream io.Reader, stop fu
 
 // importQuery encodes the options of an import that the API supports.
 func importQuery(opts tables.ImportOptions) url.Values {
-	return url.Values{
+	query := url.Values{
 		"type":         {opts.Type},
 		"digest":       {opts.Digest},
 		"way":          {strconv.Itoa(int(opts.Way))},
@@ -104,6 +131,10 @@ func importQuery(opts tables.ImportOptions) url.Values {
 		"no_utf8":      {strconv.FormatBool(opts.NoUTF8)},
 		"utf8":         {strconv.FormatBool(opts.UTF8)},
 	}
+	if len(opts.Annotations) > 0 {
+		query.Set("annotated", "true")
+	}
+	return query
 }
 
 // SourceStates returns the leader's view of all tables that are synchronized from a source.

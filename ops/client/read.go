@@ -41,6 +41,12 @@ func (c *Client) Export(ctx context.Context, table string, w io.Writer) error {
 	return c.download(ctx, request{path: apiPath("tables", table), mediaType: "text/plain"}, w)
 }
 
+// ExportWithNotes is Export with each note as a comment above its entry.
+func (c *Client) ExportWithNotes(ctx context.Context, table string, w io.Writer) error {
+	req := request{path: apiPath("tables", table), query: url.Values{"notes": {"true"}}, mediaType: "text/plain"}
+	return c.download(ctx, req, w)
+}
+
 // Get looks up a key. A missing key is not an error; see Explanation.Found. Unless exact is set, the
 // key is folded as Postfix folds it. With consistent, Get fails if there is no leader, instead of
 // returning a value that may be stale.
@@ -107,7 +113,19 @@ func (c *Client) Entries(ctx context.Context, table string, prefix []byte, emit 
 	})
 }
 
-// Find calls emit for each entry whose key or value contains text, ignoring case. It searches the
+// Items is Entries with the notes and the expiries.
+func (c *Client) Items(ctx context.Context, table string, prefix []byte, emit func(key []byte, item dict.Item) error) error {
+	req := request{
+		path:      apiPath("tables", table, "entries"),
+		query:     url.Values{"prefix": {string(prefix)}, "annotated": {"true"}},
+		mediaType: api.EntriesMediaType,
+	}
+	return c.stream(ctx, req, func(body io.Reader) error {
+		return api.ReadItems(body, emit)
+	})
+}
+
+// Find calls emit for each entry whose key, value or note contains text, ignoring case. It searches the
 // named tables, or all tables if names is empty.
 func (c *Client) Find(ctx context.Context, text string, names []string, emit func(tables.Hit) error) error {
 	query := url.Values{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -25,9 +26,51 @@ func (c *Client) Put(ctx context.Context, table string, key, value []byte, force
 	return c.exec(ctx, req)
 }
 
+// PutWithDetails writes one entry with a note or an expiry.
+func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []byte, details api.EntryDetails, force bool) error {
+	if details == (api.EntryDetails{}) {
+		return c.Put(ctx, table, key, value, force)
+	}
+	// JSON would silently turn invalid bytes into replacement characters.
+	if details.Note != nil && !utf8.ValidString(*details.Note) {
+		return api.Errorf(api.BadData, "the note is not valid UTF-8")
+	}
+	if err := c.requireNotes(ctx); err != nil {
+		return err
+	}
+	body := struct {
+		Value       string `json:"value"`
+		ValueBase64 string `json:"value_base64,omitempty"`
+		api.EntryDetails
+	}{
+		Value:        string(value),
+		ValueBase64:  fsm.Base64IfBinary(value),
+		EntryDetails: details,
+	}
+	req := entryRequest(http.MethodPut, table, key, force)
+	if err := req.setJSON(body); err != nil {
+		return err
+	}
+	return c.exec(ctx, req)
+}
+
 // Delete deletes one entry, and reports whether it existed.
 func (c *Client) Delete(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
-	err = c.exec(ctx, entryRequest(http.MethodDelete, table, key, force))
+	return c.delete(ctx, entryRequest(http.MethodDelete, table, key, force))
+}
+
+// DeleteTemporary ends the temporary value of an entry early, and reports whether there was one. A permanent value returns.
+func (c *Client) DeleteTemporary(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
+	if err := c.requireNotes(ctx); err != nil {
+		return false, err
+	}
+	req := entryRequest(http.MethodDelete, table, key, force)
+	req.query.Set("temporary", "true")
+	return c.delete(ctx, req)
+}
+
+func (c *Client) delete(ctx context.Context, req request) (found bool, err error) {
+	err = c.exec(ctx, req)
 	if api.HasKind(err, api.NotFound) {
 		return false, nil
 	}
@@ -51,6 +94,12 @@ func entryRequest(method, table string, key []byte, force bool) request {
 // Batch makes several changes atomically, and returns the raft index of the batch. Unlike the other
 // methods, it lets the agent fold the keys.
 func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index uint64, err error) {
+	hasDetails := func(change api.BatchChange) bool { return change.Note != nil || change.Expires != "" }
+	if slices.ContainsFunc(changes, hasDetails) {
+		if err := c.requireNotes(ctx); err != nil {
+			return 0, err
+		}
+	}
 	req := request{
 		method: http.MethodPost,
 		path:   apiPath("batch"),
@@ -101,12 +150,18 @@ func (c *Client) Undo(ctx context.Context, table string, key []byte, index uint6
 // UndoStep atomically reverts everything that was changed at a raft index. It fails with the kind
 // api.Changed if any of the entries was modified since.
 func (c *Client) UndoStep(ctx context.Context, index uint64, force bool) (tables.Undone, error) {
+	return c.UndoChange(ctx, index, false, force)
+}
+
+// UndoChange is UndoStep with the choice to keep the entries that were modified since, and to revert the rest.
+func (c *Client) UndoChange(ctx context.Context, index uint64, keepModified, force bool) (tables.Undone, error) {
 	return call[tables.Undone](ctx, c, request{
 		method: http.MethodPost,
 		path:   apiPath("undo"),
 		query: url.Values{
-			"index": {formatUint(index)},
-			"force": {strconv.FormatBool(force)},
+			"index":         {formatUint(index)},
+			"keep_modified": {strconv.FormatBool(keepModified)},
+			"force":         {strconv.FormatBool(force)},
 		},
 		effect: changesTables,
 	})

@@ -107,9 +107,6 @@ func (w *Watcher) finishImport(digest string, result tables.ImportResult, file t
 	for _, text := range file.Summary {
 		logger.Info("file was read", "summary", text)
 	}
-	for _, text := range file.Warnings {
-		logger.Warn("file has content that is not imported", "problem", text)
-	}
 	for _, problem := range file.Problems {
 		logger.Warn("file has an invalid line", "problem", problem.String())
 	}

@@ -83,11 +83,12 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	}
 
 	options := tables.ImportOptions{
-		Type:       typ,
-		NoUTF8:     textOptions.NoUTF8,
-		Way:        fsm.WayWatchFile,
-		Digest:     packed.DigestOf(parsed.All()).String(),
-		MayBeEmpty: !parsed.IsBlank(),
+		Type:        typ,
+		NoUTF8:      textOptions.NoUTF8,
+		Way:         fsm.WayWatchFile,
+		Digest:      digestOf(parsed),
+		Annotations: parsed.Annotations,
+		MayBeEmpty:  !parsed.IsBlank(),
 	}
 	w.noteContent(options.Digest)
 	return &version{
@@ -148,4 +149,13 @@ func (f openFile) copyWholeLines(memory *budget.Reservation) (io.Reader, error) 
 		return nil, errPartialLine
 	}
 	return bytes.NewReader(text), nil
+}
+
+// digestOf identifies the content of a file. Without annotations, it is the digest that a table with these entries has.
+func digestOf(file tablefile.File) string {
+	digest := packed.DigestOf(file.All())
+	for _, a := range file.Annotations {
+		digest.AddHash(fmt.Appendf(nil, "%q %q %q %d", a.Key, a.Note, a.Value, a.Expires.Unix()))
+	}
+	return digest.String()
 }

@@ -275,3 +275,22 @@ func (r *recorder) isolate(part func()) certainty {
 	r.certainty = outer
 	return inner
 }
+
+// markDecisive marks the step that a verdict quotes. If it quotes none, the message gets through, and the first entry that redirects
+// it has decided where to. Otherwise that is the last step.
+func markDecisive(steps []Step, verdict string) {
+	decisive := slices.IndexFunc(steps, func(step Step) bool { return strings.Contains(verdict, clause(step.Why)) })
+	if decisive < 0 {
+		decisive = slices.IndexFunc(steps, func(step Step) bool {
+			return step.Found && !step.Detail && strings.HasSuffix(step.Parameter, "alias_maps")
+		})
+	}
+	for i := len(steps) - 1; decisive < 0 && i >= 0; i-- {
+		if !steps[i].Detail {
+			decisive = i
+		}
+	}
+	if decisive >= 0 {
+		steps[decisive].Decisive = true
+	}
+}

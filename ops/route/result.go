@@ -167,6 +167,9 @@ type Step struct {
 	// Detail is true for a step that a reader can do without: a lookup that found nothing, a check that is listed in
 	// Result.Conditions, or one of many similar steps for a large alias.
 	Detail bool `json:"detail,omitempty"`
+
+	// Decisive is true for the one step that best explains the verdict.
+	Decisive bool `json:"decisive,omitempty"`
 }
 
 // maxNamed is how many addresses or checks a sentence names before it only counts the rest.
@@ -209,6 +212,7 @@ func newResult(disp disposition, rec *recorder) Result {
 		result.Result = Unknown
 		result.Summary = rec.abortReason
 		result.Verdict = "Unknown: " + clause(rec.abortReason) + "."
+		markDecisive(result.Steps, result.Verdict)
 		return result
 	}
 
@@ -217,6 +221,7 @@ func newResult(disp disposition, rec *recorder) Result {
 		result.Result = Unknown
 	}
 	result.Verdict = disp.verdict()
+	markDecisive(result.Steps, result.Verdict)
 	result.Destinations = append(result.Destinations, disp.destinations...)
 	if disp.rejection != nil {
 		result.Cause = disp.rejection.finding.cause

@@ -100,6 +100,7 @@ func TestTrace_Steps(t *testing.T) {
 				Why:       "ann@alias.test is an alias for ann@box.test.",
 				Found:     true,
 				Entry:     entry,
+				Decisive:  true,
 			},
 			{
 				Parameter: "virtual_alias_maps",

@@ -122,7 +122,7 @@ func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, h
 		stream.version = local.Version
 		// Without a signature, the relay sends the whole table, which counts as written again.
 		if !opts.NewVersion && local.Settings.ExpireAfter == 0 {
-			stream.signature = tables.Signature(local)
+			stream.signature = tables.CopySignature(local)
 		}
 	}
 

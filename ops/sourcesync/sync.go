@@ -87,7 +87,7 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 	entries := content.All()
 	if exists && table.Source.IsServer() {
 		entries, err = s.orders[table.Table].settle(ctx, orderCheck{
-			table:    current.Table,
+			table:    current.Permanent(),
 			reading:  content,
 			readTime: time.Since(start),
 			reread:   func() (dict.Content, error) { return s.read(ctx, table, opts.Type, new(atomic.Int64)) },
@@ -137,7 +137,11 @@ func (s *Syncer) read(ctx context.Context, table Table, typ string, rows *atomic
 // to be written. This shortcut keeps an idle source from adding a barrier to the raft log at every sync.
 func unchangedResult(node tables.Node, name string, opts tables.ImportOptions) (service.Result, bool) {
 	table, exists := node.FSM().State().Table(name)
-	if !exists || table.Digest().String() != opts.Digest {
+	if !exists {
+		return service.Result{}, false
+	}
+	permanent := table.Permanent()
+	if permanent.Digest().String() != opts.Digest {
 		return service.Result{}, false
 	}
 	// Entries that expire must be refreshed, and NoUTF8 must be turned off.
@@ -148,7 +152,7 @@ func unchangedResult(node tables.Node, name string, opts tables.ImportOptions) (
 	var result service.Result
 	result.Import = tables.ImportResult{
 		Table:     name,
-		Unchanged: table.Len(),
+		Unchanged: permanent.Len(),
 		Version:   table.Version,
 		Was:       table.Version,
 		DryRun:    opts.DryRun,

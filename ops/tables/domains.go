@@ -113,8 +113,8 @@ func (n Node) otherDomain(why string) error {
 	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
 }
 
-// ownEntries filters the entries of a table by Node.Domains.
-func (n Node) ownEntries(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
+// OwnEntries filters the entries of a table by Node.Domains.
+func (n Node) OwnEntries(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
 	if !n.hasDomains() {
 		return entries
 	}
@@ -134,7 +134,7 @@ func (n Node) countOwn(table string, content *packed.Table) int {
 		return 0
 	}
 	count := 0
-	for range n.ownEntries(table, content.After(nil)) {
+	for range n.OwnEntries(table, content.After(nil)) {
 		count++
 	}
 	return count
@@ -153,29 +153,30 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	if !n.hasDomains() || table == nil {
 		return table, nil
 	}
-	entries, err := n.pack(n.ownEntries(name, table.After(nil)))
+	entries, err := n.pack(n.OwnEntries(name, table.After(nil)))
 	if err != nil {
 		return nil, err
 	}
-	return &fsm.Table{
+	part := &fsm.Table{
 		Table:    entries,
 		Type:     table.Type,
 		Version:  table.Version,
 		Settings: table.Settings,
-	}, nil
+	}
+	return withItemsOf(part, table, n.Owner(name)), nil
 }
 
 // PartEntries yields the own entries of a version of a table. Unlike Part, it does not copy them.
 func (n Node) PartEntries(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] {
-	return n.ownEntries(name, table.All())
+	return n.OwnEntries(name, table.Listing().All())
 }
 
 // PartDigest returns the digest of the own entries of a version of a table. Unlike Part, it does not copy them.
 func (n Node) PartDigest(name string, table *fsm.Table) packed.Digest {
 	if !n.hasDomains() {
-		return table.Digest()
+		return table.ContentDigest()
 	}
-	return packed.DigestOf(n.ownEntries(name, table.After(nil)))
+	return packed.DigestOf(n.OwnEntries(name, table.After(nil)))
 }
 
 // PartInfo returns the description of a table as it applies to the own entries. Unlike Part, it
@@ -194,7 +195,7 @@ func (n Node) PartInfo(state *fsm.State, info fsm.TableInfo) fsm.TableInfo {
 		if !exists {
 			return
 		}
-		for key, value := range n.ownEntries(info.Name, table.After(nil)) {
+		for key, value := range n.OwnEntries(info.Name, table.After(nil)) {
 			info.Entries++
 			info.Bytes += int64(len(key) + len(value))
 			if !yield(key, value) {
@@ -203,7 +204,27 @@ func (n Node) PartInfo(state *fsm.State, info fsm.TableInfo) fsm.TableInfo {
 		}
 	}
 	info.Digest = packed.DigestOf(countedEntries).String()
+	info.Temporary, info.MetadataDigest = n.partMetadata(info.Name, table)
 	return info
+}
+
+// partMetadata returns the fields Temporary and MetadataDigest of an fsm.TableInfo for the own entries. table may be nil.
+func (n Node) partMetadata(name string, table *fsm.Table) (temporary int, digest string) {
+	var sum packed.Digest
+	owns := n.Owner(name)
+	for key, item := range table.AnnotatedItems() {
+		if !owns(key) {
+			continue
+		}
+		sum.AddHash(append(item.Encode(), key...))
+		if item.IsTemporary() {
+			temporary++
+		}
+	}
+	if sum == (packed.Digest{}) {
+		return 0, ""
+	}
+	return temporary, sum.String()
 }
 
 // checkOwn returns an error unless all entries of an import are own entries.
@@ -252,9 +273,9 @@ func (n Node) countOwnByVersion(state *fsm.State, table string) map[uint64]int {
 			count = n.countOwn(table, record.Before.Table)
 		case record.Whole || !owns(record.Key):
 			continue
-		case record.Old == nil:
+		case record.Old == nil && record.New != nil:
 			count--
-		case record.New == nil:
+		case record.Old != nil && record.New == nil:
 			count++
 		}
 		counts[version] = count

@@ -15,12 +15,12 @@ import (
 	"postraft/fsm/packed"
 )
 
-// maxEdits limits the entries of one atomic change, because all other writes wait while the state
+// MaxEdits limits the entries of one atomic change, because all other writes wait while the state
 // machine applies it.
-const maxEdits = 100_000
+const MaxEdits = 100_000
 
 var errTooManyEdits = fmt.Errorf("%w: at most %d entries can change atomically; import the tables instead",
-	dict.ErrBadSource, maxEdits)
+	dict.ErrBadSource, MaxEdits)
 
 // An Edit is the change of one entry.
 type Edit struct {
@@ -28,6 +28,30 @@ type Edit struct {
 	Key   []byte // already folded
 	Value []byte // nil deletes the entry, if there is one
 	If    fsm.Condition
+	Details
+
+	// item, if not nil, is what the key gets instead of Value. It has been computed from the item that If requires.
+	item *dict.Item
+}
+
+// exactEdit returns the edit that makes a change if the key still has the old item.
+func exactEdit(table string, change fsm.Change) Edit {
+	edit := Edit{Table: table, Key: bytes.Clone(change.Key), Value: change.New, If: fsm.IfValue(change.Old)}
+	// A change between plain items also works in a cluster with older nodes.
+	if change.Items != nil {
+		edit.If = fsm.IfItem(change.Items.Old)
+		edit.item = &change.Items.New
+	}
+	return edit
+}
+
+// changeIn returns what the edit does to a table, which may be nil. The edit must not have Details.
+func (e Edit) changeIn(table *fsm.Table) fsm.Change {
+	current := table.Item(e.Key)
+	if e.item != nil {
+		return fsm.NewChange(e.Key, current, *e.item)
+	}
+	return fsm.NewChange(e.Key, current, current.Put(e.Value))
 }
 
 // EditEntries is the Operation that changes entries of several hash tables atomically. If the
@@ -46,13 +70,16 @@ func (op *EditEntries) Targets() []Target {
 }
 
 func (op *EditEntries) validate() error {
-	if len(op.Edits) > maxEdits {
+	if len(op.Edits) > MaxEdits {
 		return errTooManyEdits
 	}
 	for _, edit := range op.Edits {
 		err := dict.CheckTableName(edit.Table)
 		if err == nil {
 			err = dict.CheckEntry(edit.Key, edit.Value)
+		}
+		if err == nil {
+			err = edit.check(edit.Key, edit.Value)
 		}
 		if err != nil {
 			return fmt.Errorf("table %s, key %.200q: %w", edit.Table, edit.Key, err)
@@ -78,6 +105,9 @@ func (op *EditEntries) plan(ctx context.Context, n Node, attempt int) (*Plan, er
 	}
 	plan := newPlan(n.FSM().State())
 	plan.mayBeStale = attempt == 1
+	if slices.ContainsFunc(op.Edits, func(edit Edit) bool { return !edit.IsZero() }) {
+		return op.planDetails(n, plan)
+	}
 	groups := plan.addEdits(op.Edits)
 
 	plan.commit = func(ctx context.Context) error {
@@ -88,6 +118,44 @@ func (op *EditEntries) plan(ctx context.Context, n Node, attempt int) (*Plan, er
 		return err
 	}
 	return plan, nil
+}
+
+// planDetails plans edits of which some have Details. Their items are computed here, so a conflict in the state machine calls for
+// another attempt. That attempt finds out whether one of the caller's own conditions has failed.
+func (op *EditEntries) planDetails(n Node, plan *Plan) (*Plan, error) {
+	edits := slices.Clone(op.Edits)
+	for i, edit := range edits {
+		table := plan.Peek(edit.Table)
+		current := table.Item(edit.Key)
+		var err error
+		switch {
+		case table == nil:
+			err = noTableError(edit.Table)
+		case dict.IsPattern(table.Type):
+			err = readOnlyError(edit.Table)
+		case !edit.If.Holds(current):
+			err = fmt.Errorf("table %s, key %q: %w", edit.Table, edit.Key, ErrChanged)
+		case !edit.IsZero():
+			edits[i] = exactEdit(edit.Table, fsm.NewChange(edit.Key, current, edit.apply(current, edit.Value)))
+		}
+		if err != nil && plan.mayBeStale {
+			return nil, fsm.ErrConflict
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	n.planEdits(plan, edits)
+	return plan, nil
+}
+
+// planEdits adds edits whose conditions come from the plan's own tables. If one of them fails, the plan is outdated.
+func (n Node) planEdits(plan *Plan, edits []Edit) {
+	groups := plan.addEdits(edits)
+	plan.commit = func(ctx context.Context) error {
+		_, err := n.commitEdits(ctx, plan, groups)
+		return err
+	}
 }
 
 // groupEdits returns the edits of each table, ordered by table and key.
@@ -113,7 +181,7 @@ func (p *Plan) addEdits(edits []Edit) [][]Edit {
 		table, _ := p.state.Table(name)
 		p.addTable(name, func(yield func(fsm.Change) bool) {
 			for _, edit := range group {
-				if !yield(fsm.Change{Key: edit.Key, Old: valueIn(table, edit.Key), New: edit.Value}) {
+				if !yield(edit.changeIn(table)) {
 					return
 				}
 			}
@@ -133,7 +201,7 @@ func (n Node) commitEdits(ctx context.Context, plan *Plan, groups [][]Edit) (fsm
 	rand.Read(commit.ID[:])
 
 	result, err := n.sendStage(ctx, commit.ID, change, &commit)
-	if errors.Is(err, cluster.ErrRefused) {
+	if errors.Is(err, cluster.ErrRefused) && !errors.Is(err, ErrUpgradeNeeded) {
 		// A leader of version 1.0 only reports that it cannot decode the command.
 		return result, &Refusal{
 			Reason: ErrUpgradeNeeded,
@@ -148,18 +216,22 @@ func (n Node) commitEdits(ctx context.Context, plan *Plan, groups [][]Edit) (fsm
 }
 
 // editLoads returns the three loads that fsm.StageEdit expects for the sorted edits of one table:
-// the conditions, the keys to delete, and the entries to write.
+// the conditions, the keys to delete, and the entries to write. The last one also has the items.
 func editLoads(edits []Edit) []load {
 	conditions := (&packed.Table{}).Edit()
 	deletes := (&packed.Table{}).Edit()
 	updates := (&packed.Table{}).Edit()
+	items := (&packed.Table{}).Edit()
 	for _, edit := range edits {
 		if edit.If != "" {
 			conditions.Put(edit.Key, []byte(edit.If))
 		}
-		if edit.Value == nil {
+		switch {
+		case edit.item != nil:
+			items.Put(edit.Key, edit.item.Encode())
+		case edit.Value == nil:
 			deletes.Put(edit.Key, nil)
-		} else {
+		default:
 			updates.Put(edit.Key, edit.Value)
 		}
 	}
@@ -167,6 +239,9 @@ func editLoads(edits []Edit) []load {
 	var loads []load
 	for _, editor := range []*packed.Editor{conditions, deletes, updates} {
 		loads = append(loads, load{name: edits[0].Table, typ: dict.TypeHash, table: editor.Table()})
+	}
+	if items.Len() > 0 {
+		loads[len(loads)-1].items = items.Table()
 	}
 	return loads
 }

@@ -4,21 +4,26 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )
 
-// WriteEntry is the Operation that writes or deletes one entry.
+// WriteEntry is the Operation that writes or deletes one entry of a hash table, or one network of a cidr table.
 type WriteEntry struct {
 	Table string
 	Key   []byte // already folded
 	Value []byte // nil deletes the entry
+	Details
 
 	// Accept is called with the current value, or with nil if there is no entry. If it returns
 	// false, the operation fails with ErrChanged. Nil makes the write unconditional.
 	Accept func(current []byte) bool
+
+	// If is a further precondition, which can also concern the note and the expiry.
+	If fsm.Condition
 
 	// AllowEmpty permits an empty key or value, which only Postfix itself has a use for.
 	AllowEmpty bool
@@ -35,6 +40,9 @@ func (op *WriteEntry) validate() error {
 	if err := dict.CheckEntry(op.Key, op.Value); err != nil {
 		return err
 	}
+	if err := op.check(op.Key, op.Value); err != nil {
+		return err
+	}
 	if op.Value == nil || op.AllowEmpty {
 		return nil
 	}
@@ -46,7 +54,7 @@ func (op *WriteEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 		op.way = fsm.WayCommand
 	}
 	// An unconditional write normally costs a single log entry, without a barrier.
-	needsBarrier := op.Accept != nil || attempt > 1
+	needsBarrier := op.isConditional() || op.OnlyTemporary || attempt > 1 || n.TypeOf(op.Table, "") == dict.TypeCIDR
 	if needsBarrier {
 		if err := n.Barrier(ctx); err != nil {
 			return nil, err
@@ -56,25 +64,54 @@ func (op *WriteEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 	plan := newPlan(n.FSM().State())
 	plan.mayBeStale = !needsBarrier
 	table, exists := plan.state.Table(op.Table)
-	if exists && dict.IsPattern(table.Type) {
+	switch {
+	case !needsBarrier && (!exists || table.Type == dict.TypeCIDR):
+		// The table may just have been created, and its type decides how it is written.
+		return nil, fsm.ErrConflict
+	case !exists:
+		return nil, noTableError(op.Table)
+	case table.Type == dict.TypeCIDR:
+		return op.planNetwork(n, plan, table)
+	case dict.IsPattern(table.Type):
 		return nil, readOnlyError(op.Table)
 	}
-	current := valueIn(table, op.Key)
-	plan.result.Found = current != nil
-	plan.addTable(op.Table, slices.Values([]fsm.Change{{Key: op.Key, Old: current, New: op.Value}}))
 
-	if op.Accept == nil {
+	current := table.Item(op.Key)
+	next, err := op.nextItem(plan, current)
+	if err != nil {
+		return nil, err
+	}
+	change := fsm.NewChange(op.Key, current, next)
+	switch {
+	case op.IsZero() && !op.isConditional():
+		plan.addTable(op.Table, slices.Values([]fsm.Change{change}))
 		plan.commit = func(ctx context.Context) error { return op.commit(ctx, n, plan) }
-		return plan, nil
+	case op.OnlyTemporary && !current.IsTemporary():
+		plan.addTable(op.Table, noChanges)
+	case change.Items != nil:
+		n.planEdits(plan, []Edit{exactEdit(op.Table, change)})
+	case plan.mayBeStale:
+		// A current table might have a note to remove, and the commit below would not.
+		return nil, fsm.ErrConflict
+	default:
+		plan.addTable(op.Table, slices.Values([]fsm.Change{change}))
+		plan.commit = func(ctx context.Context) error { return op.commitIfVersion(ctx, n, plan, table) }
 	}
-	if !exists {
-		return nil, noTableError(op.Table)
-	}
-	if !op.Accept(current) {
-		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
-	}
-	plan.commit = func(ctx context.Context) error { return op.commitIfVersion(ctx, n, plan, table) }
 	return plan, nil
+}
+
+func (op *WriteEntry) isConditional() bool {
+	return op.Accept != nil || op.If != ""
+}
+
+// nextItem applies the precondition to the current item, and returns the item after the write. It sets Result.Found.
+func (op *WriteEntry) nextItem(plan *Plan, current dict.Item) (dict.Item, error) {
+	value := current.Current().Value
+	if op.Accept != nil && !op.Accept(value) || !op.If.Holds(current) {
+		return dict.Item{}, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	}
+	plan.result.Found = value != nil && (current.IsTemporary() || !op.OnlyTemporary)
+	return op.apply(current, op.Value), nil
 }
 
 // commit writes the entry whatever its current value is.
@@ -139,6 +176,59 @@ func (n Node) writeOne(ctx context.Context, write fsm.Op, pinned map[string]uint
 		return result, fmt.Errorf("write to table %s: %w", write.Table, err)
 	}
 	return result, nil
+}
+
+// Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value
+// and keeps the note.
+type Details struct {
+	// Note replaces the note of the written value. Nil keeps it, and "" removes it.
+	Note *string
+
+	// Expires, unless zero, makes the value temporary. The permanent value stays underneath, and returns at that time.
+	Expires time.Time
+
+	// OnlyTemporary makes a deletion end the temporary value early, and keep the permanent one.
+	OnlyTemporary bool
+}
+
+// IsZero reports whether the write is an ordinary one.
+func (d Details) IsZero() bool {
+	return d.Note == nil && d.Expires.IsZero() && !d.OnlyTemporary
+}
+
+// check validates the details of a write. value is nil for a deletion.
+func (d Details) check(key, value []byte) error {
+	switch {
+	case value == nil && (d.Note != nil || !d.Expires.IsZero()):
+		return fmt.Errorf("%w: a deletion takes neither a note nor an expiry", dict.ErrBadSource)
+	case value != nil && d.OnlyTemporary:
+		return fmt.Errorf("%w: only a deletion can be limited to the temporary value", dict.ErrBadSource)
+	}
+	annotation := dict.Annotation{Key: key}
+	if d.Note != nil {
+		annotation.Note = *d.Note
+	}
+	if !d.Expires.IsZero() {
+		annotation.Value = value
+		annotation.Expires = d.Expires
+	}
+	return annotation.Check()
+}
+
+// apply returns an item after the write. value is nil for a deletion.
+func (d Details) apply(item dict.Item, value []byte) dict.Item {
+	switch {
+	case d.OnlyTemporary:
+		return item.WithoutTemporary()
+	case d.Expires.IsZero():
+		item = item.Put(value)
+	default:
+		item = item.PutTemporary(value, d.Expires.Truncate(time.Second))
+	}
+	if d.Note != nil {
+		item = item.WithNote(*d.Note)
+	}
+	return item
 }
 
 // AlterTable is the Operation that applies a command of the state machine as it is: fsm.Create,
@@ -210,7 +300,7 @@ func (op *AlterTable) plan(ctx context.Context, n Node, attempt int) (*Plan, err
 // addWholeTable adds a structural change that replaces a table with next. Nil stands for no table.
 func (p *Plan) addWholeTable(name string, next *fsm.Table) *TableChange {
 	current, exists := p.state.Table(name)
-	table := p.addTable(name, fsm.Diff(entriesOf(current), entriesOf(next)))
+	table := p.addTable(name, fsm.DiffItems(current, next))
 	table.draft = func() *fsm.Table { return next }
 	table.Creates = !exists
 	table.Structural = true

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 
-	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -54,6 +53,9 @@ type ExecuteOptions struct {
 type Result struct {
 	Tables []string // the tables that the plan covers
 
+	// Overwritable lists those of the tables whose change an import would revert.
+	Overwritable []string
+
 	// Index is the raft index of the change. It is 0 if nothing was committed.
 	Index uint64
 
@@ -89,6 +91,9 @@ func (n Node) attempt(ctx context.Context, op Operation, opts ExecuteOptions, at
 	}
 	for _, table := range plan.Tables {
 		plan.result.Tables = append(plan.result.Tables, table.Name)
+		if !table.KeepsPermanentValues() {
+			plan.result.Overwritable = append(plan.result.Overwritable, table.Name)
+		}
 	}
 	plan.result.Import.DryRun = opts.DryRun
 	plan.result.Replaced.DryRun = opts.DryRun
@@ -202,21 +207,17 @@ func (t *TableChange) After() *fsm.Table {
 		return t.draft()
 	}
 	before := t.plan.Peek(t.Name)
-	if before == nil || dict.IsPattern(before.Type) {
+	if before == nil || hasExpressions(before.Type) {
 		return before // The state machine refuses to edit the entries of such a table.
 	}
-	editor := before.Edit()
-	for key, value := range t.Writes() {
-		if value == nil {
-			editor.Delete(key)
-		} else {
-			editor.Put(key, value)
-		}
+	editor := before.EditItems()
+	for change := range t.changes {
+		editor.Set(change.Key, change.NewItem())
 	}
-	return fsm.DraftTable(editor.Table(), before.Type, before.Settings)
+	return editor.Table()
 }
 
-// PeekChanges is like Changes, but does not pin the table, and omits the writes that change nothing.
+// PeekChanges is like Changes, but does not pin the table, and omits the writes that change no answer to a lookup.
 func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for change := range t.changes {
@@ -227,16 +228,31 @@ func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
 	}
 }
 
-// Writes yields each key that the change writes, with its new value. The value is nil for a
-// deletion. The slices are valid only until the next iteration. Writes does not pin the table.
+// Writes yields each key that the change writes, with its new value. The value is nil for a deletion. A key occurs twice if both
+// its permanent and its temporary value are written. The slices are valid only until the next iteration. Writes does not pin the
+// table.
 func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		for change := range t.changes {
+		for change := range fsm.ByLayer(t.changes) {
 			if !yield(change.Key, change.New) {
 				return
 			}
 		}
 	}
+}
+
+// KeepsPermanentValues reports whether the change concerns only notes and temporary values, which an import leaves in place. It
+// does not pin the table, because such a change is conditional on the items that it replaces.
+func (t *TableChange) KeepsPermanentValues() bool {
+	if t.Structural || t.limits != nil {
+		return false
+	}
+	for change := range t.changes {
+		if change.Items == nil || !sameValue(change.Items.Old.Permanent.Value, change.Items.New.Permanent.Value) {
+			return false
+		}
+	}
+	return true
 }
 
 // Changes yields each key that the change writes, with its old and new value. It pins the table.
@@ -272,9 +288,9 @@ func (t *TableChange) Inspect() Effect {
 // count returns the numbers of an Effect, without pinning the table.
 func (t *TableChange) count() Effect {
 	var effect Effect
-	for change := range t.changes {
+	for change := range fsm.ByLayer(t.changes) {
 		switch {
-		case sameValue(change.Old, change.New):
+		case change.IsEmpty():
 			// The write repeats the current value, or deletes a key that does not exist.
 		case change.Old == nil:
 			effect.Added++

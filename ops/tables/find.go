@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/binary"
 	"fmt"
+	"iter"
 	"slices"
-	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/textsearch"
 	"postraft/fsm"
 )
 
@@ -44,7 +44,7 @@ func (scope Scope) has(table string, key []byte) bool {
 	return scope.Sees == nil || scope.Sees(table, key)
 }
 
-// A Search requests one page of the entries whose key or value contains Text, ignoring case.
+// A Search requests one page of the entries whose key, value or note contains Text, ignoring case.
 type Search struct {
 	Scope
 	Text  string
@@ -105,7 +105,6 @@ func (n Node) Find(ctx context.Context, search Search) (Found, error) {
 	}
 
 	found := Found{Entries: []Hit{}}
-	matcher := newMatcher([]byte(search.Text))
 	last := start
 	for _, name := range names {
 		if ctx.Err() != nil {
@@ -120,202 +119,96 @@ func (n Node) Find(ctx context.Context, search Search) (Found, error) {
 		}
 
 		table, _ := state.Table(name)
-		isPattern := dict.IsPattern(table.Type)
-		for key, value := range n.ownEntries(name, table.Search(after, matcher.mayBeIn)) {
-			matches := matcher.isIn(value) || !isPattern && matcher.isIn(key)
-			if !matches || !search.has(name, key) {
+		listing := table.Listing()
+		for key := range n.Matches(name, listing, search.Text, after) {
+			if !search.has(name, key) {
 				continue
 			}
 			if len(found.Entries) == search.Limit {
 				found.Next = last.String()
 				return found, nil
 			}
-			if err := n.Memory.ReserveReply(key, value); err != nil {
+			entry, err := n.ReplyEntry(key, listing.Item(key))
+			if err != nil {
 				return Found{}, err
 			}
-			found.Entries = append(found.Entries, Hit{Table: name, Entry: fsm.NewEntry(key, value), Rule: isPattern})
+			found.Entries = append(found.Entries, Hit{Table: name, Entry: entry, Rule: dict.IsPattern(table.Type)})
 			last = cursor{table: name, key: bytes.Clone(key)}
 		}
 	}
 	return found, nil
 }
 
-// A matcher searches many texts for one substring, ignoring case. Calling dict.AppendFold for each
-// text would make a search of a million non-ASCII entries take a second.
-type matcher struct {
-	wanted []byte // folded
-
-	asciiBuffer []byte
-	runeBuffer  []byte
-	foldedRunes map[rune][]byte // caches the folded form of non-ASCII characters
-}
-
-func newMatcher(wanted []byte) *matcher {
-	m := &matcher{foldedRunes: map[rune][]byte{}}
-	m.wanted = bytes.Clone(m.fold(wanted))
-	return m
-}
-
-// isIn reports whether text contains the substring.
-func (m *matcher) isIn(text []byte) bool {
-	return bytes.Contains(m.fold(text), m.wanted)
-}
-
-// mayBeIn is the filter for packed.Table.Search. The keys of a run of entries share a prefix and a
-// suffix. A match may start in the prefix and end in the suffix, but its middle must be in rest.
-func (m *matcher) mayBeIn(prefix, suffix, rest []byte) bool {
-	// A character may be split between the parts, which then cannot be folded separately.
-	if !utf8.Valid(m.wanted) || !utf8.Valid(prefix) || !utf8.Valid(suffix) {
-		return true
-	}
-	if m.isIn(prefix) || m.isIn(suffix) {
-		return true
-	}
-
-	prefix = m.fold(prefix)
-	start := len(m.wanted)
-	for !bytes.HasSuffix(prefix, m.wanted[:start]) {
-		start--
-	}
-	suffix = m.fold(suffix)
-	end := 0
-	for !bytes.HasPrefix(suffix, m.wanted[end:]) {
-		end++
-	}
-	return start >= end || contains(m.fold(rest), m.wanted[start:end])
-}
-
-// contains is like bytes.Contains, which is slow if the first byte of part is frequent. It looks
-// for each byte of part in turn, so that the rare ones skip most of the text. part must not be empty.
-func contains(text, part []byte) bool {
-	for {
-		for i, c := range part {
-			if len(text) < len(part) {
-				return false
+// Matches yields the own entries of a listing whose key, values or notes contain a text, ignoring case. It yields them in key
+// order, starting after a key, which may be nil. A key is valid until the next one is yielded.
+func (n Node) Matches(name string, listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] {
+	matches := func(yield func(key, value []byte) bool) {
+		m := textsearch.New([]byte(text))
+		hasKeys := !dict.IsPattern(listing.Type)
+		// The test for the owner is the cheaper one, so it comes first.
+		for key, value := range n.OwnEntries(name, listing.Search(after, m.MayBeIn)) {
+			if (hasKeys && m.IsIn(key) || m.IsIn(value)) && !yield(key, value) {
+				return
 			}
-			start := bytes.IndexByte(text[i:], c)
-			if start < 0 {
-				return false
+		}
+	}
+	if listing.HasMetadata() {
+		return union(matches, n.OwnEntries(name, metadataMatches(listing, text, after)))
+	}
+	return matches
+}
+
+// metadataMatches yields the entries whose notes or hidden value contain a text.
+func metadataMatches(listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		m := textsearch.New([]byte(text))
+		mayMatch := func(_, _, rest []byte) bool { return m.IsIn(rest) }
+		for key, item := range listing.SearchMetadata(after, mayMatch) {
+			if !itemContains(item, m) {
+				continue
 			}
-			if bytes.HasPrefix(text[start:], part) {
-				return true
+			value, _ := listing.Get(key)
+			if !yield(key, value) {
+				return
 			}
-			text = text[start+1:]
 		}
 	}
 }
 
-// hasWord reports whether a folded text contains word other than as a part of a longer word.
-func hasWord(text []byte, word string) bool {
-	for start := 0; ; start++ {
-		offset := bytes.Index(text[start:], []byte(word))
-		if offset < 0 {
-			return false
-		}
-		start += offset
-		if !isAlphanumericAt(text, start-1) && !isAlphanumericAt(text, start+len(word)) {
+// ItemMatcher returns the test of Matches for single items. Only one goroutine may use it.
+func ItemMatcher(text string) func(key []byte, item dict.Item) bool {
+	m := textsearch.New([]byte(text))
+	return func(key []byte, item dict.Item) bool { return m.IsIn(key) || itemContains(item, m) }
+}
+
+func itemContains(item dict.Item, m *textsearch.Matcher) bool {
+	for _, layer := range []dict.Layer{item.Permanent, item.Temporary} {
+		if m.IsIn([]byte(layer.Note)) || m.IsIn(layer.Value) {
 			return true
 		}
 	}
+	return false
 }
 
-// isAlphanumericAt reports whether text has a lower-case ASCII letter or a digit at index i.
-func isAlphanumericAt(text []byte, i int) bool {
-	if i < 0 || i >= len(text) {
-		return false
-	}
-	c := text[i]
-	return 'a' <= c && c <= 'z' || '0' <= c && c <= '9'
-}
-
-// fold returns the folded text, which is valid until the next call.
-func (m *matcher) fold(text []byte) []byte {
-	if len(m.asciiBuffer) < len(text) {
-		m.asciiBuffer = make([]byte, 2*len(text))
-	}
-	if len(text) < 8 {
-		lower := dict.AppendFoldAs(m.asciiBuffer[:0], text, true)
-		return m.foldRunes(lower, len(text))
-	}
-
-	// Fold the ASCII letters eight bytes at a time.
-	const ones, highBits = 0x0101010101010101, 0x8080808080808080
-	nonASCIIEnd := 0
-	for i := 0; i < len(text); i += 8 {
-		offset := min(i, len(text)-8) // the last word may overlap the previous one
-		word := binary.LittleEndian.Uint64(text[offset:])
-		low := word &^ highBits
-
-		// The additions set the high bit of each byte that is at least 'A', or greater than 'Z'.
-		fromA := low + (0x80-'A')*ones
-		afterZ := low + (0x7f-'Z')*ones
-		capitals := fromA &^ afterZ &^ word & highBits
-		binary.LittleEndian.PutUint64(m.asciiBuffer[offset:], word|capitals>>2)
-		if word != low {
-			nonASCIIEnd = offset + 8
+// union merges two sequences of entries in key order, and yields each key once.
+func union(many, few iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		nextOfFew, stop := iter.Pull2(few)
+		defer stop()
+		otherKey, otherValue, hasOther := nextOfFew()
+		for key, value := range many {
+			for hasOther && bytes.Compare(otherKey, key) <= 0 {
+				if !bytes.Equal(otherKey, key) && !yield(otherKey, otherValue) {
+					return
+				}
+				otherKey, otherValue, hasOther = nextOfFew()
+			}
+			if !yield(key, value) {
+				return
+			}
 		}
-	}
-	lower := m.asciiBuffer[:len(text)]
-	if nonASCIIEnd == 0 {
-		return lower
-	}
-	return m.foldRunes(lower, nonASCIIEnd)
-}
-
-// foldRunes folds the non-ASCII characters of text, all of which start before end. Bytes that are
-// not valid UTF-8 are left unchanged.
-func (m *matcher) foldRunes(text []byte, end int) []byte {
-	out := m.runeBuffer[:0]
-	copied := 0
-	for i := range end {
-		if text[i] < utf8.RuneSelf {
-			continue
+		for hasOther && yield(otherKey, otherValue) {
+			otherKey, otherValue, hasOther = nextOfFew()
 		}
-		r, size := utf8.DecodeRune(text[i:])
-		if size == 1 {
-			continue
-		}
-		folded, cached := m.foldedRunes[r]
-		if !cached {
-			folded = dict.AppendFold(nil, text[i:i+size])
-			m.foldedRunes[r] = folded
-		}
-		out = append(out, text[copied:i]...)
-		out = append(out, folded...)
-		copied = i + size
-	}
-	m.runeBuffer = append(out, text[copied:]...)
-	return m.runeBuffer
-}
-
-// addressFilter returns a fast test that rules out most recipient lists that do not contain an address.
-func addressFilter(address string) func(list []byte) bool {
-	m := newMatcher(nil)
-	words := dict.AddressWords(address)
-	return func(list []byte) bool {
-		list = m.fold(list)
-		// A backslash can quote any character of the address.
-		if bytes.IndexByte(list, '\\') >= 0 {
-			return true
-		}
-		return !slices.ContainsFunc(words, func(word string) bool { return !hasWord(list, word) })
-	}
-}
-
-// addressRunFilter is addressFilter for packed.Table.Search. In a run of packed entries, any byte may
-// be adjacent to a word. It returns nil if no run can be ruled out.
-func addressRunFilter(address string) func(prefix, suffix, rest []byte) bool {
-	// Invalid bytes could form a character together with their neighbours.
-	if !utf8.ValidString(address) {
-		return nil
-	}
-	m := newMatcher(nil)
-	words := dict.AddressWords(address)
-	return func(_, _, rest []byte) bool {
-		rest = m.fold(rest)
-		if bytes.IndexByte(rest, '\\') >= 0 {
-			return true
-		}
-		return !slices.ContainsFunc(words, func(word string) bool { return !contains(rest, []byte(word)) })
 	}
 }

@@ -83,7 +83,8 @@ func versionBefore(record fsm.Record, version uint64, entries int) Version {
 // keyHistory returns the history of a key up to a state. It has no events if the key is outside
 // Node.Domains.
 func (n Node) keyHistory(state *fsm.State, table string, key []byte) fsm.KeyHistory {
-	history := n.FSM().History().Key(state, table, key)
+	current, _ := state.Table(table)
+	history := n.FSM().History().Key(state, table, itemKey(current, key))
 	if !n.Owner(table)(key) {
 		return fsm.KeyHistory{Events: []Event{}, Begin: history.Begin}
 	}
@@ -176,6 +177,7 @@ func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.
 			redacted := *record
 			redacted.Old = nil
 			redacted.New = nil
+			redacted.Items = nil
 			change.Record = &redacted
 		}
 		changes = append(changes, change)

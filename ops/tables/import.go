@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"postraft/cluster"
 	"postraft/dict"
@@ -22,6 +23,8 @@ const maxDiffAttempts = 4
 // Options.Merge. It creates the table if necessary, and writes nothing if nothing differs. If the
 // table has expire-after, every imported entry counts as written now.
 //
+// The entries are permanent values. The table keeps its temporary ones, and the notes of the keys that remain.
+//
 // Options.DryRun is ignored; ExecuteOptions.DryRun decides.
 type ImportTable struct {
 	Table   string
@@ -32,7 +35,11 @@ type ImportTable struct {
 	// table would be taken for a complete one.
 	Entries iter.Seq2[[]byte, []byte]
 
-	next *packed.Table // Entries, once they have been read
+	// exact, if not nil, is a version of the table that has the Entries. Its notes and temporary values replace the current ones.
+	exact *fsm.Table
+
+	next *packed.Table         // Entries, once they have been read
+	owns func(key []byte) bool // see Node.Owner
 }
 
 // Targets implements Operation.
@@ -55,6 +62,14 @@ func (op *ImportTable) validate() error {
 	}
 	if op.Options.Merge && dict.IsPattern(op.Options.Type) {
 		return fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
+	}
+	if len(op.Options.Annotations) > 0 && dict.IsPattern(op.Options.Type) {
+		return fmt.Errorf("%w: the text of a pattern table has comments instead of notes, and no expiries", dict.ErrBadSource)
+	}
+	for _, annotation := range op.Options.Annotations {
+		if err := annotation.Check(); err != nil {
+			return fmt.Errorf("import into %s: %w", op.Table, err)
+		}
 	}
 	return nil
 }
@@ -84,7 +99,7 @@ func (op *ImportTable) plan(ctx context.Context, n Node, attempt int) (*Plan, er
 // returns nil.
 func (op *ImportTable) planIfKnown(ctx context.Context, n Node) (*Plan, error) {
 	opts := op.Options
-	if opts.Digest == "" || opts.Accept != nil {
+	if opts.Digest == "" || opts.Accept != nil || len(opts.Annotations) > 0 {
 		return nil, nil
 	}
 	if err := n.Barrier(ctx); err != nil {
@@ -92,13 +107,17 @@ func (op *ImportTable) planIfKnown(ctx context.Context, n Node) (*Plan, error) {
 	}
 	plan := newPlan(n.FSM().State())
 	table, exists := plan.state.Table(op.Table)
-	if !exists || table.Type != opts.Type || opts.changesFolding(table) || table.Digest().String() != opts.Digest {
+	if !exists || table.Type != opts.Type || opts.changesFolding(table) {
+		return nil, nil
+	}
+	permanent := table.Permanent()
+	if permanent.Digest().String() != opts.Digest {
 		return nil, nil
 	}
 
 	plan.addTable(op.Table, noChanges)
-	plan.result.Import = op.result(table, importCounts{unchanged: table.Len()})
-	plan.commit = func(ctx context.Context) error { return op.finish(ctx, n, plan, table.Table) }
+	plan.result.Import = op.result(table, importCounts{unchanged: permanent.Len()})
+	plan.commit = func(ctx context.Context) error { return op.finish(ctx, n, plan, permanent) }
 	return plan, nil
 }
 
@@ -109,7 +128,7 @@ func (op *ImportTable) readEntries(ctx context.Context, n Node) error {
 	op.Entries = nil // releases the caller's copy of a large table
 	if opts.Way == fsm.WayRestore {
 		// A previous version contains the keys of all domains.
-		entries = n.ownEntries(op.Table, entries)
+		entries = n.OwnEntries(op.Table, entries)
 	}
 	next, err := n.build(ctx, entries)
 	if err != nil {
@@ -128,6 +147,7 @@ func (op *ImportTable) readEntries(ctx context.Context, n Node) error {
 		return err
 	}
 	op.next = next
+	op.owns = n.Owner(op.Table)
 	return nil
 }
 
@@ -156,10 +176,11 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 		return nil, fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
 	}
 
-	counts := countChanges(op.changes(current), op.next.Len())
-	table := plan.addTable(op.Table, op.changes(current))
+	effect := op.effectOn(current)
+	counts := countChanges(effect.changes, op.rows())
+	table := plan.addTable(op.Table, effect.changes)
 	if !n.hasDomains() {
-		table.draft = func() *fsm.Table { return op.draft(current) }
+		table.draft = effect.draft
 	}
 	table.Creates = !exists
 	table.Structural = !exists || refolds || dict.IsPattern(opts.Type)
@@ -174,39 +195,12 @@ func (op *ImportTable) planDifference(n Node, attempt int) (*Plan, error) {
 		node:      n,
 		plan:      plan,
 		current:   current,
+		effect:    effect,
 		counts:    counts,
 		allowDiff: attempt <= maxDiffAttempts,
 	}
 	plan.commit = commit.run
 	return plan, nil
-}
-
-// draft returns the table as the import leaves it. current is nil if the table does not exist.
-func (op *ImportTable) draft(current *fsm.Table) *fsm.Table {
-	settings := op.Options.settings
-	if current != nil {
-		if op.Options.Merge {
-			return current.DraftMerge(op.next)
-		}
-		settings = current.Settings
-	}
-	settings.NoUTF8 = op.Options.TakesBytes(settings)
-	return fsm.DraftTable(op.next, op.Options.Type, settings)
-}
-
-// changes yields what the import changes in a table. It refers to op.next only while it is
-// iterated, so that a plan does not keep a large table in memory.
-func (op *ImportTable) changes(current *fsm.Table) iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		for change := range fsm.Diff(entriesOf(current), op.next) {
-			if change.New == nil && op.Options.Merge {
-				continue
-			}
-			if !yield(change) {
-				return
-			}
-		}
-	}
 }
 
 // result returns the result of the import as it is before the commit.
@@ -235,37 +229,6 @@ func (op *ImportTable) finish(ctx context.Context, n Node, plan *Plan, imported 
 	return nil
 }
 
-// importCounts summarizes the difference between a table and an import.
-type importCounts struct {
-	added     int
-	changed   int
-	removed   int
-	unchanged int
-	empty     int   // added or changed entries that dict.CheckUseful refuses
-	bytes     int64 // size of the changed keys and their new values
-}
-
-// countChanges summarizes the changes of an import that has the given number of entries.
-func countChanges(changes iter.Seq[fsm.Change], entries int) importCounts {
-	var counts importCounts
-	for change := range changes {
-		switch {
-		case change.New == nil:
-			counts.removed++
-		case change.Old == nil:
-			counts.added++
-		default:
-			counts.changed++
-		}
-		if change.New != nil && dict.CheckUseful(change.Key, change.New) != nil {
-			counts.empty++
-		}
-		counts.bytes += int64(len(change.Key) + len(change.New))
-	}
-	counts.unchanged = entries - counts.added - counts.changed
-	return counts
-}
-
 // An importCommit commits one plan of an import. It sends the difference to the current table, or
 // the whole table if the difference is more than half of it.
 type importCommit struct {
@@ -273,6 +236,7 @@ type importCommit struct {
 	node      Node
 	plan      *Plan
 	current   *fsm.Table // nil if the table does not exist
+	effect    importEffect
 	counts    importCounts
 	allowDiff bool
 }
@@ -283,13 +247,15 @@ func (c *importCommit) run(ctx context.Context) error {
 	if c.current != nil && c.current.Settings.ExpireAfter > 0 {
 		toRefresh = c.op.next
 	}
-	if c.isIdentical() && (!opts.NewVersion || c.current.Len() == 0 || dict.IsPattern(opts.Type)) {
+	if c.isIdentical() && (!opts.NewVersion || c.op.next.Len() == 0 || dict.IsPattern(opts.Type)) {
 		return c.op.finish(ctx, c.node, c.plan, toRefresh)
 	}
 
 	send := c.sendWhole
 	if c.prefersDifference() {
 		send = c.sendDifference
+	} else if c.effect.setsItems {
+		send = c.sendDraft
 	}
 	result, err := send(ctx)
 	if result.Status == fsm.TooMuch {
@@ -320,7 +286,7 @@ func (c *importCommit) prefersDifference() bool {
 	if c.current == nil || dict.IsPattern(opts.Type) || opts.changesFolding(c.current) {
 		return false
 	}
-	if opts.isConditional() || c.isPinned() {
+	if opts.isConditional() || c.isPinned() || c.effect.setsItems {
 		return true
 	}
 	return c.allowDiff && c.counts.bytes <= c.op.next.Bytes()/2
@@ -328,25 +294,37 @@ func (c *importCommit) prefersDifference() bool {
 
 // sendDifference commits only the entries that differ, if the table is unchanged since the plan.
 func (c *importCommit) sendDifference(ctx context.Context) (fsm.Result, error) {
-	base := c.current
+	changes := c.effect.changes
 	if c.isIdentical() {
 		// Writing the first entry again gives the table the new version that NewVersion asks for.
-		first, _, _ := base.Cursor().Next()
-		rest := base.Edit()
-		rest.Delete(first)
-		base = &fsm.Table{Table: rest.Table()}
+		key, value, _ := c.op.next.Next(nil)
+		changes = slices.Values([]fsm.Change{{Key: key, New: value}})
 	}
-	written, removed, err := c.node.packChanges(c.op.changes(base))
+	written, removed, err := c.node.packChanges(changes)
 	if err != nil {
 		return fsm.Result{}, err
 	}
+	loads := differenceLoads(c.op.Table, c.op.Options.Type, written, removed)
+	if c.current.HasMetadata() || c.effect.setsItems {
+		loads[0].items, err = c.node.packItems(changes)
+		if err != nil {
+			return fsm.Result{}, err
+		}
+	}
 
+	change := stagedChange{loads: loads, way: c.op.Options.Way, pinned: c.plan.pinned}
+	return c.node.commitStage(ctx, change, fsm.StageCommit{IfVersion: c.current.Version})
+}
+
+// sendDraft commits the whole result with its notes and temporary values, if the table is unchanged since the plan.
+func (c *importCommit) sendDraft(ctx context.Context) (fsm.Result, error) {
 	change := stagedChange{
-		loads:  differenceLoads(c.op.Table, c.op.Options.Type, written, removed),
+		loads:  []load{loadOf(c.op.Table, c.effect.draft())},
 		way:    c.op.Options.Way,
 		pinned: c.plan.pinned,
 	}
-	return c.node.commitStage(ctx, change, fsm.StageCommit{IfVersion: c.current.Version})
+	commit := fsm.StageCommit{Restore: true, IfVersion: versionOf(c.current), MustNotExist: c.current == nil}
+	return c.node.commitStage(ctx, change, commit)
 }
 
 // sendWhole commits all entries.

@@ -25,7 +25,7 @@ type ImportOptions struct {
 	MayBeEmpty bool
 
 	// Digest is the digest of the entries, as in fsm.TableInfo, or empty if it is unknown. If the
-	// table already has this digest, the entries are not read.
+	// table's permanent entries already have this digest, Entries is not read.
 	Digest string
 
 	// IfDigest is the digest that the table must have; empty means any. Otherwise the import
@@ -45,6 +45,13 @@ type ImportOptions struct {
 	// NewVersion gives the table a new version even if nothing differs, so that imports with an
 	// older IfVersion fail. It has no effect on an empty table or a pattern table.
 	NewVersion bool
+
+	// Annotations are the notes and the temporary values to import, besides the entries. Their keys must be folded. They never
+	// remove a note or a temporary value that the table has.
+	Annotations []dict.Annotation
+
+	// Keep lists keys of a hash table that stay as they are, whatever the import has for them.
+	Keep [][]byte
 
 	// Way is recorded in the history. Zero means fsm.WayImport.
 	Way fsm.Way
@@ -67,7 +74,7 @@ func (o ImportOptions) isConditional() bool {
 func (o ImportOptions) accepts(table *fsm.Table) bool {
 	digest := ""
 	if table != nil {
-		digest = table.Digest().String()
+		digest = table.ContentDigest().String()
 	}
 	if o.IfDigest != "" && o.IfDigest != digest {
 		return false

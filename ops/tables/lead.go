@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"postraft/cluster"
@@ -20,8 +21,8 @@ const (
 	maxClockInterval      = 10 * time.Minute
 )
 
-// A Leader does the maintenance that only the cluster's leader may do. It removes expired entries,
-// and aborts abandoned imports and restores.
+// A Leader does the maintenance that only the cluster's leader may do. It ends temporary entries, removes
+// expired entries from caches, and aborts abandoned imports and restores.
 type Leader struct {
 	// StageTimeout is how long an import or restore may stall before it is aborted. Zero means
 	// one minute.
@@ -39,6 +40,11 @@ func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 		m.stageTimeout = defaultStageTimeout
 	}
 
+	// A cache with many overdue entries must not delay the temporary entries.
+	var expiry sync.WaitGroup
+	defer expiry.Wait()
+	expiry.Go(func() { expireTemporary(ctx, node) })
+
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
 	for {
@@ -50,6 +56,34 @@ func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 			return
 		}
 	}
+}
+
+// expireTemporary ends temporary entries until ctx ends. Each expires at a whole second of the leader's wall clock.
+func expireTemporary(ctx context.Context, node *cluster.Node) {
+	for {
+		for endDueEntries(ctx, node) {
+		}
+		select {
+		case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// endDueEntries commits one command for each table with due entries, and reports whether any has succeeded. A command ends a
+// limited number of entries, so other writes and other tables get their turns in between.
+func endDueEntries(ctx context.Context, node *cluster.Node) (progressed bool) {
+	now := time.Now()
+	for name, table := range node.FSM().State().Each() {
+		if !table.HasExpired(now) {
+			continue
+		}
+		// After an error, the next second brings another attempt.
+		result, err := node.Apply(ctx, &fsm.Command{Body: &fsm.ExpireItems{Table: name, Now: now.Unix()}})
+		progressed = progressed || err == nil && result.Status == fsm.Applied
+	}
+	return progressed
 }
 
 // A maintainer holds what a Leader has observed during one term. It ignores errors from raft,

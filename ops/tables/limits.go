@@ -44,12 +44,12 @@ func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table,
 		limits.empty = counts.empty
 	}
 	if current == nil {
-		limits.blank = !opts.MayBeEmpty && isBlank(next)
+		limits.blank = !opts.MayBeEmpty && isBlank(next) && len(opts.Annotations) == 0
 		return limits
 	}
 
 	limits.settings = current.Settings
-	limits.entries = current.Len()
+	limits.entries = current.Permanent().Len()
 	limits.entriesAfter += current.Len()
 	if dict.IsPattern(current.Type) {
 		limits.removed, limits.entries = current.CountRemoved(next)
@@ -137,7 +137,7 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 		Table:  table,
 	}
 	if limits != nil {
-		refusal.Percent = (100*limits.removed + limits.entries - 1) / limits.entries
+		refusal.Percent = (100*limits.removed + limits.entries - 1) / max(limits.entries, 1)
 	}
 	return refusal
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"iter"
+	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/budget"
+	"postraft/dict/textsearch"
 	"postraft/fsm"
 )
 
@@ -44,7 +47,8 @@ type Replaced struct {
 }
 
 // A ReplacedEntry is an entry with its new value. The value is empty if no recipient is left and
-// the entry is deleted.
+// the entry is deleted. A key whose permanent value is hidden by a temporary one can occur twice;
+// only the temporary value has Expires.
 type ReplacedEntry struct {
 	Table string `json:"table"`
 	fsm.Entry
@@ -121,7 +125,7 @@ func (op *ReplaceRecipient) plan(ctx context.Context, n Node, _ int) (*Plan, err
 		return plan, nil
 	}
 
-	groups := plan.addEdits(replacementEdits(replaced.Changes))
+	groups := plan.addEdits(replacementEdits(plan.state, replaced.Changes))
 	for _, edit := range replaced.Changes {
 		if err := dict.CheckEntry([]byte(edit.Key), []byte(edit.Value)); err != nil {
 			return nil, fmt.Errorf("table %s, key %.200q: %w", edit.Table, edit.Key, err)
@@ -165,10 +169,12 @@ func (op *ReplaceRecipient) findChanges(state *fsm.State) (Replaced, error) {
 func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name string, table *fsm.Table) error {
 	old := op.Request.Old
 	skipReason := op.skipReason(name, table)
-	mayContainOld := addressFilter(old)
+	mayContainOld := textsearch.AddressFilter(old)
 	skipped := 0
 	extended := 0
-	for key, value := range table.Search(nil, addressRunFilter(old)) {
+	first := len(replaced.Changes)
+	for key, item := range valuesOf(table, textsearch.AddressRunFilter(old)) {
+		value := item.Current().Value
 		if !mayContainOld(value) || !scope.has(name, key) {
 			continue
 		}
@@ -184,14 +190,17 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 			skipped++
 			continue
 		}
-		if len(replaced.Changes) == maxEdits {
+		if len(replaced.Changes) == MaxEdits {
 			return errTooManyEdits
 		}
 		if err := op.memory.ReserveReply(key, value, []byte(next)); err != nil {
 			return err
 		}
-		replaced.Changes = append(replaced.Changes, ReplacedEntry{Table: name, Entry: fsm.NewEntry(key, []byte(next)), Old: list})
+		entry := fsm.NewEntry(key, []byte(next))
+		entry.Expires = item.Expires
+		replaced.Changes = append(replaced.Changes, ReplacedEntry{Table: name, Entry: entry, Old: list})
 	}
+	slices.SortStableFunc(replaced.Changes[first:], func(a, b ReplacedEntry) int { return strings.Compare(a.Key, b.Key) })
 
 	if skipReason == "" {
 		skipReason = "the address is part of an access action or a transport"
@@ -204,6 +213,23 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: extended, Why: why})
 	}
 	return nil
+}
+
+// valuesOf yields each value of a table as an item of its own: first the permanent ones, including those that are hidden, and then
+// the temporary ones. wanted is passed to packed.Table.Search.
+func valuesOf(table *fsm.Table, wanted func(prefix, suffix, rest []byte) bool) iter.Seq2[[]byte, dict.Item] {
+	return func(yield func([]byte, dict.Item) bool) {
+		for key, value := range table.Permanent().Search(nil, wanted) {
+			if !yield(key, dict.PlainItem(value)) {
+				return
+			}
+		}
+		for key, item := range table.TemporaryItems() {
+			if !yield(key, item.WithPermanent(nil)) {
+				return
+			}
+		}
+	}
 }
 
 // skipReason returns why the values of a table must not be treated as lists of recipients, or "".
@@ -237,18 +263,36 @@ func describeEmptyAliases(changes []ReplacedEntry) string {
 	return "no recipient would be left in " + strings.Join(names, ", ")
 }
 
-// replacementEdits returns the conditional edits that make the changes.
-func replacementEdits(changes []ReplacedEntry) []Edit {
-	edits := make([]Edit, len(changes))
+// replacementEdits returns the conditional edits that make the changes to the tables of a state.
+func replacementEdits(state *fsm.State, changes []ReplacedEntry) []Edit {
+	var edits []Edit
+	var next dict.Item
 	for i, change := range changes {
-		edits[i] = Edit{
-			Table: change.Table,
-			Key:   []byte(change.Key),
-			If:    fsm.IfValue([]byte(change.Old)),
+		table, _ := state.Table(change.Table)
+		key := []byte(change.Key)
+		current := table.Item(key)
+		if i > 0 && changes[i-1].Table == change.Table && changes[i-1].Key == change.Key {
+			edits = edits[:len(edits)-1] // One edit changes both values of the key.
+		} else {
+			next = current
 		}
-		if change.Value != "" {
-			edits[i].Value = []byte(change.Value)
-		}
+		next = change.applyTo(next)
+		edits = append(edits, exactEdit(change.Table, fsm.NewChange(key, current, next)))
 	}
 	return edits
+}
+
+// applyTo returns an item with the new value in the layer that the change belongs to.
+func (e ReplacedEntry) applyTo(item dict.Item) dict.Item {
+	isTemporary := !e.Expires.IsZero()
+	switch {
+	case isTemporary && e.Value == "":
+		return item.WithoutTemporary()
+	case isTemporary:
+		return item.WithValue([]byte(e.Value))
+	case e.Value == "":
+		return item.WithPermanent(nil)
+	default:
+		return item.WithPermanent([]byte(e.Value))
+	}
 }

@@ -50,6 +50,7 @@ func (op *RestoreTable) plan(ctx context.Context, n Node, attempt int) (*Plan, e
 	op.restore = &ImportTable{
 		Table:   op.Table,
 		Entries: previous.All(),
+		exact:   previous,
 		Options: ImportOptions{
 			Type:     previous.Type,
 			Force:    true,
@@ -116,8 +117,8 @@ type LoadSnapshot struct {
 	Memory *budget.Reservation
 
 	restored    []string
-	loads       map[string]load     // the verified content, by table name
-	writeOrders map[string][][]byte // keys of each cache, least recently written first
+	content     map[string]*fsm.Table // verified, by table name
+	writeOrders map[string][][]byte   // keys of each cache, least recently written first
 }
 
 // Targets implements Operation.
@@ -144,7 +145,7 @@ func (op *LoadSnapshot) validate() error {
 	slices.Sort(names)
 	op.restored = slices.Compact(names)
 
-	op.loads = map[string]load{}
+	op.content = map[string]*fsm.Table{}
 	op.writeOrders = map[string][][]byte{}
 	for _, name := range op.restored {
 		table, ok := snapshot.State.Table(name)
@@ -154,7 +155,7 @@ func (op *LoadSnapshot) validate() error {
 		if err := checkEntries(op.Memory, table); err != nil {
 			return fmt.Errorf("restore snapshot: table %s: %w", name, err)
 		}
-		op.loads[name] = loadOf(name, table)
+		op.content[name] = table
 		op.writeOrders[name] = snapshot.WriteOrder(name)
 	}
 	return nil
@@ -168,10 +169,10 @@ func (op *LoadSnapshot) plan(ctx context.Context, n Node, _ int) (*Plan, error) 
 	plan := newPlan(n.FSM().State())
 	plan.Forced = true
 	for _, name := range op.restored {
-		load := op.loads[name]
-		table := plan.addRestoredTable(name, fsm.DraftTable(load.table, load.typ, load.settings))
-		if dict.IsPattern(load.typ) {
-			table.rules = &newRules{typ: load.typ, entries: load.table}
+		content := op.content[name]
+		table := plan.addRestoredTable(name, content)
+		if dict.IsPattern(content.Type) {
+			table.rules = &newRules{typ: content.Type, entries: content.Table}
 		}
 	}
 	if len(op.Tables) == 0 {
@@ -222,11 +223,11 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) *TableChange {
 func (op *LoadSnapshot) commit(ctx context.Context, n Node, plan *Plan) error {
 	change := stagedChange{way: fsm.WayRestore, pinned: plan.pinned}
 	for _, name := range op.restored {
-		change.loads = append(change.loads, op.loads[name])
+		change.loads = append(change.loads, loadOf(name, op.content[name]))
 	}
 	if len(plan.pinned) == 0 {
 		// There will be no second attempt, so the tables can be released while they are sent.
-		op.loads = nil
+		op.content = nil
 		plan.Tables = nil
 	}
 	result, err := n.commitStage(ctx, change, fsm.StageCommit{Restore: true, DropOthers: len(op.Tables) == 0})
@@ -255,8 +256,9 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 		for len(keys) > 0 && len(write.Ops) < refreshBatch && size < chunkBytes {
 			key := keys[0]
 			keys = keys[1:]
-			value := valueIn(table, key)
-			if value == nil {
+			item := table.Item(key)
+			value := item.Permanent.Value
+			if value == nil || item.IsTemporary() { // A write would end the temporary value.
 				continue
 			}
 			write.Ops = append(write.Ops, fsm.Op{Kind: fsm.OpUpdate, Way: fsm.WayRestore, Table: name, Key: key, Value: value})

@@ -6,9 +6,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
+	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -33,6 +36,7 @@ type load struct {
 	typ      string
 	table    *packed.Table
 	settings dict.Settings // used if the table is created or restored
+	items    *packed.Table // see fsm.TypeItems; may be nil
 }
 
 // loadOf returns the load that restores a version of a table.
@@ -42,7 +46,13 @@ func loadOf(name string, table *fsm.Table) load {
 		typ:      table.Type,
 		table:    table.Table,
 		settings: table.Settings,
+		items:    stagedItems(table),
 	}
+}
+
+// hasItems reports whether the load needs nodes that support notes and temporary values.
+func (l load) hasItems() bool {
+	return l.items != nil
 }
 
 // A stagedChange is a change that is too large for one log entry. Its loads are sent in chunks,
@@ -70,7 +80,14 @@ func (n Node) commitStage(ctx context.Context, change stagedChange, commit fsm.S
 // the tables do not change.
 func (n Node) sendStage(ctx context.Context, id fsm.ID, change stagedChange, final fsm.Body) (fsm.Result, error) {
 	var result fsm.Result
+	hasItems := slices.ContainsFunc(change.loads, load.hasItems)
 	err := n.sendChunks(ctx, id, change.loads)
+	if hasItems && errors.Is(err, cluster.ErrRefused) {
+		err = &Refusal{
+			Reason: ErrUpgradeNeeded,
+			Text:   fmt.Sprintf("%v; to use notes, temporary entries and single networks, upgrade all relays", err),
+		}
+	}
 	if err == nil {
 		result, err = n.applyPinned(ctx, change.way, change.pinned, final)
 	}
@@ -104,13 +121,9 @@ func (n Node) sendChunks(ctx context.Context, id fsm.ID, loads []load) error {
 		return err
 	}
 
-	for i := range loads {
-		load := &loads[i]
-		chunk.Parts = append(chunk.Parts, fsm.StagePart{Table: load.name, Type: load.typ, Settings: load.settings})
-		size += len(load.name) + partOverhead
-		blocks := load.table.Drain()
-		load.table = nil
-
+	add := func(header fsm.StagePart, blocks iter.Seq[[]byte]) error {
+		chunk.Parts = append(chunk.Parts, header)
+		size += len(header.Table) + partOverhead
 		for block := range blocks {
 			if size+len(block) > chunkBytes && size > partOverhead {
 				if err := flush(); err != nil {
@@ -122,6 +135,27 @@ func (n Node) sendChunks(ctx context.Context, id fsm.ID, loads []load) error {
 			part := &chunk.Parts[len(chunk.Parts)-1]
 			part.Blocks = append(part.Blocks, bytes.Clone(block))
 			size += len(block)
+		}
+		return nil
+	}
+
+	// The items go first, so that a cluster that does not support them refuses before it has received a large table.
+	for i := range loads {
+		if !loads[i].hasItems() {
+			continue
+		}
+		blocks := loads[i].items.Drain()
+		loads[i].items = nil
+		if err := add(fsm.StagePart{Table: loads[i].name, Type: fsm.TypeItems}, blocks); err != nil {
+			return err
+		}
+	}
+	for i := range loads {
+		load := &loads[i]
+		blocks := load.table.Drain()
+		load.table = nil
+		if err := add(fsm.StagePart{Table: load.name, Type: load.typ, Settings: load.settings}, blocks); err != nil {
+			return err
 		}
 	}
 	return flush()
@@ -179,8 +213,8 @@ func (n Node) refreshEntries(ctx context.Context, name string, way fsm.Way, entr
 		}
 		aged, err := packed.Build(func(yield func(key, value []byte) bool) {
 			for key, value := range entries.All() {
-				current, found := table.Get(key)
-				if !found || !bytes.Equal(current, value) || !table.Aged(key) {
+				current := table.Item(key).Permanent.Value
+				if current == nil || !bytes.Equal(current, value) || !table.Aged(key) {
 					continue
 				}
 				if !yield(key, value) {
@@ -198,4 +232,131 @@ func (n Node) refreshEntries(ctx context.Context, name string, way fsm.Way, entr
 			return err
 		}
 	}
+}
+
+// build packs entries into a table. It fails if ctx has ended, because entries may then be missing.
+func (n Node) build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
+	table, err := n.pack(entries)
+	if refusal := n.Memory.Err(); refusal != nil {
+		return nil, refusal
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", dict.ErrBadSource, err)
+	}
+	return table, nil
+}
+
+// packChanges splits changes into the written entries and the removed keys. It iterates over the
+// changes twice, and they must be ordered by key. It leaves the changes that have Items to packItems.
+func (n Node) packChanges(changes iter.Seq[fsm.Change]) (written, removed *packed.Table, err error) {
+	pack := func(removals bool) (*packed.Table, error) {
+		return n.pack(func(yield func(key, value []byte) bool) {
+			for change := range changes {
+				isRemoval := change.New == nil
+				if change.Items == nil && isRemoval == removals && !yield(change.Key, change.New) {
+					return
+				}
+			}
+		})
+	}
+	written, err = pack(false)
+	if err != nil {
+		return nil, nil, err
+	}
+	removed, err = pack(true)
+	if err != nil {
+		return nil, nil, err
+	}
+	return written, removed, nil
+}
+
+// packItems returns the new items of the changes that have Items, as fsm.TypeItems needs them, or nil if there are none.
+func (n Node) packItems(changes iter.Seq[fsm.Change]) (*packed.Table, error) {
+	items, err := n.pack(func(yield func(key, value []byte) bool) {
+		for change := range changes {
+			if change.Items != nil && !yield(change.Key, change.Items.New.Encode()) {
+				return
+			}
+		}
+	})
+	if err != nil || items.Len() == 0 {
+		return nil, err
+	}
+	return items, nil
+}
+
+// differenceLoads returns the loads that fsm.StageCommit expects with IfVersion: the entries to
+// write, and then the keys to remove, if there are any. removed may be nil.
+func differenceLoads(name, typ string, written, removed *packed.Table) []load {
+	loads := []load{{name: name, typ: typ, table: written}}
+	if removed != nil && removed.Len() > 0 {
+		loads = append(loads, load{name: name, typ: typ, table: removed})
+	}
+	return loads
+}
+
+// entriesOf returns the entries of a table, or nil if the table is nil.
+func entriesOf(table *fsm.Table) *packed.Table {
+	if table == nil {
+		return nil
+	}
+	return table.Table
+}
+
+// versionOf returns the version of a table, or 0 if the table is nil.
+func versionOf(table *fsm.Table) uint64 {
+	if table == nil {
+		return 0
+	}
+	return table.Version
+}
+
+// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
+func sameValue(a, b []byte) bool {
+	return bytes.Equal(a, b) && (a == nil) == (b == nil)
+}
+
+// pack builds a table from valid entries in ascending order, subject to the memory budget.
+func (n Node) pack(entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
+	table, err := packed.Build(n.Memory.Entries(entries))
+	if refusal := n.Memory.Err(); refusal != nil {
+		return nil, refusal
+	}
+	return table, err
+}
+
+// stagedItems returns the items of a table that are not plain, as fsm.TypeItems needs them, or nil if there are none. It leaves out
+// the temporary values that have expired, which an earlier version or a snapshot may have.
+func stagedItems(table *fsm.Table) *packed.Table {
+	if !table.HasMetadata() {
+		return nil
+	}
+	now := time.Now()
+	// Build cannot fail, because the keys ascend.
+	items, _ := packed.Build(func(yield func(key, value []byte) bool) {
+		for key, item := range table.AnnotatedItems() {
+			if !yield(key, item.At(now).Encode()) {
+				return
+			}
+		}
+	})
+	return items
+}
+
+// withItemsOf returns a table that has no metadata with the items that source has for some keys, except for expired values.
+func withItemsOf(table, source *fsm.Table, isWanted func(key []byte) bool) *fsm.Table {
+	if !source.HasMetadata() {
+		return table
+	}
+	now := time.Now()
+	editor := table.EditItems()
+	for key, item := range source.AnnotatedItems() {
+		if isWanted(key) {
+			editor.Set(key, item.At(now))
+		}
+	}
+	return editor.Table()
 }

@@ -29,6 +29,7 @@ func (s Step) IsEmpty() bool {
 }
 
 // Signature returns a string that is equal for tables that give equal answers. It is empty for nil.
+// For a cidr table with single networks, pass its listing.
 func Signature(t *fsm.Table) string {
 	if t == nil {
 		return ""
@@ -36,12 +37,17 @@ func Signature(t *fsm.Table) string {
 	return signatureOf(t, t.Digest())
 }
 
+// CopySignature returns the Signature of what a table has received from another cluster, which excludes its own temporary values.
+func CopySignature(t *fsm.Table) string {
+	return signatureOf(t, t.Permanent().Digest())
+}
+
 // partSignature returns the Signature of the own entries of a table.
 func (n Node) partSignature(name string, t *fsm.Table) string {
 	if t == nil {
 		return ""
 	}
-	return signatureOf(t, n.PartDigest(name, t))
+	return signatureOf(t, n.PartDigest(name, t.Listing()))
 }
 
 func signatureOf(t *fsm.Table, digest packed.Digest) string {
@@ -52,7 +58,7 @@ func signatureOf(t *fsm.Table, digest packed.Digest) string {
 type Stepper struct {
 	node  Node
 	name  string
-	last  *fsm.Table // the version that the copy has, with the keys of all domains; nil if unknown
+	last  *fsm.Table // the listing that the copy has, with the keys of all domains; nil if unknown
 	index uint64     // the raft index at which the table was equal to last
 }
 
@@ -64,12 +70,12 @@ func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
 	if from > 0 && from < state.Index {
 		previous, known := n.FSM().History().At(state, name, from)
 		if known && n.partSignature(name, previous) == signature {
-			return &Stepper{node: n, name: name, last: previous, index: from}
+			return &Stepper{node: n, name: name, last: previous.Listing(), index: from}
 		}
 	}
 	current, exists := state.Table(name)
 	if exists && signature != "" && n.partSignature(name, current) == signature {
-		return &Stepper{node: n, name: name, last: current, index: state.Index}
+		return &Stepper{node: n, name: name, last: current.Listing(), index: state.Index}
 	}
 	return &Stepper{node: n, name: name}
 }
@@ -91,6 +97,11 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 	if !exists {
 		return Step{}, noTableError(s.name)
 	}
+
+	if s.last != nil && s.last.Version == current.Version {
+		current = s.last // Making a listing can take time.
+	}
+	current = current.Listing()
 
 	step := Step{
 		Index:   state.Index,
@@ -152,7 +163,7 @@ func (s *Stepper) recordedChanges(state *fsm.State, current *fsm.Table) (changes
 
 	replay := s.last.Edit()
 	for _, key := range slices.Compact(keys) {
-		change := fsm.Change{Key: []byte(key), New: valueIn(current, []byte(key))}
+		change := fsm.Change{Key: []byte(key), New: current.Item([]byte(key)).Current().Value}
 		if change.New != nil {
 			replay.Put(change.Key, change.New)
 		} else if !replay.Delete(change.Key) {
@@ -239,12 +250,14 @@ func (op *ApplyStep) plan(ctx context.Context, n Node, attempt int) (*Plan, erro
 func (op *ApplyStep) changes(table *fsm.Table) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for key, value := range op.Step.Put.After(nil) {
-			if !yield(fsm.Change{Key: key, Old: valueIn(table, key), New: append([]byte{}, value...)}) {
+			item := table.Item(key)
+			if !yield(fsm.NewChange(key, item, item.WithPermanent(value))) {
 				return
 			}
 		}
 		for key := range op.Step.Removed.After(nil) {
-			if !yield(fsm.Change{Key: key, Old: valueIn(table, key)}) {
+			item := table.Item(key)
+			if !yield(fsm.NewChange(key, item, item.WithPermanent(nil))) {
 				return
 			}
 		}

@@ -1,3 +1,23 @@
+// Package tables implements the operations on the replicated tables of a cluster. Package cluster
+// replicates commands without knowing their purpose; this package builds the commands. All
+// operations work on every node.
+//
+// # Reading
+//
+// The methods of Node read the local replica: lookups, pages, searches, histories and watches.
+//
+// # Writing
+//
+// Every change is an Operation, and Node.Execute is the only function that carries one out:
+//
+//	validate ─> plan against the current tables ─> caller's check ─> conditional commit
+//
+// The check sees the Plan and can refuse it. If the check has inspected a table, the commit only
+// succeeds while that table is unchanged; otherwise Execute plans and checks again.
+//
+// This package knows nothing about callers and their rights. The agent supplies the check from
+// its service layer. The only writes that bypass Execute are Postfix's own cache updates (Table)
+// and the leader's removal of expired entries (Leader).
 package tables
 
 import (
@@ -5,13 +25,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
+	"time"
 
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/export"
 )
 
 // A Node is a cluster.Node with the operations of this package.
@@ -46,7 +69,7 @@ func (n Node) Tables(context.Context) ([]fsm.TableInfo, error) {
 	return state.Tables(), nil
 }
 
-// servedTable returns the current version of a table, if the node may serve lookups.
+// servedTable returns the listing of the current version of a table, if the node may serve lookups.
 func (n Node) servedTable(name string) (*fsm.Table, error) {
 	state, err := n.State()
 	if err != nil {
@@ -56,7 +79,7 @@ func (n Node) servedTable(name string) (*fsm.Table, error) {
 	if !exists {
 		return nil, noTableError(name)
 	}
-	return table, nil
+	return table.Listing(), nil
 }
 
 // Entries returns the entries whose keys start with prefix, ordered by key. Later changes do not
@@ -66,7 +89,21 @@ func (n Node) Entries(name string, prefix []byte) (iter.Seq2[[]byte, []byte], er
 	if err != nil {
 		return nil, err
 	}
-	return n.ownEntries(name, table.Prefix(prefix)), nil
+	return n.OwnEntries(name, table.Prefix(prefix)), nil
+}
+
+// Items is Entries with the notes and the expiries.
+func (n Node) Items(name string, prefix []byte) (iter.Seq2[[]byte, dict.Item], error) {
+	table, err := n.servedTable(name)
+	if err != nil {
+		return nil, err
+	}
+	return table.WithItems(n.OwnEntries(name, table.Prefix(prefix))), nil
+}
+
+// WriteText writes a table as source text that imports to the same table.
+func WriteText(w io.Writer, t *fsm.Table) error {
+	return export.Text{Table: t}.Write(w)
 }
 
 // Page returns up to limit entries whose keys start with prefix and are greater than after,
@@ -83,19 +120,29 @@ func (n Node) Page(name string, prefix, after []byte, limit int) ([]fsm.Entry, e
 
 	page := []fsm.Entry{}
 	owns := n.Owner(name)
-	for key, value := range entries {
+	for key, item := range table.WithItems(entries) {
 		if len(page) == limit || !bytes.HasPrefix(key, prefix) {
 			break
 		}
 		if !owns(key) {
 			continue
 		}
-		if err := n.Memory.ReserveReply(key, value); err != nil {
+		entry, err := n.ReplyEntry(key, item)
+		if err != nil {
 			return nil, err
 		}
-		page = append(page, fsm.NewEntry(key, value))
+		page = append(page, entry)
 	}
 	return page, nil
+}
+
+// ReplyEntry returns an item as a part of a reply, subject to the memory budget.
+func (n Node) ReplyEntry(key []byte, item dict.Item) (fsm.Entry, error) {
+	err := n.Memory.ReserveReply(key, item.Permanent.Value, item.Temporary.Value, []byte(item.Current().Note))
+	if err != nil {
+		return fsm.Entry{}, err
+	}
+	return fsm.NewItemEntry(key, item), nil
 }
 
 // TypeOf returns the type of a table. For a missing table it returns the type that the table
@@ -125,6 +172,12 @@ func (n Node) Fold(table string, key []byte) []byte {
 
 // Diff returns what an import of entries would change. A missing table counts as empty.
 func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
+	return n.DiffAnnotated(ctx, name, entries, nil)
+}
+
+// DiffAnnotated is Diff for an import with annotations. It yields the changes of permanent and of temporary values separately.
+func (n Node) DiffAnnotated(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte],
+	annotations []dict.Annotation) (iter.Seq[fsm.Change], error) {
 	next, err := n.build(ctx, entries)
 	if err != nil {
 		return nil, fmt.Errorf("diff with table %s: %w", name, err)
@@ -141,7 +194,14 @@ func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, [
 	if err != nil {
 		return nil, err
 	}
-	return fsm.Diff(entriesOf(part), next), nil
+	if part != nil && dict.IsPattern(part.Type) {
+		return fsm.Diff(part.Permanent(), next), nil
+	}
+	op := &ImportTable{Table: name, Options: ImportOptions{Annotations: annotations}, next: next}
+	if err := op.validate(); err != nil {
+		return nil, err
+	}
+	return fsm.ByLayer(op.effectOn(part).changes), nil
 }
 
 // An Explanation is the result of a lookup on this node, with the facts that led to it.
@@ -152,7 +212,7 @@ type Explanation struct {
 	Asked   string `json:"asked"` // the key as it was looked up, after case folding
 	Found   bool   `json:"found"`
 	Value   string `json:"value"`
-	Line    int    `json:"line,omitempty"` // of the rule that matched, in a pattern table
+	Line    int    `json:"line,omitempty"` // of the rule that matched, unless that is a network that was put on its own
 	Rule    string `json:"rule,omitempty"`
 	Version uint64 `json:"version"` // of the table
 	Index   uint64 `json:"index"`   // the newest raft index that the node has applied
@@ -161,6 +221,11 @@ type Explanation struct {
 	AgeMS   int64  `json:"age_ms"` // since the last message from the leader; 0 on the leader
 
 	ValueBase64 string `json:"value_base64,omitempty"` // only if the value is not UTF-8
+
+	// These have the meaning that they have in an fsm.Entry.
+	Note      string    `json:"note,omitempty"`
+	Expires   time.Time `json:"expires,omitzero"`
+	Permanent string    `json:"permanent,omitempty"`
 }
 
 // ValueBytes returns the exact bytes of the value.
@@ -226,14 +291,18 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 		err = n.CheckComplete()
 	}
 
+	entry := fsm.NewItemEntry(nil, matchedItem(table, folded, match))
 	return Explanation{
 		Table:       name,
 		Type:        table.Type,
 		Key:         string(key),
 		Asked:       string(folded),
 		Found:       match.Found,
-		Value:       string(match.Value),
-		ValueBase64: fsm.Base64IfBinary(match.Value),
+		Value:       entry.Value,
+		ValueBase64: entry.ValueBase64,
+		Note:        entry.Note,
+		Expires:     entry.Expires,
+		Permanent:   entry.Permanent,
 		Line:        match.Line,
 		Rule:        match.Rule,
 		Version:     table.Version,

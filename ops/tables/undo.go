@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -35,7 +36,7 @@ func (op *UndoEntry) validate() error {
 	return nil
 }
 
-func (op *UndoEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
+func (op *UndoEntry) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
 	// A later attempt must not pick a newer change, which would be somebody else's.
 	if op.event == nil {
 		event, err := op.findEvent(ctx, n)
@@ -45,13 +46,7 @@ func (op *UndoEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, erro
 		op.event = &event
 	}
 
-	write := &WriteEntry{
-		Table:  op.Table,
-		Key:    op.Key,
-		Value:  op.event.Old,
-		Accept: func(current []byte) bool { return CanUndo(*op.event, current) },
-	}
-	plan, err := write.plan(ctx, n, attempt)
+	plan, err := op.planRevert(ctx, n)
 	if errors.Is(err, ErrChanged) {
 		return nil, fmt.Errorf("%w: %s", err, n.whoChanged(op.Table, op.Key, op.event.Index))
 	}
@@ -60,6 +55,41 @@ func (op *UndoEntry) plan(ctx context.Context, n Node, attempt int) (*Plan, erro
 	}
 	plan.result.Reverted = *op.event
 	return plan, nil
+}
+
+// planRevert plans the write that reverts the event.
+func (op *UndoEntry) planRevert(ctx context.Context, n Node) (*Plan, error) {
+	if err := n.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	plan := newPlan(n.FSM().State())
+	table := plan.Peek(op.Table)
+	if table == nil {
+		return nil, noTableError(op.Table)
+	}
+	revert, ok := Revert(op.event.Change, table.Item(op.event.Key), time.Now())
+	if !ok || revert.IsEmpty() {
+		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	}
+	if revert.Items != nil {
+		n.planEdits(plan, []Edit{exactEdit(op.Table, revert)})
+		return plan, nil
+	}
+
+	// Unlike an edit, this also works in a cluster with nodes of version 1.0.
+	write := &WriteEntry{Table: op.Table, Key: op.Key, Value: revert.New, way: fsm.WayCommand}
+	plan.addTable(op.Table, slices.Values([]fsm.Change{revert}))
+	plan.commit = func(ctx context.Context) error { return write.commitIfVersion(ctx, n, plan, table) }
+	return plan, nil
+}
+
+// Revert returns the change that reverts an earlier one. ok is false if the current item has been modified since. The expiry of a
+// temporary value is no such modification, and an expired value is not restored.
+func Revert(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Change, ok bool) {
+	if !earlier.NewItem().At(now).Equal(current.At(now)) {
+		return fsm.Change{}, false
+	}
+	return fsm.NewChange(earlier.Key, current, earlier.OldItem().At(now)), true
 }
 
 func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
@@ -74,7 +104,7 @@ func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
 	if !exists {
 		return Event{}, noTableError(op.Table)
 	}
-	if dict.IsPattern(table.Type) {
+	if hasExpressions(table.Type) {
 		return Event{}, readOnlyError(op.Table)
 	}
 
@@ -83,7 +113,14 @@ func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
 	if err != nil {
 		return Event{}, err
 	}
-	if op.Index == 0 && history.Superseded && CanUndo(event, valueIn(table, op.Key)) {
+	if event.EndsTemporary() {
+		return Event{}, undoExpiryError(event.Index)
+	}
+	if event.Whole && table.Type == dict.TypeCIDR {
+		return Event{}, fmt.Errorf("%w: change %d has replaced the text of table %s, so it can only be undone as a whole",
+			cluster.ErrRefused, event.Index, op.Table)
+	}
+	if op.Index == 0 && history.Superseded && CanUndo(event, table.Item(event.Key).Current().Value) {
 		return Event{}, &Refusal{
 			Reason: ErrNewestEvicted,
 			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
@@ -94,7 +131,13 @@ func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
 	return event, nil
 }
 
-// CanUndo reports whether an event changed its entry, and the entry is still as the event left it.
+// undoExpiryError returns the refusal to undo the expiry of a temporary value.
+func undoExpiryError(index uint64) error {
+	return fmt.Errorf("%w: change %d is the expiry of a temporary entry, which cannot be undone; write the entry again",
+		cluster.ErrRefused, index)
+}
+
+// CanUndo reports whether an event changed the value of its entry, and the entry still has the new one.
 // now is the current value, or nil if there is no entry.
 func CanUndo(e Event, now []byte) bool {
 	return sameValue(e.New, now) && !sameValue(e.Old, now)
@@ -104,7 +147,7 @@ func CanUndo(e Event, now []byte) bool {
 // the same value does not count as a change.
 func findChange(history fsm.KeyHistory, index uint64) (Event, error) {
 	for _, event := range slices.Backward(history.Events) {
-		if (index == 0 || event.Index == index) && !sameValue(event.Old, event.New) {
+		if (index == 0 || event.Index == index) && !event.IsEmpty() {
 			return event, nil
 		}
 	}

@@ -74,9 +74,16 @@ func (p tablePart) before() *fsm.Table {
 // isEmpty reports whether the log entry only wrote what the table already had.
 func (p tablePart) isEmpty() bool {
 	if p.isWhole() {
-		return p.before() != nil && Signature(p.before()) == Signature(p.after)
+		return p.before() != nil && Signature(p.before()) == Signature(p.after) && !hasAny(p.changes())
 	}
-	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !sameValue(r.Old, r.New) })
+	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !r.IsEmpty() })
+}
+
+func hasAny(changes iter.Seq[fsm.Change]) bool {
+	for range changes {
+		return true
+	}
+	return false
 }
 
 // isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
@@ -114,11 +121,11 @@ func (p tablePart) isCheaperToReplace(entries int) bool {
 // changes yields the changed entries. A key is valid only until the next iteration.
 func (p tablePart) changes() iter.Seq[fsm.Change] {
 	if p.isWhole() {
-		return fsm.Diff(entriesOf(p.before()), entriesOf(p.after))
+		return fsm.DiffItems(p.before(), p.after)
 	}
 	return func(yield func(fsm.Change) bool) {
 		for _, record := range p.records {
-			if sameValue(record.Old, record.New) {
+			if record.IsEmpty() {
 				continue
 			}
 			if !yield(record.Change) {

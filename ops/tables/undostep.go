@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"postraft/cluster"
 	"postraft/fsm"
@@ -16,7 +17,15 @@ type Undone struct {
 	Index   uint64   `json:"index"` // of the undo, which can be undone in turn
 	Tables  []string `json:"tables"`
 	Entries int      `json:"entries"` // that were restored or deleted
+
+	// Kept is the number of entries that were left as they are, because they had been modified again; see UndoChange.KeepModified.
+	Kept int `json:"kept,omitempty"`
+
+	KeptSample []Target `json:"-"` // the first of those entries
 }
+
+// maxKeptSample limits Undone.KeptSample.
+const maxKeptSample = 200
 
 // A Guard returns an error for each table or key that the caller may not change.
 type Guard struct {
@@ -28,9 +37,13 @@ type Guard struct {
 // batch, a replacement, an import or a single entry. Changes of caches are left out.
 //
 // If an entry has changed again since, the operation fails with an ErrChanged that says who
-// changed it. If the history lacks a part of the change, it fails with ErrForgotten.
+// changed it, unless KeepModified is set. If the history lacks a part of the change, it fails with ErrForgotten.
 type UndoChange struct {
 	Index uint64
+
+	// KeepModified reverts the rest of the change if some of its entries have been modified again. It does not apply to the text
+	// of a pattern table, or to a table that the change has dropped.
+	KeepModified bool
 
 	// Guard is asked before an error is built that would name a table or key. Only the history
 	// knows what the change touched, so the caller cannot check that in advance.
@@ -57,12 +70,13 @@ func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
 	}
 	var undone Undone
 	for _, part := range parts {
-		entries, err := op.checkPart(n, part)
-		if err != nil {
+		if err := op.checkPart(n, part, &undone); err != nil {
 			return nil, err
 		}
 		undone.Tables = append(undone.Tables, part.name)
-		undone.Entries += entries
+	}
+	if undone.Entries == 0 && undone.Kept > 0 {
+		return nil, fmt.Errorf("every entry of change %d: %w", op.Index, ErrChanged)
 	}
 
 	plan, err := op.planRevert(ctx, n, state, parts, undone.Entries)
@@ -90,7 +104,7 @@ func (op *UndoChange) planRevert(ctx context.Context, n Node, state *fsm.State, 
 		return op.planUndoByRestore(n, state, parts)
 	case len(parts) == 1 && first.isWhole():
 		return planUndoByImport(ctx, n, first)
-	case entries > maxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
+	case entries > MaxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
 		return op.planUndoByRestore(n, state, parts)
 	default:
 		return planUndoByEdits(n, state, parts), nil
@@ -144,6 +158,9 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	if first.Way == fsm.WayRename {
 		return nil, op.refuse(ErrUndoRename, "", "it renamed a table")
 	}
+	if first.EndsTemporary() {
+		return nil, undoExpiryError(op.Index)
+	}
 	if len(parts) < int(first.Together) {
 		return nil, incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
 	}
@@ -164,30 +181,38 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	return parts, nil
 }
 
-// checkPart returns the number of entries that a part has changed, or why it cannot be undone.
-func (op *UndoChange) checkPart(n Node, part tablePart) (int, error) {
-	entries := 0
+// checkPart adds the entries of a part to the counts in undone, or returns why the part cannot be undone.
+func (op *UndoChange) checkPart(n Node, part tablePart, undone *Undone) error {
 	for change := range part.changes() {
 		if err := op.Guard.Key(part.name, change.Key); err != nil {
-			return 0, err
+			return err
 		}
-		entries++
+		undone.Entries++
 	}
 	if part.isStructural() {
-		return entries, op.checkStructuralPart(part)
+		return op.checkStructuralPart(part)
 	}
 
 	if part.current == nil {
-		return 0, noTableError(part.name)
+		return noTableError(part.name)
 	}
+	now := time.Now()
 	for change := range part.changes() {
-		current, _ := part.current.Get(change.Key)
-		if !sameValue(current, change.New) {
+		_, canRevert := Revert(change, part.current.Item(change.Key), now)
+		switch {
+		case canRevert:
+		case op.KeepModified:
+			undone.Entries--
+			undone.Kept++
+			if len(undone.KeptSample) < maxKeptSample {
+				undone.KeptSample = append(undone.KeptSample, Target{Table: part.name, Key: bytes.Clone(change.Key)})
+			}
+		default:
 			who := n.whoChanged(part.name, change.Key, op.Index)
-			return 0, fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
+			return fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
 		}
 	}
-	return entries, nil
+	return nil
 }
 
 func (op *UndoChange) checkStructuralPart(part tablePart) error {
@@ -204,25 +229,19 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	return nil
 }
 
-// planUndoByEdits reverts each entry on the condition that it still has the value it was given.
+// planUndoByEdits reverts each entry that has not been modified again.
 func planUndoByEdits(n Node, state *fsm.State, parts []tablePart) *Plan {
 	var edits []Edit
+	now := time.Now()
 	for _, part := range parts {
 		for change := range part.changes() {
-			edits = append(edits, Edit{
-				Table: part.name,
-				Key:   bytes.Clone(change.Key),
-				Value: change.Old,
-				If:    fsm.IfValue(change.New),
-			})
+			if revert, ok := Revert(change, part.current.Item(change.Key), now); ok {
+				edits = append(edits, exactEdit(part.name, revert))
+			}
 		}
 	}
 	plan := newPlan(state)
-	groups := plan.addEdits(edits)
-	plan.commit = func(ctx context.Context) error {
-		_, err := n.commitEdits(ctx, plan, groups)
-		return err
-	}
+	n.planEdits(plan, edits)
 	return plan
 }
 
@@ -273,14 +292,14 @@ func planUndoByImport(ctx context.Context, n Node, part tablePart) (*Plan, error
 		opts.UTF8 = !before.Settings.NoUTF8
 	}
 
-	next := before.Edit()
-	for later := range fsm.Diff(entriesOf(part.after), entriesOf(part.current)) {
-		if later.New == nil {
-			next.Delete(later.Key)
-		} else {
-			next.Put(later.Key, later.New)
+	editor := before.EditItems()
+	now := time.Now()
+	for later := range fsm.DiffItems(part.after, part.current) {
+		if !later.OldItem().At(now).Equal(later.NewItem().At(now)) {
+			editor.Set(later.Key, later.NewItem())
 		}
 	}
-	op := &ImportTable{Table: part.name, Options: opts, Entries: next.Table().All()}
+	next := editor.Table()
+	op := &ImportTable{Table: part.name, Options: opts, Entries: next.All(), exact: next}
 	return op.plan(ctx, n, 1)
 }

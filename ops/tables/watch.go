@@ -150,7 +150,7 @@ func yieldRecords(records []fsm.Record, current *fsm.Table, yield func(Event) er
 
 // yieldDiff yields the differences between two versions of a table, as copies of template.
 func yieldDiff(template Event, from, to *fsm.Table, yield func(Event) error) error {
-	for change := range fsm.Diff(entriesOf(from), entriesOf(to)) {
+	for change := range fsm.DiffItems(from, to) {
 		event := template
 		event.Whole = true
 		event.Change = change

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -140,7 +141,7 @@ func (b *browser) open(path string) *browser {
 // reach presses Tab until the focus is on the link, button or field whose name begins so.
 func (b *browser) reach(name string) {
 	b.t.Helper()
-	const focused = `(e => e == document.body ? "" : (e.labels?.[0] ?? e).textContent.trim())(document.activeElement)`
+	const focused = `(e => e == document.body ? "" : (e.labels?.[0] ?? e).textContent.trim() || e.ariaLabel || "")(document.activeElement)`
 	for range 200 {
 		if strings.HasPrefix(inBrowser(b, chromedp.Evaluate[string](focused)), name) {
 			return
@@ -171,6 +172,27 @@ func (b *browser) add(label, text string) *browser {
 	b.reach(label)
 	inBrowser(b, chromedp.KeyEvent(kb.End, chromedp.KeyModifiers(chromedp.ModifierCtrl)))
 	return b.keys(label, text)
+}
+
+// download follows a link to a file, and returns the path at which the browser has saved it.
+func (b *browser) download(link, name string) string {
+	b.t.Helper()
+	dir := b.t.TempDir()
+	b.must(chromedp.Call(b.ctx, cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: dir}))
+	b.keys(link, kb.Enter)
+	path := filepath.Join(dir, name)
+	testkit.Eventually(b.t, "the browser has saved "+name, func() error {
+		_, err := os.Stat(path)
+		return err
+	})
+	return path
+}
+
+// upload chooses a file in the page's only field for one.
+func (b *browser) upload(path string) *browser {
+	b.t.Helper()
+	inBrowser(b, chromedp.SetUploadFiles("#file", []string{path}))
+	return b
 }
 
 // wants ensures that the page has each text.

@@ -19,6 +19,7 @@ type desk struct {
 	relay        *node
 	postfix      *postfix
 	token, other string // of this person, and of the colleague kim
+	statusPage   string // its URL
 }
 
 // TestConsole ensures that each task of a help desk can be done with the keyboard, and that Postfix follows. The quick run does
@@ -26,13 +27,16 @@ type desk struct {
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	api := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	n := newAgent(t, "--api", api)
+	monitor := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	n := newAgent(t, "--api", api, "--http", monitor)
 	p := newPostfix(t, n.runDir(), freePort(t))
 	p.settings["relay_domains"], p.settings["relay_recipient_maps"], p.settings["relocated_maps"] = "", "", ""
+	p.settings["virtual_alias_domains"] = "alias.test, proxy:raft:domains"
 	p.configure()
 	n.start()
 	n.ready(1)
 	n.must("", "table", "create", "senders")
+	n.must("", "table", "create", "domains")
 	aliases := "info@alias.test ann@corp.test\nsales@alias.test ann@corp.test, bob@corp.test\nbob@alias.test bob@corp.test\n" +
 		"everybody@alias.test "
 	for i := range 60 {
@@ -42,8 +46,14 @@ func TestConsole(t *testing.T) {
 	n.must(aliases, "table", "import", "virtual", "-")
 	p.start()
 	p.wantRcpt("a@b.test", "info@alias.test", "250") // the front end tells the agent where main.cf is
-	d := desk{newBrowser(t, "https://"+api), n, p, n.must("", "token", "create", "help-desk", "--write", "--admin"),
-		strings.TrimSpace(n.must("", "token", "create", "kim", "--write"))}
+	d := desk{
+		browser:    newBrowser(t, "https://"+api),
+		relay:      n,
+		postfix:    p,
+		token:      n.must("", "token", "create", "help-desk", "--write", "--admin"),
+		other:      strings.TrimSpace(n.must("", "token", "create", "kim", "--write")),
+		statusPage: "http://" + monitor,
+	}
 	d.open("/").logIn("no.no").wants("token is invalid").logIn(d.token)
 	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
 	for round := range testkit.Size(1, len(screens)) {
@@ -52,13 +62,16 @@ func TestConsole(t *testing.T) {
 			do   func()
 		}{{"bounce", d.explainBounce}, {"put-back", d.putBack}, {"new", d.newAlias}, {"forward", d.forward},
 			{"leaver", d.takeOut}, {"block", d.block}, {"relays", d.seeRelays}, {"import", d.importLines},
-			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules}} {
+			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules},
+			{"replace", d.replaceDownload}, {"undo-rest", d.undoTheRest}, {"temporary", d.addTemporary}, {"network", d.banNetwork},
+			{"typo", d.correctTypo}, {"domain", d.manageDomain}, {"select", d.deleteSelection}, {"spreadsheet", d.importSpreadsheet},
+			{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview}} {
 			s := screens[(i+round)%len(screens)]
 			n.must(aliases, "table", "import", "virtual", "-", "--force")
 			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {
 				d.t, n.t, p.t = t, t, t
 				d.use(s)
-				d.press("Start")
+				d.open("/")
 				task.do()
 			})
 			d.t, n.t, p.t = t, t, t
@@ -93,7 +106,7 @@ func (d desk) explainBounce() {
 
 func (d desk) putBack() {
 	d.kimWrites("info", "wrong@corp.test")
-	d.press("Tables").press("virtual").wants("and 57 more")
+	d.press("Tables").press("virtual").wants("and 58 more")
 	d.press("info@").wants("kim changed an entry").press("Undo").wants("Undone.")
 	d.postfixGets("info", "ann@corp.test")
 }

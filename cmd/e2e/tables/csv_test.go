@@ -8,7 +8,7 @@ import (
 	"postraft/cmd/internal/cli"
 )
 
-// TestTable_CSV ensures that the commands and a watched file read CSV, say what they have skipped and ignored, and name the flag
+// TestTable_CSV ensures that the commands and a watched file read CSV, say what they have skipped, and name the flag
 // that resolves a refusal.
 func TestTable_CSV(t *testing.T) {
 	t.Parallel()
@@ -22,11 +22,12 @@ func TestTable_CSV(t *testing.T) {
 	n := clitest.StartAgent(t, "--watch-file", "staff="+exchange,
 		"--watch-option", "staff:columns=PrimarySmtpAddress {staff:value=250 known, thanks}")
 
-	const list = "Alias;Target;Note;Expires\r\n@x;ann@x, bob@x;catch-all;\r\n;;;\r\nfair@x;ann@x;;7d\r\n"
+	const list = "Alias;Target;Note;Expires\r\n@x;ann@x, bob@x;catch-all;\r\n;;;\r\nfair@x;ann@x;;2999-12-31T00:00:00Z\r\n"
 	r := n.Run("table", "import", "t", file("list.csv", list))
 	clitest.Has(t, r.Out, "2 added")
-	clitest.Has(t, r.Err, "skipped line 1 (header), line 3 (empty)", "note column is ignored (1 row)", "will not expire")
-	if got := n.OK("table", "export", "t", "--format", "csv"); got != "key,value\n'@x,\"ann@x, bob@x\"\nfair@x,ann@x\n" {
+	clitest.Has(t, r.Err, "skipped line 1 (header), line 3 (empty)")
+	const want = "key,value,note,expires\n'@x,\"ann@x, bob@x\",catch-all,\nfair@x,ann@x,,2999-12-31T00:00:00Z\n"
+	if got := n.OK("table", "export", "t", "--format", "csv"); got != want {
 		t.Errorf("export: %q", got)
 	}
 	exported := n.OK("table", "export", "t", "--separator", "tab")

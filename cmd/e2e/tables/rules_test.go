@@ -45,9 +45,9 @@ func TestRules_Commands(t *testing.T) {
 		}
 	}
 	n.Fails(cli.ExitConfig, []string{"table nets", "cannot be updated entry by entry", "postraft table import NAME FILE"}, "put",
-		"nets", "1.2.3.4", "x")
+		"nets", "word", "x")
 	n.Fails(cli.ExitConfig, []string{"table nets", "cannot be updated entry by entry", "postraft table import NAME FILE"},
-		"delete", "nets", "1.2.3.4")
+		"delete", "nets", "word")
 	n.Fails(cli.ExitData, []string{"line 1: bad mask length", "line 3: no lookup result", "nothing was changed"}, "table",
 		"import", "nets", file("1.2.3.4/40 x\n\n1.2.3.4\n"))
 	n.Fails(cli.ExitData, []string{"cannot be merged"}, "table", "import", "nets", file(nets), "--merge")

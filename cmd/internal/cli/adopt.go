@@ -87,6 +87,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
 	flags.BoolVar(&c.options.Caches, "caches", false, "also share the caches of verify(8), postscreen(8) and smtp(8); they start empty")
+	flags.BoolVar(&c.options.NoNotes, "no-notes", false, "do not take the comments above entries as their notes, which prevent a downgrade")
 	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
 	flags.BoolVar(&c.yes, "yes", false, "import and verify the tables; with --leave, write and verify the files")
@@ -98,7 +99,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	for _, name := range []string{"yes", "lines", "alias", "leave"} {
 		cmd.MarkFlagsMutuallyExclusive("verify", name)
 	}
-	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep"} {
+	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep", "no-notes"} {
 		cmd.MarkFlagsMutuallyExclusive("leave", name)
 	}
 }

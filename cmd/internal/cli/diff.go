@@ -74,8 +74,15 @@ func (c *diffCommand) run(ctx context.Context, args []string) error {
 }
 
 // diffEntries prints the differences from a hash table, and returns their number.
-func (c *diffCommand) diffEntries(ctx context.Context, name string, content dict.Content) (int, error) {
+func (c *diffCommand) diffEntries(ctx context.Context, name string, content tablefile.File) (int, error) {
 	printer := newListPrinter(c.app, writeEntryDifference)
+	if len(content.Annotations) > 0 {
+		changes, err := c.bulkClient(content.Bytes()).DiffAnnotated(ctx, name, content.All(), content.Annotations)
+		for i := 0; err == nil && i < len(changes); i++ {
+			err = printer.print(difference{EntryChange: changes[i]})
+		}
+		return printer.count, printer.finish(err)
+	}
 	err := c.bulkClient(content.Bytes()).Diff(ctx, name, content.All(), func(change fsm.Change) error {
 		return printer.print(newEntryDifference(change))
 	})
@@ -83,10 +90,12 @@ func (c *diffCommand) diffEntries(ctx context.Context, name string, content dict
 }
 
 // diffRules prints the lines that differ from a pattern table, and returns their number.
-func (c *diffCommand) diffRules(ctx context.Context, name string, content dict.Content) (int, error) {
+func (c *diffCommand) diffRules(ctx context.Context, name string, content tablefile.File) (int, error) {
 	var oldLines, newLines []string
-	err := c.client().Entries(ctx, name, nil, func(_, line []byte) error {
-		oldLines = append(oldLines, string(line))
+	err := c.client().Items(ctx, name, nil, func(_ []byte, line dict.Item) error {
+		if !line.IsTemporary() {
+			oldLines = append(oldLines, string(line.Permanent.Value))
+		}
 		return nil
 	})
 	if err != nil {
@@ -130,11 +139,11 @@ func newRuleDifference(change lineChange) difference {
 func writeEntryDifference(out *bufio.Writer, d difference) {
 	if d.Old != nil {
 		out.WriteByte('-')
-		writeKeyValue(out, []byte(d.Key), []byte(*d.Old))
+		writeKeyValue(out, []byte(d.Key), []byte(*d.Old+formatDetails(d.OldNote, d.OldExpires)))
 	}
 	if d.New != nil {
 		out.WriteByte('+')
-		writeKeyValue(out, []byte(d.Key), []byte(*d.New))
+		writeKeyValue(out, []byte(d.Key), []byte(*d.New+formatDetails(d.NewNote, d.NewExpires)))
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -34,12 +36,15 @@ func (a *app) foldKey(ctx context.Context, table, key string, noFold bool) ([]by
 	return foldedUTF8, nil
 }
 
-// writeCommand implements "postraft put" and "postraft delete", which have the same flags.
+// writeCommand implements "postraft put" and "postraft delete", which share most flags.
 type writeCommand struct {
 	*app
 	noFold bool
 	force  bool
 	dryRun bool
+
+	details       api.EntryDetails // of put
+	onlyTemporary bool             // of delete
 }
 
 func newPutCommand(a *app) *cobra.Command {
@@ -47,29 +52,61 @@ func newPutCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put TABLE KEY VALUE",
 		Short: "Add or replace one entry",
-		Long:  `Adds or replaces one entry of a hash table. The command returns once a quorum has stored the change.`,
+		Long: `Adds or replaces one entry of a hash table, or the rule for one network of a cidr table. A new rule goes before the existing
+ones. The command returns once a quorum has stored the change.
+
+With --expires, the value is temporary. When it expires, the key returns to its permanent value, or is deleted if it has none.
+Imports and syncs leave a temporary value in place. Without --expires, the value is permanent and ends a temporary one.
+
+An entry keeps its note unless --note is given. Postfix never sees a note.`,
 		Example: `  postraft put virtual_alias info@example.com alice@example.com
-  postraft put sender_access spam.example "REJECT no thanks" --wait-all`,
+  postraft put sender_access spam.example "REJECT no thanks" --note "ticket 4711"
+  postraft put client_access 192.0.2.0/24 REJECT --expires 1h --wait-all`,
 		Args:              exactArgs(3),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runPut),
 	}
 	c.addFlags(cmd)
+	cmd.Flags().Func("note", "attach this `text` to the entry; \"\" removes its note", c.setNote)
+	cmd.Flags().Func("expires", "`when` the value expires: a duration such as 1h or 7d, the end of a date such as 2030-01-31, "+
+		"or an RFC 3339 time", c.setExpires)
 	return cmd
+}
+
+func (c *writeCommand) setNote(text string) error {
+	c.details.Note = &text
+	return nil
+}
+
+// setExpires resolves a date in the time zone of the user. A duration is left to the agent, whose clock is more likely to agree
+// with the leader's.
+func (c *writeCommand) setExpires(text string) error {
+	expires, err := dict.ParseExpiry(text, time.Now())
+	if err != nil {
+		return err
+	}
+	c.details.Expires = text
+	if _, err := dict.ParseDuration(text); err != nil {
+		c.details.Expires = expires.Format(time.RFC3339)
+	}
+	return nil
 }
 
 func newDeleteCommand(a *app) *cobra.Command {
 	c := &writeCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "delete TABLE KEY",
-		Short:             "Delete one entry",
-		Long:              `Deletes one entry of a hash table. Exits 1 if the key is not found.`,
-		Example:           "  postraft delete virtual_alias info@example.com",
+		Use:   "delete TABLE KEY",
+		Short: "Delete one entry",
+		Long: `Deletes one entry of a hash table, or the rules for one network of a cidr table. That includes a temporary value and the
+permanent one underneath. Exits 1 if the key is not found.`,
+		Example: `  postraft delete virtual_alias info@example.com
+  postraft delete client_access 192.0.2.7 --temporary`,
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runDelete),
 	}
 	c.addFlags(cmd)
+	cmd.Flags().BoolVar(&c.onlyTemporary, "temporary", false, "end only the temporary value, so that the permanent one returns")
 	return cmd
 }
 
@@ -87,7 +124,7 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 		return err
 	}
 	agent := c.changeClient(c.dryRun)
-	if err := agent.Put(ctx, table, key, []byte(value), c.force); err != nil {
+	if err := agent.PutWithDetails(ctx, table, key, []byte(value), c.details, c.force); err != nil {
 		return err
 	}
 	return c.finish(ctx, agent.Index())
@@ -100,9 +137,16 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 		return err
 	}
 	agent := c.changeClient(c.dryRun)
-	found, err := agent.Delete(ctx, table, key, c.force)
+	deleteEntry := agent.Delete
+	if c.onlyTemporary {
+		deleteEntry = agent.DeleteTemporary
+	}
+	found, err := deleteEntry(ctx, table, key, c.force)
 	if err != nil {
 		return err
+	}
+	if !found && c.onlyTemporary {
+		return api.Errorf(api.NotFound, "key %q has no temporary value", args[1])
 	}
 	if !found {
 		return api.Errorf(api.NotFound, "key %q not found", args[1])
@@ -126,7 +170,9 @@ func (c *writeCommand) finish(ctx context.Context, index uint64) error {
 // listCommand implements "postraft list".
 type listCommand struct {
 	*app
-	prefix string
+	prefix        string
+	long          bool
+	onlyTemporary bool
 }
 
 func newListCommand(a *app) *cobra.Command {
@@ -141,15 +187,39 @@ func newListCommand(a *app) *cobra.Command {
 	}
 	a.addLocalFlag(cmd)
 	cmd.Flags().StringVar(&c.prefix, "prefix", "", "list only keys that start with this `text` (case-sensitive)")
+	cmd.Flags().BoolVar(&c.onlyTemporary, "temporary", false, "list only temporary entries")
+	addLongFlag(cmd, &c.long)
 	return cmd
 }
 
 func (c *listCommand) run(ctx context.Context, args []string) error {
-	printer := newListPrinter(c.app, writeEntry)
-	err := c.client().Entries(ctx, args[0], []byte(c.prefix), func(key, value []byte) error {
-		return printer.print(fsm.NewEntry(key, value))
+	printer := newListPrinter(c.app, entryWriter(c.long))
+	err := c.client().Items(ctx, args[0], []byte(c.prefix), func(key []byte, item dict.Item) error {
+		if c.onlyTemporary && !item.IsTemporary() {
+			return nil
+		}
+		return printer.print(fsm.NewItemEntry(key, item))
 	})
 	return printer.finish(err)
+}
+
+func addLongFlag(cmd *cobra.Command, long *bool) {
+	cmd.Flags().BoolVar(long, "long", false, "also print the expiry and the note of each entry")
+}
+
+// entryWriter returns the function that writes an entry, with or without --long.
+func entryWriter(long bool) func(*bufio.Writer, fsm.Entry) {
+	if long {
+		return writeLongEntry
+	}
+	return writeEntry
+}
+
+// writeLongEntry writes the line KEY<tab>VALUE<tab>EXPIRES<tab>NOTE.
+func writeLongEntry(out *bufio.Writer, entry fsm.Entry) {
+	key := formatField(fsm.ToBytes(entry.Key, entry.KeyBase64))
+	value := formatField(fsm.ToBytes(entry.Value, entry.ValueBase64))
+	fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", key, value, timeOrDash(entry.Expires), textOrDash(formatField([]byte(entry.Note))))
 }
 
 // writeEntry writes the line KEY<tab>VALUE.

@@ -69,6 +69,7 @@ func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
 	addFormatFlag(cmd, format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: detected)")
 	addFormatFlag(cmd, format, "header", "CSV: the `line` of the header row, or none (default: detected)")
 	addFormatFlag(cmd, format, "encoding", "CSV: the `name` of an encoding other than Unicode, such as windows-1252")
+	cmd.Flags().BoolVar(&format.Notes, "notes", false, "text: take the comment directly above an entry as its note")
 }
 
 func addFormatFlag(cmd *cobra.Command, format *tablefile.Options, name, usage string) {

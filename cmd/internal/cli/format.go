@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode"
 
+	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -53,6 +54,27 @@ func valueOrDash(value []byte) string {
 		return dash
 	}
 	return formatField(value)
+}
+
+// itemOrDash formats the current value of an item with its details.
+func itemOrDash(item dict.Item) string {
+	text := valueOrDash(item.Current().Value) + formatDetails(item.Current().Note, item.Expires)
+	if item.IsTemporary() && item.Permanent.Value != nil {
+		text += " (then " + formatField(item.Permanent.Value) + ")"
+	}
+	return text
+}
+
+// formatDetails returns what follows a value that has a note or an expiry, and otherwise "".
+func formatDetails(note string, expires time.Time) string {
+	text := ""
+	if note != "" {
+		text += " (note: " + formatField([]byte(note)) + ")"
+	}
+	if !expires.IsZero() {
+		text += " (until " + timeOrDash(expires) + ")"
+	}
+	return text
 }
 
 func timeOrDash(t time.Time) string {

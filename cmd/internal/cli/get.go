@@ -72,6 +72,7 @@ func explanationGrid(lookup tables.Explanation) *grid {
 	case lookup.Found:
 		g.add("found", formatField([]byte(lookup.Value)))
 		g.add("by", describeMatch(lookup))
+		addDetails(g, lookup)
 	case dict.IsPattern(lookup.Type):
 		g.add("found", "no: no rule matches")
 	default:
@@ -82,6 +83,20 @@ func explanationGrid(lookup tables.Explanation) *grid {
 	g.add("age", describeAge(lookup))
 	g.add("leader", textOrDash(lookup.Leader))
 	return g
+}
+
+// addDetails adds the note and the expiry of the entry that was found, if it has them.
+func addDetails(g *grid, lookup tables.Explanation) {
+	if lookup.Note != "" {
+		g.add("note", formatField([]byte(lookup.Note)))
+	}
+	if lookup.Expires.IsZero() {
+		return
+	}
+	g.add("expires", timeOrDash(lookup.Expires))
+	if lookup.Permanent != "" {
+		g.add("returns to", formatField([]byte(lookup.Permanent)))
+	}
 }
 
 func describeLookupKey(lookup tables.Explanation) string {
@@ -99,6 +114,9 @@ func describeLookupKey(lookup tables.Explanation) string {
 func describeMatch(lookup tables.Explanation) string {
 	if lookup.Line > 0 {
 		return fmt.Sprintf("line %d: %s", lookup.Line, strings.TrimSpace(lookup.Rule))
+	}
+	if lookup.Rule != "" {
+		return "the rule " + oneLine(lookup.Rule)
 	}
 	return "the entry of this key"
 }

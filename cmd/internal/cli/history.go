@@ -41,7 +41,7 @@ Without a table, or with --by, --since, --no-caches or --limit, lists changes, n
 	c.flags = cmd.Flags()
 	c.flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token or node with this `name`")
 	c.flags.Func("since", "show only changes within this `duration`, such as 7d", c.setSince)
-	c.flags.BoolVar(&c.filter.NoCaches, "no-caches", false, "omit writes by Postfix and expired entries")
+	c.flags.BoolVar(&c.filter.NoCaches, "no-caches", false, "omit writes by Postfix, and removals by expire-after and max-entries")
 	c.flags.UintVar(&c.filter.Limit, "limit", 0, "show at most this `number` of changes")
 	return cmd
 }
@@ -118,7 +118,7 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 	for _, change := range changes {
 		g.add(change.Index, timeOrDash(change.Time), change.Op,
 			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Token),
-			change.Table, textOrDash(formatField(change.Key)), valueOrDash(change.Old), valueOrDash(change.New))
+			change.Table, textOrDash(formatField(change.Key)), itemOrDash(change.OldItem()), itemOrDash(change.NewItem()))
 	}
 	c.printGrid(g)
 	return nil
@@ -130,7 +130,7 @@ func (c *historyCommand) printEvents(history tables.History) {
 	for _, event := range history.Events {
 		g.add(event.Index, timeOrDash(event.Time), event.Op(),
 			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Token),
-			valueOrDash(event.Old), valueOrDash(event.New))
+			itemOrDash(event.OldItem()), itemOrDash(event.NewItem()))
 	}
 	c.printGrid(g)
 

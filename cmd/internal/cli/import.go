@@ -52,7 +52,11 @@ skip or warn about any of them.
 
 A file named *.csv or *.tsv is read as CSV, as is any file with --format csv or another CSV flag. Its columns are key and
 value, unless the header or --columns says otherwise. The columns that were used and the lines that were skipped are printed on
-standard error. The columns note and expires are ignored. Source text that looks like CSV is refused without --format text.
+standard error. Source text that looks like CSV is refused without --format text.
+
+An import changes permanent values. Temporary entries stay in place, and the keys that remain keep their notes. The CSV columns
+note and expires set notes and add temporary entries. With --notes, the comment directly above an entry of source text
+becomes its note.
 
 Without --force, an import is refused if it would:
 
@@ -104,6 +108,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	}
 
 	c.options.MayBeEmpty = !content.IsBlank()
+	c.options.Annotations = content.Annotations
 	// With the digest, the agent can skip an import that changes nothing. Computing it takes time,
 	// which is wasted if the sizes already differ.
 	sameSize := current.Entries == content.Len() && current.Bytes == content.Bytes()

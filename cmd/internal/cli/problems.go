@@ -160,7 +160,9 @@ func (a *app) writePreviewEntries(out io.Writer) {
 	}
 	for _, e := range preview.Entries {
 		key := formatField(fsm.ToBytes(e.Key, e.KeyBase64))
-		fmt.Fprintf(out, "%s\t%s\t%s -> %s\n", e.Table, key, previewValue(e.Old, "(none)"), previewValue(e.New, "(deleted)"))
+		before := previewValue(e.Old, "(none)") + formatDetails(e.OldNote, e.OldExpires)
+		after := previewValue(e.New, "(deleted)") + formatDetails(e.NewNote, e.NewExpires)
+		fmt.Fprintf(out, "%s\t%s\t%s -> %s\n", e.Table, key, before, after)
 	}
 	if preview.MoreEntries > 0 {
 		fmt.Fprintf(out, "and %d more\n", preview.MoreEntries)

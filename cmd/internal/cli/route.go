@@ -212,6 +212,8 @@ func describeStepMatch(step route.Step) string {
 	switch {
 	case entry.Line > 0:
 		match = fmt.Sprintf("line %d: %s", entry.Line, entry.Rule)
+	case entry.Rule != "":
+		match = "rule " + entry.Rule
 	case entry.Key != "":
 		match = "key " + entry.Key
 	default:

@@ -15,25 +15,28 @@ import (
 type findCommand struct {
 	*app
 	tables []string
+	long   bool
 }
 
 func newFindCommand(a *app) *cobra.Command {
 	c := &findCommand{app: a}
 	cmd := &cobra.Command{
-		Use:     "find TEXT",
-		Short:   "Search the keys and values of all tables",
-		Long:    `Prints all entries whose key or value contains TEXT, ignoring case. Exits 1 if there are none.`,
+		Use:   "find TEXT",
+		Short: "Search the keys, values and notes of all tables",
+		Long: `Prints all entries whose key, value or note contains TEXT, ignoring case. That includes a permanent value that a temporary one
+hides. Exits 1 if there are none.`,
 		Example: "  postraft find alice@example.com",
 		Args:    exactArgs(1),
 		RunE:    a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
 	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "search only the table with this `name` (repeatable)")
+	addLongFlag(cmd, &c.long)
 	return cmd
 }
 
 func (c *findCommand) run(ctx context.Context, args []string) error {
-	printer := newListPrinter(c.app, writeHit)
+	printer := newListPrinter(c.app, c.writeHit)
 	err := c.client().Find(ctx, args[0], c.tables, printer.print)
 	if err := printer.finish(err); err != nil {
 		return err
@@ -44,10 +47,10 @@ func (c *findCommand) run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// writeHit writes the line TABLE<tab>KEY<tab>VALUE.
-func writeHit(out *bufio.Writer, hit tables.Hit) {
+// writeHit writes the name of the table, a tab, and the entry.
+func (c *findCommand) writeHit(out *bufio.Writer, hit tables.Hit) {
 	out.WriteString(hit.Table + "\t")
-	writeEntry(out, hit.Entry)
+	entryWriter(c.long)(out, hit.Entry)
 }
 
 // replaceCommand implements "postraft replace".

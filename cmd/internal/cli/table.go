@@ -163,6 +163,9 @@ func (a *app) runTableInfo(ctx context.Context, args []string) error {
 	g.add("table", table.Name)
 	g.add("type", table.Type)
 	g.add("entries", table.Entries)
+	if table.Temporary > 0 {
+		g.add("temporary", table.Temporary)
+	}
 	g.add("bytes", table.Bytes)
 	g.add("version", table.Version)
 	g.add("digest", table.Digest)

@@ -24,6 +24,8 @@ type undoCommand struct {
 	noFold bool
 	force  bool
 	dryRun bool
+
+	keepModified bool
 }
 
 // An undoChangeResult is the JSON result of "postraft undo --index N".
@@ -49,7 +51,8 @@ func newUndoCommand(a *app) *cobra.Command {
 		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
 the whole change: a replace, batch, import, restore or drop.
 
-Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.`,
+Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
+With --keep-modified, such entries keep their newer values, and the rest of the change is reverted.`,
 		Example: `  postraft undo virtual_alias info@example.com
   postraft undo --index 1234`,
 		Args:              c.checkArgs,
@@ -61,6 +64,7 @@ Exits 1 without changing anything if an affected entry has been modified since, 
 	addDryRunFlag(cmd, &c.dryRun)
 	addOverrideSourceFlag(cmd, &c.force)
 	cmd.Flags().Uint64Var(&c.index, "index", 0, "`index` of the change, as shown by history (default: the newest change of the key)")
+	cmd.Flags().BoolVar(&c.keepModified, "keep-modified", false, "with only --index: keep the entries that were modified since, and undo the rest")
 	return cmd
 }
 
@@ -111,9 +115,12 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	if !c.timeoutGiven {
 		c.timeout = undoChangeTimeout
 	}
-	undone, err := c.changeClient(c.dryRun).UndoStep(ctx, c.index, c.force)
+	undone, err := c.changeClient(c.dryRun).UndoChange(ctx, c.index, c.keepModified, c.force)
 	if err != nil {
 		return err
+	}
+	if undone.Kept > 0 {
+		c.warnf("kept as modified since: %s", formatEntryCount(undone.Kept))
 	}
 	result := undoChangeResult{Undone: undone, DryRun: c.dryRun, Review: c.review}
 	if c.dryRun {

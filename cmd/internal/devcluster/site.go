@@ -37,8 +37,9 @@ type siteTable struct {
 
 // An edit sets an entry, or deletes it if the value is empty.
 type edit struct {
-	key   string
-	value string
+	key     string
+	value   string
+	details api.EntryDetails
 }
 
 func sampleTable() siteTable {
@@ -49,7 +50,10 @@ func siteTables() []siteTable {
 	return []siteTable{
 		sampleTable(),
 		{name: "system_aliases", typ: dict.TypeHash},
-		{name: "client_access", typ: dict.TypeCIDR},
+		{name: "domains", typ: dict.TypeHash},
+		{name: "client_access", typ: dict.TypeCIDR, edits: []edit{
+			{key: "198.51.100.77", value: "REJECT Too many failed logins", details: api.EntryDetails{Expires: "7d"}},
+		}},
 		{name: "transport", typ: dict.TypeHash, edits: []edit{
 			{key: "lists.example.com", value: "relay:[lists2.example.com]:25"},
 		}},
@@ -58,7 +62,7 @@ func siteTables() []siteTable {
 			{key: "dave@example.com"},
 		}},
 		{name: "sender_access", typ: dict.TypeHash, edits: []edit{
-			{key: "invoice@phish.example", value: "REJECT Reported as phishing"},
+			{key: "invoice@phish.example", value: "REJECT Reported as phishing", details: api.EntryDetails{Note: new("Ticket 4711")}},
 		}},
 	}
 }
@@ -95,7 +99,7 @@ func (t siteTable) create(ctx context.Context, agent *client.Client) error {
 		if edit.value == "" {
 			_, err = agent.Delete(ctx, t.name, []byte(edit.key), false)
 		} else {
-			err = agent.Put(ctx, t.name, []byte(edit.key), []byte(edit.value), false)
+			err = agent.PutWithDetails(ctx, t.name, []byte(edit.key), []byte(edit.value), edit.details, false)
 		}
 		if err != nil {
 			return err

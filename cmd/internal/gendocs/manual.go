@@ -31,7 +31,7 @@ var manPages = []manPage{
 		section: 1,
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
-		pages: []string{"commands.md", "tables.md", "csv.md", "patterns.md", "caches.md", "history.md", "route.md",
+		pages: []string{"commands.md", "tables.md", "notes.md", "csv.md", "patterns.md", "caches.md", "history.md", "route.md",
 			"problems.md"},
 	},
 	{

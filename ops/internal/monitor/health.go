@@ -71,6 +71,9 @@ type pageData struct {
 	Version string
 	Now     time.Time
 
+	// Refreshes makes the page reload itself. That needs a request, because it makes a screen reader start over.
+	Refreshes bool
+
 	// Why says why there is no agent to show. If it is set, the remaining fields are not.
 	Why string
 
@@ -83,9 +86,12 @@ type pageData struct {
 
 // servePage renders the status page.
 func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
+	data := s.collectPageData(r.Context())
+	data.Refreshes = r.URL.Query().Has("refresh")
+
 	// The page is buffered so that a failing template does not produce half a page.
 	var body bytes.Buffer
-	if err := s.page.Execute(&body, s.collectPageData(r.Context())); err != nil {
+	if err := s.page.Execute(&body, data); err != nil {
 		s.config.Logger.Error("cannot render the status page", "err", err)
 		writeText(w, http.StatusInternalServerError, "the page cannot be rendered; the agent's log says why")
 		return

@@ -194,13 +194,13 @@ func TestPage_ForAPerson(t *testing.T) {
 	a := well()
 	a.status.Warnings = []string{"tables of <script>alert(1)</script> differ"}
 	s := start(t, a)
-	code, body := get(t, s, "/")
+	code, body := get(t, s, "/?refresh")
 	if code != 200 {
 		t.Fatalf("%d %s", code, body)
 	}
 	at := 0
 	for _, want := range []string{`http-equiv="refresh"`, "<h1>n1</h1>", "tables of &lt;script&gt;", "<h2>This node</h2>",
-		"follower, voter, term 3", "n2, last contact 1.5s ago", "<h2>Members</h2>", `class="failed">failed`, "<h2>Tables</h2>",
+		"follower, voter, term 3", "n2, last contact 1.5s ago", "<h2>Members</h2>", `class="tag bad">failed`, "<h2>Tables</h2>",
 		"virtual", "144", "proxymap", "1.2.3"} {
 		i := strings.Index(body[at:], want)
 		if i < 0 {

@@ -30,6 +30,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/internal/theme"
 )
 
 // Limits that protect the agent from its monitoring clients.
@@ -75,7 +76,7 @@ type Server struct {
 func New(config Config) *Server {
 	s := &Server{
 		config: config,
-		page:   template.Must(template.New("page").Parse(pageTemplate)),
+		page:   template.Must(template.New("page").Funcs(theme.Funcs()).Parse(pageTemplate)),
 	}
 	s.metrics = promhttp.HandlerFor(newRegistry(config.Version, s.currentAgent), promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(config.Logger.Handler(), slog.LevelWarn),
@@ -129,7 +130,7 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("X-Frame-Options", "DENY")
 	header.Set("Referrer-Policy", "no-referrer")
 	header.Set("Content-Security-Policy",
-		"default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+		"default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	header.Set("Cache-Control", "no-store")
 
 	if mayBeDNSRebinding(r) {

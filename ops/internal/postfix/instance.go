@@ -107,6 +107,18 @@ func (i *Instance) RaftTableUses() map[string][]Use {
 	return uses
 }
 
+// RaftTablesOf returns the raft tables that a parameter names, in order.
+func (i *Instance) RaftTablesOf(parameter string) []string {
+	var names []string
+	for _, mention := range maincf.Mentions(i.Config.Value(parameter)) {
+		name := i.RaftTable("proxy:" + mention.Text)
+		if name != "" && mention.Proxied {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // lastWord returns the last word of a main.cf value, or "" if it has none.
 func lastWord(text string) string {
 	words := dict.Words(text)

@@ -30,6 +30,8 @@ type remote struct {
 	url   string
 	http  *http.Client
 	token string
+
+	cookie string // a further cookie for every request, as NAME=VALUE; may be empty
 }
 
 // serveRemote starts a server for a node, and returns a client on its host and one elsewhere.
@@ -59,6 +61,9 @@ func (r *remote) do(method, path, body string, header ...string) (status int, re
 	}
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
+	}
+	if r.cookie != "" {
+		req.Header.Add("Cookie", r.cookie)
 	}
 	resp, err := r.http.Do(req)
 	if err != nil {

@@ -60,7 +60,8 @@ var prefilledFields = []*regexp.Regexp{
 	regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`),
 	regexp.MustCompile(`type="radio" name="(mode)" value="([^"]*)" checked`),
 	regexp.MustCompile(`<input name="(old|new)" value="([^"]*)"`),
-	regexp.MustCompile(`<textarea id="text" name="(text)"[^>]*>\n([^<]*)`),
+	regexp.MustCompile(`<input id="\w+" name="(\w+)"(?: type="date")? value="([^"]*)"`),
+	regexp.MustCompile(`<textarea id="\w+" name="(text|value)"[^>]*>\n([^<]*)`),
 }
 
 // hidden returns more, followed by the names and values of the prefilled fields of a page. The first value of a name counts.
@@ -71,6 +72,17 @@ func hidden(page string, more ...string) []string {
 		}
 	}
 	return more
+}
+
+// fieldOf returns the value of a prefilled field of a page, or "".
+func fieldOf(page, name string) string {
+	fields := hidden(page)
+	for i := 0; i < len(fields); i += 2 {
+		if fields[i] == name {
+			return fields[i+1]
+		}
+	}
+	return ""
 }
 
 // newDesk returns somebody who may change everything on the relay of newRelay, whose main.cf has more lines.
@@ -167,6 +179,7 @@ func TestConsole_Purposes(t *testing.T) {
 		"any": "write to a@example.com"} {
 		r.wants(200, "", "PUT", "/v1/tables/"+name, "k "+value)
 	}
+	r.wants(200, "", "PUT", "/v1/tables/virtual/entries/a@example.com", `{"value":"a@example.org"}`)
 	count := 0
 	for _, x := range []struct {
 		tables    string
@@ -177,7 +190,7 @@ func TestConsole_Purposes(t *testing.T) {
 		{"local", []string{"root\n\"|/bin/x a,b\""}, []string{"a@"}},
 		{"t blocks", []string{"OK", "reject go, away", "550 5.7.1 no", "REDIRECT a@example.com", "FILTER smtp:[::1]:25", "strict"},
 			[]string{"REJCT", "550", "REDIRECT", "a@example.com"}},
-		{"transport ways", []string{":", "smtp:[a.example]:25, b.example", "error:no more", "lmtp:unix:private/x"},
+		{"transport ways", []string{":", "smtp:[a.example]:25, b.example", "error:no more", "smtp:inside.example"},
 			[]string{"mail.example.com", "smtp:[a", "[a.example]:25"}},
 		{"any", []string{"any, thing"}, nil},
 	} {
@@ -206,7 +219,7 @@ func TestConsole_Rights(t *testing.T) {
 	index := r.wants(200, "", "PUT", "/v1/tables/virtual/entries/c@example.com", `{"value":"<i>"}`).Get(api.IndexHeader)
 	_, preview, _ := r.do("GET", "/replace?old=ann@example.org", "")
 	r.token = token(t, local, api.Token{Name: "reader"})
-	query := "?key=%3Ci%3E@example.com&q=%3Ci%3E&old=ann@example.org&address=c@example.com&force=1&index=" + index
+	query := "?key=%3Ci%3E@example.com&q=%3Ci%3E&old=ann@example.org&address=c@example.com&name=example.com&force=1&index=" + index
 	for _, pattern := range console.Patterns() {
 		if isPublicPage(pattern) {
 			continue
@@ -290,7 +303,10 @@ func TestConsole_Million(t *testing.T) {
 			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
 			{table + "?q=nobody", "No entry contains"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
 			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"}, {"/tables", message.NewPrinter(language.English).Sprint(entries)},
-			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"}} {
+			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"},
+			{"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
+			{table + "?sort=value", "Box"}, {table + "?sort=length&desc=1", "Count"}, {table + "?desc=1", last},
+			{fmt.Sprint(table, "?sort=value&page=", entries/pageSize/2), "Box"}, {table + "?show=temporary", "no entries"}} {
 			runtime.GC()
 			began, used := time.Now(), processor()
 			for range runs {

@@ -37,10 +37,11 @@ func TestConsole_RulesConflict(t *testing.T) {
 	preview := r.send(200, "add 1", path, hidden(editor, "text", mine)...)
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n/kim/ OK\n")
 	r.send(412, conflict, path, hidden(preview)...)
-	page := r.send(412, conflict, path, hidden(editor, "text", mine)...)
-	r.send(412, "/kim/", path, hidden(page, "preview", "")...)
+	page := r.send(200, conflict, path, hidden(editor, "text", mine)...)
+	r.send(200, "/kim/", path, hidden(page, "preview", "")...)
+	r.send(422, conflict, path, hidden(page)...)
 	r.shows(true, "/kim/", path)
-	r.send(303, "/mine/", path, hidden(page)...)
+	r.send(303, "/mine/", path, hidden(page, "overwrite", "on")...)
 }
 
 // TestConsole_EditedAfterPreview ensures that input that differs from the preview is previewed, and neither lost nor saved.

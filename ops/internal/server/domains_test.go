@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,8 +45,8 @@ func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
 			}
 		})
 	}
-	return n, all, &remote{t, all.url, all.http,
-		token(t, local, api.Token{Name: "own", Domains: []string{"Example.COM"}, Write: true, Admin: true})}
+	secret := token(t, local, api.Token{Name: "own", Domains: []string{"Example.COM"}, Write: true, Admin: true})
+	return n, all, &remote{t: t, url: all.url, http: all.http, token: secret}
 }
 
 // TestDomains_EveryEndpoint ensures that no endpoint and no page shows or changes a key of another domain, or a rule.
@@ -151,9 +150,8 @@ func TestDomains_Table(t *testing.T) {
 	r.wants(200, `"added":1,"changed":1,"removed":0,"unchanged":1`, "POST", fmt.Sprint("/v1/tables/t/restore?index=", before), "")
 	all.wants(200, `"value":"2"`, "GET", "/v1/tables/t/entries/later@example.org", "")
 
-	digest, pasted := strings.Trim(seen, `"`), "text="+url.QueryEscape(text+"new@example.com 4\n")
-	r.wants(200, digest, "POST", "/tables/t/import", pasted, form("")...)
-	r.wants(303, "", "POST", "/tables/t/import", pasted+"&seen="+digest, form("")...)
+	preview := r.send(200, "add 1, change 0", "/tables/t/import", "text", text+"new@example.com 4\n")
+	r.send(303, "Saved.", "/tables/t/import", hidden(preview)...)
 	r.wants(200, "new@example.com", "GET", "/tables/t", "")
 }
 

@@ -26,7 +26,9 @@ func TestAPI_HTTP(t *testing.T) {
 	shared.token = token(t, local, api.Token{Name: "script", Write: true, Admin: true})
 	for name, test := range map[string]func(*testing.T, *localClient, *remote){"conditions": testConditions, "methods": testMethods,
 		"way": testWay, "login": testLogin, "bad input": testBadInput, "one connection": testOneConnection} {
-		t.Run(name, func(t *testing.T) { test(t, local, &remote{t, shared.url, shared.http, shared.token}) })
+		t.Run(name, func(t *testing.T) {
+			test(t, local, &remote{t: t, url: shared.url, http: shared.http, token: shared.token})
+		})
 	}
 }
 

@@ -22,7 +22,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// matrixCallers are the columns of the permission matrix. Every request is about the key a@my.org in the table "m".
+// matrixCallers are the columns of the permission matrix. Every request is about the key a@my.org, in the table "m" of senders
+// or in the table "virtual" of aliases.
 var matrixCallers = []struct {
 	name  string
 	token *api.Token // nil for a client without a token
@@ -33,8 +34,8 @@ var matrixCallers = []struct {
 	{"writer", &api.Token{Write: true}},
 	{"admin-reader", &api.Token{Admin: true}},
 	{"admin-writer", &api.Token{Admin: true, Write: true}},
-	{"table-reader", &api.Token{Tables: []string{"m"}}},
-	{"table-writer", &api.Token{Tables: []string{"m"}, Write: true}},
+	{"table-reader", &api.Token{Tables: []string{"m", "virtual"}}},
+	{"table-writer", &api.Token{Tables: []string{"m", "virtual"}, Write: true}},
 	{"other-table", &api.Token{Tables: []string{"t"}, Write: true}},
 	{"domain-reader", &api.Token{Domains: []string{"my.org"}}},
 	{"domain-writer", &api.Token{Domains: []string{"my.org"}, Write: true}},
@@ -59,6 +60,8 @@ const (
 	pageReadKey    = "303 303  200 200  200 200  200 200 403  200 200 403"
 	pageWriteTable = "303 303  403 200  403 200  403 200 403  403 200 200"
 	pageAdmin      = "303 303  403 403  200 200  403 403 403  403 403 403"
+	pageWriter     = "303 303  403 200  403 200  403 200 200  403 200 200"
+	formPreviewKey = "403 403  403 200  403 200  403 200 403  403 200 403"
 	formWriteKey   = "403 403  403 303  403 303  403 303 403  403 303 403"
 	formAdmin      = "403 403  403 403  200 200  403 403 403  403 403 403"
 )
@@ -130,12 +133,27 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /replace": {"/replace?old=x@y.org", "", pageAnyToken},
 	"GET /change":  {"/change?index=$INDEX", "", "303 303  200 200  200 200  200 200 404  200 200 404"},
 
+	"GET /problems":         {"/problems", "", pageAnyToken},
+	"GET /changes/download": {"/changes/download", "", pageAnyToken},
+
+	"GET /domains":         {"/domains", "", pageAnyToken},
+	"GET /domain":          {"/domain?name=my.org", "", "303 303  200 200  200 200  200 200 404  200 200 404"},
+	"GET /domains/new":     {"/domains/new", "", pageWriter},
+	"GET /domains/remove":  {"/domains/remove?name=my.org", "", "303 303  403 200  403 200  403 200 404  403 200 404"},
+	"POST /domains/remove": {"/domains/remove?name=my.org", "", "403 403  403 200  403 200  403 200 404  403 200 404"},
+	"POST /domains/new": {"/domains/new", "name=new.org&class=virtual_alias_domains",
+		"403 403  403 200  403 200  403 200 422  403 403 403"},
+
 	"GET /tables/{table}":          {"/tables/m", "", pageReadTable},
 	"GET /tables/{table}/download": {"/tables/m/download", "", pageReadTable},
 	"GET /tables/{table}/entry":    {"/tables/m/entry?key=a@my.org", "", pageReadKey},
 	"GET /tables/{table}/new":      {"/tables/m/new", "", pageWriteTable},
 	"GET /tables/{table}/block":    {"/tables/m/block", "", pageWriteTable},
 	"GET /tables/{table}/import":   {"/tables/m/import", "", pageWriteTable},
+
+	"GET /tables/{table}/forward":  {"/tables/virtual/forward", "", pageWriteTable},
+	"POST /tables/{table}/forward": {"/tables/virtual/forward", "address=a@my.org&to=x@y.org&until=7d", formWriteKey},
+	"POST /tables/{table}/delete":  {"/tables/m/delete", "selected=YUBteS5vcmc", formPreviewKey},
 
 	"POST /tables/{table}/entry":  {"/tables/m/entry", "key=new@my.org&value=REJECT", formWriteKey},
 	"POST /tables/{table}/block":  {"/tables/m/block", "sender=new@my.org", formWriteKey},
@@ -263,7 +281,7 @@ type matrix struct {
 
 func newMatrix(t *testing.T) *matrix {
 	node, edit, writeMainCF := newRelay(t)
-	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m", "")
+	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = $virtual_alias_maps", "")
 	m := &matrix{t: t, node: node, secrets: map[string]string{}, sessions: map[string]string{}}
 	m.local, m.remote = serveRemote(t, node, edit)
 	for _, caller := range matrixCallers {
@@ -280,8 +298,10 @@ func newMatrix(t *testing.T) *matrix {
 	return m
 }
 
-// reset gives the table "m" the content and the last change that the rows expect.
+// reset gives the tables the content and the last change that the rows expect.
 func (m *matrix) reset() {
+	opstest.Import(m.t, m.node, "virtual", opstest.Pairs("a@my.org", "a@y.org"))
+	opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "virtual", Key: []byte("a@my.org"), Value: []byte("b@y.org")})
 	opstest.Import(m.t, m.node, "m", opstest.Pairs("a@my.org", "REJECT old", "b@other.org", "REJECT"))
 	m.before = m.node.FSM().State().Index
 	m.index = opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "m", Key: []byte("a@my.org"), Value: []byte("REJECT")}).Index
@@ -323,9 +343,9 @@ func (m *matrix) expand(caller, text string) string {
 			return fmt.Sprint(m.before)
 		case "$NOCHANGES": // the digest of a replacement that finds nothing
 			return string(fsm.IfValue([]byte{}))
-		case "$DIGEST": // of the table as the caller sees it
-			_, _, header := m.remote.do("GET", "/v1/tables/m?format=text", "", "Authorization", "Bearer "+m.secrets[caller])
-			return strings.Trim(header.Get("ETag"), `"`)
+		case "$DIGEST": // of the preview of the import
+			_, preview, _ := m.remote.do("POST", "/tables/m/import", "text=a@my.org+REJECT+new", form(m.sessions["writer"])...)
+			return fieldOf(preview, "seen")
 		case "$STREAM":
 			var stream bytes.Buffer
 			fsm.WriteChanges(&stream, fsm.Additions(opstest.Pairs("a@my.org", "OK")))

@@ -37,9 +37,10 @@ func TestProblems_ConsoleAndAPI(t *testing.T) {
 	local, r := serveRemote(t, n, func(opts *serverOptions) { opts.Postfix = host })
 	r.token = token(t, local, api.Token{Name: "desk", Write: true})
 
-	const hint = "did you mean bob@example.com?"
+	const hint = "you mean bob@example.com?"
 	page := r.send(200, "would cause problems", "/tables/aliases/import", "text", "a@example.com bbo@example.com")
-	r.send(303, "This change causes problems", "/tables/aliases/import", hidden(page)...)
+	r.send(422, hint, "/tables/aliases/import", hidden(page)...)
+	r.send(303, "Saved.", "/tables/aliases/import", hidden(page, "problems", "on")...)
 
 	body := `{"value":"bobb@example.com"}`
 	for _, step := range []struct {
@@ -52,14 +53,17 @@ func TestProblems_ConsoleAndAPI(t *testing.T) {
 		}
 		opstest.Alter(t, n, refusePolicy("aliases"))
 	}
-	page = r.send(200, hint, "/tables/aliases/import", "text", "d@example.com bbo@example.com")
-	r.send(422, hint, "/tables/aliases/import", hidden(page)...)
+	refused := r.send(422, hint, "/tables/aliases/import", "text", "d@example.com bbo@example.com")
+	if strings.Contains(refused, "Import these changes") {
+		t.Errorf("the page offers an import that the policy refuses: %s", refused)
+	}
+	r.send(422, hint, "/tables/aliases/entry", "key", "d@example.com", "value", "bbo@example.com", "sure", "on")
 }
 
 // TestProblems_PolicyNeedsUpgrade ensures that the policy is refused, with their names, while some nodes cannot store it.
 func TestProblems_PolicyNeedsUpgrade(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = fsm.Level - 1 })
+	c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = 4 })
 	n := tables.Node{Node: c.Leader().Node}
 	opstest.Fill(t, n, opstest.Pairs("a", "1"))
 

@@ -136,6 +136,9 @@ func TestConsole_BelowPath(t *testing.T) {
 			}
 			for _, match := range links.FindAllStringSubmatch(page, -1) {
 				link := html.UnescapeString(match[1])
+				if strings.HasPrefix(link, "data:") {
+					continue // the icon of the browser's tab
+				}
 				if resolved := resolve(t, mount+target, link); !checked[resolved] {
 					checked[resolved] = true
 					check(target, link)

@@ -40,10 +40,17 @@ func (s *Session) admitTable(change Change, table string) error {
 	if err := s.authorizeTable(change, table); err != nil {
 		return err
 	}
-	if change.OverrideSource {
+	if change.OverrideSource || mayKeepPermanentValue(change.Op) {
 		return nil
 	}
 	return s.service.checkNotSourceOwned(table)
+}
+
+// mayKeepPermanentValue reports whether an operation may concern only a note or a temporary value, which a sync leaves in place.
+// Only its plan can tell.
+func mayKeepPermanentValue(op tables.Operation) bool {
+	write, isWrite := op.(*tables.WriteEntry)
+	return isWrite && !write.IsZero()
 }
 
 // authorizeOperation returns an error unless the caller may perform this kind of change.

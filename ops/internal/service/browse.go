@@ -2,95 +2,45 @@ package service
 
 import (
 	"postraft/dict"
-	"postraft/fsm"
-	"postraft/ops/tables"
+	"postraft/ops/internal/listing"
 )
 
-// A BrowseRequest asks for one page of a table, for display with positions.
-type BrowseRequest struct {
-	Table    string
-	PageSize int // at least 1
-
-	// Page is the number of the page, counted from 1. A number past the end of the table selects
-	// the last page. If Page is 0, the page starts after the key After.
-	Page  uint64
-	After string
-}
-
-// A BrowseResult is one page of the caller's entries in a table.
-type BrowseResult struct {
-	Entries []tables.Hit
-
-	First int // position of the first entry on the page, counted from 1; 0 if the page is empty
-	Last  int // position of the last entry on the page
-	Total int // number of the caller's entries in the table
-}
-
-// Browse returns one page of a table. It takes time proportional to the position of the page, or to the
-// size of the table for a caller with domains.
-func (s *Session) Browse(req BrowseRequest) (BrowseResult, error) {
-	if err := s.Require(ReadTable, req.Table); err != nil {
-		return BrowseResult{}, err
+// Select returns the caller's entries that match a filter in the current version of a table.
+func (s *Session) Select(name string, filter listing.Filter) (listing.Selection, error) {
+	if err := s.Require(ReadTable, name); err != nil {
+		return listing.Selection{}, err
 	}
 	state, err := s.node.State()
 	if err != nil {
-		return BrowseResult{}, err
+		return listing.Selection{}, err
 	}
-	table, exists := state.Table(req.Table)
+	table, exists := state.Table(name)
 	if !exists {
-		return BrowseResult{}, tableNotFound(req.Table)
+		return listing.Selection{}, tableNotFound(name)
 	}
-
-	skip := req.entriesBeforePage(table.Len())
-	owns := s.node.Owner(req.Table)
-	var result BrowseResult
-	position := 0
-	for key, value := range table.After(nil) {
-		if !owns(key) {
-			continue
-		}
-		position++
-		if position <= skip || req.isBeforeStart(key) {
-			continue
-		}
-		if len(result.Entries) < req.PageSize {
-			if err := s.Memory().Reserve(int64(len(key) + len(value))); err != nil {
-				return BrowseResult{}, err
-			}
-			result.add(position, tables.Hit{
-				Table: req.Table,
-				Entry: fsm.NewEntry(key, value),
-				Rule:  dict.IsPattern(table.Type),
-			})
-		} else if !s.caller.hasDomains() {
-			// All entries are the caller's, so the rest need not be counted.
-			position = table.Len()
-			break
-		}
-	}
-	result.Total = position
-	return result, nil
+	return listing.Select(s.node, name, table, filter), nil
 }
 
-// entriesBeforePage returns the number of entries that precede a numbered page of a table with the
-// given size.
-func (req BrowseRequest) entriesBeforePage(tableSize int) int {
-	if req.Page == 0 {
-		return 0
+// ItemsAt returns a function that looks up the caller's items in a table as it was at a raft index. ok is false if the history
+// does not have that version.
+func (s *Session) ItemsAt(name string, index uint64) (lookUp func(key []byte) dict.Item, ok bool) {
+	state := s.node.FSM().State()
+	table, known := s.node.FSM().History().At(state, name, index)
+	if !known || table == nil || index == 0 || index > state.Index {
+		return nil, false
 	}
-	lastPage := uint64(max(tableSize-1, 0)/req.PageSize + 1)
-	return int(min(req.Page, lastPage)-1) * req.PageSize
+	return func(key []byte) dict.Item {
+		if !s.canSeeKey(name, key) {
+			return dict.Item{}
+		}
+		return table.Item(key)
+	}, true
 }
 
-// isBeforeStart reports whether a key precedes a page that is selected by After.
-func (req BrowseRequest) isBeforeStart(key []byte) bool {
-	return req.Page == 0 && req.After != "" && string(key) <= req.After
-}
-
-func (r *BrowseResult) add(position int, hit tables.Hit) {
-	if len(r.Entries) == 0 {
-		r.First = position
+// Settings returns the settings of a table. They are zero if it does not exist, or if the caller may not read it.
+func (s *Session) Settings(name string) dict.Settings {
+	if !s.canSeeTable(name) {
+		return dict.Settings{}
 	}
-	r.Last = position
-	r.Entries = append(r.Entries, hit)
+	return s.node.SettingsOf(name)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -17,10 +18,12 @@ type EntryRequest struct {
 	Table string
 	Key   []byte
 	Value []byte // nil deletes the entry
+	tables.Details
 
 	// Accept is the precondition. It is called with the current value, or with nil if there is no
 	// entry. Nil makes the change unconditional.
 	Accept func(current []byte) bool
+	If     fsm.Condition // see tables.WriteEntry
 
 	// These are passed on to the Change.
 	DryRun         bool
@@ -33,10 +36,12 @@ type EntryRequest struct {
 func (s *Session) WriteEntry(ctx context.Context, req EntryRequest) (Result, error) {
 	return s.Submit(ctx, Change{
 		Op: &tables.WriteEntry{
-			Table:  req.Table,
-			Key:    req.Key,
-			Value:  req.Value,
-			Accept: req.Accept,
+			Table:   req.Table,
+			Key:     req.Key,
+			Value:   req.Value,
+			Details: req.Details,
+			Accept:  req.Accept,
+			If:      req.If,
 		},
 		DryRun:         req.DryRun,
 		AcceptProblems: req.AcceptProblems,
@@ -46,15 +51,21 @@ func (s *Session) WriteEntry(ctx context.Context, req EntryRequest) (Result, err
 
 // A BatchRequest asks to change entries of several tables atomically.
 type BatchRequest struct {
-	Edits          []tables.Edit
-	OverrideSource bool // see Change
-	AcceptProblems bool // see Change
+	Edits []tables.Edit
+
+	// These are passed on to the Change.
+	DryRun         bool
+	OverrideSource bool
+	AcceptProblems bool
+	IfPreview      string
 }
 
 // Batch makes all edits or none. If a condition does not hold, the error has the kind api.Changed.
 func (s *Session) Batch(ctx context.Context, req BatchRequest) (Result, error) {
 	result, err := s.Submit(ctx, Change{
 		Op:             &tables.EditEntries{Edits: req.Edits},
+		IfPreview:      req.IfPreview,
+		DryRun:         req.DryRun,
 		AcceptProblems: req.AcceptProblems,
 		OverrideSource: req.OverrideSource,
 	})
@@ -70,6 +81,9 @@ type ReplaceRequest struct {
 
 	// Roles, if not nil, excludes the tables that main.cf uses for something other than aliases.
 	Roles *Roles
+
+	// KeepsPolicy applies the policy of the tables for problems despite Force.
+	KeepsPolicy bool
 }
 
 // Replace carries out a replacement atomically, and reports it in Result.Replaced. Tables that come
@@ -86,7 +100,7 @@ func (s *Session) Replace(ctx context.Context, req ReplaceRequest) (Result, erro
 		},
 		DryRun:         req.DryRun,
 		OverrideSource: req.Force,
-		AcceptProblems: req.Force,
+		AcceptProblems: req.Force && !req.KeepsPolicy,
 	})
 }
 
@@ -116,12 +130,14 @@ type UndoEntryRequest struct {
 	DryRun         bool
 	OverrideSource bool
 	AcceptProblems bool
+	IfPreview      string
 }
 
 // UndoEntry reverts one change of an entry, and reports that change in Result.Reverted.
 func (s *Session) UndoEntry(ctx context.Context, req UndoEntryRequest) (Result, error) {
 	result, err := s.Submit(ctx, Change{
 		Op:             &tables.UndoEntry{Table: req.Table, Key: req.Key, Index: req.Index},
+		IfPreview:      req.IfPreview,
 		DryRun:         req.DryRun,
 		AcceptProblems: req.AcceptProblems,
 		OverrideSource: req.OverrideSource,
@@ -134,20 +150,23 @@ func (s *Session) UndoEntry(ctx context.Context, req UndoEntryRequest) (Result, 
 
 // An UndoRequest asks to revert everything that was changed at one raft index.
 type UndoRequest struct {
-	Index uint64
+	Index        uint64
+	KeepModified bool // see tables.UndoChange
 
 	// These are passed on to the Change.
 	DryRun         bool
 	OverrideSource bool
 	AcceptProblems bool
+	IfPreview      string
 }
 
 // Undo reverts a whole change atomically, and reports it in Result.Undone. The caller must have the
 // right to change all of it.
 func (s *Session) Undo(ctx context.Context, req UndoRequest) (Result, error) {
-	op := &tables.UndoChange{Index: req.Index}
+	op := &tables.UndoChange{Index: req.Index, KeepModified: req.KeepModified}
 	change := Change{
 		Op:             op,
+		IfPreview:      req.IfPreview,
 		DryRun:         req.DryRun,
 		OverrideSource: req.OverrideSource,
 		AcceptProblems: req.AcceptProblems,

@@ -32,6 +32,7 @@ func standardGuards() []guard {
 	return []guard{
 		guardTenant,
 		guardSourceOwnership,
+		guardPreview,
 		guardChangeLimit,
 		guardContent,
 		guardRemovalLimit,
@@ -58,8 +59,19 @@ func guardSourceOwnership(r *review) error {
 		return nil
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
+		if _, isWrite := r.change.Op.(*tables.WriteEntry); isWrite && table.KeepsPermanentValues() {
+			return nil
+		}
 		return r.session.service.checkNotSourceOwned(table.Name)
 	})
+}
+
+// guardPreview enforces Change.IfPreview.
+func guardPreview(r *review) error {
+	if r.change.IfPreview == "" || r.change.IfPreview == digestOfPreview(previewOf(r.plan)) {
+		return nil
+	}
+	return fmt.Errorf("an entry of the preview: %w", tables.ErrChanged)
 }
 
 // guardChangeLimit enforces Change.MaxChangePercent.

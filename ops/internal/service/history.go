@@ -1,12 +1,11 @@
 package service
 
 import (
-	"bytes"
 	"iter"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -99,7 +98,6 @@ func (s *Session) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
 func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		state := machine.State()
-		before := entriesOrEmpty(record.Before)
 		laterRecords, completeSince := machine.History().Since(state, record.Table, record.Index)
 		if completeSince > record.Index {
 			laterRecords = nil
@@ -116,8 +114,8 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 				continue
 			}
 			changedLater[string(later.Key)] = true
-			old, _ := before.Get(later.Key)
-			if !bytes.Equal(old, later.Old) && !yield(fsm.Change{Key: later.Key, Old: old, New: later.Old}) {
+			change := fsm.NewChange(later.Key, record.Before.Item(later.Key), later.OldItem())
+			if !change.IsEmpty() && !yield(change) {
 				return
 			}
 		}
@@ -126,7 +124,7 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 		if !known {
 			return
 		}
-		for change := range fsm.Diff(before, entriesOrEmpty(recent)) {
+		for change := range fsm.DiffItems(record.Before, recent) {
 			if !changedLater[string(change.Key)] && !yield(change) {
 				return
 			}
@@ -134,10 +132,25 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 	}
 }
 
-// entriesOrEmpty returns the entries of a table, or an empty set if the table is nil.
-func entriesOrEmpty(table *fsm.Table) *packed.Table {
-	if table == nil {
-		return &packed.Table{}
+// TokenChanges returns the creations and revocations of the tokens that the caller may list, newest first. The key of a record is
+// the name of the token, and its operation is "put" or "delete". It has no values, because those contain the token's hash.
+func (s *Session) TokenChanges() []fsm.TableRecord {
+	if s.Require(ManageTokens, "") != nil {
+		return nil
 	}
-	return table.Table
+	var changes []fsm.TableRecord
+	records, _ := s.node.FSM().History().Records(s.node.FSM().State(), dict.TokenTable)
+	for _, record := range slices.Backward(records) {
+		stored := record.New
+		if stored == nil {
+			stored = record.Old
+		}
+		if record.Whole || !s.mayRevoke(stored) {
+			continue
+		}
+		change := record.In(dict.TokenTable)
+		change.Record = &fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: fsm.Change{Key: record.Key}}
+		changes = append(changes, change)
+	}
+	return changes
 }

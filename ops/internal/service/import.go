@@ -26,6 +26,7 @@ type ImportRequest struct {
 	// These are passed on to the Change.
 	OverrideSource   bool
 	MaxChangePercent float64
+	IfPreview        string
 
 	// KeepsPolicy applies the table's policy for problems despite Options.Force.
 	KeepsPolicy bool
@@ -39,6 +40,7 @@ func (req ImportRequest) change(entries iter.Seq2[[]byte, []byte]) Change {
 		OverrideSource:   req.OverrideSource,
 		AcceptProblems:   req.Options.Force && !req.KeepsPolicy,
 		MaxChangePercent: req.MaxChangePercent,
+		IfPreview:        req.IfPreview,
 	}
 }
 
@@ -81,7 +83,7 @@ func (s *Session) DiffText(ctx context.Context, req ImportRequest, r io.Reader) 
 	if err != nil {
 		return nil, Text{}, err
 	}
-	changes, err := s.Diff(ctx, req.Table, text.All())
+	changes, err := s.Diff(ctx, req.Table, text.All(), text.Annotations)
 	return changes, text, err
 }
 
@@ -115,6 +117,7 @@ func (s *Session) parseText(ctx context.Context, req ImportRequest, r io.Reader)
 func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) (Result, error) {
 	req.Options.Type = text.Type
 	req.Options.MayBeEmpty = !text.Content.IsBlank()
+	req.Options.Annotations = text.Annotations
 	return s.ImportEntries(ctx, req, text.Content.All())
 }
 

@@ -335,9 +335,8 @@ func (s *Session) newPreview(result Result, search *problemSearch) *api.Preview 
 		preview.Refused = api.ForOperator(result.Refusal).Error()
 	}
 	for table, change := range result.Preview {
-		isUnchanged := slices.Equal(change.Old, change.New) && (change.Old == nil) == (change.New == nil)
 		switch {
-		case isUnchanged || table == dict.TokenTable:
+		case change.IsEmpty() || table == dict.TokenTable:
 		case len(preview.Entries) == maxPreviewEntries:
 			preview.MoreEntries++
 		default:

@@ -3,11 +3,12 @@ package service
 import (
 	"context"
 	"fmt"
-	"io"
 	"iter"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/export"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -51,9 +52,12 @@ func (s *Session) TableNames() []string {
 	return names
 }
 
-// HoldsRules reports whether a table is a pattern table that the caller may read.
-func (s *Session) HoldsRules(table string) bool {
-	return s.canSeeTable(table) && dict.IsPattern(s.node.TypeOf(table, ""))
+// TypeOf returns the type of a table. It is that of a hash table if the table does not exist, or if the caller may not read it.
+func (s *Session) TypeOf(table string) string {
+	if !s.canSeeTable(table) {
+		return dict.TypeHash
+	}
+	return s.node.TypeOf(table, "")
 }
 
 // FoldKey folds a key as Postfix does before it looks the key up in a table.
@@ -74,9 +78,19 @@ func (v TableView) Entries() iter.Seq2[[]byte, []byte] {
 	return v.session.node.PartEntries(v.Info.Name, v.table)
 }
 
-// WriteText writes the table as source text that imports to the same table.
-func (v TableView) WriteText(w io.Writer) error {
-	return tables.WriteEntriesAsText(w, v.table, v.Entries())
+// Text returns the caller's part of the table as source text.
+func (v TableView) Text() export.Text {
+	return export.Text{Table: v.table, Has: v.session.node.Owner(v.Info.Name)}
+}
+
+// PermanentDigest identifies the entries that an import would replace.
+func (v TableView) PermanentDigest() string {
+	return packed.DigestOf(v.session.node.OwnEntries(v.Info.Name, v.table.Permanent().After(nil))).String()
+}
+
+// Items yields the items of a hash table in key order. A key is valid until the next one is yielded.
+func (v TableView) Items() iter.Seq2[[]byte, dict.Item] {
+	return v.table.WithItems(v.session.node.OwnEntries(v.Info.Name, v.table.After(nil)))
 }
 
 // Table returns the current version of a table. If it does not exist, the error has the kind
@@ -123,18 +137,13 @@ func (s *Session) Get(table string, key []byte, exact bool) (tables.Explanation,
 	return explanation, s.Memory().ReserveReply([]byte(explanation.Value))
 }
 
-// CurrentValue returns the value of a key, even while the node is catching up. It returns nil if there
-// is no such entry, or if the caller may not read it.
-func (s *Session) CurrentValue(table string, key []byte) []byte {
-	current, exists := s.node.FSM().State().Table(table)
-	if !exists || !s.canSeeKey(table, key) {
-		return nil
+// Item returns everything that a table holds for a folded key, even while the node is catching up. The item is empty if the
+// caller may not read it.
+func (s *Session) Item(table string, key []byte) dict.Item {
+	if !s.canSeeKey(table, key) {
+		return dict.Item{}
 	}
-	value, found := current.Get(key)
-	if !found {
-		return nil
-	}
-	return append([]byte{}, value...)
+	return s.node.Item(table, key)
 }
 
 // Lookup returns the values of many keys, in the order of the keys. It does not fold them.
@@ -179,6 +188,17 @@ func (s *Session) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte
 	return s.node.Entries(table, prefix)
 }
 
+// Items is Entries with the notes and the expiries.
+func (s *Session) Items(table string, prefix []byte) (iter.Seq2[[]byte, dict.Item], error) {
+	if err := s.Require(ReadTable, table); err != nil {
+		return nil, err
+	}
+	if err := s.Memory().Reserve(BufferBytes); err != nil {
+		return nil, err
+	}
+	return s.node.Items(table, prefix)
+}
+
 // Page returns up to limit entries whose keys start with prefix and are greater than after.
 func (s *Session) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, error) {
 	if err := s.Require(ReadTable, table); err != nil {
@@ -200,12 +220,13 @@ func (s *Session) Find(ctx context.Context, search tables.Search) (tables.Found,
 	return s.node.Find(ctx, search)
 }
 
-// Diff returns what an import of the entries would change. A missing table counts as empty.
-func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
+// Diff returns what an import of the entries and annotations would change. A missing table counts as empty.
+func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte],
+	annotations []dict.Annotation) (iter.Seq[fsm.Change], error) {
 	if err := s.Require(ReadTable, table); err != nil {
 		return nil, err
 	}
-	return s.node.Diff(ctx, table, entries)
+	return s.node.DiffAnnotated(ctx, table, entries, annotations)
 }
 
 func tableNotFound(name string) error {

@@ -2,6 +2,9 @@ package service
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
 	"iter"
 	"slices"
 	"time"
@@ -28,6 +31,10 @@ type Change struct {
 	// MaxChangePercent limits the share of a table's entries that may be changed or removed. Zero
 	// means no limit.
 	MaxChangePercent float64
+
+	// IfPreview, unless empty, is the Result.PreviewDigest of a dry run. The change fails with the kind api.Changed unless it still
+	// does the same to the same entries. Changes of other entries do not matter.
+	IfPreview string
 }
 
 // A Result describes a change that was made, or that would be made if it were not a dry run.
@@ -43,8 +50,30 @@ type Result struct {
 	// Refusal is set only after a dry run. It is the error with which a guard would refuse the change.
 	Refusal error
 
-	// Preview is set only after a dry run. It yields each table name with an entry that would change.
+	// Preview is set only after a dry run. It yields each table name with an entry that would change. The permanent
+	// and the temporary value of a key are separate entries.
 	Preview iter.Seq2[string, fsm.Change]
+}
+
+// PreviewDigest identifies what a dry run would change.
+func (r Result) PreviewDigest() string {
+	return digestOfPreview(r.Preview)
+}
+
+func digestOfPreview(preview iter.Seq2[string, fsm.Change]) string {
+	hash := sha256.New()
+	var encoded []byte
+	for table, change := range preview {
+		// A duration gives another expiry each time that it is resolved.
+		next := change.NewItem()
+		next.Expires = time.Unix(0, 0)
+		encoded = encoded[:0]
+		for _, part := range [][]byte{[]byte(table), change.Key, change.OldItem().Encode(), next.Encode()} {
+			encoded = append(binary.AppendUvarint(encoded, uint64(len(part))), part...)
+		}
+		hash.Write(encoded)
+	}
+	return hex.EncodeToString(hash.Sum(nil))
 }
 
 // Submit is the write path: it authorizes a change, checks it against all guards, and commits it.
@@ -91,7 +120,7 @@ func (s *Session) Submit(ctx context.Context, change Change) (Result, error) {
 	}
 
 	result.Result = executed
-	result.Warnings = s.overwriteWarnings(change, executed.Tables)
+	result.Warnings = s.overwriteWarnings(change, executed)
 	result.Review = s.reviewOf(change, problems)
 	if change.DryRun {
 		result.Review.Preview = s.newPreview(result, problems)
@@ -121,7 +150,7 @@ func (s *Session) runGuards(r *review) error {
 func previewOf(plan *tables.Plan) iter.Seq2[string, fsm.Change] {
 	return func(yield func(string, fsm.Change) bool) {
 		for _, table := range plan.Tables {
-			for change := range table.Changes() {
+			for change := range fsm.ByLayer(table.Changes()) {
 				if !yield(table.Name, change) {
 					return
 				}
@@ -131,16 +160,16 @@ func previewOf(plan *tables.Plan) iter.Seq2[string, fsm.Change] {
 }
 
 // overwriteWarnings warns about each table of a change that a watched file will overwrite.
-func (s *Session) overwriteWarnings(change Change, changed []string) []api.Warning {
+func (s *Session) overwriteWarnings(change Change, result tables.Result) []api.Warning {
 	switch change.Op.(type) {
 	case *tables.ImportTable, *tables.ApplyStep, *tables.AlterTable:
 		// Importing the watched file by hand is the usual way to get past a refusal, and the
 		// settings of a table do not come from its file.
 		return nil
 	}
-	names := slices.Clone(changed)
+	names := slices.Clone(result.Overwritable)
 	for _, target := range change.Op.Targets() {
-		if !slices.Contains(names, target.Table) {
+		if !slices.Contains(names, target.Table) && !slices.Contains(result.Tables, target.Table) {
 			names = append(names, target.Table)
 		}
 	}

@@ -49,7 +49,7 @@ func importTable(r *gate.Request) (tables.ImportResult, error) {
 // entriesToImport reads the entries from the body. If the table already has the announced digest, it returns the
 // table's own entries instead, so that the client need not send them.
 func entriesToImport(r *gate.Request, current service.TableView, digest string) (iter.Seq2[[]byte, []byte], error) {
-	if digest != "" && digest == current.Info.Digest {
+	if digest != "" && digest == current.Info.Digest && current.Info.Temporary == 0 {
 		return current.Entries(), nil
 	}
 	received, err := readFrames(r.Body)
@@ -118,7 +118,7 @@ func diffTable(r *gate.Request) error {
 	if err := r.Session.Barrier(r.Context()); err != nil {
 		return err
 	}
-	changes, err := r.Session.Diff(r.Context(), r.Table, entries.All())
+	changes, err := r.Session.Diff(r.Context(), r.Table, entries.All(), nil)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -86,6 +87,11 @@ func parseChange(change api.BatchChange) (tables.Edit, error) {
 	}
 	if hasValue {
 		edit.Value = fsm.ToBytes(change.Value, change.ValueBase64)
+	}
+
+	edit.Details, err = api.EntryDetails{Note: change.Note, Expires: change.Expires}.Parse(time.Now())
+	if err != nil {
+		return tables.Edit{}, err
 	}
 
 	if err := dict.CheckTableName(edit.Table); err != nil {

@@ -2,6 +2,7 @@ package apiv1
 
 import (
 	"net/http"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -16,12 +17,7 @@ func listEntries(r *gate.Request) error {
 	prefix := []byte(r.Query("prefix"))
 	r.Writer.Header().Set("Vary", "Accept")
 	if r.Header.Get("Accept") == api.EntriesMediaType {
-		entries, err := r.Session.Entries(r.Table, prefix)
-		if err != nil {
-			return err
-		}
-		fsm.WriteChanges(r.Writer, fsm.Additions(entries))
-		return nil
+		return streamEntries(r, prefix)
 	}
 
 	limit, err := pageSize(r)
@@ -33,6 +29,24 @@ func listEntries(r *gate.Request) error {
 		return err
 	}
 	return writeResource(r, page)
+}
+
+// streamEntries sends all entries with a prefix, and their notes and expiries if the query has "annotated".
+func streamEntries(r *gate.Request, prefix []byte) error {
+	if r.Flag("annotated") {
+		items, err := r.Session.Items(r.Table, prefix)
+		if err != nil {
+			return err
+		}
+		api.WriteItems(r.Writer, items)
+		return nil
+	}
+	entries, err := r.Session.Entries(r.Table, prefix)
+	if err != nil {
+		return err
+	}
+	fsm.WriteChanges(r.Writer, fsm.Additions(entries))
+	return nil
 }
 
 // lookUpKeys returns the values for the base64-encoded keys in the body.
@@ -57,6 +71,10 @@ func getEntry(r *gate.Request) (tables.Explanation, error) {
 		return tables.Explanation{}, entryNotFound(r)
 	}
 	r.Writer.Header().Set("ETag", api.EntryETag([]byte(lookup.Value)))
+	if lookup.Note != "" || !lookup.Expires.IsZero() {
+		// The ETag stands for the value, so it does not show that a client's copy of the other fields is current.
+		r.Header.Del("If-None-Match")
+	}
 	return lookup, nil
 }
 
@@ -67,6 +85,10 @@ type putBody struct {
 
 	// Value shadows Entry.Value, to tell a missing value from an empty one.
 	Value *string `json:"value"`
+
+	// These shadow the fields of Entry too; see api.EntryDetails.
+	Note    *string `json:"note"`
+	Expires string  `json:"expires"`
 }
 
 // value returns the bytes to store. ok is false if the body has no value.
@@ -88,7 +110,11 @@ func putEntry(r *gate.Request) error {
 	if !ok {
 		return api.Errorf(api.Usage, `want {"value": "..."}, or valid base64 in value_base64`)
 	}
-	result, err := writeEntry(r, value)
+	details, err := api.EntryDetails{Note: body.Note, Expires: body.Expires}.Parse(time.Now())
+	if err != nil {
+		return err
+	}
+	result, err := writeEntry(r, value, details)
 	if err != nil {
 		return err
 	}
@@ -99,9 +125,9 @@ func putEntry(r *gate.Request) error {
 	return nil
 }
 
-// deleteEntry deletes one entry. A missing entry is an error, unless a precondition has allowed for that.
+// deleteEntry deletes one entry, or only its temporary value. A missing entry is an error, unless a precondition has allowed for that.
 func deleteEntry(r *gate.Request) error {
-	result, err := writeEntry(r, nil)
+	result, err := writeEntry(r, nil, tables.Details{OnlyTemporary: r.Flag("temporary")})
 	if err != nil {
 		return err
 	}
@@ -114,11 +140,12 @@ func deleteEntry(r *gate.Request) error {
 
 // writeEntry submits the change of the request's entry, subject to its If-Match and If-None-Match headers. A nil
 // value deletes the entry.
-func writeEntry(r *gate.Request, value []byte) (service.Result, error) {
+func writeEntry(r *gate.Request, value []byte, details tables.Details) (service.Result, error) {
 	request := service.EntryRequest{
 		Table:          r.Table,
 		Key:            r.FoldedKey(),
 		Value:          value,
+		Details:        details,
 		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
 		AcceptProblems: r.Flag("force"),

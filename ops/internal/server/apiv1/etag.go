@@ -22,12 +22,15 @@ const etagHashBytes = 16
 //	source text   "DIGEST"
 //	CSV           "DIGEST-csvXX", with the separator in hexadecimal
 //	description   "DIGEST-HASH", with a hash of the JSON, which also has the settings
+//
+// If the table has notes or temporary entries, "-" and their digest follow DIGEST in the ETag of an export.
 func tableETag(table fsm.TableInfo, format tablefile.Options) string {
+	content := strings.TrimSuffix(table.Digest+"-"+table.MetadataDigest, "-")
 	switch format.Format {
 	case tablefile.Text:
-		return strconv.Quote(table.Digest)
+		return strconv.Quote(content)
 	case tablefile.CSV:
-		return strconv.Quote(fmt.Sprintf("%s-csv%02x", table.Digest, format.CSV.Separator))
+		return strconv.Quote(fmt.Sprintf("%s-csv%02x", content, format.CSV.Separator))
 	default:
 		return strconv.Quote(table.Digest + "-" + hashJSON(table))
 	}

@@ -16,7 +16,7 @@ const (
 
 // queryFormat returns the options of the given names that the query has.
 func queryFormat(r *gate.Request, names ...string) (tablefile.Options, error) {
-	var format tablefile.Options
+	format := tablefile.Options{Notes: r.Flag("notes")}
 	query := r.URL.Query()
 	for _, name := range names {
 		if !query.Has(name) {

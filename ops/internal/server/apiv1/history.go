@@ -122,6 +122,7 @@ func undoChange(r *gate.Request) (undoChangeReply, error) {
 
 	result, err := r.Session.Undo(r.Context(), service.UndoRequest{
 		Index:          index,
+		KeepModified:   r.Flag("keep_modified"),
 		DryRun:         r.Flag("dry_run"),
 		OverrideSource: r.Flag("force"),
 		AcceptProblems: r.Flag("force"),

@@ -113,7 +113,7 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/tables":                             {reply: []fsm.TableInfo{}},
 		"GET /v1/tables/{table}":                     {reply: fsm.TableInfo{}},
 		"PUT /v1/tables/{table}":                     {reply: api.ImportReply{}},
-		"POST /v1/tables/{table}/diff":               {reply: diffReply{}},
+		"POST /v1/tables/{table}/diff":               {reply: api.DiffReply{}},
 		"POST /v1/tables/{table}/restore":            {reply: restoreReply{}},
 		"GET /v1/tables/{table}/watch":               {reply: api.WatchLine{}},
 		"GET /v1/tables/{table}/steps":               {},
@@ -203,12 +203,13 @@ func fieldsOfType(t *testing.T, prefix string, typ reflect.Type) []string {
 // fieldsOfSample is fieldsOfType for a type with its own MarshalJSON. It encodes a value in which everything is set.
 func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 	binary := []byte("\xff")
+	item := dict.PlainItem(binary).PutTemporary(binary, time.Now()).WithNote("note")
 	record := fsm.Record{
 		Index:  1,
 		Time:   time.Now(),
 		Whole:  true,
 		Origin: fsm.Origin{Node: "n", Token: "t", Way: fsm.WayImport},
-		Change: fsm.Change{Key: binary, Old: binary, New: binary},
+		Change: fsm.NewChange(binary, item, item),
 	}
 	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {
 		if reflect.TypeOf(sample) != typ {

@@ -115,7 +115,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
-		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun)
+		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes)
 		r := g.NewRequest(w, httpReq)
 		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
 		if err != nil {

@@ -1,6 +1,7 @@
 package apiv1
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -53,11 +54,13 @@ func getTable(r *gate.Request) error {
 	case tablefile.CSV:
 		header.Set("Content-Type", api.CSVMediaType+"; charset=utf-8; header=present")
 		r.SendDownload(func(w io.Writer) error {
-			return csvtable.Write(w, csvtable.Rows(table.Entries()), format.CSV.Separator)
+			return csvtable.Write(w, csvtable.ItemRows(table.Items()), format.CSV.Separator)
 		})
 	case tablefile.Text:
 		header.Set("Content-Type", gate.TextMediaType(table.Info))
-		r.SendDownload(table.WriteText)
+		text := table.Text()
+		text.Notes = format.Notes
+		r.SendDownload(text.Write)
 	default:
 		writeJSON(r, table.Info)
 	}
@@ -107,7 +110,12 @@ func importStream(r *gate.Request, request service.ImportRequest) (service.Resul
 	if err := r.Session.Barrier(r.Context()); err != nil {
 		return service.Result{}, err
 	}
-	ctx, entries := readEntryStream(r)
+	body, annotations, err := readAnnotations(r)
+	if err != nil {
+		return service.Result{}, err
+	}
+	request.Options.Annotations = annotations
+	ctx, entries := readEntryStream(r.Context(), body)
 	return r.Session.ImportEntries(ctx, request, entries)
 }
 
@@ -137,12 +145,22 @@ func importOptions(r *gate.Request) tables.ImportOptions {
 // errStopReading ends fsm.ReadChanges when the consumer needs no more entries.
 var errStopReading = errors.New("stop reading")
 
-// readEntryStream returns an iterator over the entry stream in the body. If the stream is truncated or has an
+// readAnnotations reads the annotations that precede the entries if the query has "annotated". It returns the rest of the body.
+func readAnnotations(r *gate.Request) (io.Reader, []dict.Annotation, error) {
+	if !r.Flag("annotated") {
+		return r.Body, nil, nil
+	}
+	body := bufio.NewReaderSize(r.Body, fsm.StreamBufferSize)
+	annotations, err := api.ReadAnnotations(body, r.Session.Memory())
+	return body, annotations, err
+}
+
+// readEntryStream returns an iterator over the entry stream in a body. If the stream is truncated or has an
 // invalid entry, the returned context is canceled with that cause before the iterator ends.
-func readEntryStream(r *gate.Request) (context.Context, iter.Seq2[[]byte, []byte]) {
-	ctx, cancel := context.WithCancelCause(r.Context())
+func readEntryStream(ctx context.Context, body io.Reader) (context.Context, iter.Seq2[[]byte, []byte]) {
+	ctx, cancel := context.WithCancelCause(ctx)
 	return ctx, func(yield func(key, value []byte) bool) {
-		err := fsm.ReadChanges(r.Body, func(change fsm.Change) error {
+		err := fsm.ReadChanges(body, func(change fsm.Change) error {
 			if err := dict.CheckEntry(change.Key, change.New); err != nil {
 				return err
 			}
@@ -157,25 +175,26 @@ func readEntryStream(r *gate.Request) (context.Context, iter.Seq2[[]byte, []byte
 	}
 }
 
-// diffTable returns the changes that importing the body would make. It answers an entry stream with a
-// stream, and source text or CSV with JSON.
+// diffTable returns the changes that importing the body would make. It answers an entry stream without
+// annotations with a stream, and anything else with JSON.
 func diffTable(r *gate.Request) error {
 	if hasTextBody(r) {
 		return diffText(r)
 	}
-	ctx, entries := readEntryStream(r)
-	changes, err := r.Session.Diff(ctx, r.Table, entries)
+	body, annotations, err := readAnnotations(r)
 	if err != nil {
 		return err
 	}
+	ctx, entries := readEntryStream(r.Context(), body)
+	changes, err := r.Session.Diff(ctx, r.Table, entries, annotations)
+	if err != nil {
+		return err
+	}
+	if r.Flag("annotated") {
+		return writeDiff(r, changes, api.Reading{})
+	}
 	fsm.WriteChanges(r.Writer, changes)
 	return nil
-}
-
-// A diffReply is the answer to a diff of source text or CSV.
-type diffReply struct {
-	Changes []api.EntryChange `json:"changes"`
-	api.Reading
 }
 
 func diffText(r *gate.Request) error {
@@ -192,7 +211,11 @@ func diffText(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
-	reply := diffReply{Changes: []api.EntryChange{}, Reading: api.ReadingOf(text.File)}
+	return writeDiff(r, changes, api.ReadingOf(text.File))
+}
+
+func writeDiff(r *gate.Request, changes iter.Seq[fsm.Change], reading api.Reading) error {
+	reply := api.DiffReply{Changes: []api.EntryChange{}, Reading: reading}
 	for change := range changes {
 		if err := r.Session.Memory().ReserveReply(change.Key, change.Old, change.New); err != nil {
 			return err

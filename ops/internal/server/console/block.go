@@ -6,6 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/role"
+	"postraft/ops/internal/server/console/wording"
 )
 
 // blockPage is the form that adds a REJECT entry to a list of senders.
@@ -46,16 +47,20 @@ func blockSender(r *request) (response, error) {
 	}
 	sender, ok := parseSender(r.field("sender"))
 	if !ok {
-		return show(page), formError("Enter the sender as name@example.com, or as example.com for a whole domain.")
+		return show(page), wording.FormError("Enter the sender as name@example.com, or as example.com for a whole domain.")
 	}
 	action := strings.TrimSpace("REJECT " + r.field("reason"))
 	if !isPrintableASCII(action) {
-		return show(page), formError("SMTP replies are limited to ASCII. Enter the text without accents or special characters.")
+		return show(page), wording.FormError("SMTP replies are limited to ASCII. Enter the text without accents or special characters.")
 	}
 
-	form := entryForm{tableContext: page.tableContext, Text: action}
-	key := r.Session.FoldKey(r.Table, []byte(sender))
-	return submitEntry(r, page, form, key, []byte(action))
+	form := entryForm{tableContext: page.tableContext, Text: action, Note: r.field("note"), Expires: r.field("expires")}
+	write := entryWrite{origin: page, form: form, key: r.Session.FoldKey(r.Table, []byte(sender)), value: []byte(action)}
+	write.details, err = form.details(r)
+	if err != nil {
+		return show(page), err
+	}
+	return write.submit(r)
 }
 
 // parseSender returns the access(5) key for an address or a domain, as a person would type it.

@@ -1,16 +1,17 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
+	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/tables"
 )
 
 // tableVerbs describes the operations on a whole table, by fsm.TableRecord.Op.
@@ -19,6 +20,12 @@ var tableVerbs = map[string]string{
 	"replace": "changed",
 	"drop":    "deleted",
 	"rename":  "renamed",
+}
+
+// tokenVerbs describes the operations on a token, by fsm.TableRecord.Op.
+var tokenVerbs = map[string]string{
+	"put":    "created",
+	"delete": "revoked",
 }
 
 // waySuffixes completes the description of a change that was not simply made by hand.
@@ -45,19 +52,24 @@ type changeView struct {
 func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeView {
 	first := records[0]
 	view := &changeView{Record: first.Record}
-	var tables []string
+	if first.Table == dict.TokenTable {
+		view.What = tokenVerbs[first.Op] + " the token " + string(first.Key)
+		return view
+	}
+	var names []string
 	for _, record := range slices.Backward(records) {
-		if !slices.Contains(tables, record.Table) {
-			tables = append(tables, record.Table)
+		if !slices.Contains(names, record.Table) {
+			names = append(names, record.Table)
 		}
 		view.addRecord(r, record, maxRows)
 	}
-	view.What = describeChange(records) + " " + strings.Join(tables, ", ") + waySuffixes[first.Way]
+	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way]
 
-	mayWriteAll := !slices.ContainsFunc(tables, func(table string) bool {
+	mayWriteAll := !slices.ContainsFunc(names, func(table string) bool {
 		return r.Session.CheckWritable(table) != nil
 	})
-	if mayWriteAll && !view.Overtaken {
+	// Of a change of several entries, the rest can still be undone.
+	if mayWriteAll && (!view.Overtaken || len(records) > 1) && !first.EndsTemporary() {
 		view.Undo = undoTarget(records)
 	}
 	return view
@@ -72,7 +84,8 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 
 	// Only the first entries of a large change are compared. The undo itself checks them all.
 	if !v.Overtaken && v.Difference.More < previewSize {
-		v.Overtaken = !bytes.Equal(record.New, r.Session.CurrentValue(record.Table, record.Key))
+		revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), time.Now())
+		v.Overtaken = !canRevert || revert.IsEmpty() && !record.IsEmpty()
 	}
 }
 
@@ -82,17 +95,29 @@ func describeChange(records []fsm.TableRecord) string {
 	switch {
 	case isAboutTable(first):
 		return tableVerbs[first.Op] + " the table"
+	case first.EndsTemporary():
+		return "ended " + wording.Count(len(records), "temporary entry", "temporary entries") + " of"
 	case len(records) > 1:
-		return "changed " + formatNumber(len(records)) + " entries of"
+		return verbForMany(records) + " " + wording.Number(len(records)) + " entries of"
+	case first.NewItem().IsTemporary() && !first.OldItem().IsTemporary():
+		return "added a temporary entry to"
 	case first.Old == nil:
 		return "added an entry to"
 	case first.New == nil:
 		return "deleted an entry of"
-	case bytes.Equal(first.Old, first.New):
+	case first.IsEmpty():
 		return "saved an unchanged entry of"
 	default:
 		return "changed an entry of"
 	}
+}
+
+// verbForMany returns what a change of several entries has done to them.
+func verbForMany(records []fsm.TableRecord) string {
+	if slices.ContainsFunc(records, func(record fsm.TableRecord) bool { return record.New != nil }) {
+		return "changed"
+	}
+	return "deleted"
 }
 
 // undoTarget returns the path that undoes a change, or "" if the change cannot be undone.
@@ -104,7 +129,7 @@ func undoTarget(records []fsm.TableRecord) string {
 	if isAboutTable(first) || len(records) > 1 {
 		return fmt.Sprintf("/undo?index=%d", first.Index)
 	}
-	if first.Old != nil && first.New != nil && bytes.Equal(first.Old, first.New) {
+	if first.IsEmpty() {
 		return ""
 	}
 	return fmt.Sprintf("/tables/%s/undo?exact&key=%s&index=%d", first.Table, url.QueryEscape(string(first.Key)), first.Index)
@@ -166,15 +191,4 @@ func justCompletedChange(r *request) *changeView {
 		return nil
 	}
 	return newChangeView(r, records, 0)
-}
-
-// undoChange reverts the whole change at the raft index in the query.
-func undoChange(r *request) (response, error) {
-	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Undo(ctx, service.UndoRequest{Index: r.number("index")})
-	})
-	if err != nil {
-		return response{}, err
-	}
-	return redirectTo(fmt.Sprintf("/changes?undone&done=%d", result.Undone.Index)), nil
 }

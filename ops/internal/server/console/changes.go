@@ -2,12 +2,16 @@ package console
 
 import (
 	"cmp"
+	"io"
 	"iter"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
 
+	"postraft/dict"
+	"postraft/dict/csvtable"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -17,7 +21,7 @@ const (
 	changesPerPage = 25
 
 	// rowsPerChange is the number of entries that a list shows of each change.
-	rowsPerChange = 3
+	rowsPerChange = 5
 )
 
 // A changeList is one page of changes, newest first.
@@ -74,9 +78,10 @@ type changesPage struct {
 	changeList
 
 	// These are the options of the filter.
-	People []string
-	Tables []string
-	Weeks  []time.Time // the Mondays of the weeks that have changes, newest first
+	People   []string
+	Tables   []string
+	Download string      // the link to the same changes as CSV
+	Weeks    []time.Time // the Mondays of the weeks that have changes, newest first
 }
 
 func (changesPage) template() string { return "changes" }
@@ -84,19 +89,39 @@ func (changesPage) title() string    { return "Changes" }
 
 // showChanges lists the changes that match the parameters "by", "week" and "table".
 func showChanges(r *request) (response, error) {
-	records, err := r.Session.Changes(tables.Filter{NoCaches: true})
+	records, err := allChanges(r)
 	if err != nil {
 		return response{}, err
 	}
-	author := r.field("by")
-	table := r.field("table")
+	filter := url.Values{"by": {r.field("by")}, "week": {r.field("week")}, "table": {r.field("table")}}
 	page := changesPage{
-		People: filterOptions(records, author, authorOf),
-		Tables: filterOptions(records, table, func(record fsm.TableRecord) string { return record.Table }),
-		Weeks:  weeksOf(records),
+		People:   filterOptions(records, r.field("by"), authorOf),
+		Tables:   filterOptions(records, r.field("table"), tableOf),
+		Weeks:    weeksOf(records),
+		Download: "/changes/download?" + filter.Encode(),
 	}
+	page.changeList = newChangeList(r, filterChanges(r, records))
+	return show(page), nil
+}
 
-	if author != "" {
+// allChanges returns the changes of tables and tokens that the caller may see, newest first.
+func allChanges(r *request) ([]fsm.TableRecord, error) {
+	records, err := r.Session.Changes(tables.Filter{NoCaches: true})
+	if err != nil {
+		return nil, err
+	}
+	ofTokens := r.Session.TokenChanges()
+	if len(ofTokens) == 0 {
+		return records, nil
+	}
+	records = append(records, ofTokens...)
+	slices.SortStableFunc(records, func(a, b fsm.TableRecord) int { return cmp.Compare(b.Index, a.Index) })
+	return records, nil
+}
+
+// filterChanges keeps the records that match the parameters "by", "week" and "table".
+func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
+	if author := r.field("by"); author != "" {
 		records = slices.DeleteFunc(records, func(record fsm.TableRecord) bool { return authorOf(record) != author })
 	}
 	if from, until, ok := parseWeek(r.field("week")); ok {
@@ -104,11 +129,80 @@ func showChanges(r *request) (response, error) {
 			return record.Time.Before(from) || !record.Time.Before(until)
 		})
 	}
-	if table != "" {
+	if table := r.field("table"); table != "" {
 		records = changesTouching(records, table)
 	}
-	page.changeList = newChangeList(r, records)
-	return show(page), nil
+	return records
+}
+
+// downloadChanges sends the changes that showChanges would list as CSV, with one row for each entry.
+func downloadChanges(r *request) (response, error) {
+	records, err := allChanges(r)
+	if err != nil {
+		return response{}, err
+	}
+	records = filterChanges(r, records)
+	r.sendFile("changes.csv", csvMediaType, func(w io.Writer) error {
+		out := csvtable.NewWriter(w)
+		out.Write("index", "time", "token", "relay", "way", "change", "table", "key",
+			"old value", "old note", "old expiry", "new value", "new note", "new expiry")
+		for row := range expandRecords(r, records) {
+			if err := out.Write(changeCells(row)...); err != nil {
+				return err
+			}
+		}
+		return out.Flush()
+	})
+	return response{}, nil
+}
+
+// expandRecords yields the records, and after each one that is about a whole table, a record for each entry that it has changed.
+func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableRecord] {
+	return func(yield func(fsm.TableRecord) bool) {
+		for _, record := range records {
+			if !yield(record) {
+				return
+			}
+			if !record.Whole || record.Way == fsm.WayRename {
+				continue
+			}
+			for change := range r.Session.ExpandRecord(record) {
+				entry := fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: change}
+				if !yield(entry.In(record.Table)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// changeCells returns the row of the download for a record.
+func changeCells(record fsm.TableRecord) []string {
+	operation := record.Op
+	if record.Table == dict.TokenTable {
+		operation = "token " + tokenVerbs[record.Op]
+	}
+	cells := []string{strconv.FormatUint(record.Index, 10), timeCell(record.Time), record.Token, record.Node, record.Way.String(),
+		operation, tableOf(record), string(record.Key)}
+	for _, item := range []dict.Item{record.OldItem(), record.NewItem()} {
+		cells = append(cells, string(item.Current().Value), item.Current().Note, timeCell(item.Expires))
+	}
+	return cells
+}
+
+func timeCell(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+// tableOf returns the table of a record, or "" for the change of a token.
+func tableOf(record fsm.TableRecord) string {
+	if record.Table == dict.TokenTable {
+		return ""
+	}
+	return record.Table
 }
 
 // authorOf returns the token that has made a change, or else the relay on which it was made.

@@ -3,34 +3,43 @@ package console
 import (
 	"context"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
 // Height of the field for a list of recipients, in lines.
 const (
-	minValueLines = 4
+	minValueLines = 3
 	maxValueLines = 16
 )
+
+// expiryLayout is how a form shows an expiry, in the relay's time zone.
+const expiryLayout = "2006-01-02 15:04:05"
+
+const errProblems = wording.FormError("Nothing was saved yet, because this change would cause problems.")
 
 // An entryForm creates, changes or deletes one entry.
 //
 // Text and Seen must stay together, so the form has autocomplete=off. Otherwise the browser's Back button would put an
-// old text beside a new ETag, and saving it would silently overwrite somebody else's change.
+// old text beside a new condition, and saving it would silently overwrite somebody else's change.
 type entryForm struct {
 	tableContext
 
-	Key  string
-	New  bool   // the key can be typed
-	Text string // the value as the field shows it
-	Seen string // ETag of the value that Text is based on; empty if there was no entry
+	Key     string
+	New     bool   // the key can be typed
+	Text    string // the value as the field shows it
+	Note    string
+	Expires string // as it is typed; empty for a permanent entry
+	Seen    string // see seenItem
 
-	// Doubtful is true if Text does not seem to suit the table. The form then asks for a confirmation.
-	Doubtful bool
+	// Current is the entry as it is stored, for the description of a temporary one.
+	Current fsm.Entry
 }
 
 func (entryForm) template() string { return "edit" }
@@ -48,10 +57,54 @@ func (f entryForm) Lines() int {
 	return min(max(lines, minValueLines), maxValueLines)
 }
 
-// showNewEntry shows an empty entry form. A pattern table has no single entries, so it gets the rule editor.
+// fill sets the fields of the form from an item.
+func (f *entryForm) fill(item dict.Item) {
+	f.Current = fsm.NewItemEntry(nil, item)
+	f.Text = f.formatValue(f.Current.Value)
+	f.Note = f.Current.Note
+	f.Seen = seenItem(item)
+	if item.IsTemporary() {
+		f.Expires = item.Expires.Local().Format(expiryLayout)
+	}
+}
+
+// seenItem returns the value of the field "seen", which identifies the item that a form is based on. It is empty if there was none.
+func seenItem(item dict.Item) string {
+	if item.Current().Value == nil {
+		return ""
+	}
+	return string(fsm.IfItem(item))
+}
+
+// conditionOfSeen is the inverse of seenItem. A form from a node of version 1.1 has the ETag of the value instead.
+func conditionOfSeen(seen string) fsm.Condition {
+	if seen == "" {
+		return fsm.IfAbsent
+	}
+	return fsm.Condition(strings.Trim(seen, `"`))
+}
+
+// details returns the note and the expiry in the form.
+func (f entryForm) details(r *request) (tables.Details, error) {
+	var details tables.Details
+	if r.Form.Has("note") {
+		details.Note = new(dict.CleanNote(f.Note))
+	}
+	if f.Expires == "" {
+		return details, nil
+	}
+	var err error
+	details.Expires, err = dict.ParseExpiry(f.Expires, time.Now())
+	if err != nil {
+		return tables.Details{}, wording.FormError(wording.Sentence(err.Error()))
+	}
+	return details, nil
+}
+
+// showNewEntry shows an empty entry form. A table of regular expressions has no single entries, so it gets the rule editor.
 func showNewEntry(r *request) (response, error) {
 	form := entryForm{tableContext: newTableContext(r), Key: string(r.Key), New: true}
-	if form.Rules {
+	if !form.HasEntries {
 		return redirectTo("/tables/" + r.Table + "/import"), nil
 	}
 	return show(form), nil
@@ -62,7 +115,9 @@ func showNewEntry(r *request) (response, error) {
 func saveEntry(r *request) (response, error) {
 	form := entryForm{
 		tableContext: newTableContext(r),
-		Text:         r.Form.Get("value"),
+		Text:         r.corrected(r.Form.Get("value")),
+		Note:         r.field("note"),
+		Expires:      r.field("expires"),
 		Seen:         r.field("seen"),
 		New:          r.Key == nil,
 	}
@@ -70,27 +125,93 @@ func saveEntry(r *request) (response, error) {
 		r.Key = []byte(r.field("key"))
 	}
 	form.Key = string(r.Key)
-	key := r.FoldedKey()
-	if r.field("do") == "delete" {
-		return submitEntry(r, form, form, key, nil)
+	write := entryWrite{origin: form, form: form, key: r.FoldedKey()}
+	if r.Form.Has("correct") {
+		return show(form), nil
+	}
+	if action := r.field("do"); action == "delete" || action == "end" {
+		write.details.OnlyTemporary = action == "end"
+		return write.submit(r)
 	}
 
 	// A foreign key or an empty value is refused outright, so there is no point in asking for a confirmation first.
-	value := []byte(form.parseValue(form.Text))
-	if err := r.Session.RequireKey(r.Table, key); err != nil {
+	write.value = []byte(form.parseValue(form.Text))
+	if err := r.Session.RequireKey(r.Table, write.key); err != nil {
 		return show(form), err
 	}
-	if err := dict.CheckUseful(key, value); err != nil {
+	if err := dict.CheckUseful(write.key, write.value); err != nil {
 		return show(form), err
 	}
-	if !r.checked("sure") {
-		change := fsm.Change{Key: key, Old: r.Session.CurrentValue(r.Table, key), New: value}
-		if err := form.checkPlausible(change); err != nil {
-			form.Doubtful = true
-			return show(form), err
+	var err error
+	write.details, err = form.details(r)
+	if err != nil {
+		return show(form), err
+	}
+	return write.submit(r)
+}
+
+// An entryWrite is the change of one entry that a form asks for.
+type entryWrite struct {
+	origin page      // the form, which is shown again after an error
+	form   entryForm // the same input as an entry form, for a conflictPage
+
+	key     []byte
+	value   []byte // nil deletes the entry
+	details tables.Details
+}
+
+// submit makes the change, provided that the entry is still as the form has seen it. If the change looks wrong or would cause
+// problems, the person has to confirm exactly this input first.
+func (w entryWrite) submit(r *request) (response, error) {
+	input := inputDigest(string(w.key), string(w.value), r.field("do"))
+	if !r.checked("sure") || r.editedSincePreview(input) {
+		result, err := w.send(r, true)
+		if err != nil {
+			return w.failed(r, err)
+		}
+		if len(result.Review.Problems) > 0 {
+			r.problems = newProblemsView(result.Review, maxShownProblems)
+		}
+		if result.Refusal != nil {
+			return show(w.origin), result.Refusal
+		}
+		if err := w.doubt(r); err != nil {
+			r.doubtedInput = input
+			return show(w.origin), err
 		}
 	}
-	return submitEntry(r, form, form, key, value)
+
+	if _, err := w.send(r, false); err != nil {
+		return w.failed(r, err)
+	}
+	return redirectTo(savedEntryPath(r, w.key)), nil
+}
+
+// doubt returns why the change needs a confirmation, or nil.
+func (w entryWrite) doubt(r *request) error {
+	if w.value != nil {
+		old := r.Session.Item(r.Table, w.key).Current().Value
+		if err := w.form.checkPlausible(fsm.Change{Key: w.key, Old: old, New: w.value}); err != nil {
+			return err
+		}
+	}
+	if r.problems != nil {
+		return errProblems
+	}
+	return nil
+}
+
+func (w entryWrite) send(r *request, dryRun bool) (service.Result, error) {
+	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.WriteEntry(ctx, service.EntryRequest{
+			Table:   r.Table,
+			Key:     w.key,
+			Value:   w.value,
+			Details: w.details,
+			If:      conditionOfSeen(w.form.Seen),
+			DryRun:  dryRun,
+		})
+	})
 }
 
 // conflictPage shows the current version of an entry beside the one that could not be saved.
@@ -99,51 +220,46 @@ type conflictPage struct {
 
 	Theirs string       // the current value
 	Last   tables.Event // the change that has produced it
-	Delete bool         // the caller wanted to delete the entry
+	Action string       // "delete" or "end" if the caller did not want to write the entry
 }
 
 func (conflictPage) template() string { return "conflict" }
 
-// submitEntry writes an entry, or deletes it if value is nil, provided that it still has the ETag form.Seen. If it does
-// not, the response is a conflictPage. After any other error, it is the page origin.
-func submitEntry(r *request, origin page, form entryForm, key, value []byte) (response, error) {
-	_, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.WriteEntry(ctx, service.EntryRequest{
-			Table:  r.Table,
-			Key:    key,
-			Value:  value,
-			Accept: func(current []byte) bool { return sameETag(api.EntryETag(current), form.Seen) },
-		})
-	})
-	if err == nil {
-		return redirectTo(savedEntryPath(r, key)), nil
-	}
+// failed returns the response to an error. That is a conflictPage if somebody else has changed the entry.
+func (w entryWrite) failed(r *request, err error) (response, error) {
 	if !api.HasKind(err, api.Changed) {
-		return show(origin), err
+		return show(w.origin), err
 	}
-
-	current := r.Session.CurrentValue(r.Table, key)
-	if api.EntryETag(current) == api.EntryETag(value) {
+	current := r.Session.Item(r.Table, w.key)
+	if w.isDone(current) {
 		// The form has probably been sent twice.
-		return redirectTo(savedEntryPath(r, key)), nil
+		return redirectTo(savedEntryPath(r, w.key)), nil
 	}
 	conflict := api.Errorf(api.Changed, "nothing was saved: somebody else has changed this entry since you opened it")
-	if form.Seen == "" {
+	if w.form.Seen == "" {
 		conflict = api.Errorf(api.Changed, "nothing was saved: this entry already exists")
 	}
 
-	form.Key = string(key)
-	form.New = false
-	form.Seen = api.EntryETag(current)
-	return show(conflictPage{
-		entryForm: form,
-		Theirs:    form.formatValue(string(current)),
-		Last:      r.Session.LastChange(r.Table, key),
-		Delete:    value == nil,
-	}), conflict
+	page := conflictPage{entryForm: w.form, Last: r.Session.LastChange(r.Table, w.key)}
+	page.Key = string(w.key)
+	page.New = false
+	page.Seen = seenItem(current)
+	page.Current = fsm.NewItemEntry(nil, current)
+	page.Theirs = page.formatValue(page.Current.Value)
+	if w.value == nil {
+		page.Action = r.field("do")
+	}
+	return show(page), conflict
 }
 
-// sameETag compares two ETags, with or without their quotes.
-func sameETag(a, b string) bool {
-	return strings.Trim(a, `"`) == strings.Trim(b, `"`)
+// isDone reports whether an item already is what the write would make of it.
+func (w entryWrite) isDone(item dict.Item) bool {
+	if w.details.OnlyTemporary {
+		return !item.IsTemporary()
+	}
+	layer := item.Current()
+	sameNote := w.details.Note == nil || *w.details.Note == layer.Note
+	// A duration gives a slightly later expiry each time.
+	sameExpiry := w.details.Expires.Sub(item.Expires).Abs() < time.Minute
+	return fsm.IfValue(w.value).Holds(item) && sameNote && sameExpiry
 }

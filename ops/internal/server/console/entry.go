@@ -9,8 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"postraft/ops/api"
-	"postraft/ops/internal/service"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -23,9 +21,10 @@ type entryPage struct {
 	entryForm
 	changeList
 
-	Entry  tables.Explanation
-	Binary bool          // a browser would alter the value, so it cannot be edited
-	Route  *route.Result // nil if the key is not an address or the trace has failed
+	Entry    tables.Explanation
+	Editable bool          // the key is that of an entry or a network, and not only a text to test rules with
+	Binary   bool          // a browser would alter the value, so it cannot be edited
+	Route    *route.Result // nil if the key is not an address or the trace has failed
 }
 
 func (entryPage) template() string { return "entry" }
@@ -53,11 +52,12 @@ func showEntry(r *request) (response, error) {
 		entryForm:  entryForm{tableContext: newTableContext(r), Key: lookup.Asked},
 		changeList: newChangeList(r, history),
 		Entry:      lookup,
-		Binary:     !utf8.ValidString(lookup.Value) || strings.ContainsAny(lookup.Value, "\r\n"),
 	}
-	if lookup.Found {
-		page.Text = page.formatValue(lookup.Value)
-		page.Seen = api.EntryETag([]byte(lookup.Value))
+	page.Editable = !page.Rules || page.HasEntries && isNetwork(page.Key)
+	if page.Editable {
+		page.fill(r.Session.Item(r.Table, []byte(page.Key)))
+		page.Binary = !utf8.ValidString(page.Current.Value) || strings.ContainsAny(page.Current.Value, "\r\n")
+		page.Text = r.corrected(page.Text)
 	}
 	hasLocalPart := strings.Index(lookup.Asked, "@") > 0
 	if hasLocalPart && !page.Purpose.Blocks {
@@ -75,25 +75,6 @@ func tryRoute(r *request, address string) *route.Result {
 		return nil
 	}
 	return &result
-}
-
-// undoEntry reverts the change of one entry that the query identifies.
-func undoEntry(r *request) (response, error) {
-	if r.Key == nil || (r.field("index") != "" && r.number("index") == 0) {
-		return response{}, api.Errorf(api.Usage, "the link does not name a key and a change")
-	}
-	key := r.FoldedKey()
-	_, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.UndoEntry(ctx, service.UndoEntryRequest{
-			Table: r.Table,
-			Key:   key,
-			Index: r.number("index"),
-		})
-	})
-	if err != nil {
-		return response{}, err
-	}
-	return redirectTo(savedEntryPath(r, key) + "&undone"), nil
 }
 
 // savedEntryPath returns the path of an entry's page, with the confirmation of its last change.

@@ -12,10 +12,13 @@ import (
 // An alias can have thousands of recipients, so lists show only an excerpt of each value.
 const (
 	// leadingParts is the number of parts at the start of a value that are always shown.
-	leadingParts = 4
+	leadingParts = 3
 
 	// maxExcerptParts limits an excerpt, however many of its parts are highlighted.
 	maxExcerptParts = 50
+
+	// maxFoldedParts limits the further parts that a person can unfold without leaving the page.
+	maxFoldedParts = 200
 
 	// maxPartBytes is the length at which a single part is cut off.
 	maxPartBytes = 500
@@ -23,8 +26,12 @@ const (
 
 // An excerpt is the beginning of a value, plus those later parts that matter in the context of the page.
 type excerpt struct {
-	Parts []excerptPart
-	More  int // number of omitted parts
+	Parts  []excerptPart
+	More   int      // number of other parts
+	Folded []string // the first of those
+
+	// Details has the note and the expiry, if the page shows them together with the value.
+	Details fsm.Entry
 }
 
 // An excerptPart is one recipient of a list, or a whole value of another kind.
@@ -37,16 +44,29 @@ func newExcerpt(value string, highlight func(part string) bool) *excerpt {
 	result := &excerpt{}
 	for i, text := range splitForDisplay(value) {
 		highlighted := highlight(text)
-		if (i >= leadingParts && !highlighted) || len(result.Parts) == maxExcerptParts {
-			result.More++
+		if (i < leadingParts || highlighted) && len(result.Parts) < maxExcerptParts {
+			result.Parts = append(result.Parts, excerptPart{Text: shorten(text), Highlighted: highlighted})
 			continue
 		}
-		if len(text) > maxPartBytes {
-			text = strings.ToValidUTF8(text[:maxPartBytes], "") + "…"
+		result.More++
+		if len(result.Folded) < maxFoldedParts {
+			result.Folded = append(result.Folded, shorten(text))
 		}
-		result.Parts = append(result.Parts, excerptPart{Text: text, Highlighted: highlighted})
 	}
 	return result
+}
+
+// Len returns the number of all parts.
+func (e *excerpt) Len() int {
+	return len(e.Parts) + e.More
+}
+
+// shorten cuts off a text that is too long for a list.
+func shorten(text string) string {
+	if len(text) <= maxPartBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxPartBytes], "") + "…"
 }
 
 // splitForDisplay splits a value that looks like a list of recipients. Any other value is a single part.
@@ -66,19 +86,21 @@ func searchExcerpt(value, search string) *excerpt {
 	})
 }
 
-// changeExcerpt highlights the parts of a value that the other version of it lacks. It returns nil if value is nil,
-// which stands for no entry.
-func changeExcerpt(value, other []byte) *excerpt {
-	if value == nil {
+// changeExcerpt highlights the parts of an item's value that the other version of it lacks. It returns nil if there is no entry.
+func changeExcerpt(item, other dict.Item) *excerpt {
+	if item.Current().Value == nil {
 		return nil
 	}
 	inOther := map[string]bool{}
-	for _, part := range splitForDisplay(string(other)) {
+	for _, part := range splitForDisplay(string(other.Current().Value)) {
 		inOther[part] = true
 	}
-	return newExcerpt(string(value), func(part string) bool {
+	details := fsm.NewItemEntry(nil, item)
+	result := newExcerpt(details.Value, func(part string) bool {
 		return !inOther[part]
 	})
+	result.Details = details
+	return result
 }
 
 // A difference is a list of changed entries with their values before and after.
@@ -86,6 +108,11 @@ type difference struct {
 	Rows []differenceRow
 	More int  // number of changes that did not fit
 	Cut  bool // further changes did not fit and were not counted
+}
+
+// Len returns the number of changes, as far as they were counted.
+func (d difference) Len() int {
+	return len(d.Rows) + d.More
 }
 
 // A differenceRow is one changed entry or rule.
@@ -106,11 +133,11 @@ func (d *difference) add(r *request, table string, change fsm.Change, limit int)
 	row := differenceRow{
 		Table:  table,
 		Key:    string(change.Key),
-		Before: changeExcerpt(change.Old, change.New),
-		After:  changeExcerpt(change.New, change.Old),
+		Before: changeExcerpt(change.OldItem(), change.NewItem()),
+		After:  changeExcerpt(change.NewItem(), change.OldItem()),
 	}
-	if r.Session.HoldsRules(table) {
-		// The keys of a pattern table are its line numbers.
+	if dict.IsPattern(r.Session.TypeOf(table)) {
+		// The keys of a pattern table are its line numbers, or else single networks.
 		row.Line, _ = strconv.Atoi(row.Key)
 	}
 	d.Rows = append(d.Rows, row)

@@ -1,52 +1,57 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"postraft/fsm"
+	"postraft/dict/csvtable"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/internal/server/console/upload"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
-// An import takes two requests. The first shows a preview, and records the digest of the table that it was computed
-// for. The second carries that digest, and imports only if the table still has it.
-
-const (
-	// maxDoubts limits the remarks about single lines in a preview.
-	maxDoubts = 10
-
-	// missingTableDigest stands in for the digest of a table that does not exist.
-	missingTableDigest = "none"
-)
-
-var (
-	errOutdatedPreview = api.Errorf(api.Changed, "nothing was saved: the table has changed since your preview. Review the new preview below")
-
-	errOutdatedRules = api.Errorf(api.Changed, "nothing was saved: somebody has changed the rules since you opened them. "+
-		"Your version would undo that change, as shown below")
-)
+// sampleRows is the number of rows in the preview of the columns.
+const sampleRows = 5
 
 // importPage is the import form with its preview. For a pattern table, it is the editor for the rules.
 type importPage struct {
 	tableContext
+	importPreview
+
 	Text    string
 	Replace bool   // the text replaces the table instead of being merged into it
 	Shown   string // digest of the rules with which the editor was opened
 
-	// The remaining fields are the preview.
-	Result  *tables.ImportResult // nil if there is no preview
-	Seen    string               // digest of the table that the preview was computed for
-	Removed difference
-	Changed difference
-	Added   difference
-	Refusal string   // why the import needs a confirmation; may be empty
-	Doubts  []string // about the first lines that do not seem to suit the table
+	// KeepsNewer leaves the entries as they are that somebody has changed since the table was downloaded.
+	KeepsNewer bool
+
+	Format  tablefile.Format // Auto until there is a text
+	Columns *columnChoice    // nil unless the format is CSV
+}
+
+// A columnChoice shows the first rows of a CSV file, and lets the person say what each column is.
+type columnChoice struct {
+	Titles []string   // one for each column
+	Rows   [][]string // each has a cell for each column
+	Fields []columnField
+	Header string // the value of the field "header": "", "1" or "none"
+	Layout string // identifies the file for which the columns were chosen
+
+	options csvtable.Options
+}
+
+// A columnField is the choice of the column for key, value, note or expires.
+type columnField struct {
+	Name   string // of the form field
+	Label  string
+	Column int // counted from 1; 0 means none
 }
 
 func (*importPage) template() string { return "import" }
@@ -58,14 +63,14 @@ func (p *importPage) title() string {
 	return "Import"
 }
 
-// Overtaken reports whether saving would overwrite rules that somebody else has changed since the editor was opened.
-func (p *importPage) Overtaken() bool {
-	return p.Rules && p.Shown != p.Seen && p.Result != nil && p.Result.Modified() > 0
-}
-
-// InputDigest identifies the text and the mode. A browser turns every kind of line end into its own.
-func (p *importPage) InputDigest() string {
-	return inputDigest(strings.ReplaceAll(p.Text, "\r", "\n"), strconv.FormatBool(p.Replace))
+// inputDigest identifies everything that the person can edit. A browser turns every kind of line end into its own.
+func (p *importPage) inputDigest() string {
+	text := strings.ReplaceAll(p.Text, "\r", "\n")
+	options := fmt.Sprint(p.Replace, p.KeepsNewer, p.Format)
+	if p.Columns != nil {
+		options += fmt.Sprint(p.Columns.Fields, p.Columns.Header)
+	}
+	return inputDigest(text, options)
 }
 
 // showImportForm shows an empty import form, or the editor with the current rules.
@@ -80,14 +85,15 @@ func showImportForm(r *request) (response, error) {
 		return response{}, err
 	}
 	var rules strings.Builder
-	if err := table.WriteText(r.Session.Memory().Buffer(&rules)); err != nil {
+	if err := table.Text().Write(r.Session.Memory().Buffer(&rules)); err != nil {
 		return response{}, err
 	}
 	if !utf8.ValidString(rules.String()) {
-		return response{}, formError("These rules are not UTF-8, so a browser would corrupt them. Ask your mail administrator to change them.")
+		return response{}, wording.FormError(
+			"These rules are not UTF-8, so a browser would corrupt them. Ask your mail administrator to change them.")
 	}
 	page.Text = rules.String()
-	page.Shown = table.Info.Digest
+	page.Shown = table.PermanentDigest()
 	return show(page), nil
 }
 
@@ -97,39 +103,23 @@ func importText(r *request) (response, error) {
 		tableContext: newTableContext(r),
 		Text:         strings.ReplaceAll(r.Form.Get("text"), "\r\n", "\n"),
 		Shown:        r.field("shown"),
+		KeepsNewer:   r.checked("keep") || r.field("preview") == "keep",
 	}
 	page.Replace = page.Rules || r.field("mode") == "replace"
+	if r.uploadErr != nil {
+		page.Text = typedText(r)
+		return show(page), r.uploadErr
+	}
 	if !utf8.ValidString(page.Text) {
 		page.Text = typedText(r)
-		return show(page), errNotUTF8
+		return show(page), wording.ErrNotUTF8
 	}
-
-	if !r.confirmsPreview() {
-		return show(page), page.addPreview(r)
+	page.Text = r.corrected(page.Text)
+	page.Format = formatOf(r, page)
+	if page.Format == tablefile.CSV {
+		page.Columns = chooseColumns(r, page.Text)
 	}
-	if r.editedSincePreview(page.InputDigest()) {
-		return page.previewAgain(r, errEditedInput)
-	}
-	previewedDigest := r.field("seen")
-	result, _, err := page.submit(r, tables.ImportOptions{
-		Force:  r.checked("force"),
-		Accept: func(digest string) bool { return cmp.Or(digest, missingTableDigest) == previewedDigest },
-	})
-	if api.HasKind(err, api.Changed) {
-		return page.previewAgain(r, errOutdatedPreview)
-	}
-	if err != nil {
-		return show(page), err
-	}
-	return redirectTo(fmt.Sprintf("/tables/%s?done=%d", r.Table, result.Import.Version)), nil
-}
-
-// previewAgain shows a new preview, with the reason why the previous one was not saved.
-func (p *importPage) previewAgain(r *request, reason error) (response, error) {
-	if err := p.addPreview(r); err != nil {
-		return show(p), err
-	}
-	return show(p), reason
+	return previewOrCommit(r, page)
 }
 
 // typedText returns what was typed into the text field, without an uploaded file. It returns "" if that is not UTF-8.
@@ -140,68 +130,120 @@ func typedText(r *request) string {
 	return strings.Join(r.MultipartForm.Value["text"], "")
 }
 
-// submit parses the page's text and imports it with the given options.
-func (p *importPage) submit(r *request, opts tables.ImportOptions) (service.Result, service.Text, error) {
+// formatOf returns the format that the name of an uploaded file, the form, or else the text itself indicates.
+func formatOf(r *request, page *importPage) tablefile.Format {
+	chosen := tablefile.Format(r.field("format"))
+	switch {
+	case page.Rules:
+		return tablefile.Text
+	case tablefile.Options{}.IsCSV(r.uploadName):
+		return tablefile.CSV
+	case chosen == tablefile.Text || chosen == tablefile.CSV:
+		return chosen
+	case upload.IsCSV(page.Text):
+		return tablefile.CSV
+	default:
+		return tablefile.Text
+	}
+}
+
+// chooseColumns returns the columns that the form has chosen for this text, or else those that the reader infers.
+func chooseColumns(r *request, text string) *columnChoice {
+	firstLine, _, _ := strings.Cut(strings.ReplaceAll(text, "\r", "\n"), "\n")
+	choice := &columnChoice{Layout: inputDigest(firstLine)}
+	isChosen := r.field("layout") == choice.Layout
+	if isChosen && choice.options.Set("header", r.field("header")) == nil {
+		choice.Header = r.field("header")
+	}
+	sample := csvtable.Inspect([]byte(text), choice.options)
+	choice.addSample(sample)
+
+	var numbers []string
+	isInferred := true
+	for i, label := range []string{"Key", "Value", "Note", "Expires"} {
+		field := columnField{Name: "column_" + strings.ToLower(label), Label: label, Column: sample.Columns[i]}
+		if isChosen {
+			field.Column = int(min(r.number(field.Name), uint64(len(choice.Titles))))
+		}
+		isInferred = isInferred && field.Column == sample.Columns[i]
+		choice.Fields = append(choice.Fields, field)
+		numbers = append(numbers, strings.TrimPrefix(strconv.Itoa(field.Column), "0"))
+	}
+	// The reader checks the rows more strictly for a layout that it has inferred itself.
+	if !isInferred && numbers[0] != "" {
+		choice.options.Columns = numbers
+	}
+	return choice
+}
+
+// addSample sets Titles and Rows.
+func (c *columnChoice) addSample(sample csvtable.Sample) {
+	rows := sample.Rows[:min(len(sample.Rows), sampleRows)]
+	width := len(sample.Header)
+	for _, row := range rows {
+		width = max(width, len(row))
+	}
+	for column := range width {
+		title := fmt.Sprint("Column ", column+1)
+		if column < len(sample.Header) && sample.Header[column] != "" {
+			title = shorten(sample.Header[column])
+		}
+		c.Titles = append(c.Titles, title)
+	}
+	for _, row := range rows {
+		cells := make([]string, width)
+		for column, cell := range row {
+			cells[column] = shorten(cell)
+		}
+		c.Rows = append(c.Rows, cells)
+	}
+}
+
+// Use returns what a column, counted from 0, is imported as, or "" if it is ignored.
+func (c *columnChoice) Use(column int) string {
+	i := slices.IndexFunc(c.Fields, func(field columnField) bool { return field.Column == column+1 })
+	if i < 0 {
+		return ""
+	}
+	return c.Fields[i].Label
+}
+
+// submit parses the page's text and imports it. seen is empty for a dry run.
+func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) (service.Result, service.Text, error) {
 	opts.Merge = !p.Replace
-	importRequest := service.ImportRequest{Table: r.Table, Options: opts}
+	opts.DryRun = seen == ""
+	request := service.ImportRequest{
+		Table:       r.Table,
+		Options:     opts,
+		Format:      tablefile.Options{Format: p.Format},
+		KeepsPolicy: true,
+		IfPreview:   seen,
+	}
+	if p.Columns != nil {
+		request.Format.CSV = p.Columns.options
+	}
 
 	var text service.Text
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		var err error
-		text, err = r.Session.ParseText(ctx, importRequest, strings.NewReader(p.Text))
+		text, err = r.Session.ParseText(ctx, request, strings.NewReader(p.Text))
 		if err != nil {
 			return service.Result{}, err
 		}
-		return r.Session.ImportText(ctx, importRequest, text)
+		return r.Session.ImportText(ctx, request, text)
 	})
+	if p.Columns != nil && err != nil && api.Classify(err).Reason == api.ReasonFileFormat {
+		err = wording.FormError(wording.Sentence(api.Classify(err).Text) + " Choose the columns or the format below.")
+	}
 	return result, text, err
 }
 
-// addPreview fills in the preview from a dry run.
-func (p *importPage) addPreview(r *request) error {
-	result, text, err := p.submit(r, tables.ImportOptions{
-		DryRun: true,
-		Accept: func(digest string) bool {
-			p.Seen = cmp.Or(digest, missingTableDigest)
-			return true
-		},
-	})
+func (p *importPage) commit(r *request, seen string) (response, error) {
+	// A tick counts only for the warning that the preview has shown.
+	result, _, err := p.submit(r, tables.ImportOptions{Force: p.needsForce, Keep: p.keptKeys}, seen)
 	if err != nil {
-		return err
+		return response{}, err
 	}
-
-	p.Result = &result.Import
-	if result.Refusal != nil {
-		p.Refusal = explainError(result.Refusal, true)
-	}
-	for _, problem := range text.Problems[:min(len(text.Problems), maxDoubts)] {
-		p.Doubts = append(p.Doubts, problem.String())
-	}
-	for _, change := range result.Preview {
-		p.addChange(r, change)
-	}
-	if p.Overtaken() {
-		return errOutdatedRules
-	}
-	return nil
-}
-
-// addChange adds one changed entry to the preview.
-func (p *importPage) addChange(r *request, change fsm.Change) {
-	switch {
-	case change.New == nil:
-		p.Removed.add(r, r.Table, change, previewSize)
-		return
-	case change.Old == nil:
-		p.Added.add(r, r.Table, change, previewSize)
-	default:
-		p.Changed.add(r, r.Table, change, previewSize)
-	}
-
-	if len(p.Doubts) == maxDoubts {
-		return
-	}
-	if err := p.checkPlausible(change); err != nil {
-		p.Doubts = append(p.Doubts, fmt.Sprintf("%.100s: %v", change.Key, err))
-	}
+	forgetDownload(r)
+	return redirectTo(fmt.Sprintf("/tables/%s?done=%d", r.Table, result.Import.Version)), nil
 }

@@ -67,7 +67,7 @@ func (c *console) logIn(w http.ResponseWriter, httpReq *http.Request) {
 
 // logOut deletes the session cookie.
 func logOut(w http.ResponseWriter, r *http.Request) {
-	setSessionCookie(w, "", -time.Second)
+	setCookie(w, SessionCookie, "", -time.Second)
 	redirect(w, r, "/login")
 }
 
@@ -81,15 +81,15 @@ func (c *console) startSession(r *request, secret string) error {
 	}
 	r.Secret = ""
 	r.SessionCredential = credential
-	setSessionCookie(r.Writer, credential, sessionLifetime)
+	setCookie(r.Writer, SessionCookie, credential, sessionLifetime)
 	return nil
 }
 
-// setSessionCookie sets the session cookie. A negative lifetime deletes it.
-func setSessionCookie(w http.ResponseWriter, credential string, lifetime time.Duration) {
+// setCookie sets a cookie that only the console's own pages send. A negative lifetime deletes it.
+func setCookie(w http.ResponseWriter, name, value string, lifetime time.Duration) {
 	http.SetCookie(w, &http.Cookie{
-		Name:     SessionCookie,
-		Value:    credential,
+		Name:     name,
+		Value:    value,
 		Path:     "/",
 		MaxAge:   int(lifetime.Seconds()),
 		Secure:   true,

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/server/console/wording"
 )
 
 // maxTokenDays is the longest lifetime that the form accepts for a token.
@@ -60,11 +61,11 @@ func showPeople(r *request) (response, error) {
 // tokenPage shows the secret of a new token. That happens only once.
 type tokenPage struct {
 	Secret string
-	name   string
+	Token  api.Token
 }
 
 func (tokenPage) template() string { return "token" }
-func (p tokenPage) title() string  { return "Token for " + p.name }
+func (p tokenPage) title() string  { return "Token for " + p.Token.Name }
 
 // createToken processes the form for a new token.
 func createToken(r *request) (response, error) {
@@ -84,7 +85,7 @@ func createToken(r *request) (response, error) {
 	if err != nil {
 		return show(form), err
 	}
-	return show(tokenPage{Secret: secret, name: token.Name}), nil
+	return show(tokenPage{Secret: secret, Token: token}), nil
 }
 
 // parseTokenForm returns the token that the form describes.
@@ -97,7 +98,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 		Admin:   r.checked("admin"),
 	}
 	if dict.CheckTableName(token.Name) != nil {
-		return api.Token{}, formError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg.")
+		return api.Token{}, wording.FormError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg.")
 	}
 	if r.field("days") == "" {
 		return token, nil
@@ -105,7 +106,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 
 	days := r.number("days")
 	if days < 1 || days > maxTokenDays {
-		return api.Token{}, formError(fmt.Sprintf("Enter a number of days from 1 to %d, or leave the field empty.", maxTokenDays))
+		return api.Token{}, wording.FormError(fmt.Sprintf("Enter a number of days from 1 to %d, or leave the field empty.", maxTokenDays))
 	}
 	token.Expires = time.Now().UTC().Truncate(time.Second).AddDate(0, 0, int(days))
 	return token, nil

@@ -1,12 +1,14 @@
 package console
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/internal/role"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 )
 
@@ -59,12 +61,25 @@ var purposes = map[role.Role]purpose{
 	},
 }
 
+// networksPurpose describes a cidr table, whose rules can also be changed one by one.
+var networksPurpose = purpose{
+	Name: "Networks, evaluated in order", Noun: "network",
+	Key: "Address or network", Value: "Result", Hint: actionHint,
+}
+
+// isNetwork reports whether a text can be the key of an entry in a cidr table.
+func isNetwork(text string) bool {
+	_, err := pattern.ParseNetwork(text)
+	return err == nil
+}
+
 // tableContext is what every page about one table needs to know.
 type tableContext struct {
-	Purpose  purpose
-	Rules    bool     // it is a pattern table
-	CanWrite bool     // the page may offer changes
-	Notes    []string // say what would overwrite a change
+	Purpose    purpose
+	Rules      bool     // it is a pattern table
+	HasEntries bool     // single entries can be written: it is a hash table or a cidr table
+	CanWrite   bool     // the page may offer changes
+	Cautions   []string // say what would overwrite a change
 
 	role  role.Role
 	roles *service.Roles
@@ -80,8 +95,13 @@ func newTableContext(r *request) tableContext {
 		role:     tableRole,
 		roles:    roles,
 	}
+	table.HasEntries = !table.Rules
+	if r.Session.TypeOf(r.Table) == dict.TypeCIDR {
+		table.Purpose = networksPurpose
+		table.HasEntries = true
+	}
 	if r.token().Write {
-		table.Notes = explainWarnings(r.Session.OverwriteWarnings(r.Table))
+		table.Cautions = wording.Warnings(r.Session.OverwriteWarnings(r.Table))
 	}
 	return table
 }
@@ -102,12 +122,12 @@ func (t tableContext) parseValue(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// checkPlausible returns a formError if a new or changed entry does not seem to suit the table's role. The person can
+// checkPlausible returns a wording.FormError if a new or changed entry does not seem to suit the table's role. The person can
 // override that. What the entry already contained is not checked again.
 func (t tableContext) checkPlausible(change fsm.Change) error {
 	key := string(change.Key)
 	if change.Old == nil && !t.isPlausibleKey(key) {
-		return quotedFormError(key, "does not look like an address or name that Postfix would look up.")
+		return wording.QuotedError(key, "does not look like an address or name that Postfix would look up.")
 	}
 	// In a virtual alias table, a bare domain only declares that domain, and its value is ignored.
 	if t.role == role.Aliases && role.IsDomain(key) {
@@ -122,7 +142,7 @@ func (t tableContext) checkPlausible(change fsm.Change) error {
 			continue
 		}
 		if complaint := t.complaintAbout(part); complaint != "" {
-			return quotedFormError(part, complaint)
+			return wording.QuotedError(part, complaint)
 		}
 	}
 	return nil
@@ -169,9 +189,4 @@ func (t tableContext) complaintAbout(part string) string {
 		}
 	}
 	return ""
-}
-
-// quotedFormError returns a formError that starts with a shortened quotation of the input.
-func quotedFormError(input, complaint string) error {
-	return formError(fmt.Sprintf("“%.100s” %s", input, complaint))
 }

@@ -1,8 +1,15 @@
 package console
 
 import (
+	"context"
+	"time"
+
 	"postraft/cluster"
+	"postraft/ops/internal/server/console/wording"
 )
+
+// membersTimeout limits how long a page waits for relays that do not answer.
+const membersTimeout = time.Second
 
 // relaysPage shows the health of the cluster.
 type relaysPage struct {
@@ -22,24 +29,34 @@ func (p relaysPage) AllWell() bool {
 
 // showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
 func showRelays(r *request) (response, error) {
-	health, err := r.Session.Health()
+	page, err := newRelaysPage(r)
 	if err != nil {
 		return response{}, err
 	}
-	members, err := r.Session.Members(r.Context())
+	return show(page), nil
+}
+
+func newRelaysPage(r *request) (relaysPage, error) {
+	health, err := r.Session.Health()
 	if err != nil {
-		return response{}, err
+		return relaysPage{}, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), membersTimeout)
+	defer cancel()
+	members, err := r.Session.Members(ctx)
+	if err != nil {
+		return relaysPage{}, err
 	}
 
 	page := relaysPage{
 		Members:   members,
 		HasLeader: health.Leader != "",
-		Warnings:  explainWarnings(health.TypedWarnings),
+		Warnings:  wording.Warnings(health.TypedWarnings),
 	}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {
 			page.Answering++
 		}
 	}
-	return show(page), nil
+	return page, nil
 }

@@ -5,103 +5,87 @@ import (
 	"fmt"
 	"net/url"
 
-	"postraft/fsm"
-	"postraft/ops/api"
 	"postraft/ops/internal/role"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
 // replacePage removes a departing person from all aliases, or puts a successor in their place.
 type replacePage struct {
-	tables.Replaced // the preview
+	tables.Replacement // the input
 
-	InputDigest string // identifies the two addresses
-	Difference  difference
-	Emptied     int // number of aliases that would have no recipient left
+	review
+	Difference difference
+	Skipped    []tables.Skipped
 }
 
 func (*replacePage) template() string { return "replace" }
 func (*replacePage) title() string    { return "Remove or replace a recipient" }
 
-// replaceRecipient shows the preview of a replacement. The preview's form carries a digest of the changes in the field
-// "seen". If that is posted, the replacement is carried out, provided that it would still make the same changes.
+// replaceRecipient shows the form, previews a replacement, or carries it out.
 func replaceRecipient(r *request) (response, error) {
 	page := &replacePage{}
-	replacement := tables.Replacement{
-		Old:    r.field("old"),
-		New:    r.field("new"),
-		Remove: r.field("new") == "",
-		Force:  r.checked("force"),
-	}
-	if replacement.Old == "" {
+	page.Old = r.field("old")
+	page.New = r.corrected(r.field("new"))
+	page.Remove = page.New == ""
+	if page.Old == "" {
 		return show(page), nil
 	}
-	if !replacement.Remove && !role.IsAddress(replacement.New) {
-		return show(page), quotedFormError(replacement.New, notAnAddress)
+	if !page.Remove && !role.IsAddress(page.New) {
+		return show(page), wording.QuotedError(page.New, notAnAddress)
 	}
-
-	page.InputDigest = inputDigest(replacement.Old, replacement.New)
-	if !r.confirmsPreview() {
-		return show(page), page.addPreview(r, replacement)
-	}
-	if r.editedSincePreview(page.InputDigest) {
-		return page.previewAgain(r, replacement, errEditedInput)
-	}
-	replacement.IfDigest = r.PostForm.Get("seen")
-	result, err := submitReplacement(r, replacement)
-	if err == nil {
-		return redirectTo(fmt.Sprintf("/search?q=%s&done=%d", url.QueryEscape(replacement.Old), result.Replaced.Index)), nil
-	}
-
-	// If the person can resolve the failure on the preview, it is shown again.
-	if api.HasKind(err, api.Changed) {
-		err = errOutdatedPreview
-	} else if api.Classify(err).Reason != api.ReasonEmptyAlias {
-		return show(page), err
-	}
-	return page.previewAgain(r, replacement, err)
+	return previewOrCommit(r, page)
 }
 
-// previewAgain shows a new preview, with the reason why the previous one was not saved.
-func (p *replacePage) previewAgain(r *request, replacement tables.Replacement, reason error) (response, error) {
-	if err := p.addPreview(r, replacement); err != nil {
-		return show(p), err
-	}
-	return show(p), reason
-}
-
-// submitReplacement submits a replacement that is limited to the tables that Postfix uses for aliases.
-func submitReplacement(r *request, replacement tables.Replacement) (service.Result, error) {
-	roles := r.Session.Roles(r.Context())
+// send submits a replacement that is limited to the tables that Postfix uses for aliases. seen is empty for a dry run.
+func (p *replacePage) send(r *request, seen string) (service.Result, error) {
+	request := service.ReplaceRequest{Replacement: p.Replacement, Roles: r.Session.Roles(r.Context()), KeepsPolicy: true}
+	request.DryRun = seen == ""
+	request.IfDigest = seen
+	// The preview has its own warning about the aliases that this deletes.
+	request.Force = true
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Replace(ctx, service.ReplaceRequest{Replacement: replacement, Roles: roles})
+		return r.Session.Replace(ctx, request)
 	})
 }
 
-// addPreview fills in the page from a dry run. The aliases that would be deleted are listed first, because they need a
-// decision.
-func (p *replacePage) addPreview(r *request, replacement tables.Replacement) error {
-	replacement.DryRun = true
-	replacement.IfDigest = ""
-	result, err := submitReplacement(r, replacement)
+// preview lists the aliases that would be deleted first, because they need a decision.
+func (p *replacePage) preview(r *request) (*review, error) {
+	*p = replacePage{Replacement: p.Replacement}
+	p.Previewed = inputDigest(p.Old, p.New)
+	result, err := p.send(r, "")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	p.Replaced = result.Replaced
+	p.Seen = result.Replaced.Digest
+	p.Skipped = result.Replaced.Skipped
 
-	for _, entry := range p.Changes {
-		if entry.Value == "" {
-			p.Emptied++
-			deletion := fsm.Change{Key: []byte(entry.Key), Old: []byte(entry.Old)}
-			p.Difference.add(r, entry.Table, deletion, previewSize)
+	for table, change := range result.Preview {
+		if change.New == nil {
+			p.Difference.add(r, table, change, previewSize)
 		}
 	}
-	for _, entry := range p.Changes {
-		if entry.Value != "" {
-			update := fsm.Change{Key: []byte(entry.Key), Old: []byte(entry.Old), New: []byte(entry.Value)}
-			p.Difference.add(r, entry.Table, update, previewSize)
+	if emptied := p.Difference.Len(); emptied > 0 {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "force",
+			Title:   wording.Number(emptied) + " of them would have no recipient left",
+			Items:   []string{"Enter a replacement above to keep them."},
+			Confirm: "Delete the aliases that have no recipient left",
+		})
+	}
+	for table, change := range result.Preview {
+		if change.New != nil {
+			p.Difference.add(r, table, change, previewSize)
 		}
 	}
-	return nil
+	return &p.review, p.addOutcome(r, result)
+}
+
+func (p *replacePage) commit(r *request, seen string) (response, error) {
+	result, err := p.send(r, seen)
+	if err != nil {
+		return response{}, err
+	}
+	return redirectTo(fmt.Sprintf("/search?q=%s&done=%d", url.QueryEscape(p.Old), result.Replaced.Index)), nil
 }

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"postraft/dict/csvtable"
 	"postraft/ops/api"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
 )
@@ -25,7 +27,13 @@ const formCopies = 5
 type request struct {
 	*gate.Request
 
-	problems *problemsView // of the request's last change or dry run; may be nil
+	problems *problemsView // that keep the request's change from being saved; may be nil
+
+	// doubtedInput identifies the input of a form for one entry, if the person can save it by confirming it.
+	doubtedInput string
+
+	uploadName string // of the uploaded file; empty if there is none
+	uploadErr  error  // why that file is not part of the field "text"
 }
 
 func (c *console) newRequest(w http.ResponseWriter, r *http.Request) *request {
@@ -74,7 +82,7 @@ func (r *request) parseForm() error {
 // mergeUploadedFile appends the content of an uploaded file to the field "text". If the form has the field "either",
 // the console itself has filled in that text, and the file replaces it.
 func (r *request) mergeUploadedFile() error {
-	file, _, err := r.FormFile("file")
+	file, header, err := r.FormFile("file")
 	if err != nil {
 		return nil // no file was chosen
 	}
@@ -82,6 +90,13 @@ func (r *request) mergeUploadedFile() error {
 	content, err := io.ReadAll(file)
 	if err != nil {
 		return err
+	}
+
+	r.uploadName = header.Filename
+	content, err = csvtable.ToUTF8(content, r.field("encoding"))
+	if err != nil {
+		r.uploadErr = wording.FormError(wording.Sentence(err.Error()))
+		return nil
 	}
 
 	text := string(content)
@@ -121,6 +136,17 @@ func (r *request) linkWith(name, value string) string {
 	return "?" + query.Encode()
 }
 
+// csvMediaType is the type of the spreadsheets that the console offers.
+const csvMediaType = api.CSVMediaType + "; charset=utf-8; header=present"
+
+// sendFile answers with a download. The name must need no escaping.
+func (r *request) sendFile(name, mediaType string, write func(io.Writer) error) {
+	header := r.Writer.Header()
+	header.Set("Content-Type", mediaType)
+	header.Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	r.SendDownload(write)
+}
+
 // withQuorum runs a change, and gives up quickly if the cluster has no quorum.
 func (r *request) withQuorum(change func(ctx context.Context) (service.Result, error)) (service.Result, error) {
 	var result service.Result
@@ -129,7 +155,9 @@ func (r *request) withQuorum(change func(ctx context.Context) (service.Result, e
 		result, err = change(ctx)
 		return err
 	})
-	r.problems = newProblemsView(result, err)
+	if err != nil && api.Classify(err).Review != nil {
+		r.problems = newProblemsView(*api.Classify(err).Review, maxShownProblems)
+	}
 	return result, err
 }
 

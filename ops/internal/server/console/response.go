@@ -2,11 +2,16 @@ package console
 
 import (
 	"bytes"
+	"html/template"
 	"net/http"
 	"net/url"
+	"strings"
+	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/theme"
 )
 
 // A page is the data for one template.
@@ -51,18 +56,31 @@ type view struct {
 	URL   string     // of the request
 	Form  url.Values // the query and the submitted fields
 	Table string     // that the page is about; may be empty
+	Zone  string     // the relay's time zone, in which forms take and show times
 	Token *api.Token // nil before the login
 
 	Problem string      // the error to show at the top; may be empty
 	Stale   bool        // this relay may lack recent changes
 	Done    *changeView // the change that the caller has just made; may be nil
 
-	Effects *problemsView // the problems of that change, or of the one that is refused or previewed; may be nil
+	Effects      *problemsView // the problems of a change that was not saved; may be nil
+	DoubtedInput string        // see request
+}
+
+// templateFuncs returns the functions that templates can call.
+func templateFuncs() template.FuncMap {
+	funcs := theme.Funcs()
+	funcs["number"] = wording.Number
+	funcs["count"] = wording.Count
+	funcs["when"] = wording.Time
+	funcs["shorten"] = shorten
+	funcs["tone"] = outcomeTone
+	funcs["ordinal"] = func(index int) int { return index + 1 }
+	return funcs
 }
 
 // respond sends the outcome of a handler.
 func (c *console) respond(r *request, resp response, err error) {
-	c.problems.remember(r.problems)
 	switch {
 	case resp.page != nil:
 		c.render(r, resp.page, err)
@@ -78,7 +96,7 @@ func (c *console) renderResubmission(r *request, err error, newPage func(fields 
 	fields := r.PostForm
 	fields.Del("token") // a page must never contain a secret that was typed into the login form
 	if !isValidUTF8(fields) {
-		c.render(r, errorPage{}, errNotUTF8)
+		c.render(r, errorPage{}, wording.ErrNotUTF8)
 		return
 	}
 	c.render(r, newPage(fields), err)
@@ -89,15 +107,13 @@ func (c *console) render(r *request, p page, err error) {
 	v := c.newView(r, p)
 	status := http.StatusOK
 	if err != nil {
-		v.Problem = explainError(err, r.isPost())
+		v.Problem = wording.Error(err, r.isPost())
 		status = gate.StatusOf(err)
 	} else if v.Token != nil {
 		v.Done = justCompletedChange(r)
 	}
 	v.Effects = r.problems
-	if v.Done != nil {
-		v.Effects = c.problems.at(v.Done.Index)
-	}
+	v.DoubtedInput = r.doubtedInput
 	if status == http.StatusUnauthorized {
 		// That status would oblige the reply to offer HTTP authentication.
 		status = http.StatusForbidden
@@ -129,6 +145,7 @@ func (c *console) newView(r *request, p page) view {
 		Node:  c.nodeName(),
 		URL:   r.URL.RequestURI(),
 		Form:  r.Form,
+		Zone:  time.Now().Format("MST"),
 	}
 	// Before the login, a page says nothing about tables or the cluster.
 	if token, ok := r.Session.Caller().Token(); ok {
@@ -137,4 +154,32 @@ func (c *console) newView(r *request, p page) view {
 		_, v.Stale = r.Session.Staleness()
 	}
 	return v
+}
+
+// Templates and handlers write links as absolute paths, such as "/tables". The functions below make them relative before they
+// are sent. The console then works below any path of a reverse proxy, without having to know that path.
+
+// pathToRoot returns the relative URL of the console's start page, as seen from the page at current.
+func pathToRoot(current *url.URL) string {
+	depth := strings.Count(current.EscapedPath(), "/") - 1
+	if depth <= 0 {
+		return "./"
+	}
+	return strings.Repeat("../", depth)
+}
+
+// withRelativeLinks rewrites the links and form actions of the page at current. It cannot alter data, because
+// html/template escapes every quotation mark in that.
+func withRelativeLinks(page []byte, current *url.URL) []byte {
+	root := pathToRoot(current)
+	for _, attribute := range []string{` href="`, ` action="`} {
+		page = bytes.ReplaceAll(page, []byte(attribute+"/"), []byte(attribute+root))
+	}
+	return page
+}
+
+// redirect sends the browser to an absolute path of the console. http.Redirect would not keep the location relative.
+func redirect(w http.ResponseWriter, r *http.Request, path string) {
+	w.Header().Set("Location", pathToRoot(r.URL)+strings.TrimPrefix(path, "/"))
+	w.WriteHeader(http.StatusSeeOther)
 }

@@ -16,10 +16,13 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
+	"time"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/theme"
 )
 
 //go:embed assets
@@ -49,24 +52,37 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /{$}":      {service.Authenticated, showStart},
 		"GET /search":   {service.Authenticated, showSearch},
 		"GET /replace":  {service.Authenticated, replaceRecipient},
-		"POST /replace": {service.Authenticated, replaceRecipient},
+		"POST /replace": {service.WriteSomething, replaceRecipient},
 		"GET /changes":  {service.Authenticated, showChanges},
 		"GET /change":   {service.Authenticated, showChange},
-		"POST /undo":    {service.Authenticated, undoChange},
+		"POST /undo":    {service.WriteSomething, undoChange},
 		"GET /relays":   {service.Authenticated, showRelays},
 		"GET /tables":   {service.Authenticated, showTables},
+		"GET /problems": {service.Authenticated, showProblems},
+
+		"GET /changes/download": {service.Authenticated, downloadChanges},
+
+		"GET /domains":         {service.Authenticated, showDomains},
+		"GET /domain":          {service.Authenticated, showDomain},
+		"GET /domains/new":     {service.WriteSomething, addDomain},
+		"POST /domains/new":    {service.WriteSomething, addDomain},
+		"GET /domains/remove":  {service.WriteSomething, removeDomain},
+		"POST /domains/remove": {service.WriteSomething, removeDomain},
 
 		"GET /tables/{table}":          {service.ReadTable, showTable},
 		"GET /tables/{table}/download": {service.ReadTable, downloadTable},
 		"GET /tables/{table}/entry":    {service.ReadTable, showEntry},
 
-		"GET /tables/{table}/new":     {service.WriteTable, showNewEntry},
-		"POST /tables/{table}/entry":  {service.WriteTable, saveEntry},
-		"POST /tables/{table}/undo":   {service.WriteTable, undoEntry},
-		"GET /tables/{table}/block":   {service.WriteTable, showBlockForm},
-		"POST /tables/{table}/block":  {service.WriteTable, blockSender},
-		"GET /tables/{table}/import":  {service.WriteTable, showImportForm},
-		"POST /tables/{table}/import": {service.WriteTable, importText},
+		"GET /tables/{table}/new":      {service.WriteTable, showNewEntry},
+		"POST /tables/{table}/entry":   {service.WriteTable, saveEntry},
+		"POST /tables/{table}/undo":    {service.WriteTable, undoEntry},
+		"GET /tables/{table}/block":    {service.WriteTable, showBlockForm},
+		"POST /tables/{table}/block":   {service.WriteTable, blockSender},
+		"GET /tables/{table}/import":   {service.WriteTable, showImportForm},
+		"POST /tables/{table}/import":  {service.WriteTable, importText},
+		"POST /tables/{table}/delete":  {service.WriteTable, deleteEntries},
+		"GET /tables/{table}/forward":  {service.WriteTable, showForwardForm},
+		"POST /tables/{table}/forward": {service.WriteTable, saveForward},
 
 		"GET /people":         {service.ManageTokens, showPeople},
 		"POST /people":        {service.ManageTokens, createToken},
@@ -81,8 +97,6 @@ type console struct {
 	nodeName  func() string
 	logger    *slog.Logger
 	templates *template.Template
-
-	problems recentProblems
 
 	// largeFormCh is a semaphore. It admits one large form of an anonymous client into memory at a time.
 	largeFormCh chan struct{}
@@ -163,5 +177,5 @@ func (c *console) runHandler(r *request, route protectedRoute) (response, error)
 
 func serveStylesheet(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "max-age=300")
-	http.ServeFileFS(w, r, assets, "assets/style.css")
+	http.ServeContent(w, r, "style.css", time.Time{}, strings.NewReader(theme.Stylesheet))
 }

@@ -1,11 +1,13 @@
 package console
 
 import (
+	"time"
+
 	"postraft/ops/internal/role"
 	"postraft/ops/route"
 )
 
-// startPage traces a message. Until an address is entered, it offers the common tasks instead.
+// startPage traces a message. Until an address is entered, it is the overview, with the common tasks.
 type startPage struct {
 	Route       *route.Result // nil if no address was entered
 	UnknownUser bool          // the message is rejected, and creating an alias would fix that
@@ -15,19 +17,67 @@ type startPage struct {
 	Aliases []string
 	Senders []string
 
-	Warnings int // number of warnings on the page Relays
+	Overview *overview // nil if an address was entered
 }
 
-func (*startPage) template() string { return "mail" }
-func (*startPage) title() string    { return "Trace a message" }
+// recentChanges is the number of changes on the overview.
+const recentChanges = 6
+
+// An overview has the figures of the cluster, as far as the caller may see them.
+type overview struct {
+	Relays relaysPage
+
+	Tables    int
+	Entries   int
+	Temporary int
+
+	Changes int // in the last seven days
+	Recent  changeList
+}
+
+func newOverview(r *request) (*overview, error) {
+	relays, err := newRelaysPage(r)
+	if err != nil {
+		return nil, err
+	}
+	summaries, err := summarizeTables(r)
+	if err != nil {
+		return nil, err
+	}
+	o := &overview{Relays: relays, Tables: len(summaries)}
+	for _, table := range summaries {
+		o.Entries += table.Entries
+		o.Temporary += table.Temporary
+	}
+
+	records, err := allChanges(r)
+	if err != nil {
+		return nil, err
+	}
+	weekAgo := time.Now().AddDate(0, 0, -7)
+	for change := range groupByChange(records) {
+		if change[0].Time.After(weekAgo) {
+			o.Changes++
+		}
+		if len(o.Recent.Steps) < recentChanges {
+			o.Recent.Steps = append(o.Recent.Steps, newChangeView(r, change, rowsPerChange))
+		}
+	}
+	return o, nil
+}
+
+func (*startPage) template() string { return "start" }
+
+func (p *startPage) title() string {
+	if p.Overview != nil {
+		return "Overview"
+	}
+	return "Trace a message"
+}
 
 // showStart shows the start page.
 func showStart(r *request) (response, error) {
-	health, err := r.Session.Health()
-	if err != nil {
-		return response{}, err
-	}
-	page := &startPage{Warnings: len(health.Warnings)}
+	page := &startPage{}
 	page.findWritableTables(r)
 
 	mail := route.Mail{
@@ -40,7 +90,9 @@ func showStart(r *request) (response, error) {
 	}
 	page.HasOptions = mail != route.Mail{To: mail.To}
 	if mail.To == "" {
-		return show(page), nil
+		var err error
+		page.Overview, err = newOverview(r)
+		return show(page), err
 	}
 	result, err := r.Session.Route(r.Context(), mail)
 	if err != nil {
@@ -73,7 +125,7 @@ func (p *startPage) findWritableTables(r *request) {
 func outcomeTone(result *route.Result) string {
 	switch result.Result {
 	case route.Unknown:
-		return ""
+		return "warn"
 	case route.Rejected:
 		return "bad"
 	case route.Deferred:

@@ -1,12 +1,18 @@
 package console
 
 import (
+	"io"
+	"net/url"
 	"strconv"
 	"strings"
 
+	"postraft/dict"
+	"postraft/dict/csvtable"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/listing"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -15,11 +21,12 @@ type tablesPage struct {
 	Tables []tableSummary
 }
 
-// A tableSummary is one row of the tablesPage.
+// A tableSummary is one row of the tablesPage. It counts the entries that the caller may read.
 type tableSummary struct {
-	Name    string
-	Purpose string
-	Entries int // that the caller may read
+	Name      string
+	Purpose   string
+	Entries   int
+	Temporary int
 }
 
 func (tablesPage) template() string { return "tables" }
@@ -27,38 +34,87 @@ func (tablesPage) title() string    { return "Tables" }
 
 // showTables lists the tables.
 func showTables(r *request) (response, error) {
-	roles := r.Session.Roles(r.Context())
-	var page tablesPage
-	for _, name := range r.Session.TableNames() {
-		// For a token with domains, Browse counts much faster than Tables, which also computes digests.
-		firstPage, err := r.Session.Browse(service.BrowseRequest{Table: name, PageSize: 1})
-		if err != nil {
-			return response{}, err
-		}
-		page.Tables = append(page.Tables, tableSummary{
-			Name:    name,
-			Purpose: purposes[roles.Of(name)].Name,
-			Entries: firstPage.Total,
-		})
+	summaries, err := summarizeTables(r)
+	if err != nil {
+		return response{}, err
 	}
-	return show(page), nil
+	return show(tablesPage{Tables: summaries}), nil
 }
 
-// An entryList is one page of the entries of a table, or of the results of a search.
-type entryList struct {
-	Entries []tables.Hit
-	Search  string // the search text; empty if the table is being browsed
+// summarizeTables counts the entries of each table. For a token with domains, that is much faster than Session.Tables, which also
+// computes digests.
+func summarizeTables(r *request) ([]tableSummary, error) {
+	roles := r.Session.Roles(r.Context())
+	var summaries []tableSummary
+	for _, name := range r.Session.TableNames() {
+		all, err := r.Session.Select(name, listing.Filter{})
+		if err != nil {
+			return nil, err
+		}
+		summaries = append(summaries, tableSummary{
+			Name:      name,
+			Purpose:   purposes[roles.Of(name)].Name,
+			Entries:   all.Len(),
+			Temporary: all.Narrowed(listing.Temporary).Len(),
+		})
+	}
+	return summaries, nil
+}
 
-	// From and To are the positions of the first and last entry among all Total. They are 0 in a search.
-	From  int
+// A pager has the position of a page in a list, and the links to other pages. A link is empty if there is no such page.
+type pager struct {
+	From  int // counted from 1; 0 if the position is unknown
 	To    int
 	Total int
 
-	// These are the links to other pages. A link is empty if there is no such page.
 	First    string
 	Previous string
 	Next     string
 	Last     string
+}
+
+// newPager returns the pager for the entries from one position to another, whose links set the parameter "page".
+func newPager(r *request, from, to, total int) pager {
+	p := pager{From: from, To: to, Total: total}
+	linkToPosition := func(position int) string {
+		return r.linkWith("page", strconv.Itoa((position-1)/pageSize+1))
+	}
+	if from > 1 {
+		p.First = linkToPosition(1)
+		p.Previous = linkToPosition(from - 1)
+	}
+	if to < total {
+		p.Next = linkToPosition(to + 1)
+		p.Last = linkToPosition(total)
+	}
+	return p
+}
+
+// An entryList is one page of the entries of a table, or of the results of a search.
+type entryList struct {
+	pager
+	Rows   []entryRow
+	Search string // the search text; may be empty
+}
+
+// An entryRow is one entry of a list.
+type entryRow struct {
+	tables.Hit
+	Excerpt  *excerpt
+	Selector string // see selectionValue
+	Network  string // of a rule in a cidr table that has a page of its own; otherwise empty
+}
+
+func (l *entryList) add(r *request, hit tables.Hit) {
+	row := entryRow{
+		Hit:      hit,
+		Excerpt:  searchExcerpt(hit.Value, l.Search),
+		Selector: selectionValue(fsm.ToBytes(hit.Key, hit.KeyBase64)),
+	}
+	if words := strings.Fields(hit.Value); len(words) > 1 && r.Session.TypeOf(hit.Table) == dict.TypeCIDR && isNetwork(words[0]) {
+		row.Network = words[0]
+	}
+	l.Rows = append(l.Rows, row)
 }
 
 // Address returns the search text if it is a complete mail address, and "" otherwise.
@@ -73,57 +129,74 @@ func (l entryList) Address() string {
 type tablePage struct {
 	tableContext
 	entryList
+
+	Filter   listing.Filter
+	Headings map[string]heading // by the value of the parameter "sort"
+	CSVLink  string
+
 	name string
+}
+
+// A heading is the head of a column by which the list can be sorted.
+type heading struct {
+	Link string
+	Sort string // the value of aria-sort; empty unless the list is sorted by this column
 }
 
 func (tablePage) template() string { return "table" }
 func (p tablePage) title() string  { return p.name }
 
-// showTable shows a page of a table, or of a search in it.
+// IsFiltered reports whether the page shows only some of the entries.
+func (p tablePage) IsFiltered() bool {
+	return p.Filter != listing.Filter{}
+}
+
+// filterOf returns the filter in the parameters "q" and "show".
+func filterOf(r *request) listing.Filter {
+	return listing.Filter{Text: r.field("q"), Only: listing.Subset(r.field("show"))}
+}
+
+// showTable shows a page of a table, with the filter and the order in the query.
 func showTable(r *request) (response, error) {
-	var list entryList
-	var err error
-	if r.field("q") != "" {
-		list, err = searchEntries(r, r.Table)
-	} else {
-		list, err = browseEntries(r)
-	}
+	page := tablePage{tableContext: newTableContext(r), Filter: filterOf(r), name: r.Table}
+	selection, err := r.Session.Select(r.Table, page.Filter)
 	if err != nil {
 		return response{}, err
 	}
-	return show(tablePage{tableContext: newTableContext(r), entryList: list, name: r.Table}), nil
+	order := listing.Order{Column: listing.Column(r.field("sort")), Descending: r.checked("desc")}
+	found, err := selection.Page(listing.PageRequest{Order: order, Size: pageSize, Number: r.number("page"), After: r.Query("after")})
+	if err != nil {
+		return response{}, err
+	}
+
+	page.Search = page.Filter.Text
+	page.pager = newPager(r, found.First, found.Last, found.Total)
+	for _, entry := range found.Entries {
+		page.add(r, tables.Hit{Table: r.Table, Entry: entry, Rule: page.Rules})
+	}
+	filter := url.Values{"q": {page.Filter.Text}, "show": {string(page.Filter.Only)}}.Encode()
+	page.Headings = sortHeadings(filter, order)
+	page.CSVLink = "/tables/" + r.Table + "/download?format=csv&" + filter
+	return show(page), nil
 }
 
-// browseEntries returns the page of the table that the parameter "page" or "after" selects.
-func browseEntries(r *request) (entryList, error) {
-	result, err := r.Session.Browse(service.BrowseRequest{
-		Table:    r.Table,
-		PageSize: pageSize,
-		Page:     r.number("page"),
-		After:    r.Query("after"),
-	})
-	if err != nil {
-		return entryList{}, err
+// sortHeadings returns the headings of a list. That of the current order reverses it. filter is an encoded query.
+func sortHeadings(filter string, order listing.Order) map[string]heading {
+	headings := map[string]heading{}
+	for _, column := range []listing.Column{"", listing.ByValue, listing.ByLength, listing.ByExpiry} {
+		h := heading{Link: "?" + filter + "&sort=" + string(column)}
+		switch {
+		case column == order.Column && order.Descending:
+			h.Sort = "descending"
+		case column == order.Column:
+			h.Sort = "ascending"
+			h.Link += "&desc=1"
+		case column == listing.ByLength:
+			h.Link += "&desc=1" // The longest lists are the interesting ones.
+		}
+		headings[string(column)] = h
 	}
-
-	list := entryList{
-		Entries: result.Entries,
-		From:    result.First,
-		To:      result.Last,
-		Total:   result.Total,
-	}
-	linkToPosition := func(position int) string {
-		return r.linkWith("page", strconv.Itoa((position-1)/pageSize+1))
-	}
-	if list.From > 1 {
-		list.First = linkToPosition(1)
-		list.Previous = linkToPosition(list.From - 1)
-	}
-	if list.To < list.Total {
-		list.Next = linkToPosition(list.To + 1)
-		list.Last = linkToPosition(list.Total)
-	}
-	return list, nil
+	return headings
 }
 
 // searchPage shows the results of a search in all tables.
@@ -134,48 +207,57 @@ type searchPage struct {
 func (searchPage) template() string { return "search" }
 func (searchPage) title() string    { return "Search" }
 
-// showSearch shows the search form and, once a text is entered, its results.
+// showSearch shows the search form and, once a text is entered, a page of the entries that contain it.
 func showSearch(r *request) (response, error) {
-	if r.field("q") == "" {
-		return show(searchPage{}), nil
+	var page searchPage
+	page.Search = r.field("q")
+	if page.Search == "" {
+		return show(page), nil
 	}
-	list, err := searchEntries(r)
-	return show(searchPage{entryList: list}), err
-}
-
-// searchEntries returns a page of the entries that contain the parameter "q". It searches the named tables, or all.
-// The search text is in the result even after an error.
-func searchEntries(r *request, names ...string) (entryList, error) {
-	list := entryList{Search: r.field("q")}
-	found, err := r.Session.Find(r.Context(), tables.Search{
-		Scope: tables.Scope{Tables: names},
-		Text:  list.Search,
-		After: r.field("from"),
-		Limit: pageSize,
-	})
+	found, err := r.Session.Find(r.Context(), tables.Search{Text: page.Search, After: r.field("from"), Limit: pageSize})
 	if err != nil {
-		return list, err
+		return show(page), err
 	}
 
-	list.Entries = found.Entries
+	for _, hit := range found.Entries {
+		page.add(r, hit)
+	}
 	if found.Next != "" {
-		list.Next = r.linkWith("from", found.Next)
+		page.Next = r.linkWith("from", found.Next)
 	}
 	if r.field("from") != "" {
-		list.First = r.linkWith("from", "")
+		page.First = r.linkWith("from", "")
 	}
-	return list, nil
+	return show(page), nil
 }
 
-// downloadTable sends a table as a text file.
+// downloadTable sends a table as a text file, or the entries that match the filter as CSV.
 func downloadTable(r *request) (response, error) {
+	// The index is read first, so that no later change can be mistaken for a part of the download.
+	index := r.Session.AppliedIndex()
+	if r.field("format") == "csv" {
+		return response{}, downloadCSV(r, index)
+	}
 	table, err := r.Session.Table(r.Table)
 	if err != nil {
 		return response{}, err
 	}
-	header := r.Writer.Header()
-	header.Set("Content-Type", gate.TextMediaType(table.Info))
-	header.Set("Content-Disposition", `attachment; filename="`+r.Table+`.txt"`)
-	r.SendDownload(table.WriteText)
+	rememberDownload(r, index)
+	r.sendFile(r.Table+".txt", gate.TextMediaType(table.Info), table.Text().Write)
 	return response{}, nil
+}
+
+func downloadCSV(r *request, index uint64) error {
+	if dict.IsPattern(r.Session.TypeOf(r.Table)) {
+		return api.Errorf(api.Usage, "table %s has rules, which can only be downloaded as text", r.Table)
+	}
+	selection, err := r.Session.Select(r.Table, filterOf(r))
+	if err != nil {
+		return err
+	}
+	rememberDownload(r, index)
+	r.sendFile(r.Table+".csv", csvMediaType, func(w io.Writer) error {
+		return csvtable.Write(w, csvtable.ItemRows(selection.Items()), 0)
+	})
+	return nil
 }

@@ -1,4 +1,4 @@
-package console
+package wording
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ func TestMessages_NoShellAdvice(t *testing.T) {
 	// The loops run past the last constant, so they also cover those that are added later.
 	for reason := range api.Reason(100) {
 		err := api.ForOperator(api.Errorf(api.Refused, "the facts").Because(reason))
-		if got := explainError(err, true); !strings.HasPrefix(got, "The facts.") || shellAdvice.MatchString(got) {
+		if got := Error(err, true); !strings.HasPrefix(got, "The facts.") || shellAdvice.MatchString(got) {
 			t.Errorf("reason %d: %s", reason, got)
 		}
 	}
@@ -27,7 +27,7 @@ func TestMessages_NoShellAdvice(t *testing.T) {
 		if kind == api.WarnCluster || kind == api.WarnFault || kind == api.WarnFrontEnd {
 			warning.Text = "start it once with: postraft agent --reset"
 		}
-		if got := explainWarning(warning); shellAdvice.MatchString(got) {
+		if got := Warning(warning); shellAdvice.MatchString(got) {
 			t.Errorf("kind %d: %s", kind, got)
 		}
 	}
@@ -44,7 +44,7 @@ func TestMessages_NoShellAdvice(t *testing.T) {
 		errs = append(errs, api.InvalidText(err))
 	}
 	for _, err := range errs {
-		if got := explainError(err, true); shellAdvice.MatchString(got) {
+		if got := Error(err, true); shellAdvice.MatchString(got) {
 			t.Errorf("%v: %s", err, got)
 		}
 	}

@@ -1,9 +1,10 @@
-package console
+// Package wording turns errors, warnings and problems into sentences for people without a shell. It takes the facts from the error
+// and chooses the advice by its kind and reason. The operator's advice in api.Error.Next is never shown.
+package wording
 
 import (
 	"errors"
 	"fmt"
-	"html/template"
 	"strconv"
 	"strings"
 	"time"
@@ -14,25 +15,28 @@ import (
 	"postraft/ops/api"
 )
 
-// This file turns errors and warnings into sentences for people without a shell. It takes the facts from the error
-// and chooses the advice by its kind and reason. The operator's advice in api.Error.Next is never shown.
-
 const askOperator = "Contact your mail administrator."
 
-// A formError says in complete sentences what is wrong with the input of a form.
-type formError string
+// A FormError says in complete sentences what is wrong with the input of a form.
+type FormError string
 
 // Error implements error.
-func (e formError) Error() string {
+func (e FormError) Error() string {
 	return string(e)
 }
 
 // Is classifies the error as bad input.
-func (e formError) Is(target error) bool {
+func (e FormError) Is(target error) bool {
 	return target == dict.ErrBadSource
 }
 
-const errNotUTF8 formError = "Nothing was saved: the text is not UTF-8. Save the file as UTF-8, and choose it again."
+// ErrNotUTF8 is the error for input that a page could not show and send back unchanged.
+const ErrNotUTF8 FormError = "Nothing was saved: the text is not UTF-8. Choose the file again with its encoding, or save it as UTF-8."
+
+// QuotedError returns a FormError that starts with a shortened quotation of the input.
+func QuotedError(input, complaint string) error {
+	return FormError(fmt.Sprintf("“%.100s” %s", input, complaint))
+}
 
 // adviceByReason has the console's advice for specific failures.
 var adviceByReason = map[api.Reason]string{
@@ -58,9 +62,9 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonResultEvicted:   "The history only contains recent changes.",
 }
 
-// explainError returns the message for an error. isSave is true if the request has tried to change something.
-func explainError(err error, isSave bool) string {
-	if message, ok := errors.AsType[formError](err); ok {
+// Error returns the message for an error. isSave is true if the request has tried to change something.
+func Error(err error, isSave bool) string {
+	if message, ok := errors.AsType[FormError](err); ok {
 		return string(message)
 	}
 
@@ -82,7 +86,7 @@ func explainError(err error, isSave bool) string {
 		return "Nothing was saved: too few relays can confirm a change right now. Try again in a moment."
 	}
 
-	message := asSentence(classified.Text)
+	message := Sentence(classified.Text)
 	if advice, ok := adviceByReason[classified.Reason]; ok {
 		return message + " " + advice
 	}
@@ -92,8 +96,8 @@ func explainError(err error, isSave bool) string {
 	return message
 }
 
-// explainWarning returns the message for a warning.
-func explainWarning(warning api.Warning) string {
+// Warning returns the message for a warning.
+func Warning(warning api.Warning) string {
 	switch warning.Kind {
 	case api.WarnCluster:
 		return "There is a problem with a certificate, or with relays that belong to another cluster."
@@ -112,53 +116,66 @@ func explainWarning(warning api.Warning) string {
 	case api.WarnEvenVoters:
 		return fmt.Sprintf("%d relays confirm changes. An odd number would tolerate failures better.", warning.Voters)
 	case api.WarnWatchedFile:
-		return asSentence("the "+warning.Text) + " Update the file as well."
+		return Sentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
-		return asSentence("the "+warning.Text) + " Change the source instead."
+		return Sentence("the "+warning.Text) + " Change the source instead."
 	case api.WarnTask:
-		return fmt.Sprintf("Since %s: %s.", formatTime(warning.Since), warning.Text)
+		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
 	default:
-		return asSentence(warning.Text)
+		return Sentence(warning.Text)
 	}
 }
 
-// explainWarnings returns the messages for a list of warnings.
-func explainWarnings(warnings []api.Warning) []string {
+// Warnings returns the messages for a list of warnings.
+func Warnings(warnings []api.Warning) []string {
 	var messages []string
 	for _, warning := range warnings {
-		messages = append(messages, explainWarning(warning))
+		messages = append(messages, Warning(warning))
 	}
 	return messages
 }
 
-// asSentence capitalizes a text and ends it with a full stop.
-func asSentence(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".") + "."
-}
-
-// templateFuncs returns the functions that templates can call.
-func templateFuncs() template.FuncMap {
-	return template.FuncMap{
-		"number":  formatNumber,
-		"when":    formatTime,
-		"excerpt": searchExcerpt,
-		"tone":    outcomeTone,
+// Hint returns the way out of a problem.
+func Hint(problem api.Problem) string {
+	switch problem.Kind {
+	case api.MissingTable, api.UnapprovedTable, api.UnusableTable, api.InvalidConfig:
+		// These hints are about configuration files and commands.
+		return askOperator
+	default:
+		return Sentence(problem.Hint)
 	}
 }
 
-// formatNumber formats a non-negative number with thousands separators, such as 19,921.
-func formatNumber(n int) string {
+// Sentence capitalizes a text and ends it with a full stop, unless it is a question.
+func Sentence(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	sentence := string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".")
+	if strings.HasSuffix(sentence, "?") {
+		return sentence
+	}
+	return sentence + "."
+}
+
+// Number formats a non-negative number with thousands separators, such as 19,921.
+func Number(n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)
 	}
-	return fmt.Sprintf("%s,%03d", formatNumber(n/1000), n%1000)
+	return fmt.Sprintf("%s,%03d", Number(n/1000), n%1000)
 }
 
-// formatTime formats a time in the relay's time zone.
-func formatTime(t time.Time) string {
+// Time formats a time in the relay's time zone.
+func Time(t time.Time) string {
 	if t.IsZero() {
 		return "time unknown"
 	}
 	return t.Local().Format("2 Jan 2006, 15:04 MST")
+}
+
+// Count returns a number with the right form of its noun, such as "1 entry" or "1,200 entries".
+func Count(n int, singular, plural string) string {
+	if n == 1 {
+		return "1 " + singular
+	}
+	return Number(n) + " " + plural
 }

@@ -1,0 +1,131 @@
+package dict
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// MaxNoteLen is the longest note of an entry in bytes. All nodes must use the same number.
+const MaxNoteLen = 1000
+
+// latestExpiry is the last second of the year 9999 in Unix time. RFC 3339 cannot express a later one.
+const latestExpiry = 253402300799
+
+// ErrExpired means that a requested expiry is not in the future.
+var ErrExpired = errors.New("it is in the past")
+
+// An Annotation is what a file says about a key besides its permanent value: either a note on that value, or a temporary value.
+type Annotation struct {
+	Key  []byte
+	Note string
+
+	// Value and Expires are set only for a temporary value, to which the note then belongs.
+	Value   []byte
+	Expires time.Time
+}
+
+// Apply returns the item with the annotation. A note without a value to belong to has no effect.
+func (a Annotation) Apply(item Item) Item {
+	switch {
+	case a.Value != nil:
+		item.Temporary = Layer{Value: a.Value, Note: a.Note}
+		item.Expires = a.Expires
+	case item.Permanent.Value != nil:
+		item.Permanent.Note = a.Note
+	}
+	return item
+}
+
+// Clone returns a copy that shares no memory with a.
+func (a Annotation) Clone() Annotation {
+	a.Key = bytes.Clone(a.Key)
+	a.Value = bytes.Clone(a.Value)
+	return a
+}
+
+// Size estimates the memory of the annotation in bytes.
+func (a Annotation) Size() int {
+	const overhead = 128
+	return overhead + len(a.Key) + len(a.Note) + len(a.Value)
+}
+
+// Check returns an ErrBadSource unless a raft table can hold the annotation.
+func (a Annotation) Check() error {
+	if err := CheckEntry(a.Key, a.Value); err != nil {
+		return err
+	}
+	if err := CheckNote(a.Note); err != nil {
+		return err
+	}
+	if a.Value == nil {
+		return nil
+	}
+	if seconds := a.Expires.Unix(); seconds <= 0 || seconds > latestExpiry {
+		return fmt.Errorf("the expiry must be between the years 1970 and 9999: %w", ErrBadSource)
+	}
+	return CheckUseful(a.Key, a.Value)
+}
+
+// CleanNote returns a note as it is stored: on one line, with single spaces between its words.
+func CleanNote(text string) string {
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// CheckNote returns an ErrBadSource unless a text can be the note of an entry.
+func CheckNote(note string) error {
+	switch {
+	case len(note) > MaxNoteLen:
+		return fmt.Errorf("note of %d bytes: at most %d are allowed: %w", len(note), MaxNoteLen, ErrBadSource)
+	case !utf8.ValidString(note):
+		return fmt.Errorf("the note is not UTF-8: %w", ErrBadSource)
+	case strings.ContainsFunc(note, unicode.IsControl):
+		return fmt.Errorf("the note has a control character: %w", ErrBadSource)
+	}
+	return nil
+}
+
+// ParseExpiry returns the time at which a temporary entry ends, rounded up to a whole second. The text is a duration from now, a
+// time, or a date, which includes that whole day. Without a zone, the location of now applies.
+//
+// If the time is not after now, the error is an ErrExpired.
+func ParseExpiry(text string, now time.Time) (time.Time, error) {
+	expires, ok := parseTime(strings.TrimSpace(text), now)
+	switch {
+	case !ok && strings.Count(text, "/") == 2:
+		return time.Time{}, fmt.Errorf("expiry %.40q: the order of day and month is ambiguous; write it like 2030-01-31", text)
+	case !ok:
+		return time.Time{}, fmt.Errorf("expiry %.40q: want a duration such as 1h or 7d, a date such as 2030-01-31, "+
+			"or a time such as 2030-01-31T18:00:00Z", text)
+	case !expires.After(now):
+		return time.Time{}, fmt.Errorf("expiry %.40q: %w", text, ErrExpired)
+	}
+	seconds := expires.Add(time.Second - time.Nanosecond).Unix()
+	return time.Unix(min(seconds, latestExpiry), 0).UTC(), nil
+}
+
+func parseTime(text string, now time.Time) (parsed time.Time, ok bool) {
+	duration, err := ParseDuration(text)
+	if err == nil {
+		return now.Add(duration), text != "off"
+	}
+
+	// Spreadsheets save a date in the format of their locale. Those with the month in front cannot be told from those with the day.
+	for _, date := range []string{"2006-1-2", "2006/1/2", "2.1.2006"} {
+		day, err := time.ParseInLocation(date, text, now.Location())
+		if err == nil {
+			return day.AddDate(0, 0, 1).Add(-time.Second), true
+		}
+		for _, clock := range []string{"T15:04:05Z07:00", "T15:04Z07:00", "T15:04:05", "T15:04"} {
+			parsed, err := time.ParseInLocation(date+clock, strings.ToUpper(strings.Replace(text, " ", "T", 1)), now.Location())
+			if err == nil {
+				return parsed, true
+			}
+		}
+	}
+	return time.Time{}, false
+}

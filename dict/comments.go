@@ -1,0 +1,89 @@
+package dict
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// A commentTracker finds the comment directly above each entry of a source text.
+//
+// LogicalLines yields an entry only when the next one begins, which is after the comments between the two. So the tracker keeps
+// the blocks of comments until the entry below them arrives.
+type commentTracker struct {
+	blocks []commentBlock // in the order of the text
+}
+
+// A commentBlock is a run of adjacent comment lines.
+type commentBlock struct {
+	lastLine int
+	text     []byte
+}
+
+// observe must be called with each line, after noteAbove.
+func (t *commentTracker) observe(line LogicalLine) {
+	if !line.Comment {
+		for len(t.blocks) > 0 && t.blocks[0].lastLine < line.Line {
+			t.blocks = t.blocks[1:]
+		}
+		return
+	}
+	last := len(t.blocks) - 1
+	if bytes.HasPrefix(line.Text, []byte(directivePrefix)) {
+		// An export may put this directive between a note and its entry.
+		if string(line.Text) == TextDirective && last >= 0 && t.blocks[last].lastLine == line.Line-1 {
+			t.blocks[last].lastLine++
+		}
+		return
+	}
+	if last < 0 || t.blocks[last].lastLine != line.Line-1 {
+		t.blocks = append(t.blocks, commentBlock{})
+		last++
+	}
+	block := &t.blocks[last]
+	block.lastLine = line.Line
+
+	text := bytes.Trim(bytes.TrimLeft(bytes.TrimLeft(line.Text, Blanks), "#"), Blanks)
+	switch {
+	case !bytes.ContainsFunc(text, isWordCharacter):
+		// An empty comment or a ruler ends a paragraph, such as the heading of a section.
+		block.text = nil
+	case len(block.text) <= MaxNoteLen:
+		block.text = append(append(block.text, ' '), text...)
+	}
+}
+
+func isWordCharacter(r rune) bool {
+	return r >= utf8.RuneSelf || unicode.IsLetter(r) || unicode.IsDigit(r)
+}
+
+// noteAbove returns the note for the entry that starts on a line, or "".
+func (t *commentTracker) noteAbove(line int) string {
+	i, found := slices.BinarySearchFunc(t.blocks, line-1, func(block commentBlock, line int) int {
+		return cmp.Compare(block.lastLine, line)
+	})
+	if !found {
+		return ""
+	}
+	return noteFromComment(t.blocks[i].text)
+}
+
+// noteFromComment makes a valid note of any comment. Postfix accepts any bytes in a comment, so it is no reason to refuse a file.
+func noteFromComment(comment []byte) string {
+	const ellipsis = "…"
+	spaceForControl := func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}
+	// Map also replaces the bytes that are not UTF-8.
+	note := CleanNote(strings.Map(spaceForControl, string(comment)))
+	if len(note) > MaxNoteLen {
+		note = strings.ToValidUTF8(note[:MaxNoteLen-len(ellipsis)], "") + ellipsis
+	}
+	return note
+}

@@ -1,0 +1,64 @@
+package csvtable
+
+import (
+	"bytes"
+	"io"
+)
+
+// A Sample is the start of a CSV file, for a person who is to choose its columns.
+type Sample struct {
+	Header []string   // nil if the file has none
+	Rows   [][]string // the first rows below it
+
+	// Columns has the numbers of the columns for key, value, note and expires, counted from 1. A number is 0 if the file has no such
+	// column. All are 0 if the reader cannot tell.
+	Columns [fieldCount]int
+}
+
+// Inspect returns the start of a text in UTF-8 as Read would see it. Whatever Read would refuse, it shows as well as it can.
+func Inspect(text []byte, opts Options) Sample {
+	start := text[:min(len(text), maxSampleSize)]
+	var sample Sample
+	var divided sheet
+	inferred, err := inferLayout(start, opts)
+	if err == nil {
+		divided = inferred.sheet
+		for field, column := range inferred.columns {
+			sample.Columns[field] = column + 1
+		}
+	} else {
+		divided = guessSheet(start, opts)
+	}
+
+	sample.Header = divided.header.cells
+	for _, row := range divided.data {
+		sample.Rows = append(sample.Rows, row.cells)
+	}
+	return sample
+}
+
+// guessSheet divides the start of a file whose layout cannot be inferred.
+func guessSheet(start []byte, opts Options) sheet {
+	separator := opts.Separator
+	if separator == 0 {
+		// After an error, the rows are shown unsplit.
+		separator, _ = detectSeparator(start)
+	}
+	rows := readSample(start, separator)
+	divided, err := divide(rows, opts)
+	if err != nil {
+		return sheet{data: rows}
+	}
+	return divided
+}
+
+// ToUTF8 converts a file as Read does: from UTF-16 or UTF-32, or else from the named encoding, which may be empty. It removes a
+// byte order mark, and refuses a workbook with a *dict.FormatError.
+func ToUTF8(file []byte, encoding string) ([]byte, error) {
+	decoded, err := decode(bytes.NewReader(file), encoding)
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(decoded)
+	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
+}

@@ -1,0 +1,144 @@
+package pattern
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"net/netip"
+	"strings"
+
+	"postraft/dict"
+)
+
+// This file lets a cidr table be changed one network at a time.
+
+// ParseNetwork parses a pattern of cidr_table(5) that is not negated. Any error is a dict.ErrBadSource.
+func ParseNetwork(text string) (netip.Prefix, error) {
+	network, err := parseNetwork(text)
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("the key of a cidr table must be an address or a network such as 192.0.2.0/24: %.200v: %w",
+			err, dict.ErrBadSource)
+	}
+	return network, nil
+}
+
+// ParseAddress parses the key of a lookup in a cidr table. ok is false if no rule can match it.
+func ParseAddress(key []byte) (address netip.Addr, ok bool) {
+	return parseAddress(string(key))
+}
+
+// AppendNetwork appends the canonical spelling of a network. A single address has no prefix length.
+func AppendNetwork(dst []byte, network netip.Prefix) []byte {
+	if network.IsSingleIP() {
+		return network.Addr().AppendTo(dst)
+	}
+	return network.AppendTo(dst)
+}
+
+// NetworkLine returns the line of a rule.
+func NetworkLine(network, result []byte) []byte {
+	line := make([]byte, 0, len(network)+1+len(result))
+	line = append(line, network...)
+	line = append(line, '\t')
+	return append(line, result...)
+}
+
+// CheckResult returns a dict.ErrBadSource unless the rule for a network would have exactly this result.
+func CheckResult(network, result []byte) error {
+	if bytes.ContainsAny(result, "\r\n") || len(bytes.Trim(result, dict.Blanks)) != len(result) || len(result) == 0 {
+		return fmt.Errorf("the result of a rule must be one line, without white space at its ends: %w", dict.ErrBadSource)
+	}
+	return dict.CheckEntry(network, NetworkLine(network, result))
+}
+
+// A NetworkRule is a rule of a cidr table that applies to one network unconditionally: it is neither negated nor inside an IF.
+type NetworkRule struct {
+	Network netip.Prefix
+	Result  string
+	Line    int // on which it starts
+}
+
+// NetworkRules yields the rules of that kind in a text, in order.
+func NetworkRules(text []byte) iter.Seq[NetworkRule] {
+	return func(yield func(NetworkRule) bool) {
+		depth := 0
+		for line, err := range dict.LogicalLines(bytes.NewReader(text)) {
+			if err != nil {
+				return
+			}
+			if line.Comment || line.Orphan {
+				continue
+			}
+			rule := strings.TrimRight(string(line.Text), dict.Blanks)
+			depth = max(0, depth+nestingChange(rule))
+			end := strings.IndexAny(rule, dict.Blanks)
+			if depth > 0 || end < 0 {
+				continue
+			}
+			network, err := parseNetwork(rule[:end])
+			if err != nil {
+				continue
+			}
+			if !yield(NetworkRule{Network: network, Result: strings.TrimLeft(rule[end:], dict.Blanks), Line: line.Line}) {
+				return
+			}
+		}
+	}
+}
+
+// nestingChange returns 1 for a line that opens a block, and -1 for one that closes it. Postfix skips an invalid IF or ENDIF.
+func nestingChange(line string) int {
+	if rest, isEndIf := cutKeyword(line, "ENDIF"); isEndIf && rest == "" {
+		return -1
+	}
+	rest, isIf := cutKeyword(line, "IF")
+	if !isIf {
+		return 0
+	}
+	condition, _ := cutNegations(rest)
+	if _, err := parseNetwork(condition); err != nil {
+		return 0
+	}
+	return 1
+}
+
+// FindNetwork returns the result of the first NetworkRule for a network, or nil if the text has none.
+func FindNetwork(text []byte, network netip.Prefix) []byte {
+	for rule := range NetworkRules(text) {
+		if rule.Network == network {
+			return []byte(rule.Result)
+		}
+	}
+	return nil
+}
+
+// RewriteNetwork returns the text with another result in each NetworkRule for a network, or without those rules if result is nil.
+// All other lines stay as they are.
+func RewriteNetwork(text []byte, network netip.Prefix, result []byte) []byte {
+	starts := map[int]bool{}
+	for rule := range NetworkRules(text) {
+		if rule.Network == network {
+			starts[rule.Line] = true
+		}
+	}
+
+	var rewritten []byte
+	number := 0
+	inRule := false // the logical line so far is one of those rules
+	for line := range bytes.Lines(text) {
+		number++
+		content := bytes.TrimLeft(line, dict.Blanks)
+		isRuleText := len(content) > 0 && content[0] != '#'
+		if isRuleText && len(content) == len(line) {
+			inRule = starts[number]
+		}
+		switch {
+		case !isRuleText || !inRule:
+			rewritten = append(rewritten, line...)
+		case starts[number] && result != nil:
+			rewritten = append(rewritten, NetworkLine(AppendNetwork(nil, network), result)...)
+			rewritten = append(rewritten, '\n')
+		}
+	}
+	return rewritten
+}

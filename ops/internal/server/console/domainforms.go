@@ -1,0 +1,163 @@
+package console
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/domains"
+	"postraft/ops/internal/role"
+	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/tables"
+)
+
+// newDomainPage is the form that adds a domain, with its preview.
+type newDomainPage struct {
+	batchPreview
+	domains.Addition
+	NextHop string // as it is typed
+
+	Addable          []domainClass
+	CanRelay         bool // the class Relay is among Addable
+	ChecksRecipients bool // see domains.Site.ChecksRelayRecipients
+}
+
+func (*newDomainPage) template() string { return "domain-new" }
+func (*newDomainPage) title() string    { return "Add a domain" }
+
+// addDomain shows the form, previews the entries for a new domain, or adds them.
+func addDomain(r *request) (response, error) {
+	page := &newDomainPage{
+		NextHop: r.field("nexthop"),
+		Addition: domains.Addition{
+			Domain:       r.field("name"),
+			Class:        domains.Class(r.field("class")),
+			Postmaster:   r.corrected(r.field("postmaster")),
+			AnyRecipient: r.checked("any_recipient"),
+		},
+	}
+	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		page.Addable = describeClasses(site.AddableClasses())
+		page.CanRelay = slices.Contains(site.AddableClasses(), domains.Relay)
+		page.ChecksRecipients = site.ChecksRelayRecipients()
+		return nil
+	})
+	if err != nil {
+		return response{}, err
+	}
+	if !r.isPost() {
+		return show(page), nil
+	}
+	return previewOrCommit(r, page)
+}
+
+// parse validates the form, and completes the Addition.
+func (p *newDomainPage) parse(r *request) error {
+	name, err := domainField(r, "name")
+	if err != nil {
+		return err
+	}
+	p.Domain = name
+	if !slices.ContainsFunc(p.Addable, func(offered domainClass) bool { return offered.Class == p.Class }) {
+		return wording.FormError("Choose the kind of domain.")
+	}
+	if p.Postmaster != "" && !role.IsAddress(p.Postmaster) {
+		return wording.QuotedError(p.Postmaster, notAnAddress)
+	}
+	if p.Class != domains.Relay && (p.NextHop != "" || p.AnyRecipient) {
+		return wording.FormError("Only a relay domain is passed on to a mail server. Choose that kind, or clear its fields.")
+	}
+	if p.NextHop == "" {
+		return nil
+	}
+	p.Transport = relayTransport(p.NextHop)
+	if !role.IsTransport(p.Transport) {
+		return wording.QuotedError(p.NextHop, "is not a mail server. Enter it as mail.example.com, or with a port as mail.example.com:25.")
+	}
+	return nil
+}
+
+// relayTransport returns the value for transport(5) that delivers to a host with an optional port. Any other text is taken to be
+// such a value already.
+func relayTransport(nextHop string) string {
+	host, port, hasPort := strings.Cut(nextHop, ":")
+	if !strings.Contains(host, ".") {
+		return nextHop
+	}
+	// The brackets keep Postfix from looking up MX records, which usually point back to the relays.
+	transport := "relay:[" + strings.Trim(host, "[]") + "]"
+	if hasPort {
+		transport += ":" + port
+	}
+	return transport
+}
+
+func (p *newDomainPage) preview(r *request) (*review, error) {
+	p.batchPreview = batchPreview{}
+	if err := p.parse(r); err != nil {
+		return nil, err
+	}
+	var edits []tables.Edit
+	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		var err error
+		edits, err = site.Add(p.Addition)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(edits) == 0 {
+		return nil, api.Errorf(api.Exists, "the domain %s already has these entries", p.Domain)
+	}
+	return p.previewEdits(r, edits, fmt.Sprint(p.Addition))
+}
+
+func (p *newDomainPage) commit(r *request, seen string) (response, error) {
+	return p.commitEdits(r, seen, "/domain", url.Values{"name": {p.Domain}})
+}
+
+// domainRemovalPage previews the removal of a domain with all of its entries.
+type domainRemovalPage struct {
+	batchPreview
+	Name string
+
+	Configured bool            // main.cf names the domain itself, so it remains a domain of the relays
+	Staying    []domains.Share // in the tables that the caller cannot change
+}
+
+func (*domainRemovalPage) template() string { return "domain-removal" }
+func (p *domainRemovalPage) title() string  { return "Remove " + p.Name + "?" }
+
+// removeDomain previews or makes the removal of the domain in the parameter "name".
+func removeDomain(r *request) (response, error) {
+	name, err := domainField(r, "name")
+	if err != nil {
+		return response{}, err
+	}
+	return previewOrCommit(r, &domainRemovalPage{Name: name})
+}
+
+func (p *domainRemovalPage) preview(r *request) (*review, error) {
+	p.batchPreview = batchPreview{}
+	var edits []tables.Edit
+	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		p.Configured = slices.Contains(site.Configured, p.Name)
+		p.Staying = slices.DeleteFunc(site.Shares(p.Name), func(share domains.Share) bool { return share.Writable })
+		var err error
+		edits, err = site.Removal(p.Name)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(edits) == 0 {
+		return nil, api.Errorf(api.NotFound, "no table that you may change has entries for %s", p.Name)
+	}
+	return p.previewEdits(r, edits, p.Name)
+}
+
+func (p *domainRemovalPage) commit(r *request, seen string) (response, error) {
+	return p.commitEdits(r, seen, "/domains", url.Values{})
+}

@@ -1,0 +1,151 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"net/url"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/listing"
+	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// A batchPreview is the part of a page that previews edits of several entries, and then makes them atomically.
+type batchPreview struct {
+	review
+	Difference difference
+	Entries    int // that would change
+
+	edits []tables.Edit
+}
+
+// previewEdits fills in the preview. input identifies the fields that the edits come from.
+func (p *batchPreview) previewEdits(r *request, edits []tables.Edit, input ...string) (*review, error) {
+	*p = batchPreview{edits: edits}
+	p.Previewed = inputDigest(input...)
+	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.Batch(ctx, service.BatchRequest{Edits: edits, DryRun: true})
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.Seen = result.PreviewDigest()
+	for table, change := range result.Preview {
+		if !change.IsEmpty() {
+			p.Entries++
+			p.Difference.add(r, table, change, previewSize)
+		}
+	}
+	return &p.review, p.addOutcome(r, result)
+}
+
+// commitEdits makes the previewed edits, and redirects to a page that confirms them.
+func (p *batchPreview) commitEdits(r *request, seen, path string, query url.Values) (response, error) {
+	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.Batch(ctx, service.BatchRequest{Edits: p.edits, IfPreview: seen})
+	})
+	if err != nil {
+		return response{}, err
+	}
+	query.Set("done", fmt.Sprint(result.Index))
+	return redirectTo(path + "?" + query.Encode()), nil
+}
+
+// deletionPage deletes the selected rows of a table, or all entries that match its filter.
+type deletionPage struct {
+	tableContext
+	batchPreview
+
+	Selection url.Values // the fields that select the entries
+}
+
+func (*deletionPage) template() string { return "deletion" }
+func (*deletionPage) title() string    { return "Delete entries" }
+
+// selectionValue returns the value of the checkbox that selects a key. A browser would alter a key that is not UTF-8.
+func selectionValue(key []byte) string {
+	return base64.RawURLEncoding.EncodeToString(key)
+}
+
+// deleteEntries previews or makes the deletion.
+func deleteEntries(r *request) (response, error) {
+	page := &deletionPage{tableContext: newTableContext(r), Selection: url.Values{}}
+	if page.Rules {
+		return response{}, api.Errorf(api.Refused, "table %s has rules", r.Table).Because(api.ReasonPatternTable)
+	}
+	for _, name := range []string{"selected", "all", "q", "show"} {
+		page.Selection[name] = r.Form[name]
+	}
+	return previewOrCommit(r, page)
+}
+
+func (p *deletionPage) preview(r *request) (*review, error) {
+	keys, err := selectedKeys(r)
+	if err != nil {
+		return nil, err
+	}
+	if len(keys) == 0 {
+		return nil, wording.FormError("No entry is selected. Go back to the table, and tick the rows to delete.")
+	}
+	var edits []tables.Edit
+	for _, key := range keys {
+		edits = append(edits, tables.Edit{Table: r.Table, Key: key})
+	}
+	current, err := p.previewEdits(r, edits, p.Selection.Encode())
+	if err != nil {
+		return nil, err
+	}
+
+	all, err := r.Session.Select(r.Table, listing.Filter{})
+	if err != nil {
+		return nil, err
+	}
+	if excess := r.Session.Settings(r.Table).TooMuchRemoved(min(p.Entries, all.Len()), all.Len()); excess != "" {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "force",
+			Title:   "This deletes much of the table",
+			Items:   []string{wording.Sentence("it would delete " + excess)},
+			Confirm: "Delete that many entries",
+		})
+	}
+	return current, nil
+}
+
+// selectedKeys returns the keys of the ticked rows, or those of all matches if the form has the field "all".
+func selectedKeys(r *request) ([][]byte, error) {
+	var keys [][]byte
+	if !r.checked("all") {
+		for _, selected := range r.Form["selected"] {
+			key, err := base64.RawURLEncoding.DecodeString(selected)
+			if err != nil {
+				return nil, api.Errorf(api.Usage, "the selection is invalid")
+			}
+			keys = append(keys, key)
+		}
+		return keys, nil
+	}
+
+	matches, err := r.Session.Select(r.Table, filterOf(r))
+	if err != nil {
+		return nil, err
+	}
+	for key := range matches.Items() {
+		if len(keys) == tables.MaxEdits {
+			return nil, wording.FormError(fmt.Sprintf("At most %s entries can be deleted at once. Narrow the search, or import the table.",
+				wording.Number(tables.MaxEdits)))
+		}
+		if err := r.Session.Memory().ReserveReply(key); err != nil {
+			return nil, err
+		}
+		keys = append(keys, bytes.Clone(key))
+	}
+	return keys, nil
+}
+
+func (p *deletionPage) commit(r *request, seen string) (response, error) {
+	return p.commitEdits(r, seen, "/tables/"+r.Table, url.Values{})
+}

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"context"
+	"fmt"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// undoPage previews an undo that needs a decision: it would cause problems, or some entries have been modified since. Any other
+// undo takes a single click.
+type undoPage struct {
+	review
+	Difference difference
+	Entries    int // that would be reverted
+
+	Kept      int          // entries that stay as they are, because they have been modified since
+	KeptFirst []tables.Hit // the first of those; one that has been deleted has no value
+
+	key   []byte // nil if the whole change is undone
+	index uint64
+}
+
+func (*undoPage) template() string { return "undo" }
+
+func (p *undoPage) title() string {
+	if p.Kept > 0 {
+		return "Undo the rest of this change?"
+	}
+	return "Undo this change?"
+}
+
+// undoChange reverts the whole change at the raft index in the query.
+func undoChange(r *request) (response, error) {
+	return undo(r, &undoPage{index: r.number("index")})
+}
+
+// undoEntry reverts the change of one entry that the query identifies.
+func undoEntry(r *request) (response, error) {
+	if r.Key == nil || (r.field("index") != "" && r.number("index") == 0) {
+		return response{}, api.Errorf(api.Usage, "the link does not name a key and a change")
+	}
+	return undo(r, &undoPage{key: r.FoldedKey(), index: r.number("index")})
+}
+
+func undo(r *request, p *undoPage) (response, error) {
+	if r.confirmsPreview() {
+		return previewOrCommit(r, p)
+	}
+	current, err := p.preview(r)
+	if err != nil || p.Kept > 0 || len(current.Warnings) > 0 {
+		return show(p), err
+	}
+	return commitProposal(r, p, current.Seen)
+}
+
+func (p *undoPage) preview(r *request) (*review, error) {
+	*p = undoPage{key: p.key, index: p.index}
+	result, err := p.send(r, true, "")
+	if err != nil {
+		return nil, err
+	}
+	p.Seen = result.PreviewDigest()
+	for table, change := range result.Preview {
+		p.Entries++
+		p.Difference.add(r, table, change, previewSize)
+	}
+	p.Kept = result.Undone.Kept
+	for _, kept := range result.Undone.KeptSample {
+		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
+		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
+	}
+	return &p.review, p.addOutcome(r, result)
+}
+
+func (p *undoPage) commit(r *request, seen string) (response, error) {
+	result, err := p.send(r, false, seen)
+	if err != nil {
+		return response{}, err
+	}
+	if p.key != nil {
+		return redirectTo(savedEntryPath(r, p.key) + "&undone"), nil
+	}
+	return redirectTo(fmt.Sprintf("/changes?undone&done=%d", result.Undone.Index)), nil
+}
+
+func (p *undoPage) send(r *request, dryRun bool, seen string) (service.Result, error) {
+	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		if p.key != nil {
+			return r.Session.UndoEntry(ctx, service.UndoEntryRequest{
+				Table:     r.Table,
+				Key:       p.key,
+				Index:     p.index,
+				DryRun:    dryRun,
+				IfPreview: seen,
+			})
+		}
+		return r.Session.Undo(ctx, service.UndoRequest{Index: p.index, KeepModified: true, DryRun: dryRun, IfPreview: seen})
+	})
+}
