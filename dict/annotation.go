@@ -2,12 +2,15 @@ package dict
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // MaxNoteLen is the longest note of an entry in bytes. All nodes must use the same number.
@@ -29,11 +32,12 @@ type Annotation struct {
 	Expires time.Time
 }
 
-// Apply returns the item with the annotation. A note without a value to belong to has no effect.
+// Apply returns the item with the annotation. A note without a value to belong to has no effect, and a temporary
+// value without a note keeps that of the previous one.
 func (a Annotation) Apply(item Item) Item {
 	switch {
 	case a.Value != nil:
-		item.Temporary = Layer{Value: a.Value, Note: a.Note}
+		item.Temporary = Layer{Value: a.Value, Note: cmp.Or(a.Note, item.Temporary.Note)}
 		item.Expires = a.Expires
 	case item.Permanent.Value != nil:
 		item.Permanent.Note = a.Note
@@ -71,9 +75,10 @@ func (a Annotation) Check() error {
 	return CheckUseful(a.Key, a.Value)
 }
 
-// CleanNote returns a note as it is stored: on one line, with single spaces between its words.
+// CleanNote returns a note as it is stored: on one line, with single spaces between its words, and in the Unicode
+// form NFC, which keyboards produce and a search therefore has.
 func CleanNote(text string) string {
-	return strings.Join(strings.Fields(text), " ")
+	return strings.Join(strings.Fields(norm.NFC.String(text)), " ")
 }
 
 // CheckNote returns an ErrBadSource unless a text can be the note of an entry.

@@ -21,6 +21,8 @@ type networkIndex struct {
 	ipv4  [32 + 1]int32 // by prefix length
 	ipv6  [128 + 1]int32
 	rules int // counts both layers of an item
+
+	topRank uint64 // no rule has a higher one; it does not fall when rules are removed
 }
 
 // networkOfKey returns the network of an item. ok is false unless the key has the canonical spelling.
@@ -54,8 +56,17 @@ func (n *networkIndex) count(key []byte, item dict.Item, sign int) {
 		if layer.Rank > 0 {
 			n.lengths(network.Addr())[network.Bits()] += int32(sign)
 			n.rules += sign
+			n.topRank = max(n.topRank, layer.Rank)
 		}
 	}
+}
+
+// TopRank returns a rank that no network of a cidr table exceeds. It may differ between nodes.
+func (t *Table) TopRank() uint64 {
+	if t.networkRules() == 0 {
+		return 0
+	}
+	return t.meta.networks.topRank
 }
 
 // networkRules returns how many rules precede the text of a cidr table. It is 0 for other tables.
@@ -139,7 +150,20 @@ func (t *Table) linesWith(rules []rankedRule) *packed.Table {
 		text = append(text, rule.line()...)
 		text = append(text, '\n')
 	}
-	text = append(text, pattern.Text(t.After(nil))...)
+	// Postfix skips indented lines at the start of a text. After a rule, they would continue it.
+	isAtStart := true
+	for _, line := range t.After(nil) {
+		content := bytes.TrimLeft(line, dict.Blanks)
+		switch {
+		case !isAtStart || len(content) == 0 || content[0] == '#':
+		case dict.IsBlank(line[0]):
+			text = append(text, '#')
+		default:
+			isAtStart = false
+		}
+		text = append(text, line...)
+		text = append(text, '\n')
+	}
 	lines, _ := packed.Build(pattern.Entries(text)) // It cannot fail, because the line numbers ascend.
 	return lines
 }

@@ -1,7 +1,10 @@
 package csvtable
 
 import (
+	"crypto/sha256"
 	"errors"
+	"fmt"
+	"hash"
 	"io"
 	"strings"
 	"time"
@@ -24,6 +27,9 @@ func Load(r io.Reader, opts Options) (*dict.Source, Report, error) {
 	}
 	if err != nil {
 		return nil, Report{}, err
+	}
+	if l.temporaryHash != nil {
+		report.TemporaryDigest = l.temporaryHash.Sum(nil)
 	}
 	if l.expired.Count > 0 {
 		report.Skipped = append(report.Skipped, l.expired)
@@ -52,6 +58,7 @@ type loader struct {
 	now     time.Time // what durations count from
 
 	temporaryRows map[string]temporaryRow // the first one of each key
+	temporaryHash hash.Hash               // see Report.TemporaryDigest
 	expired       Skip
 }
 
@@ -78,6 +85,11 @@ func (l *loader) add(row Row) {
 }
 
 func (l *loader) addTemporary(row Row, note string) {
+	if l.temporaryHash == nil {
+		l.temporaryHash = sha256.New()
+	}
+	fmt.Fprintf(l.temporaryHash, "%q %q %q %q\n", row.Key, row.Value, note, row.Expires)
+
 	expires, err := dict.ParseExpiry(row.Expires, l.now)
 	first, isRepeated := l.temporaryRows[string(row.Key)]
 	switch {

@@ -17,6 +17,10 @@ type Report struct {
 	Columns  string         // describes the columns that were used
 	Skipped  []Skip         // lines that are not entries by their nature
 	Warnings []dict.Problem // bad rows that Options.Lenient has skipped, and doubtful rows
+
+	// TemporaryDigest identifies the rows with an expiry as they are written, so it does not depend on when they are read. Only Load
+	// sets it, and only if there are such rows.
+	TemporaryDigest []byte
 }
 
 // A Skip describes the lines that were skipped for one reason.

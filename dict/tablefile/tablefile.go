@@ -96,7 +96,8 @@ func (o Options) IsCSV(name string) bool {
 // A File is the content of a file, and what the reader has to say about it.
 type File struct {
 	dict.Content
-	Annotations []dict.Annotation
+	Annotations     []dict.Annotation
+	TemporaryDigest []byte // see csvtable.Report
 
 	Problems []dict.Problem // lines that were skipped or are doubtful, but do not prevent an import
 	Summary  []string       // how the file was read; nothing in it calls for action
@@ -138,9 +139,10 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 		return File{Problems: report.Warnings}, err
 	}
 	return File{
-		Content:     content,
-		Annotations: content.Annotations(),
-		Problems:    report.Warnings,
-		Summary:     report.Summary(),
+		Content:         content,
+		Annotations:     content.Annotations(),
+		TemporaryDigest: report.TemporaryDigest,
+		Problems:        report.Warnings,
+		Summary:         report.Summary(),
 	}, nil
 }

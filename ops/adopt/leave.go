@@ -131,6 +131,9 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 
 // CompareFiles compares the former tables, as they are now, with the raft tables.
 func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
+	if err := p.checkNoTemporary(ctx, agent); err != nil {
+		return err
+	}
 	for _, t := range p.Tables {
 		if t.Cache {
 			continue
@@ -169,6 +172,23 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 		if !t.Cache && t.State == Differs && p.Settings.isAliasFile(t.Name) {
 			p.spareAliasFile(t)
 			return p.CompareFiles(ctx, postfix, agent)
+		}
+	}
+	return nil
+}
+
+// checkNoTemporary refuses tables with temporary entries. A file can neither let them expire, nor give the same answers without them.
+func (p *Plan) checkNoTemporary(ctx context.Context, agent *client.Client) error {
+	list, err := agent.Tables(ctx)
+	if err != nil {
+		return err
+	}
+	for _, info := range list {
+		isExported := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.Raft == info.Name && !t.Cache })
+		if isExported && info.Temporary > 0 {
+			return api.Errorf(api.BadData, "the raft table %s has temporary entries (%d), which would never expire in a file",
+				info.Name, info.Temporary).
+				Advise("wait for them to expire, or end each with delete --temporary; list them with: postraft list %s --temporary", info.Name)
 		}
 	}
 	return nil

@@ -30,21 +30,27 @@ func (w *Watcher) importVersion(ctx context.Context, v *version) error {
 	opts := v.options
 
 	// If the table does not exist, the earlier import went into another cluster.
-	if v.tableExists && opts.Digest == w.ImportedDigest {
-		if v.table.Settings.ExpireAfter == 0 || v.table.Digest != opts.Digest {
+	if v.tableExists && v.digest == w.ImportedDigest {
+		// The digest of a table with temporary values says nothing about its permanent ones.
+		mayBeEqual := v.table.Digest == opts.Digest || v.table.Temporary > 0
+		if v.table.Settings.ExpireAfter == 0 || !mayBeEqual {
 			w.Logger.Debug("file has not changed since it was imported", "file", w.Path, "table", w.Table)
 			return nil
 		}
 		// The entries expire, so importing them again extends their lifetime.
 		opts.IfDigest = opts.Digest
+		opts.Annotations = nil
 	}
 
 	w.lastTable = v.table
 	result, err := w.importContent(ctx, opts, v.file)
+	if opts.IfDigest != "" && api.HasKind(err, api.Changed) {
+		return nil // The table has later changes, which are kept.
+	}
 	if err != nil {
 		return w.explainImportError(err)
 	}
-	w.finishImport(opts.Digest, result, v.file)
+	w.finishImport(v.digest, result, v.file)
 	return nil
 }
 

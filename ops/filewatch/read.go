@@ -32,6 +32,7 @@ const invalidDigest = "invalid"
 // A version is the parsed content of the file at one moment.
 type version struct {
 	file    tablefile.File
+	digest  string // see digestOf
 	size    int64
 	options tables.ImportOptions
 
@@ -82,17 +83,20 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		return nil, w.explainSyntaxError(parseErr)
 	}
 
+	entriesDigest := packed.DigestOf(parsed.All())
+	digest := digestOf(parsed, entriesDigest)
 	options := tables.ImportOptions{
 		Type:        typ,
 		NoUTF8:      textOptions.NoUTF8,
 		Way:         fsm.WayWatchFile,
-		Digest:      digestOf(parsed),
+		Digest:      entriesDigest.String(),
 		Annotations: parsed.Annotations,
 		MayBeEmpty:  !parsed.IsBlank(),
 	}
-	w.noteContent(options.Digest)
+	w.noteContent(digest)
 	return &version{
 		file:        parsed,
+		digest:      digest,
 		size:        file.info.Size(),
 		options:     options,
 		table:       table,
@@ -151,11 +155,16 @@ func (f openFile) copyWholeLines(memory *budget.Reservation) (io.Reader, error) 
 	return bytes.NewReader(text), nil
 }
 
-// digestOf identifies the content of a file. Without annotations, it is the digest that a table with these entries has.
-func digestOf(file tablefile.File) string {
-	digest := packed.DigestOf(file.All())
-	for _, a := range file.Annotations {
-		digest.AddHash(fmt.Appendf(nil, "%q %q %q %d", a.Key, a.Note, a.Value, a.Expires.Unix()))
+// digestOf identifies the content of a file, whenever it is read. Without annotations, it equals the digest of the entries.
+func digestOf(file tablefile.File, entries packed.Digest) string {
+	digest := entries
+	for _, annotation := range file.Annotations {
+		if annotation.Value == nil {
+			digest.AddHash(fmt.Appendf(nil, "%q %q", annotation.Key, annotation.Note))
+		}
+	}
+	if file.TemporaryDigest != nil {
+		digest.AddHash(file.TemporaryDigest)
 	}
 	return digest.String()
 }

@@ -187,6 +187,9 @@ type Details struct {
 	// Expires, unless zero, makes the value temporary. The permanent value stays underneath, and returns at that time.
 	Expires time.Time
 
+	// DropPermanent makes a write with Expires delete the permanent value, so that the entry itself ends at that time.
+	DropPermanent bool
+
 	// OnlyTemporary makes a deletion end the temporary value early, and keep the permanent one.
 	OnlyTemporary bool
 }
@@ -224,6 +227,9 @@ func (d Details) apply(item dict.Item, value []byte) dict.Item {
 		item = item.Put(value)
 	default:
 		item = item.PutTemporary(value, d.Expires.Truncate(time.Second))
+		if d.DropPermanent {
+			item = item.WithPermanent(nil)
+		}
 	}
 	if d.Note != nil {
 		item = item.WithNote(*d.Note)

@@ -228,6 +228,18 @@ func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
 	}
 }
 
+// PeekCoveredChanges yields the changes of permanent values that a temporary value will cover. It does not pin the table.
+func (t *TableChange) PeekCoveredChanges() iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for change := range t.changes {
+			covered := fsm.Change{Key: change.Key, Old: change.OldItem().Permanent.Value, New: change.NewItem().Permanent.Value}
+			if change.NewItem().IsTemporary() && !covered.IsEmpty() && !yield(covered) {
+				return
+			}
+		}
+	}
+}
+
 // Writes yields each key that the change writes, with its new value. The value is nil for a deletion. A key occurs twice if both
 // its permanent and its temporary value are written. The slices are valid only until the next iteration. Writes does not pin the
 // table.

@@ -88,6 +88,9 @@ func (n Node) keyHistory(state *fsm.State, table string, key []byte) fsm.KeyHist
 	if !n.Owner(table)(key) {
 		return fsm.KeyHistory{Events: []Event{}, Begin: history.Begin}
 	}
+	if current != nil && current.Type == dict.TypeCIDR {
+		n.addTextEvents(&history, state, table, key)
+	}
 	return history
 }
 

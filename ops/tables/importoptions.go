@@ -28,7 +28,7 @@ type ImportOptions struct {
 	// table's permanent entries already have this digest, Entries is not read.
 	Digest string
 
-	// IfDigest is the digest that the table must have; empty means any. Otherwise the import
+	// IfDigest is the digest that the table or its permanent entries must have; empty means any. Otherwise the import
 	// fails with ErrChanged.
 	IfDigest string
 
@@ -76,7 +76,7 @@ func (o ImportOptions) accepts(table *fsm.Table) bool {
 	if table != nil {
 		digest = table.ContentDigest().String()
 	}
-	if o.IfDigest != "" && o.IfDigest != digest {
+	if o.IfDigest != "" && o.IfDigest != digest && (table == nil || o.IfDigest != table.Permanent().Digest().String()) {
 		return false
 	}
 	if o.IfVersion != nil && *o.IfVersion != versionOf(table) {

@@ -2,9 +2,11 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -63,7 +65,7 @@ func (op *WriteEntry) planNetwork(n Node, plan *Plan, table *fsm.Table) (*Plan, 
 
 	// A ban must not take longer in a long table, so it does not read the text.
 	before := table.Item(key)
-	if op.isConditional() || op.Expires.IsZero() && !op.OnlyTemporary {
+	if op.isConditional() || op.DropPermanent || op.Expires.IsZero() && !op.OnlyTemporary {
 		before = itemWithText(table, network)
 	}
 	after, err := op.nextItem(plan, before)
@@ -71,7 +73,8 @@ func (op *WriteEntry) planNetwork(n Node, plan *Plan, table *fsm.Table) (*Plan, 
 		return nil, err
 	}
 	isInText := before.Permanent.Value != nil && before.Permanent.Rank == 0
-	topRank := plan.state.Index + 1
+	// A table that was restored from another cluster can have ranks above the index.
+	topRank := max(plan.state.Index, table.TopRank()) + 1
 	switch {
 	case !op.Expires.IsZero():
 		after.Temporary.Rank = topRank
@@ -120,6 +123,39 @@ func (op *WriteEntry) planText(n Node, plan *Plan, text, key []byte, item dict.I
 
 func allKeys([]byte) bool {
 	return true
+}
+
+// addTextEvents adds the changes of a cidr table's text that have concerned one network to the history of that network.
+func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name string, key []byte) {
+	network, err := pattern.ParseNetwork(string(key))
+	if err != nil {
+		return
+	}
+	itemIn := func(table *fsm.Table) dict.Item {
+		if table == nil || table.Type != dict.TypeCIDR {
+			return dict.Item{}
+		}
+		return itemWithText(table, network)
+	}
+
+	records, _ := n.FSM().History().Records(state, name)
+	for _, record := range records {
+		if !record.Whole || record.Way == fsm.WayRename {
+			continue
+		}
+		after, known := n.FSM().History().At(state, name, record.Index)
+		record.Change = fsm.NewChange(pattern.AppendNetwork(nil, network), itemIn(record.Before), itemIn(after))
+		position, isListed := slices.BinarySearchFunc(history.Events, record.Index, func(event Event, index uint64) int {
+			return cmp.Compare(event.Index, index)
+		})
+		if !known || isListed || record.IsEmpty() {
+			continue
+		}
+		history.Events = slices.Insert(history.Events, position, record)
+		if history.Newest == nil || history.Newest.Index < record.Index {
+			history.Newest = new(record)
+		}
+	}
 }
 
 // ruleNotes returns the notes of a cidr table's permanent rules, by network. table may be nil, or of another type.

@@ -76,7 +76,7 @@ func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
 		undone.Tables = append(undone.Tables, part.name)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
-		return nil, fmt.Errorf("every entry of change %d: %w", op.Index, ErrChanged)
+		return nil, fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
 	}
 
 	plan, err := op.planRevert(ctx, n, state, parts, undone.Entries)
@@ -295,9 +295,15 @@ func planUndoByImport(ctx context.Context, n Node, part tablePart) (*Plan, error
 	editor := before.EditItems()
 	now := time.Now()
 	for later := range fsm.DiffItems(part.after, part.current) {
-		if !later.OldItem().At(now).Equal(later.NewItem().At(now)) {
-			editor.Set(later.Key, later.NewItem())
+		was, is := later.OldItem().At(now), later.NewItem().At(now)
+		if was.Equal(is) {
+			continue
 		}
+		// Rules are reverted as a whole, so a later ban must not keep the rule underneath it from returning.
+		if part.isStructural() && was.WithoutTemporary().Equal(is.WithoutTemporary()) {
+			is.Permanent = editor.Item(later.Key).Permanent
+		}
+		editor.Set(later.Key, is)
 	}
 	next := editor.Table()
 	op := &ImportTable{Table: part.name, Options: opts, Entries: next.All(), exact: next}

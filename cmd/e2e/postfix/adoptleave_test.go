@@ -69,6 +69,12 @@ func TestAdopt_Leave(t *testing.T) {
 	p.wantRcpt("a@sender.test", "new@alias.test", "550")
 	n.must("", "put", "virtual", "new@alias.test", "box2@relay.test")
 	n.must("", "delete", "virtual", "one@alias.test")
+	n.must("", "put", "clients", "198.51.100.7", "REJECT", "--expires", "1h")
+	if out, status := n.run("", "adopt", "--leave", "--yes", "--config-dir", p.config()); status != 65 || !strings.Contains(out, "temporary") {
+		t.Errorf("with a temporary entry: exit status %d\n%s", status, out)
+	}
+	n.must("", "delete", "clients", "198.51.100.7", "--temporary")
+	n.must("", "put", "clients", "198.51.100.8", "REJECT")
 
 	tool("postconf", "-Fe", "proxymap/unix/command=postraft_proxymap -n proxymap --passthrough proxymap-local --run-dir "+
 		n.runDir()) // the same options in another order
@@ -98,6 +104,10 @@ func TestAdopt_Leave(t *testing.T) {
 	p.wantRcpt("a@sender.test", "new@alias.test", "250")
 	p.wantRcpt("a@sender.test", "stays@alias.test", "250")
 	p.wantRcpt("a@sender.test", "one@alias.test", "550")
+	rules, err := os.ReadFile(filepath.Join(p.config(), "clients"))
+	if string(rules) != "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n" {
+		t.Errorf("the rules are %q, %v", rules, err)
+	}
 	if out := tool("postfix", "check"); out != complaints {
 		t.Errorf("postfix check says\n%s\nbefore\n%s", out, complaints)
 	}

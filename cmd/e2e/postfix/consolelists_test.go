@@ -76,6 +76,7 @@ func (d desk) correctTypo() {
 	d.press("New alias").keys("Address", "shop@alias.test").keys("Recipients", "slaes@alias.test").press("Save")
 	d.wants("Did you mean sales@alias.test?", "Nothing was saved")
 	d.postfixGets("shop", "")
+	d.keys("Note", "typed").leadsTo(chromedp.KeyEvent(kb.Enter)).wants("Did you mean").lacks("suggested address")
 	d.press("Use sales@").press("Save").wants("Saved.")
 	d.postfixGets("shop", "sales@alias.test")
 

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -42,7 +43,7 @@ func importText(t *testing.T, c clitest.CLI, table, text string, flags ...string
 func TestNotes(t *testing.T) {
 	t.Parallel()
 	n := clitest.StartAgent(t)
-	importText(t, n.CLI, "t", "# The aliases\n\n# Ticket 1,\n# for Jörg\na@x one@x\nb@x two@x\n", "--notes")
+	importText(t, n.CLI, "t", "# The aliases\n\n# Ticket 1,\n# for Jo\u0308rg\na@x one@x\nb@x two@x\n", "--notes")
 	wantEntry(t, n.CLI, "t", listedEntry{Key: "a@x", Value: "one@x", Note: "Ticket 1, for Jörg"})
 	n.OK("put", "t", "b@x", "two@x", "--note", "=trade fair")
 	n.Finds("t", "b@x", "two@x")
@@ -66,6 +67,11 @@ func TestNotes(t *testing.T) {
 	n.Restore(snapshot)
 	for _, table := range []string{"t", "csv", "text"} {
 		wantEntry(t, n.CLI, table, listedEntry{Key: "b@x", Value: "three@x", Note: "=trade fair"})
+	}
+
+	for _, note := range []string{"kept", ""} {
+		importText(t, n.CLI, "t", "key,value,note,expires\nc@x,v,"+note+",2999-01-01T00:00:00Z\n", "--format", "csv", "--merge")
+		wantEntry(t, n.CLI, "t", listedEntry{Key: "c@x", Value: "v", Note: "kept", Expires: "2999-01-01T00:00:00Z"})
 	}
 
 	n.OK("delete", "t", "b@x")
@@ -136,4 +142,33 @@ func TestTemporary_Restart(t *testing.T) {
 		}
 		relay.Kill()
 	}
+}
+
+// TestWatchedCSV_Unchanged ensures that the passing of time does not make a file with expiries look edited, and that rewriting it
+// still renews the entries of a cache.
+func TestWatchedCSV_Unchanged(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	path := filepath.Join(clitest.ShortDir(t), "list.csv")
+	text := []byte("key,value,note,expires\na,1,why,\nb,2,,1h\n")
+	clitest.WriteFile(t, path, text)
+	n := clitest.StartAgent(t, "--watch-file", "t="+path, "--log-level", "debug")
+	n.Finds("t", "b", "2")
+	n.OK("put", "t", "a", "edited")
+	clitest.WriteFile(t, path, text)
+	testkit.Eventually(t, "the file is read again", func() error { return n.Child.Said("file has not changed") })
+	n.Finds("t", "a", "edited")
+
+	n.OK("put", "t", "a", "1")
+	n.OK("table", "set", "t", "--expire-after", "1h")
+	n.OK("put", "t", "a", "covering", "--expires", "1h")
+	clitest.WriteFile(t, path, text)
+	testkit.Eventually(t, "the entries are renewed", func() error {
+		if strings.Count(n.Child.Out.String(), "read as CSV") < 2 {
+			return errors.New("the file has not been imported again")
+		}
+		return nil
+	})
+	n.Finds("t", "a", "covering")
+	n.Finds("t", "b", "2")
 }

@@ -168,6 +168,19 @@ func (s Site) Shares(domain string) []Share {
 	return shares
 }
 
+// StaysHosted reports whether Postfix is still responsible for a domain after its Removal, because main.cf or a table that the caller
+// may not change lists it.
+func (s Site) StaysHosted(domain string) bool {
+	class := s.Classify(domain)
+	if class == Foreign || class == Unknown {
+		return false
+	}
+	isRemovable := func(table string) bool {
+		return s.Writable(table) && s.Item(table, []byte(domain)).Current().Value != nil
+	}
+	return slices.Contains(s.Configured, domain) || !slices.ContainsFunc(s.Tables[string(class)], isRemovable)
+}
+
 // Removal returns the edits that delete the entries of a domain from all writable tables. Subdomains stay.
 func (s Site) Removal(domain string) ([]tables.Edit, error) {
 	var edits []tables.Edit

@@ -27,6 +27,9 @@ const (
 type Filter struct {
 	Text string // that the key, a value or a note contains, ignoring case
 	Only Subset
+
+	// Domain, unless empty, selects the keys user@DOMAIN, @DOMAIN and DOMAIN. It must be in lower case.
+	Domain string
 }
 
 // A Selection is the entries of one version of a table that match a filter, as far as a Node shows them.
@@ -70,6 +73,22 @@ func (s Selection) Len() int {
 
 // entriesAfter yields the selected entries that follow a key, which may be nil.
 func (s Selection) entriesAfter(after []byte) iter.Seq2[[]byte, []byte] {
+	matches := s.matchesAfter(after)
+	if s.filter.Domain == "" {
+		return matches
+	}
+	return func(yield func(key, value []byte) bool) {
+		for key, value := range matches {
+			domain := key[bytes.LastIndexByte(key, '@')+1:]
+			if string(domain) == s.filter.Domain && !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
+// matchesAfter is entriesAfter without Filter.Domain.
+func (s Selection) matchesAfter(after []byte) iter.Seq2[[]byte, []byte] {
 	hasSubset := s.filter.Only == Temporary || s.filter.Only == Noted
 	if s.filter.Text != "" && !hasSubset {
 		return s.node.Matches(s.name, s.table, s.filter.Text, after)

@@ -127,7 +127,7 @@ func TestConsole_ReplaceAfterDownload(t *testing.T) {
 	}
 	r.send(422, "would revert recent changes", path, hidden(preview)...)
 	preview = r.send(200, "add 1, change 0 and remove 0", path, hidden(preview, "preview", "keep")...)
-	r.send(303, "Saved.", path, hidden(preview)...)
+	r.send(303, "Saved.", path, hidden(preview, "keep", "on")...)
 	r.hasValue("virtual", "new@example.com", "new@example.org")
 	r.hasValue("virtual", "ann@example.com", "moved@example.org")
 	r.hasValue("virtual", "mine@example.com", "mine@example.org")
@@ -184,6 +184,13 @@ func TestConsole_Domains(t *testing.T) {
 	relayDomain := []string{"class", "relay_domains", "postmaster", "bob@example.com", "nexthop", "mail.shop.example:2525"}
 	r.send(422, "is not a domain", "/domains/new", append(relayDomain, "name", "shop example")...)
 	r.send(409, "already exists", "/domains/new", append(relayDomain, "name", "example.com")...)
+	for nextHop, want := range map[string]string{"exchange": "relay:[exchange]<", "exchange:25": "relay:[exchange]:25",
+		"[2001:db8::1]:25": "relay:[ipv6:2001:db8::1]:25", "192.0.2.1": "relay:[192.0.2.1]<", "smtp:[a.example]:587": ">smtp:[a.example]:587"} {
+		r.send(200, want, "/domains/new", "class", "relay_domains", "name", "shop.example", "nexthop", nextHop)
+	}
+	for _, nextHop := range []string{"mail.example:99999", "mail.example:25 x", "mail example", "mail.example:"} {
+		r.send(422, "is not a mail server", "/domains/new", "class", "relay_domains", "name", "shop.example", "nexthop", nextHop)
+	}
 	preview := r.send(200, "would add 4 entries", "/domains/new", append(relayDomain, "name", "@Shop.Example")...)
 	r.send(412, "edited the form", "/domains/new", hidden(preview, "class", "relay_domains", "name", "other.example")...)
 	r.send(303, "Relay domain", "/domains/new", hidden(preview, "class", "relay_domains")...)
@@ -192,7 +199,9 @@ func TestConsole_Domains(t *testing.T) {
 	r.shows(true, `data-label="Aliases">2<`, "/domains?q=shop")
 
 	admin := r.token
-	r.token = token(t, local, api.Token{Name: "shop", Write: true, Domains: []string{"shop.example"}})
+	r.token = token(t, local, api.Token{Name: "shop", Write: true, Domains: []string{"shop.example"},
+		Tables: []string{"aliases"}})
+	r.shows(true, "remain responsible", "/domains/remove?name=shop.example")
 	if page := r.shows(true, "shop.example", "/domains"); strings.Contains(page, "name=example.com") {
 		t.Errorf("a delegate sees another domain: %s", page)
 	}

@@ -92,3 +92,18 @@ func TestProblems_DryRunWithOldAgent(t *testing.T) {
 		t.Errorf("got %v, want an error that asks for an upgrade", err)
 	}
 }
+
+// TestProblems_CoveredValue ensures that a permanent value is checked although a temporary one still covers it.
+func TestProblems_CoveredValue(t *testing.T) {
+	t.Parallel()
+	local, r := newSiteDesk(t)
+	if err := local.ChangeTable(t.Context(), refusePolicy("aliases")); err != nil {
+		t.Fatal(err)
+	}
+	r.wants(200, "", "PUT", entryPath("aliases", "info@example.com"), `{"value":"anna.berg@example.com","expires":"1h"}`)
+	r.wants(422, "nobody@example.com", "PUT", "/v1/tables/aliases?merge", "info@example.com nobody@example.com\n")
+	r.wants(200, `"changed":1`, "PUT", "/v1/tables/aliases?merge", "info@example.com anna.berg@example.com\n")
+
+	const both = "key,value,expires\nnew@example.com,bob@example.com,1h\nnew@example.com,nobody@example.com,\n"
+	r.wants(422, "nobody@example.com", "PUT", "/v1/tables/aliases?merge&format=csv", both)
+}

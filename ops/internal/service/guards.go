@@ -1,11 +1,16 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"strings"
 
+	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/check"
 	"postraft/ops/tables"
 )
 
@@ -169,4 +174,38 @@ func (s *Session) OverwriteWarnings(table string) []api.Warning {
 		warnings = append(warnings, warning)
 	}
 	return warnings
+}
+
+// coveredChange returns the part of a change that takes effect only when temporary values expire. Nothing checks an expiry, so
+// that part has to be checked now. ok is false if there is none.
+func (r *review) coveredChange(change check.Change) (covered check.Change, ok bool) {
+	imported, isImport := r.change.Op.(*tables.ImportTable)
+	mayAddTemporary := isImport && len(imported.Options.Annotations) > 0
+
+	covered.Entries = map[string]iter.Seq[fsm.Change]{}
+	before := map[string]*fsm.Table{}
+	after := map[string]*fsm.Table{}
+	for _, table := range r.plan.Tables {
+		current := r.plan.Peek(table.Name)
+		if change.Entries[table.Name] == nil || table.Structural || current == nil || current.Type != dict.TypeHash {
+			continue
+		}
+		// The changes of a large import are not iterated without need.
+		if current.TemporaryLen() == 0 && !mayAddTemporary {
+			continue
+		}
+		for range table.PeekCoveredChanges() {
+			covered.Entries[table.Name] = table.PeekCoveredChanges()
+			before[table.Name] = withoutTemporary(change.Before(table.Name))
+			after[table.Name] = withoutTemporary(change.After(table.Name))
+			break
+		}
+	}
+	covered.Before = func(name string) *fsm.Table { return cmp.Or(before[name], change.Before(name)) }
+	covered.After = func(name string) *fsm.Table { return cmp.Or(after[name], change.After(name)) }
+	return covered, len(covered.Entries) > 0
+}
+
+func withoutTemporary(table *fsm.Table) *fsm.Table {
+	return fsm.DraftTable(table.Permanent(), table.Type, table.Settings)
 }

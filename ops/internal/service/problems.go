@@ -135,6 +135,12 @@ func (p *problemSearch) run(r *review) {
 	change.Entries = entries
 	change.Dropped = dropped
 	p.report = site.Review(ctx, change)
+	if covered, ok := r.coveredChange(change); ok {
+		later := site.Review(ctx, covered)
+		p.report.Problems = append(p.report.Problems, later.Problems...)
+		p.report.Hidden += later.Hidden
+		p.report.Unchecked += later.Unchecked
+	}
 	if r.change.DryRun {
 		p.routes = r.session.previewRoutes(r.ctx, change, p.report.Affected)
 	}

@@ -69,7 +69,11 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 		return r.Session.CheckWritable(table) != nil
 	})
 	// Of a change of several entries, the rest can still be undone.
-	if mayWriteAll && (!view.Overtaken || len(records) > 1) && !first.EndsTemporary() {
+	canRevert := !view.Overtaken || len(records) > 1
+	// The history of a network can show a part of a change of the rules, which can only be undone as a whole.
+	isPartOfRules := first.Whole && !isAboutTable(first) && dict.IsPattern(r.Session.TypeOf(first.Table))
+	hasHiddenTables := len(records) > 1 && !first.Whole && int(first.Together) > len(names) && len(r.token().Tables) > 0
+	if mayWriteAll && canRevert && !isPartOfRules && !hasHiddenTables && !first.EndsTemporary() {
 		view.Undo = undoTarget(records)
 	}
 	return view

@@ -2,8 +2,12 @@ package console
 
 import (
 	"fmt"
+	"net"
+	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"postraft/ops/api"
@@ -73,26 +77,40 @@ func (p *newDomainPage) parse(r *request) error {
 		return nil
 	}
 	p.Transport = relayTransport(p.NextHop)
-	if !role.IsTransport(p.Transport) {
+	if p.Transport == "" {
 		return wording.QuotedError(p.NextHop, "is not a mail server. Enter it as mail.example.com, or with a port as mail.example.com:25.")
 	}
 	return nil
 }
 
-// relayTransport returns the value for transport(5) that delivers to a host with an optional port. Any other text is taken to be
-// such a value already.
+// relayTransport returns the value for transport(5) that delivers to a host with an optional port. It accepts such a value too, and
+// returns "" for any other text.
 func relayTransport(nextHop string) string {
-	host, port, hasPort := strings.Cut(nextHop, ":")
-	if !strings.Contains(host, ".") {
+	host, port, err := net.SplitHostPort(nextHop)
+	if err != nil {
+		host = strings.Trim(nextHop, "[]")
+	}
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	hasValidPort := err != nil || portErr == nil && number > 0
+	address, addressErr := netip.ParseAddr(host)
+
+	switch {
+	case hasValidPort && addressErr == nil && address.Is6():
+		host = "ipv6:" + host
+	case hasValidPort && (addressErr == nil || hostName.MatchString(host)):
+	case transportName.MatchString(nextHop) && role.IsTransport(nextHop):
 		return nextHop
+	default:
+		return ""
 	}
 	// The brackets keep Postfix from looking up MX records, which usually point back to the relays.
-	transport := "relay:[" + strings.Trim(host, "[]") + "]"
-	if hasPort {
-		transport += ":" + port
-	}
-	return transport
+	return strings.TrimSuffix("relay:["+host+"]:"+port, ":")
 }
+
+var (
+	hostName      = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
+	transportName = regexp.MustCompile(`^[\w-]+:\D`)
+)
 
 func (p *newDomainPage) preview(r *request) (*review, error) {
 	p.batchPreview = batchPreview{}
@@ -123,8 +141,7 @@ type domainRemovalPage struct {
 	batchPreview
 	Name string
 
-	Configured bool            // main.cf names the domain itself, so it remains a domain of the relays
-	Staying    []domains.Share // in the tables that the caller cannot change
+	Staying []domains.Share // in the tables that the caller cannot change
 }
 
 func (*domainRemovalPage) template() string { return "domain-removal" }
@@ -142,8 +159,9 @@ func removeDomain(r *request) (response, error) {
 func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	p.batchPreview = batchPreview{}
 	var edits []tables.Edit
+	var staysHosted bool
 	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
-		p.Configured = slices.Contains(site.Configured, p.Name)
+		staysHosted = site.StaysHosted(p.Name)
 		p.Staying = slices.DeleteFunc(site.Shares(p.Name), func(share domains.Share) bool { return share.Writable })
 		var err error
 		edits, err = site.Removal(p.Name)
@@ -155,7 +173,16 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	if len(edits) == 0 {
 		return nil, api.Errorf(api.NotFound, "no table that you may change has entries for %s", p.Name)
 	}
-	return p.previewEdits(r, edits, p.Name)
+	current, err := p.previewEdits(r, edits, p.Name)
+	if err == nil && staysHosted {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "hosted",
+			Title:   "The relays remain responsible for this domain",
+			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, mail for these addresses may be rejected."},
+			Confirm: "Delete its entries anyway",
+		})
+	}
+	return current, err
 }
 
 func (p *domainRemovalPage) commit(r *request, seen string) (response, error) {

@@ -22,7 +22,12 @@ const (
 // expiryLayout is how a form shows an expiry, in the relay's time zone.
 const expiryLayout = "2006-01-02 15:04:05"
 
-const errProblems = wording.FormError("Nothing was saved yet, because this change would cause problems.")
+const (
+	errProblems = wording.FormError("Nothing was saved yet, because this change would cause problems.")
+
+	errPointlessExpiry = wording.FormError("Nothing was saved: when it expires, the entry would return to the same value. " +
+		"To end the entry at that time, tick “Delete it when it expires”.")
+)
 
 // An entryForm creates, changes or deletes one entry.
 //
@@ -37,6 +42,9 @@ type entryForm struct {
 	Note    string
 	Expires string // as it is typed; empty for a permanent entry
 	Seen    string // see seenItem
+
+	// Final deletes the entry when it expires, instead of returning to its permanent value.
+	Final bool
 
 	// Current is the entry as it is stored, for the description of a temporary one.
 	Current fsm.Entry
@@ -55,6 +63,11 @@ func (f entryForm) title() string {
 func (f entryForm) Lines() int {
 	lines := strings.Count(f.Text, "\n") + 2
 	return min(max(lines, minValueLines), maxValueLines)
+}
+
+// HasPermanent reports whether the stored entry has a permanent value.
+func (f entryForm) HasPermanent() bool {
+	return f.Current.Permanent != "" || f.Current.Value != "" && f.Current.Expires.IsZero()
 }
 
 // fill sets the fields of the form from an item.
@@ -93,6 +106,7 @@ func (f entryForm) details(r *request) (tables.Details, error) {
 	if f.Expires == "" {
 		return details, nil
 	}
+	details.DropPermanent = f.Final
 	var err error
 	details.Expires, err = dict.ParseExpiry(f.Expires, time.Now())
 	if err != nil {
@@ -119,12 +133,17 @@ func saveEntry(r *request) (response, error) {
 		Note:         r.field("note"),
 		Expires:      r.field("expires"),
 		Seen:         r.field("seen"),
+		Final:        r.checked("final"),
 		New:          r.Key == nil,
 	}
 	if form.New {
 		r.Key = []byte(r.field("key"))
 	}
 	form.Key = string(r.Key)
+	stored := r.Session.Item(r.Table, r.FoldedKey())
+	if !form.New {
+		form.Current = fsm.NewItemEntry(nil, stored)
+	}
 	write := entryWrite{origin: form, form: form, key: r.FoldedKey()}
 	if r.Form.Has("correct") {
 		return show(form), nil
@@ -147,6 +166,9 @@ func saveEntry(r *request) (response, error) {
 	if err != nil {
 		return show(form), err
 	}
+	if form.Expires != "" && !form.Final && !form.New && string(write.value) == form.parseValue(string(stored.Permanent.Value)) {
+		return show(form), errPointlessExpiry
+	}
 	return write.submit(r)
 }
 
@@ -163,42 +185,57 @@ type entryWrite struct {
 // submit makes the change, provided that the entry is still as the form has seen it. If the change looks wrong or would cause
 // problems, the person has to confirm exactly this input first.
 func (w entryWrite) submit(r *request) (response, error) {
-	input := inputDigest(string(w.key), string(w.value), r.field("do"))
-	if !r.checked("sure") || r.editedSincePreview(input) {
-		result, err := w.send(r, true)
-		if err != nil {
-			return w.failed(r, err)
-		}
-		if len(result.Review.Problems) > 0 {
-			r.problems = newProblemsView(result.Review, maxShownProblems)
-		}
-		if result.Refusal != nil {
-			return show(w.origin), result.Refusal
-		}
-		if err := w.doubt(r); err != nil {
-			r.doubtedInput = input
-			return show(w.origin), err
-		}
+	result, err := w.send(r, true)
+	if err != nil {
+		return w.failed(r, err)
+	}
+	if len(result.Review.Problems) > 0 {
+		r.problems = newProblemsView(result.Review, maxShownProblems)
+	}
+	if result.Refusal != nil {
+		return show(w.origin), result.Refusal
+	}
+	if err := w.checkConfirmed(r); err != nil {
+		return show(w.origin), err
 	}
 
+	r.problems = nil
 	if _, err := w.send(r, false); err != nil {
 		return w.failed(r, err)
 	}
 	return redirectTo(savedEntryPath(r, w.key)), nil
 }
 
-// doubt returns why the change needs a confirmation, or nil.
-func (w entryWrite) doubt(r *request) error {
+// A doubt asks the person to confirm the change of one entry.
+type doubt struct {
+	Input string // identifies the input that the confirmation is for
+
+	// IsTwofold is true if the entry both looks wrong and causes problems. The problems then have a checkbox of their own.
+	IsTwofold bool
+}
+
+// checkConfirmed returns why the change needs a confirmation that the request lacks, or nil.
+func (w entryWrite) checkConfirmed(r *request) error {
+	var objection error
 	if w.value != nil {
 		old := r.Session.Item(r.Table, w.key).Current().Value
-		if err := w.form.checkPlausible(fsm.Change{Key: w.key, Old: old, New: w.value}); err != nil {
-			return err
-		}
+		objection = w.form.checkPlausible(fsm.Change{Key: w.key, Old: old, New: w.value})
 	}
-	if r.problems != nil {
-		return errProblems
+	asked := &doubt{
+		Input:     inputDigest(string(w.key), string(w.value), r.field("do")),
+		IsTwofold: objection != nil && r.problems != nil,
 	}
-	return nil
+	if objection == nil && r.problems != nil {
+		objection = errProblems
+	}
+
+	// A form from a node of version 1.1 has neither the field "previewed" nor a second checkbox.
+	lacksSecond := asked.IsTwofold && r.PostForm.Has("previewed") && !r.checked("problems")
+	if objection == nil || r.checked("sure") && !r.editedSincePreview(asked.Input) && !lacksSecond {
+		return nil
+	}
+	r.doubt = asked
+	return objection
 }
 
 func (w entryWrite) send(r *request, dryRun bool) (service.Result, error) {
@@ -261,5 +298,6 @@ func (w entryWrite) isDone(item dict.Item) bool {
 	sameNote := w.details.Note == nil || *w.details.Note == layer.Note
 	// A duration gives a slightly later expiry each time.
 	sameExpiry := w.details.Expires.Sub(item.Expires).Abs() < time.Minute
-	return fsm.IfValue(w.value).Holds(item) && sameNote && sameExpiry
+	sameEnd := !w.details.DropPermanent || item.Permanent.Value == nil
+	return fsm.IfValue(w.value).Holds(item) && sameNote && sameExpiry && sameEnd
 }

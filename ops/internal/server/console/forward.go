@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/domains"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
 )
@@ -73,10 +73,23 @@ func saveForward(r *request) (response, error) {
 		return show(page), err
 	}
 
+	// An entry in a table that Postfix consults later would have no effect.
+	aliasTables := aliasTablesOf(r)
+	for _, table := range aliasTables[:slices.Index(aliasTables, r.Table)] {
+		if r.Session.Item(table, key).Current().Value == nil {
+			continue
+		}
+		if r.Session.CheckWritable(table) != nil {
+			return show(page), api.Errorf(api.Refused, "mail for this address is decided by table %s, which you cannot change", table)
+		}
+		r.Table = table
+		break
+	}
+
 	item := r.Session.Item(r.Table, key)
 	form := entryForm{
 		tableContext: page.tableContext,
-		Text:         strings.Join(page.recipients(r, key, item), "\n"),
+		Text:         strings.Join(page.recipients(usualRecipients(r, aliasTables, string(key))), "\n"),
 		Note:         page.Note,
 		Expires:      page.Until,
 		Seen:         seenItem(item),
@@ -95,10 +108,10 @@ func saveForward(r *request) (response, error) {
 }
 
 // recipients returns who gets the mail during the holiday.
-func (p forwardPage) recipients(r *request, key []byte, item dict.Item) []string {
+func (p forwardPage) recipients(usual string) []string {
 	var recipients []string
 	if p.KeepCopy {
-		recipients = role.SplitRecipients(usualRecipients(r, string(key), item))
+		recipients = role.SplitRecipients(usual)
 	}
 	for _, to := range role.SplitRecipients(p.To) {
 		if !slices.ContainsFunc(recipients, func(other string) bool { return strings.EqualFold(to, other) }) {
@@ -108,24 +121,42 @@ func (p forwardPage) recipients(r *request, key []byte, item dict.Item) []string
 	return recipients
 }
 
-// usualRecipients returns where the table sends the mail for an address without a forward. An alias that names its own address
+// aliasTablesOf returns the tables of virtual_alias_maps that the caller may read, in Postfix's order. If the request is about another
+// table, it returns only that one.
+func aliasTablesOf(r *request) []string {
+	var names []string
+	// After an error, the request's own table is all that is known.
+	r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		names = site.Tables[domains.AliasMaps]
+		return nil
+	})
+	if r.Table != "" && !slices.Contains(names, r.Table) {
+		return []string{r.Table}
+	}
+	return names
+}
+
+// usualRecipients returns where the tables send the mail for an address without a forward. An alias that names its own address
 // delivers to that mailbox.
-func usualRecipients(r *request, address string, item dict.Item) string {
-	if item.Permanent.Value != nil {
-		return string(item.Permanent.Value)
+func usualRecipients(r *request, aliasTables []string, address string) string {
+	for _, table := range aliasTables {
+		if value := r.Session.Item(table, []byte(address)).Permanent.Value; value != nil {
+			return string(value)
+		}
 	}
 	at := strings.LastIndexByte(address, '@')
 	if at < 0 {
 		return address
 	}
 	// The new entry hides a catch-all.
-	catchAll := string(r.Session.Item(r.Table, []byte(address[at:])).Current().Value)
-	switch {
-	case catchAll == "":
-		return address
-	case strings.HasPrefix(catchAll, "@"):
-		return address[:at] + catchAll
-	default:
-		return catchAll
+	for _, table := range aliasTables {
+		catchAll := string(r.Session.Item(table, []byte(address[at:])).Current().Value)
+		if strings.HasPrefix(catchAll, "@") {
+			return address[:at] + catchAll
+		}
+		if catchAll != "" {
+			return catchAll
+		}
 	}
+	return address
 }

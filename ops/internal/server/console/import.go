@@ -85,7 +85,9 @@ func showImportForm(r *request) (response, error) {
 		return response{}, err
 	}
 	var rules strings.Builder
-	if err := table.Text().Write(r.Session.Memory().Buffer(&rules)); err != nil {
+	text := table.Text()
+	text.Has = func([]byte) bool { return false } // In a pattern table, that leaves out the temporary rules.
+	if err := text.Write(r.Session.Memory().Buffer(&rules)); err != nil {
 		return response{}, err
 	}
 	if !utf8.ValidString(rules.String()) {
@@ -234,6 +236,9 @@ func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) 
 	})
 	if p.Columns != nil && err != nil && api.Classify(err).Reason == api.ReasonFileFormat {
 		err = wording.FormError(wording.Sentence(api.Classify(err).Text) + " Choose the columns or the format below.")
+	}
+	if p.Columns != nil && err != nil && api.Classify(err).Reason == api.ReasonInvalidText {
+		err = wording.FormError(wording.Sentence(api.Classify(err).Text) + " Correct the text, or choose other columns.")
 	}
 	return result, text, err
 }

@@ -158,13 +158,11 @@ func (p *importPage) newerTest(r *request) func(fsm.Change) bool {
 	if downloadedItem, ok := r.Session.ItemsAt(r.Table, downloadIndex(r)); ok {
 		p.Downloaded = true
 		return func(change fsm.Change) bool {
+			downloaded := downloadedItem(change.Key)
 			if change.OldItem().IsTemporary() || change.NewItem().IsTemporary() {
-				return false
+				return p.reverts(downloaded.WithPermanent(nil), change)
 			}
-			downloaded := fsm.IfValue(downloadedItem(change.Key).Permanent.Value)
-			isModified := downloaded != fsm.IfValue(change.Old)
-			// A merge that has another value than the download has edited the entry on purpose.
-			return isModified && (p.Replace || downloaded == fsm.IfValue(change.New))
+			return p.reverts(downloaded.WithoutTemporary(), change)
 		}
 	}
 
@@ -177,6 +175,22 @@ func (p *importPage) newerTest(r *request) func(fsm.Change) bool {
 		}
 	}
 	return func(change fsm.Change) bool { return change.New == nil && byOthers[string(change.Key)] }
+}
+
+// reverts reports whether the change of one layer reverts what has happened to that layer since it was downloaded.
+func (p *importPage) reverts(downloaded dict.Item, change fsm.Change) bool {
+	aspectsOf := func(item dict.Item) []string {
+		return []string{string(fsm.IfValue(item.Current().Value)), item.Current().Note, fmt.Sprint(item.Expires.Unix())}
+	}
+	current := aspectsOf(change.OldItem())
+	imported := aspectsOf(change.NewItem())
+	for i, old := range aspectsOf(downloaded) {
+		// A merge that differs from the download has edited the entry on purpose.
+		if old != current[i] && imported[i] != current[i] && (p.Replace || imported[i] == old) {
+			return true
+		}
+	}
+	return false
 }
 
 // A download sets a cookie with its raft index. The file itself cannot carry that, because a spreadsheet would not preserve it.

@@ -29,8 +29,7 @@ type request struct {
 
 	problems *problemsView // that keep the request's change from being saved; may be nil
 
-	// doubtedInput identifies the input of a form for one entry, if the person can save it by confirming it.
-	doubtedInput string
+	doubt *doubt // nil unless the person can save the form for one entry by confirming it
 
 	uploadName string // of the uploaded file; empty if there is none
 	uploadErr  error  // why that file is not part of the field "text"

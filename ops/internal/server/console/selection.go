@@ -34,13 +34,25 @@ func (p *batchPreview) previewEdits(r *request, edits []tables.Edit, input ...st
 		return nil, err
 	}
 	p.Seen = result.PreviewDigest()
-	for table, change := range result.Preview {
-		if !change.IsEmpty() {
-			p.Entries++
-			p.Difference.add(r, table, change, previewSize)
-		}
-	}
+	p.Entries = p.Difference.addPreview(r, result)
 	return &p.review, p.addOutcome(r, result)
+}
+
+// addPreview adds the changes of a dry run, and returns the number of their entries. A key counts once, even if both its permanent
+// and its temporary value change.
+func (d *difference) addPreview(r *request, result service.Result) (entries int) {
+	var last tables.Target
+	for table, change := range result.Preview {
+		if change.IsEmpty() {
+			continue
+		}
+		if table != last.Table || !bytes.Equal(change.Key, last.Key) {
+			entries++
+			last = tables.Target{Table: table, Key: bytes.Clone(change.Key)}
+		}
+		d.add(r, table, change, previewSize)
+	}
+	return entries
 }
 
 // commitEdits makes the previewed edits, and redirects to a page that confirms them.
@@ -61,6 +73,9 @@ type deletionPage struct {
 	batchPreview
 
 	Selection url.Values // the fields that select the entries
+
+	// OnlyTemporary is true for a list of temporary entries. Deleting those must not touch the permanent values underneath.
+	OnlyTemporary bool
 }
 
 func (*deletionPage) template() string { return "deletion" }
@@ -77,9 +92,10 @@ func deleteEntries(r *request) (response, error) {
 	if page.Rules {
 		return response{}, api.Errorf(api.Refused, "table %s has rules", r.Table).Because(api.ReasonPatternTable)
 	}
-	for _, name := range []string{"selected", "all", "q", "show"} {
+	for _, name := range []string{"selected", "all", "q", "show", "domain"} {
 		page.Selection[name] = r.Form[name]
 	}
+	page.OnlyTemporary = filterOf(r).Only == listing.Temporary
 	return previewOrCommit(r, page)
 }
 
@@ -93,11 +109,11 @@ func (p *deletionPage) preview(r *request) (*review, error) {
 	}
 	var edits []tables.Edit
 	for _, key := range keys {
-		edits = append(edits, tables.Edit{Table: r.Table, Key: key})
+		edits = append(edits, tables.Edit{Table: r.Table, Key: key, Details: tables.Details{OnlyTemporary: p.OnlyTemporary}})
 	}
 	current, err := p.previewEdits(r, edits, p.Selection.Encode())
-	if err != nil {
-		return nil, err
+	if err != nil || p.OnlyTemporary {
+		return current, err
 	}
 
 	all, err := r.Session.Select(r.Table, listing.Filter{})

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"postraft/ops/internal/role"
@@ -118,6 +120,13 @@ func (p *startPage) findWritableTables(r *request) {
 			p.Senders = append(p.Senders, table)
 		}
 	}
+	if len(p.Aliases) < 2 {
+		return
+	}
+	// The table that Postfix consults first is offered first.
+	order := aliasTablesOf(r)
+	slices.Reverse(order)
+	slices.SortStableFunc(p.Aliases, func(a, b string) int { return cmp.Compare(slices.Index(order, b), slices.Index(order, a)) })
 }
 
 // outcomeTone returns the CSS class for the verdict of a trace. An accepted message is only "good" if it reaches all

@@ -151,9 +151,9 @@ func (p tablePage) IsFiltered() bool {
 	return p.Filter != listing.Filter{}
 }
 
-// filterOf returns the filter in the parameters "q" and "show".
+// filterOf returns the filter in the parameters "q", "show" and "domain".
 func filterOf(r *request) listing.Filter {
-	return listing.Filter{Text: r.field("q"), Only: listing.Subset(r.field("show"))}
+	return listing.Filter{Text: r.field("q"), Only: listing.Subset(r.field("show")), Domain: strings.ToLower(r.field("domain"))}
 }
 
 // showTable shows a page of a table, with the filter and the order in the query.
@@ -174,7 +174,7 @@ func showTable(r *request) (response, error) {
 	for _, entry := range found.Entries {
 		page.add(r, tables.Hit{Table: r.Table, Entry: entry, Rule: page.Rules})
 	}
-	filter := url.Values{"q": {page.Filter.Text}, "show": {string(page.Filter.Only)}}.Encode()
+	filter := url.Values{"q": {page.Filter.Text}, "show": {string(page.Filter.Only)}, "domain": {page.Filter.Domain}}.Encode()
 	page.Headings = sortHeadings(filter, order)
 	page.CSVLink = "/tables/" + r.Table + "/download?format=csv&" + filter
 	return show(page), nil

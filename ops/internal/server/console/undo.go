@@ -64,10 +64,7 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	p.Seen = result.PreviewDigest()
-	for table, change := range result.Preview {
-		p.Entries++
-		p.Difference.add(r, table, change, previewSize)
-	}
+	p.Entries = p.Difference.addPreview(r, result)
 	p.Kept = result.Undone.Kept
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))

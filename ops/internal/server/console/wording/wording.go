@@ -86,7 +86,7 @@ func Error(err error, isSave bool) string {
 		return "Nothing was saved: too few relays can confirm a change right now. Try again in a moment."
 	}
 
-	message := Sentence(classified.Text)
+	message := Sentence(strings.TrimSuffix(classified.Text, ": "+dict.ErrBadSource.Error()))
 	if advice, ok := adviceByReason[classified.Reason]; ok {
 		return message + " " + advice
 	}
