@@ -138,12 +138,27 @@ func (b *browser) open(path string) *browser {
 	return b.leadsTo(chromedp.Navigate(b.url + path))
 }
 
-// reach presses Tab until the focus is on the link, button or field whose name begins so.
+// nameOf is a script that returns the name of a link, button or field.
+const nameOf = `(e => e == document.body ? "" : (e.labels?.[0] ?? e).textContent.trim() || e.ariaLabel || "")`
+
+// focusByName is a script that focuses the next control whose name begins with its argument.
+const focusByName = `(name => {
+	const all = [...document.querySelectorAll("a, button, input, select, textarea, summary")].filter(e => e.checkVisibility());
+	const at = Math.max(all.indexOf(document.activeElement), 0);
+	const found = [...all.slice(at), ...all].find(e => ` + nameOf + `(e).startsWith(name));
+	found?.focus();
+	return !!found;
+})`
+
+// reach presses Tab until the focus is on the link, button or field whose name begins so. Those presses take most of the time, so
+// the quick run moves the focus there directly.
 func (b *browser) reach(name string) {
 	b.t.Helper()
-	const focused = `(e => e == document.body ? "" : (e.labels?.[0] ?? e).textContent.trim() || e.ariaLabel || "")(document.activeElement)`
+	if testkit.Size(true, false) && inBrowser(b, chromedp.Evaluate[bool](fmt.Sprintf("%s(%q)", focusByName, name))) {
+		return
+	}
 	for range 200 {
-		if strings.HasPrefix(inBrowser(b, chromedp.Evaluate[string](focused)), name) {
+		if strings.HasPrefix(inBrowser(b, chromedp.Evaluate[string](nameOf+"(document.activeElement)")), name) {
 			return
 		}
 		inBrowser(b, chromedp.KeyEvent(kb.Tab))
