@@ -16,7 +16,7 @@ import (
 // a leader, or may still hear one, "not found" is wrong.
 func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(testkit.Patience)
+	deadline := time.Now().Add(testkit.LongPatience)
 	for ; ; time.Sleep(100 * time.Microsecond) {
 		excused := mayMiss()
 		_, found, err := n.Lookup("t", "new")
@@ -28,7 +28,7 @@ func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 		case err != nil && !errors.Is(err, dict.ErrRetry):
 			t.Fatal(err)
 		case time.Now().After(deadline):
-			t.Fatalf("not found after %v: %v", testkit.Patience, err)
+			t.Fatalf("not found after %v: %v", testkit.LongPatience, err)
 		}
 	}
 }

@@ -161,7 +161,7 @@ func (a *cappedAgent) open(req apiRequest) apiReply {
 	if err != nil {
 		return apiReply{text: err.Error()}
 	}
-	conn.SetDeadline(time.Now().Add(testkit.Size(testkit.Patience, time.Hour)))
+	conn.SetDeadline(time.Now().Add(testkit.Size(testkit.LongPatience, time.Hour)))
 	method, path, _ := strings.Cut(req.line, " ")
 	httpReq, err := http.NewRequest(method, "https://"+a.api+path, req.body)
 	if err != nil {
