@@ -126,7 +126,7 @@ func (t *Table) withItems(items *packed.Table) *Table {
 	return e.Table()
 }
 
-// rebuiltWith is withItems for a hash table in which many items change. Building it anew is several times faster than editing it.
+// rebuiltWith is withItems for a hash table in which many items change. Rebuilding it is several times faster than editing it.
 func (t *Table) rebuiltWith(items *packed.Table) *Table {
 	entries := overlay(t.Table, items, func(item dict.Item) []byte { return item.Current().Value })
 	stored := overlay(t.storedItems(), items, func(item dict.Item) []byte {

@@ -189,7 +189,7 @@ func TestConsole_Domains(t *testing.T) {
 		r.send(200, want, "/domains/new", "class", "relay_domains", "name", "shop.example", "nexthop", nextHop)
 	}
 	for _, nextHop := range []string{"mail.example:99999", "mail.example:25 x", "mail example", "mail.example:"} {
-		r.send(422, "is not a mail server", "/domains/new", "class", "relay_domains", "name", "shop.example", "nexthop", nextHop)
+		r.send(422, "is not a valid next hop", "/domains/new", "class", "relay_domains", "name", "shop.example", "nexthop", nextHop)
 	}
 	preview := r.send(200, "would add 4 entries", "/domains/new", append(relayDomain, "name", "@Shop.Example")...)
 	r.send(412, "edited the form", "/domains/new", hidden(preview, "class", "relay_domains", "name", "other.example")...)

@@ -71,14 +71,14 @@ func (p *newDomainPage) parse(r *request) error {
 		return wording.QuotedError(p.Postmaster, notAnAddress)
 	}
 	if p.Class != domains.Relay && (p.NextHop != "" || p.AnyRecipient) {
-		return wording.FormError("Only a relay domain is passed on to a mail server. Choose that kind, or clear its fields.")
+		return wording.FormError("Only a relay domain has a next hop, or accepts any address. Choose that kind, or clear these fields.")
 	}
 	if p.NextHop == "" {
 		return nil
 	}
 	p.Transport = relayTransport(p.NextHop)
 	if p.Transport == "" {
-		return wording.QuotedError(p.NextHop, "is not a mail server. Enter it as mail.example.com, or with a port as mail.example.com:25.")
+		return wording.QuotedError(p.NextHop, "is not a valid next hop. Enter it as mail.example.com, or with a port as mail.example.com:25.")
 	}
 	return nil
 }
@@ -86,25 +86,37 @@ func (p *newDomainPage) parse(r *request) error {
 // relayTransport returns the value for transport(5) that delivers to a host with an optional port. It accepts such a value too, and
 // returns "" for any other text.
 func relayTransport(nextHop string) string {
-	host, port, err := net.SplitHostPort(nextHop)
-	if err != nil {
-		host = strings.Trim(nextHop, "[]")
+	if destination, ok := parseDestination(nextHop); ok {
+		return "relay:" + destination
 	}
-	number, portErr := strconv.ParseUint(port, 10, 16)
-	hasValidPort := err != nil || portErr == nil && number > 0
-	address, addressErr := netip.ParseAddr(host)
-
-	switch {
-	case hasValidPort && addressErr == nil && address.Is6():
-		host = "ipv6:" + host
-	case hasValidPort && (addressErr == nil || hostName.MatchString(host)):
-	case transportName.MatchString(nextHop) && role.IsTransport(nextHop):
+	if transportName.MatchString(nextHop) && role.IsTransport(nextHop) {
 		return nextHop
-	default:
-		return ""
 	}
-	// The brackets keep Postfix from looking up MX records, which usually point back to the relays.
-	return strings.TrimSuffix("relay:["+host+"]:"+port, ":")
+	return ""
+}
+
+// parseDestination returns a host with an optional port in the form [HOST]:PORT. The brackets keep Postfix from looking up MX
+// records, which usually point back to the relays.
+func parseDestination(text string) (destination string, ok bool) {
+	host, port, err := net.SplitHostPort(text)
+	if err != nil {
+		return bracketHost(strings.Trim(text, "[]"))
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || number == 0 {
+		return "", false
+	}
+	bracketed, ok := bracketHost(host)
+	return bracketed + ":" + port, ok
+}
+
+// bracketHost returns a host name or an IP address in Postfix's brackets.
+func bracketHost(host string) (bracketed string, ok bool) {
+	address, err := netip.ParseAddr(host)
+	if err == nil && address.Is6() {
+		return "[ipv6:" + host + "]", true
+	}
+	return "[" + host + "]", hostName.MatchString(host)
 }
 
 var (

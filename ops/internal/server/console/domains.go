@@ -23,7 +23,7 @@ func describeClass(class domains.Class) domainClass {
 		domains.Local:   {"Local domain", "Its addresses are the accounts and local aliases of the relay."},
 		domains.Alias:   {"Alias domain", "Each address is forwarded to an address in another domain."},
 		domains.Mailbox: {"Mailbox domain", "Its addresses have mailboxes that the relays deliver to."},
-		domains.Relay:   {"Relay domain", "Its mail is passed on to another mail server."},
+		domains.Relay:   {"Relay domain", "Its mail is relayed to another server."},
 		domains.Foreign: {"Not hosted here", "The relays do not accept its mail from outside. Its entries apply to outgoing mail."},
 		domains.Unknown: {"Class unknown", "This relay cannot tell how Postfix treats the domain."},
 	}[class]

@@ -206,12 +206,12 @@ func (w entryWrite) submit(r *request) (response, error) {
 	return redirectTo(savedEntryPath(r, w.key)), nil
 }
 
-// A doubt asks the person to confirm the change of one entry.
-type doubt struct {
+// A confirmation asks the person to confirm the change of one entry.
+type confirmation struct {
 	Input string // identifies the input that the confirmation is for
 
-	// IsTwofold is true if the entry both looks wrong and causes problems. The problems then have a checkbox of their own.
-	IsTwofold bool
+	// HasTwoWarnings is true if the entry both looks wrong and causes problems. The problems then have a checkbox of their own.
+	HasTwoWarnings bool
 }
 
 // checkConfirmed returns why the change needs a confirmation that the request lacks, or nil.
@@ -221,20 +221,20 @@ func (w entryWrite) checkConfirmed(r *request) error {
 		old := r.Session.Item(r.Table, w.key).Current().Value
 		objection = w.form.checkPlausible(fsm.Change{Key: w.key, Old: old, New: w.value})
 	}
-	asked := &doubt{
-		Input:     inputDigest(string(w.key), string(w.value), r.field("do")),
-		IsTwofold: objection != nil && r.problems != nil,
+	asked := &confirmation{
+		Input:          inputDigest(string(w.key), string(w.value), r.field("do")),
+		HasTwoWarnings: objection != nil && r.problems != nil,
 	}
 	if objection == nil && r.problems != nil {
 		objection = errProblems
 	}
 
 	// A form from a node of version 1.1 has neither the field "previewed" nor a second checkbox.
-	lacksSecond := asked.IsTwofold && r.PostForm.Has("previewed") && !r.checked("problems")
+	lacksSecond := asked.HasTwoWarnings && r.PostForm.Has("previewed") && !r.checked("problems")
 	if objection == nil || r.checked("sure") && !r.editedSincePreview(asked.Input) && !lacksSecond {
 		return nil
 	}
-	r.doubt = asked
+	r.confirmation = asked
 	return objection
 }
 

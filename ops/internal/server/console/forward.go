@@ -73,23 +73,18 @@ func saveForward(r *request) (response, error) {
 		return show(page), err
 	}
 
-	// An entry in a table that Postfix consults later would have no effect.
 	aliasTables := aliasTablesOf(r)
-	for _, table := range aliasTables[:slices.Index(aliasTables, r.Table)] {
-		if r.Session.Item(table, key).Current().Value == nil {
-			continue
-		}
-		if r.Session.CheckWritable(table) != nil {
-			return show(page), api.Errorf(api.Refused, "mail for this address is decided by table %s, which you cannot change", table)
-		}
-		r.Table = table
-		break
+	table := decidingTable(r, aliasTables, key)
+	if table != r.Table && r.Session.CheckWritable(table) != nil {
+		return show(page), api.Errorf(api.Refused, "mail for this address is decided by table %s, which you cannot change", table)
 	}
+	r.Table = table
 
 	item := r.Session.Item(r.Table, key)
+	recipients := page.recipients(usualRecipients(r, aliasTables, string(key)))
 	form := entryForm{
 		tableContext: page.tableContext,
-		Text:         strings.Join(page.recipients(usualRecipients(r, aliasTables, string(key))), "\n"),
+		Text:         strings.Join(recipients, "\n"),
 		Note:         page.Note,
 		Expires:      page.Until,
 		Seen:         seenItem(item),
@@ -134,6 +129,17 @@ func aliasTablesOf(r *request) []string {
 		return []string{r.Table}
 	}
 	return names
+}
+
+// decidingTable returns the table in which a forward takes effect. That is the request's own, unless Postfix finds the key in an
+// earlier one.
+func decidingTable(r *request, aliasTables []string, key []byte) string {
+	for _, table := range aliasTables {
+		if table == r.Table || r.Session.Item(table, key).Current().Value != nil {
+			return table
+		}
+	}
+	return r.Table
 }
 
 // usualRecipients returns where the tables send the mail for an address without a forward. An alias that names its own address

@@ -29,7 +29,7 @@ type request struct {
 
 	problems *problemsView // that keep the request's change from being saved; may be nil
 
-	doubt *doubt // nil unless the person can save the form for one entry by confirming it
+	confirmation *confirmation // nil unless the person can save the form for one entry by confirming it
 
 	uploadName string // of the uploaded file; empty if there is none
 	uploadErr  error  // why that file is not part of the field "text"

@@ -63,8 +63,8 @@ type view struct {
 	Stale   bool        // this relay may lack recent changes
 	Done    *changeView // the change that the caller has just made; may be nil
 
-	Effects *problemsView // the problems of a change that was not saved; may be nil
-	Doubt   *doubt        // may be nil
+	Effects      *problemsView // the problems of a change that was not saved; may be nil
+	Confirmation *confirmation // may be nil
 }
 
 // templateFuncs returns the functions that templates can call.
@@ -113,7 +113,7 @@ func (c *console) render(r *request, p page, err error) {
 		v.Done = justCompletedChange(r)
 	}
 	v.Effects = r.problems
-	v.Doubt = r.doubt
+	v.Confirmation = r.confirmation
 	if status == http.StatusUnauthorized {
 		// That status would oblige the reply to offer HTTP authentication.
 		status = http.StatusForbidden
