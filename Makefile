@@ -1,6 +1,6 @@
 # postraft: build, check, measure, install. `make help` lists the targets.
 
-VERSION   ?= $(shell sed -n 's/^## \([0-9][^ ]*\).*/\1/p' CHANGELOG.md | head -1)
+VERSION   ?= $(shell sh .ci/version)
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)
 COMMIT    ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
 BIN       ?= bin
@@ -13,6 +13,8 @@ ZSHDIR    ?= $(PREFIX)/share/zsh/site-functions
 USERSDIR   = $(DESTDIR)/usr/lib/sysusers.d
 DOCDIR     = $(DESTDIR)$(PREFIX)/share/doc/postraft
 SHAREDIR   = $(DESTDIR)$(PREFIX)/share/postraft
+# The manual and the alert rules name the files of this installation, whichever prefix they were written for.
+FOR_PREFIX = sed -E 's,/usr(/local)?/share/(doc/)?postraft,$(PREFIX)/share/\2postraft,g'
 # Postfix starts services from its daemon directory only (master(5)).
 DAEMONDIR ?= $(shell postconf -h daemon_directory 2>/dev/null || echo /usr/lib/postfix/sbin)
 
@@ -24,37 +26,51 @@ GOVULNCHECK  = golang.org/x/vuln/cmd/govulncheck@v1.11.0
 TOOLCHAIN   ?= go1.26.10
 # The URL of a copy of the Go vulnerability database, for "make vuln" without access to the public one.
 VULNDB      ?=
+# Without debugging information and with fewer garbage collections, the compiler takes a quarter less time.
+COMPILER     = -toolexec 'env GOGC=800 GOMEMLIMIT=1GiB'
+SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
 # The same commit gives the same bytes, wherever it is built.
-BUILDFLAGS   = -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
+BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 # With the settings of the build, the other tools find most packages compiled already.
-AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath"
+AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) $(SHARED_FLAGS)"
 # The race detector leaves out the arithmetic of TLS handshakes, which shares no memory and would take much of the time.
 # Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
+# The large libraries that these tests hardly run are not optimized, which halves the time to compile them.
 ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
-RACE         = -race -gcflags=all=-d=checkptr=0 $(ARITHMETIC:%=-gcflags=%=-race=false)
-# These packages compare results with those of Postfix, SQL servers and earlier releases, or only drive other programs. The race
-# detector would triple their processor time, so "make test" omits it there. "make race" does not.
-WITHOUT_RACE = /cmd/(bench|chaos|e2e/(packaging|routing|sources|tables|upgrade))$$
-TESTFLAGS    = -vet=off -shuffle=on -parallel 4 -timeout 9m
+HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-driver/... github.com/prometheus/... google.golang.org/... \
+               github.com/spf13/... github.com/chromedp/... html/template text/template/...
+RACE_FLAGS   = -d=checkptr=0 -dwarf=false
+RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
+               $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
+# "make test" uses the race detector for the packages that share memory between goroutines, and for the tests of whole clusters of
+# agents. It would triple the time of the others, which compute, compare with other programs, or drive them. "make race" has all.
+WITH_RACE    = ^postraft/(cluster|proxy|dict/(budget|throttle)$$|ops/(agent|client|filewatch|keyring|sourcesync|tables)$$|$\
+ops/internal/(autosave|mirror|monitor|server|service|task)$$|cmd/e2e/cluster$$)
+# Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
+TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build docs packages packages-check image vuln cross run quick test race long vet lint unit installation vm testdata postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test race long vet lint staticcheck with-race without-race \
+  installation vm postfix-versions testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
 	@echo 'docs     regenerate the reference of commands and settings in ops/docs, and the man pages'
+	@echo 'deb, rpm build that package for the architecture of this machine, in bin/packages'
 	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
 	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
-	@echo 'quick    run the unit tests in under a minute: one node at a time, no race detector, no servers'
-	@echo 'test     run all checks and tests, with the race detector and a real Postfix'
-	@echo 'race     run all tests with the race detector, including the comparisons that make test runs without it'
-	@echo 'long     run the tests at full size, without the race detector and without a time limit'
+	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers'
+	@echo 'test     run all tests, with the race detector and a real Postfix (under ten minutes)'
+	@echo 'lint     run gofmt, go vet and staticcheck, and check that the programs compile for other systems'
+	@echo 'race     run all tests with the race detector, including those that make test runs without it'
+	@echo 'long     run the tests at full size, one package at a time, and check the promised response times'
+	@echo 'postfix-versions  run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
@@ -77,9 +93,13 @@ docs:
 	$(GO) run ./cmd/internal/gendocs
 
 packages packages-check image vuln: export GOTOOLCHAIN = $(TOOLCHAIN)
+PACKAGES = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/packages '$(GO)' '$(NFPM)' '$(VERSION)'
+
+deb rpm: build
+	@$(PACKAGES) $@/$$($(GO) env GOARCH)
 
 packages: build
-	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/packages '$(GO)' '$(NFPM)' '$(VERSION)'
+	@$(PACKAGES) deb/amd64 rpm/amd64 deb/arm64 rpm/arm64 freebsd/amd64
 
 # What "make test" has no time for: lintian, rpm, a second build that must be equal, and the test of the installation with these packages.
 packages-check: packages
@@ -101,15 +121,21 @@ cross:
 run: build
 	@exec bin/postraft dev --demo
 
-# The compiler works while Debian's packages are installed. The source is checked in the time that the tests leave.
+# The compiler works while Debian's packages are installed, and while the first tests wait.
 test:
 	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
-	@nice -n 19 $(MAKE) --no-print-directory vet cross lint & \
-	  $(MAKE) --no-print-directory -o build unit installation; status=$$?; wait $$! && exit $$status
+	@$(MAKE) --no-print-directory --keep-going -j 2 -o build with-race without-race installation
 
-# With -short, the tests that need several nodes are skipped. Most of the others wait rather than compute.
+with-race: build
+	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(WITH_RACE)')
+
+without-race: build
+	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $$($(GO) list ./... | grep -Ev '$(WITH_RACE)')
+
+# With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
-	$(GO) test -short -vet=off -p 4 -parallel 8 -timeout 2m ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
+	@$(AS_BUILT) $(GO) test $(COMPILER) -short -vet=off -p 4 -parallel 8 -timeout 2m \
+	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
 	@LONG=1 sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
@@ -120,31 +146,32 @@ vet:
 	$(GO) mod verify >/dev/null
 	$(GO) mod tidy -diff
 
-lint:
+staticcheck:
 	@$(AS_BUILT) sh .ci/staticcheck '$(GO)' '$(STATICCHECK)'
 
-# Many tests wait for elections and timeouts, so more of them run at a time than there are processors.
-unit: build
-	@status=0; \
-	  sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $$($(GO) list ./... | grep -Ev '$(WITHOUT_RACE)') || status=1; \
-	  $(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(WITHOUT_RACE)') || status=1; \
-	  exit $$status
+lint: vet cross staticcheck
 
 race: postfix build
 	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
 
-# Installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
+# Stages all packages. Then installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build
+	@sh .ci/staged '$(BIN)'
 	@sh .ci/installation
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
-VM_FROM   ?= a3851cf
+VM_FROM   ?= 0ee4112
 VM_SUITES ?= bookworm trixie
 vm: build $(VM_SUITES:%=bin/vm/%/root.img)
 	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
 
 bin/vm/%/root.img: .ci/vm/image
 	@sh .ci/vm/image $* $(@D)
+
+# Runs the tests that use Postfix in root directories of other Debian releases. It needs root and Debian.
+POSTFIX_SUITES ?= trixie testing
+postfix-versions: build
+	@$(AS_BUILT) sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
 
 # What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
@@ -186,7 +213,7 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 755 $(BIN)/postraft $(BIN)/postraft_proxymap $(SBINDIR)
 	ln -sfn postraft_proxymap $(SBINDIR)/postraft-proxymap
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
-	  sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $$to; chmod 644 $$to; done
+	  $(FOR_PREFIX) $$page > $$to; chmod 644 $$to; done
 	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
 	install -d $(UNITDIR)/postfix@.service.d
 	install -m 644 ops/dist/postfix-instance.conf $(UNITDIR)/postfix@.service.d/postraft.conf
@@ -194,10 +221,10 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
 	install -D -m 644 ops/dist/fail2ban/postraft.conf $(SHAREDIR)/fail2ban/postraft.conf
-	sed 's|/usr/local/share|$(PREFIX)/share|' ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
+	$(FOR_PREFIX) ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
 	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example $(DOCDIR)
 	install -d $(DOCDIR)/ops/docs/images
-	set -e; for page in ops/docs/*.md; do sed 's|/usr/local/share|$(PREFIX)/share|' $$page > $(DOCDIR)/$$page; chmod 644 $(DOCDIR)/$$page; done
+	set -e; for page in ops/docs/*.md; do $(FOR_PREFIX) $$page > $(DOCDIR)/$$page; chmod 644 $(DOCDIR)/$$page; done
 	install -m 644 ops/docs/images/* $(DOCDIR)/ops/docs/images
 	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(ZSHDIR) $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
 	bin/postraft completion bash > $(DESTDIR)$(PREFIX)/share/bash-completion/completions/postraft

@@ -319,7 +319,7 @@ func TestAttack_SlowHandshakes(t *testing.T) {
 	fourth := s.Add(func(cfg *cluster.Config) { cfg.Join = []string{s.Leader().Config.Gossip} })
 	fourth.WaitReady()
 	fourth.Put("t", "through", "v")
-	if took := time.Since(began); took > testkit.Busy*4*time.Second {
+	if took := time.Since(began); took > testkit.Limit(4*time.Second) {
 		t.Errorf("a node took %v to join", took)
 	}
 	s.Eventually("few are kept", func() error {

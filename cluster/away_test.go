@@ -17,7 +17,7 @@ import (
 func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(testkit.LongPatience)
-	for ; ; time.Sleep(100 * time.Microsecond) {
+	for ; ; time.Sleep(time.Millisecond) {
 		excused := mayMiss()
 		_, found, err := n.Lookup("t", "new")
 		switch {
@@ -39,23 +39,25 @@ func TestNode_StartsBehind(t *testing.T) {
 	for name, silent := range map[string]bool{"leader there": false, "leader silent": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var links network
-			c := clustertest.New(t, 3, links.Join)
-			c.Leader().Create("t")
-			c.Agree()
-			back := c.Followers()[0]
-			back.Kill()
-			leader := c.Leader()
-			for i := range 200 {
-				leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 10_000))
-			}
-			leader.Put("t", "new", "v")
-			c.Agree()
-			if silent {
-				links.Part(leader)
-			}
-			back.Start()
-			neverMissing(t, back, func() bool { return false })
+			testkit.Simulate(t, func(t *testing.T) {
+				var links network
+				c := clustertest.New(t, 3, links.Join)
+				c.Leader().Create("t")
+				c.Agree()
+				back := c.Followers()[0]
+				back.Kill()
+				leader := c.Leader()
+				for i := range 200 {
+					leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 10_000))
+				}
+				leader.Put("t", "new", "v")
+				c.Agree()
+				if silent {
+					links.Part(leader)
+				}
+				back.Start()
+				neverMissing(t, back, func() bool { return false })
+			})
 		})
 	}
 }
@@ -64,63 +66,69 @@ func TestNode_StartsBehind(t *testing.T) {
 // may.
 func TestNode_SlowLink(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	back := c.Followers()[0]
-	back.Kill()
-	leader := c.Leader()
-	for i := range 60 {
-		leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 240_000))
-	}
-	links.Slow(1_300_000) // 11 s for all, and a message has 10 s
-	back.Start()
-	leader.Put("t", "new", "v")
-	neverMissing(t, back, func() bool { return false })
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		back := c.Followers()[0]
+		back.Kill()
+		leader := c.Leader()
+		for i := range 60 {
+			leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 240_000))
+		}
+		links.Slow(1_300_000) // 11 s for all, and a message has 10 s
+		back.Start()
+		leader.Put("t", "new", "v")
+		neverMissing(t, back, func() bool { return false })
+	})
 }
 
 // TestNode_HealedPartition ensures that a node which was cut off for a while keeps answering as long as it has no leader,
 // and answers nothing from the moment that it hears one until it has caught up.
 func TestNode_HealedPartition(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.JoinWithUDP)
-	c.Leader().Create("t")
-	c.Leader().Put("t", "old", "v")
-	c.Agree()
-	cut := c.Followers()[0]
-	links.Part(cut)
-	leader := c.Leader()
-	for i := range 200 {
-		leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 10_000))
-	}
-	leader.Put("t", "new", "v")
-	c.Eventually("it has heard no leader for 5 s", func() error {
-		cut.Want("t", "old", "v")
-		if silence := cut.Status().Staleness; silence < 5*time.Second {
-			return fmt.Errorf("for %v", silence)
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.JoinWithUDP)
+		c.Leader().Create("t")
+		c.Leader().Put("t", "old", "v")
+		c.Agree()
+		cut := c.Followers()[0]
+		links.Part(cut)
+		leader := c.Leader()
+		for i := range 200 {
+			leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 10_000))
 		}
-		return nil
+		leader.Put("t", "new", "v")
+		c.Eventually("it has heard no leader for 5 s", func() error {
+			cut.Want("t", "old", "v")
+			if silence := cut.Status().Staleness; silence < 5*time.Second {
+				return fmt.Errorf("for %v", silence)
+			}
+			return nil
+		})
+		links.Heal()
+		neverMissing(t, cut, func() bool { return cut.Status().Leader == "" })
 	})
-	links.Heal()
-	neverMissing(t, cut, func() bool { return cut.Status().Leader == "" })
 }
 
 // TestNode_SlowFollower ensures that a follower whose link is too slow for the entries soon stops to say "not found", although it
 // hears the leader all the time.
 func TestNode_SlowFollower(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	leader, slow := c.Leader(), c.Followers()[0]
-	links.Slow(500_000, slow.Config.Bind)
-	for i := range 20 { // 10 s
-		leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 240_000))
-	}
-	leader.Put("t", "new", "v")
-	written := time.Now()
-	neverMissing(t, slow, func() bool { return time.Since(written) < 6*time.Second })
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		leader, slow := c.Leader(), c.Followers()[0]
+		links.Slow(500_000, slow.Config.Bind)
+		for i := range 20 { // 10 s
+			leader.Put("t", fmt.Sprint(i), strings.Repeat("v", 240_000))
+		}
+		leader.Put("t", "new", "v")
+		written := time.Now()
+		neverMissing(t, slow, func() bool { return time.Since(written) < 6*time.Second })
+	})
 }

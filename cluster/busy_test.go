@@ -11,6 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/testkit"
 )
 
 // TestNode_SlowStateMachine ensures that a node stops saying "not found" when raft has handed it an entry that it does not get
@@ -43,26 +44,28 @@ func TestNode_SlowStateMachine(t *testing.T) {
 // would keep all other writes of its node waiting.
 func TestNode_RefusedAfterUnknown(t *testing.T) {
 	t.Parallel()
-	var links network
-	var n *clustertest.Node
-	loseAnswer := sync.OnceFunc(func() { links.Part(n); links.Heal() })
-	c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) {
-		cfg.LevelOf = func(command []byte) int {
-			if !bytes.Contains(command, []byte("too new")) {
-				return 1
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		var n *clustertest.Node
+		loseAnswer := sync.OnceFunc(func() { links.Part(n); links.Heal() })
+		c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) {
+			cfg.LevelOf = func(command []byte) int {
+				if !bytes.Contains(command, []byte("too new")) {
+					return 1
+				}
+				loseAnswer()
+				return 1000
 			}
-			loseAnswer()
-			return 1000
+		})
+		n = c.Add(func(cfg *cluster.Config) { links.Join(cfg); cfg.Nonvoter = true })
+		n.WaitReady()
+		n.Create("t")
+		began := time.Now()
+		if err := n.TryPut("t", "k", "too new", 20*time.Second); !errors.Is(err, dict.ErrUnknownOutcome) {
+			t.Errorf("the error is %v", err)
+		}
+		if n.Put("t", "k", "v"); time.Since(began) > 10*time.Second {
+			t.Errorf("the next write was done after %v", time.Since(began))
 		}
 	})
-	n = c.Add(func(cfg *cluster.Config) { links.Join(cfg); cfg.Nonvoter = true })
-	n.WaitReady()
-	n.Create("t")
-	began := time.Now()
-	if err := n.TryPut("t", "k", "too new", 20*time.Second); !errors.Is(err, dict.ErrUnknownOutcome) {
-		t.Errorf("the error is %v", err)
-	}
-	if n.Put("t", "k", "v"); time.Since(began) > 10*time.Second {
-		t.Errorf("the next write was done after %v", time.Since(began))
-	}
 }

@@ -89,7 +89,7 @@ func TestNode_EndsBesideFrozenPeer(t *testing.T) {
 	}
 	began := time.Now()
 	n.Close()
-	if took := time.Since(began); took > testkit.Busy*4*time.Second {
+	if took := time.Since(began); took > testkit.Limit(4*time.Second) {
 		t.Errorf("it took %v", took)
 	}
 	for _, other := range c.Nodes { // the last one has connections to the frozen peer too

@@ -142,72 +142,76 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 // served, says RETRY for what it cannot know, and refuses writes in time.
 func TestNode_LoneRestart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Leader().Create("t")
-	for i := range 200 {
-		c.Nodes[i%3].Put("t", fmt.Sprint("k", i), "v")
-	}
-	c.Agree()
-	lone := c.Followers()[0]
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-	lone.Start()
-	lone.WaitReady()
-	for i := range 200 {
-		lone.Want("t", fmt.Sprint("k", i), "v")
-	}
-	if _, _, err := lone.Lookup("missing", "k"); !errors.Is(err, dict.ErrRetry) {
-		t.Errorf("missing table: %v", err)
-	}
-	began := time.Now()
-	if err := lone.TryPut("t", "k", "v", time.Second); !errors.Is(err, dict.ErrRetry) || errors.Is(err, dict.ErrUnknownOutcome) {
-		t.Errorf("put without a leader: %v", err)
-	}
-	if took := time.Since(began); took > testkit.Busy*time.Second {
-		t.Errorf("refused after %v", took)
-	}
-	for _, n := range c.Nodes {
-		if n != lone {
-			n.Start()
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		c.Leader().Create("t")
+		for i := range 200 {
+			c.Nodes[i%3].Put("t", fmt.Sprint("k", i), "v")
 		}
-	}
-	lone.Put("t", "again", "v")
-	c.Agree()
+		c.Agree()
+		lone := c.Followers()[0]
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		lone.Start()
+		lone.WaitReady()
+		for i := range 200 {
+			lone.Want("t", fmt.Sprint("k", i), "v")
+		}
+		if _, _, err := lone.Lookup("missing", "k"); !errors.Is(err, dict.ErrRetry) {
+			t.Errorf("missing table: %v", err)
+		}
+		began := time.Now()
+		if err := lone.TryPut("t", "k", "v", time.Second); !errors.Is(err, dict.ErrRetry) || errors.Is(err, dict.ErrUnknownOutcome) {
+			t.Errorf("put without a leader: %v", err)
+		}
+		if took := time.Since(began); took > testkit.Limit(time.Second) {
+			t.Errorf("refused after %v", took)
+		}
+		for _, n := range c.Nodes {
+			if n != lone {
+				n.Start()
+			}
+		}
+		lone.Put("t", "again", "v")
+		c.Agree()
+	})
 }
 
 // TestNode_DoubtfulTail ensures that an entry that a lone node holds without knowing whether it is
 // committed is RETRY there, and settled when the others are back.
 func TestNode_DoubtfulTail(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Leader().Create("t")
-	c.Leader().Put("t", "known", "1")
-	c.Agree()
-	leader, followers := c.Leader(), c.Followers()
-	for _, f := range followers {
-		f.Kill()
-	}
-	err := leader.TryPut("t", "doubtful", "1", 700*time.Millisecond)
-	if !errors.Is(err, dict.ErrUnknownOutcome) {
-		t.Fatalf("put without a quorum: %v", err)
-	}
-	leader.Kill()
-	leader.Start()
-	leader.WaitReady()
-	leader.Want("t", "known", "1")
-	leader.Want("t", "absent", "")
-	if _, _, err := leader.Lookup("t", "doubtful"); !errors.Is(err, dict.ErrRetry) {
-		t.Fatalf("doubtful key: %v", err)
-	}
-	for _, f := range followers {
-		f.Start()
-	}
-	c.Eventually("the doubt is settled", func() error {
-		_, _, err := leader.Lookup("t", "doubtful")
-		return err
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		c.Leader().Create("t")
+		c.Leader().Put("t", "known", "1")
+		c.Agree()
+		leader, followers := c.Leader(), c.Followers()
+		for _, f := range followers {
+			f.Kill()
+		}
+		err := leader.TryPut("t", "doubtful", "1", 700*time.Millisecond)
+		if !errors.Is(err, dict.ErrUnknownOutcome) {
+			t.Fatalf("put without a quorum: %v", err)
+		}
+		leader.Kill()
+		leader.Start()
+		leader.WaitReady()
+		leader.Want("t", "known", "1")
+		leader.Want("t", "absent", "")
+		if _, _, err := leader.Lookup("t", "doubtful"); !errors.Is(err, dict.ErrRetry) {
+			t.Fatalf("doubtful key: %v", err)
+		}
+		for _, f := range followers {
+			f.Start()
+		}
+		c.Eventually("the doubt is settled", func() error {
+			_, _, err := leader.Lookup("t", "doubtful")
+			return err
+		})
+		c.Agree()
 	})
-	c.Agree()
 }
 
 // TestNode_JoinAndLeave ensures that a node joins a running cluster, answers RETRY until it has caught up,
@@ -282,49 +286,55 @@ func TestNode_JoinAndLeave(t *testing.T) {
 // TestNode_WrongSecret ensures that a node with another secret gets nowhere, and that the status says so on both sides.
 func TestNode_WrongSecret(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1, clustertest.Growing)
-	stranger := c.Add(func(cfg *cluster.Config) { cfg.Secrets = trust.Secrets{trust.NewSecret()} })
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	if err := stranger.Join(ctx, []string{c.Nodes[0].Config.Gossip}); err == nil {
-		t.Error("joined with another secret")
-	}
-	if members, _ := c.Nodes[0].Members(ctx); len(members) != 1 {
-		t.Errorf("members: %+v", members)
-	}
-	c.Eventually("the member names the stranger", func() error {
-		if s := c.Nodes[0].Status().Strangers; s.From != "127.0.0.1" || s.Last.IsZero() {
-			return fmt.Errorf("%+v", s)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, clustertest.Growing)
+		stranger := c.Add(func(cfg *cluster.Config) { cfg.Secrets = trust.Secrets{trust.NewSecret()} })
+		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+		defer cancel()
+		if err := stranger.Join(ctx, []string{c.Nodes[0].Config.Gossip}); err == nil {
+			t.Error("joined with another secret")
 		}
-		return nil
+		if members, _ := c.Nodes[0].Members(ctx); len(members) != 1 {
+			t.Errorf("members: %+v", members)
+		}
+		c.Eventually("the member names the stranger", func() error {
+			if s := c.Nodes[0].Status().Strangers; s.From != "127.0.0.1" || s.Last.IsZero() {
+				return fmt.Errorf("%+v", s)
+			}
+			return nil
+		})
+		if voters := stranger.Status().Voters; len(voters) > 0 {
+			t.Errorf("the stranger knows the voters %v", voters)
+		}
 	})
-	if voters := stranger.Status().Voters; len(voters) > 0 {
-		t.Errorf("the stranger knows the voters %v", voters)
-	}
 }
 
 // TestNode_NewNodeAlone ensures that a node that knows nothing never says "not found".
 func TestNode_NewNodeAlone(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1, clustertest.Growing)
-	lost := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
-	if _, _, err := lost.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
-		t.Fatalf("lookup: %v", err)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, clustertest.Growing)
+		lost := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
+		if _, _, err := lost.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
+			t.Fatalf("lookup: %v", err)
+		}
+	})
 }
 
 // TestNode_Consistent ensures that a consistent lookup on any node sees a write that was answered elsewhere.
 func TestNode_Consistent(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Nodes[0].Create("t")
-	for i := range 20 {
-		c.Nodes[i%3].Put("t", "k", fmt.Sprint(i))
-		v, _, err := lookupConsistent(context.Background(), c.Nodes[(i+1)%3], []byte("k"))
-		if err != nil || string(v) != fmt.Sprint(i) {
-			t.Fatalf("%q %v, want %d", v, err, i)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		c.Nodes[0].Create("t")
+		for i := range 20 {
+			c.Nodes[i%3].Put("t", "k", fmt.Sprint(i))
+			v, _, err := lookupConsistent(context.Background(), c.Nodes[(i+1)%3], []byte("k"))
+			if err != nil || string(v) != fmt.Sprint(i) {
+				t.Fatalf("%q %v, want %d", v, err, i)
+			}
 		}
-	}
+	})
 }
 
 // BenchmarkUpdate measures acknowledged writes on a follower of a three-node cluster, by number of writers.
@@ -413,65 +423,69 @@ func TestNode_TransferLeader(t *testing.T) {
 // being told again, and that it serves meanwhile.
 func TestNode_FindsAgain(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1, clustertest.Growing)
-	c.Nodes[0].Create("t")
-	c.Nodes[0].Put("t", "k", "v")
-	n2 := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.Nonvoter = nil, true })
-	if err := n2.Join(context.Background(), []string{c.Nodes[0].Config.Gossip}); err != nil {
-		t.Fatal(err)
-	}
-	n2.WaitReady()
-	known := filepath.Join(n2.Config.DataDir, "peers")
-	c.Eventually("the members are kept on disk", func() error {
-		_, err := os.Stat(known)
-		return err
-	})
-	n2.Kill()
-	n2.Start()
-	n2.WaitReady()
-	n2.Want("t", "k", "v")
-	c.Eventually("gossip sees both", func() error {
-		members, err := n2.Members(context.Background())
-		if err != nil {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, clustertest.Growing)
+		c.Nodes[0].Create("t")
+		c.Nodes[0].Put("t", "k", "v")
+		n2 := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.Nonvoter = nil, true })
+		if err := n2.Join(context.Background(), []string{c.Nodes[0].Config.Gossip}); err != nil {
+			t.Fatal(err)
+		}
+		n2.WaitReady()
+		known := filepath.Join(n2.Config.DataDir, "peers")
+		c.Eventually("the members are kept on disk", func() error {
+			_, err := os.Stat(known)
 			return err
-		}
-		for _, m := range members {
-			if m.Alive != cluster.Alive || m.Version == "" {
-				return fmt.Errorf("%+v", m)
+		})
+		n2.Kill()
+		n2.Start()
+		n2.WaitReady()
+		n2.Want("t", "k", "v")
+		c.Eventually("gossip sees both", func() error {
+			members, err := n2.Members(context.Background())
+			if err != nil {
+				return err
 			}
+			for _, m := range members {
+				if m.Alive != cluster.Alive || m.Version == "" {
+					return fmt.Errorf("%+v", m)
+				}
+			}
+			return nil
+		})
+		n2.Put("t", "k", "w")
+		if members, err := n2.Members(context.Background()); err != nil || len(members) != 2 || members[1].Role != cluster.RoleNonvoter {
+			t.Errorf("%+v %v", members, err)
 		}
-		return nil
 	})
-	n2.Put("t", "k", "w")
-	if members, err := n2.Members(context.Background()); err != nil || len(members) != 2 || members[1].Role != cluster.RoleNonvoter {
-		t.Errorf("%+v %v", members, err)
-	}
 }
 
 // TestNode_JoinRefused ensures that a node that is a cluster of its own is told so when it is to join another one, which does not
 // take it in, and that a new node in the same gossip joins one cluster, not both: it waits until only one has a leader.
 func TestNode_JoinRefused(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 1, clustertest.Growing)
-	alone := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.BootstrapExpect = nil, 1 })
-	alone.WaitReady()
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
-	defer cancel()
-	if err := alone.Join(ctx, []string{c.Nodes[0].Config.Gossip}); !errors.Is(err, cluster.ErrRefused) ||
-		!strings.Contains(err.Error(), "--reset") {
-		t.Errorf("a node with a cluster of its own: %v", err)
-	}
-	fresh := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
-	if err := fresh.Join(ctx, []string{c.Nodes[0].Config.Gossip}); err != nil {
-		t.Errorf("a new node: %v", err)
-	}
-	for until := time.Now().Add(time.Second); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
-		if got := fresh.Status().Voters; len(got) > 0 {
-			t.Fatalf("a new node between two clusters has the voters %v", got)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, clustertest.Growing)
+		alone := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.BootstrapExpect = nil, 1 })
+		alone.WaitReady()
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+		defer cancel()
+		if err := alone.Join(ctx, []string{c.Nodes[0].Config.Gossip}); !errors.Is(err, cluster.ErrRefused) ||
+			!strings.Contains(err.Error(), "--reset") {
+			t.Errorf("a node with a cluster of its own: %v", err)
 		}
-	}
-	alone.Kill()
-	fresh.WaitReady()
+		fresh := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
+		if err := fresh.Join(ctx, []string{c.Nodes[0].Config.Gossip}); err != nil {
+			t.Errorf("a new node: %v", err)
+		}
+		for until := time.Now().Add(time.Second); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
+			if got := fresh.Status().Voters; len(got) > 0 {
+				t.Fatalf("a new node between two clusters has the voters %v", got)
+			}
+		}
+		alone.Kill()
+		fresh.WaitReady()
+	})
 }
 
 // TestTable_ShortDeadlineLongWay ensures that writes with a deadline that is long enough for a request to a leader far away,

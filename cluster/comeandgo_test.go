@@ -31,132 +31,144 @@ func wantServers(c *clustertest.Cluster, names ...string) func() error {
 // until another node has its vote. A removed node that comes back joins again.
 func TestNode_RemoveAfter(t *testing.T) {
 	t.Parallel()
-	edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
-	c := clustertest.New(t, 4, edit)
-	c.Leader().Create("t")
-	c.Leader().Put("t", "k", "v")
-	c.Nodes[2].Kill()
-	c.Nodes[3].Kill()
-	elected := time.Now()
-	testkit.Within(t, testkit.LongPatience, "the nonvoter is removed", func() error {
-		if time.Since(elected) > 3*time.Second {
-			c.Leader().TransferLeader(t.Context(), "")
-			elected = time.Now()
-		}
-		return wantServers(c, "n1", "n2", "n3")()
+	testkit.Simulate(t, func(t *testing.T) {
+		edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
+		c := clustertest.New(t, 4, edit)
+		c.Leader().Create("t")
+		c.Leader().Put("t", "k", "v")
+		c.Nodes[2].Kill()
+		c.Nodes[3].Kill()
+		elected := time.Now()
+		testkit.Within(t, testkit.LongPatience, "the nonvoter is removed", func() error {
+			if time.Since(elected) > 3*time.Second {
+				c.Leader().TransferLeader(t.Context(), "")
+				elected = time.Now()
+			}
+			return wantServers(c, "n1", "n2", "n3")()
+		})
+		c.Eventually("the silent voter keeps its vote", wantVoters(c, 3, "n1", "n2", "n3"))
+		back := c.Nodes[3]
+		back.Start()
+		c.Eventually("the removed node starts again", restarts(back))
+		back.Start()
+		back.WaitReady()
+		back.Want("t", "k", "v")
+		c.Eventually("the silent voter is removed", wantServers(c, "n1", "n2", "n4"))
+		c.Eventually("three vote", wantVoters(c, 3))
 	})
-	c.Eventually("the silent voter keeps its vote", wantVoters(c, 3, "n1", "n2", "n3"))
-	back := c.Nodes[3]
-	back.Start()
-	c.Eventually("the removed node starts again", restarts(back))
-	back.Start()
-	back.WaitReady()
-	back.Want("t", "k", "v")
-	c.Eventually("the silent voter is removed", wantServers(c, "n1", "n2", "n4"))
-	c.Eventually("three vote", wantVoters(c, 3))
 }
 
 // TestNode_LeaveKeepsMajority ensures that a voter cannot leave if the others could not continue without it.
 func TestNode_LeaveKeepsMajority(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	followers := c.Followers()
-	followers[0].Kill()
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-	defer cancel()
-	if err := followers[1].Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
-		t.Fatalf("leave: %v", err)
-	}
-	followers[1].Create("t")
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		followers := c.Followers()
+		followers[0].Kill()
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		if err := followers[1].Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
+			t.Fatalf("leave: %v", err)
+		}
+		followers[1].Create("t")
+	})
 }
 
 // TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes continue without that zone.
 func TestNode_Zones(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
-	west := c.Add(func(cfg *cluster.Config) { cfg.Zone = "west" })
-	c.Add(func(cfg *cluster.Config) { cfg.Zone = "north" })
-	c.Add(func(cfg *cluster.Config) { cfg.Zone, cfg.Nonvoter = "home", true })
-	c.Eventually("each zone has one vote", func() error {
-		if s := west.Status(); len(s.Voters) != 3 || !slices.Equal(s.Voters[1:], []string{"n4", "n5"}) || s.VotersWanted != 3 {
-			return fmt.Errorf("voters %v, %d wanted", s.Voters, s.VotersWanted)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
+		west := c.Add(func(cfg *cluster.Config) { cfg.Zone = "west" })
+		c.Add(func(cfg *cluster.Config) { cfg.Zone = "north" })
+		c.Add(func(cfg *cluster.Config) { cfg.Zone, cfg.Nonvoter = "home", true })
+		c.Eventually("each zone has one vote", func() error {
+			if s := west.Status(); len(s.Voters) != 3 || !slices.Equal(s.Voters[1:], []string{"n4", "n5"}) || s.VotersWanted != 3 {
+				return fmt.Errorf("voters %v, %d wanted", s.Voters, s.VotersWanted)
+			}
+			return nil
+		})
+		if m := mustMembers(t, west)[0]; m.Zone != "east" {
+			t.Errorf("%+v", m)
 		}
-		return nil
+		for _, n := range c.Nodes[:3] {
+			n.Kill()
+		}
+		west.Create("t")
 	})
-	if m := mustMembers(t, west)[0]; m.Zone != "east" {
-		t.Errorf("%+v", m)
-	}
-	for _, n := range c.Nodes[:3] {
-		n.Kill()
-	}
-	west.Create("t")
 }
 
 // TestNode_QuickReplacement ensures that a cluster lives on if each node leaves as soon as the next one is ready. A node that was
 // removed meanwhile knows none of the new ones, and must still find out that its tables are outdated.
 func TestNode_QuickReplacement(t *testing.T) {
 	t.Parallel()
-	edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
-	c := clustertest.New(t, 1, clustertest.Growing, edit)
-	last, away := c.Nodes[0], c.Add(edit)
-	last.Create("t")
-	c.Eventually("the node knows its cluster", func() error {
-		_, err := os.Stat(filepath.Join(away.Config.DataDir, "cluster"))
-		return err
-	})
-	away.WaitReady()
-	away.Kill()
-	c.Eventually("the node is removed", func() error { return last.Remove(t.Context(), away.Name()) })
-	for range 3 {
-		next := c.Add(edit)
-		next.WaitReady()
-		if err := last.Leave(t.Context()); err != nil {
-			t.Fatal(err)
+	testkit.Simulate(t, func(t *testing.T) {
+		edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
+		c := clustertest.New(t, 1, clustertest.Growing, edit)
+		last, away := c.Nodes[0], c.Add(edit)
+		last.Create("t")
+		c.Eventually("the node knows its cluster", func() error {
+			_, err := os.Stat(filepath.Join(away.Config.DataDir, "cluster"))
+			return err
+		})
+		away.WaitReady()
+		away.Kill()
+		c.Eventually("the node is removed", func() error { return last.Remove(t.Context(), away.Name()) })
+		for range 3 {
+			next := c.Add(edit)
+			next.WaitReady()
+			if err := last.Leave(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			last = next
+			last.Put("t", "k", "v")
 		}
-		last = next
-		last.Put("t", "k", "v")
-	}
-	away.Config.Join = []string{last.Config.Gossip}
-	away.Start()
-	c.Eventually("the removed node starts again", restarts(away))
+		away.Config.Join = []string{last.Config.Gossip}
+		away.Start()
+		c.Eventually("the removed node starts again", restarts(away))
+	})
 }
 
 // TestNode_LeaveTogether ensures that the leader and all other voters but one can leave at the same time.
 func TestNode_LeaveTogether(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 4)
-	followers := c.Followers()
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
-	defer cancel()
-	var leaving sync.WaitGroup
-	for _, n := range append(followers[1:], c.Leader()) {
-		leaving.Go(func() {
-			if err := n.Leave(ctx); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	leaving.Wait()
-	followers[0].Create("t")
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 4)
+		followers := c.Followers()
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+		defer cancel()
+		var leaving sync.WaitGroup
+		for _, n := range append(followers[1:], c.Leader()) {
+			leaving.Go(func() {
+				if err := n.Leave(ctx); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		leaving.Wait()
+		followers[0].Create("t")
+	})
 }
 
 // TestNode_LeaveAnswerLost ensures that Leave ends if the node was removed without an answer. No leader speaks to it any more.
 func TestNode_LeaveAnswerLost(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 2)
-	n := c.Followers()[0]
-	c.Eventually("the node is removed", n.BeginLeave)
-	c.Eventually("the node has no leader", func() error {
-		if leader := n.Status().Leader; leader != "" {
-			return fmt.Errorf("it follows %s", leader)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 2)
+		n := c.Followers()[0]
+		c.Eventually("the node is removed", n.BeginLeave)
+		c.Eventually("the node has no leader", func() error {
+			if leader := n.Status().Leader; leader != "" {
+				return fmt.Errorf("it follows %s", leader)
+			}
+			return nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if err := n.Leave(ctx); err != nil {
+			t.Fatal(err)
 		}
-		return nil
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.Busy*5*time.Second)
-	defer cancel()
-	if err := n.Leave(ctx); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // restarts returns a check that a node has ended in order to start again.

@@ -39,7 +39,7 @@ func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID())
 // BeginLeave has the leader remove this node, as a Leave does whose answer is lost.
 func (n *Node) BeginLeave() error {
 	n.survey.leaving.Store(true)
-	return n.removeServer(n.ctx, n.id)
+	return n.removeServer(n.ctx, n.id, &attempts{})
 }
 
 // Receive has this node get a message of a leader, and reports whether raft has accepted it.

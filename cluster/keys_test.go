@@ -127,26 +127,28 @@ func TestNode_KeyRotation(t *testing.T) {
 // TestNode_KeyRemovalThenHandOver ensures that raft's idle connections, which a removal has closed, cost nothing.
 func TestNode_KeyRemovalThenHandOver(t *testing.T) {
 	t.Parallel()
-	c := newPatient(t, 3)
-	ctx := t.Context()
-	n1 := c.Nodes[0]
-	inUse := c.Secret
-	for range 3 {
-		next := trust.NewSecret()
-		setSecrets(t, c, inUse, next)
-		setSecrets(t, c, next, inUse)
-		leader := c.Leader()
-		to := c.Followers()[0].Config.Name
-		setSecrets(t, c, next)
-		inUse = next
-		if err := leader.TransferLeader(ctx, to); err != nil {
-			t.Errorf("hand over after the removal: %v", err)
-		}
-		c.Eventually("the other node leads", func() error {
-			if s := n1.Status(); s.Leader != to {
-				return fmt.Errorf("%s leads", s.Leader)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newPatient(t, 3)
+		ctx := t.Context()
+		n1 := c.Nodes[0]
+		inUse := c.Secret
+		for range 3 {
+			next := trust.NewSecret()
+			setSecrets(t, c, inUse, next)
+			setSecrets(t, c, next, inUse)
+			leader := c.Leader()
+			to := c.Followers()[0].Config.Name
+			setSecrets(t, c, next)
+			inUse = next
+			if err := leader.TransferLeader(ctx, to); err != nil {
+				t.Errorf("hand over after the removal: %v", err)
 			}
-			return nil
-		})
-	}
+			c.Eventually("the other node leads", func() error {
+				if s := n1.Status(); s.Leader != to {
+					return fmt.Errorf("%s leads", s.Leader)
+				}
+				return nil
+			})
+		}
+	})
 }

@@ -64,7 +64,7 @@ func TestNode_LargeCluster(t *testing.T) {
 	})
 
 	// Many new members need the admissions before their own. The log has the first entry already, so raft ignores the data.
-	testkit.Promptly(t, "sending earlier admissions", testkit.Busy*time.Second, func() time.Duration {
+	testkit.Promptly(t, "sending earlier admissions", time.Second, func() time.Duration {
 		began := time.Now()
 		for range 10 { // a pause after each would take 5 s
 			admissions := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: make([]byte, 32<<10)}
@@ -84,7 +84,7 @@ func TestNode_LargeCluster(t *testing.T) {
 		away += time.Hour
 		c.Nodes[8].Suspend(away)
 		c.Nodes[8].WaitReady()
-		if took := time.Since(began); took > 900*time.Millisecond {
+		if took := time.Since(began); took > testkit.Limit(900*time.Millisecond) {
 			return fmt.Errorf("it took %v", took)
 		}
 		return nil

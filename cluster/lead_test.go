@@ -43,77 +43,83 @@ func TestNode_LeadsOnceItCanWrite(t *testing.T) {
 // TestNode_LeaderRefusesOne ensures that a voter which a firewall keeps from the leader's port does not take the leader for dead.
 func TestNode_LeaderRefusesOne(t *testing.T) {
 	t.Parallel()
-	var refuse atomic.Bool
-	var refused atomic.Int64
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
-		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
-		if cfg.Name == "n1" {                  // the first in turn to call an election
-			cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-				if refuse.Load() {
-					refused.Add(1)
-					return nil, syscall.ECONNREFUSED
+	testkit.Simulate(t, func(t *testing.T) {
+		var refuse atomic.Bool
+		var refused atomic.Int64
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
+			if cfg.Name == "n1" {                  // the first in turn to call an election
+				cfg.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+					if refuse.Load() {
+						refused.Add(1)
+						return nil, syscall.ECONNREFUSED
+					}
+					return cfg.Network.Dial(ctx, address)
 				}
-				return new(net.Dialer).DialContext(ctx, network, address)
 			}
+		})
+		c.Agree()
+		refuse.Store(true)
+		if err := c.Leader().TransferLeader(t.Context(), "n3"); err != nil {
+			t.Fatal(err)
+		}
+		n3 := c.Nodes[2]
+		n3.Create("t")
+		term := n3.Status().Term
+		before := refused.Load()
+		c.Eventually("n1 was refused again and again", func() error {
+			if n := refused.Load() - before; n < 20 {
+				return fmt.Errorf("%d times", n)
+			}
+			return nil
+		})
+		if s := n3.Status(); s.Leader != "n3" || s.Term != term {
+			t.Errorf("%s leads in term %d, n3 led in term %d", s.Leader, s.Term, term)
 		}
 	})
-	c.Agree()
-	refuse.Store(true)
-	if err := c.Leader().TransferLeader(t.Context(), "n3"); err != nil {
-		t.Fatal(err)
-	}
-	n3 := c.Nodes[2]
-	n3.Create("t")
-	term := n3.Status().Term
-	before := refused.Load()
-	c.Eventually("n1 was refused again and again", func() error {
-		if n := refused.Load() - before; n < 20 {
-			return fmt.Errorf("%d times", n)
-		}
-		return nil
-	})
-	if s := n3.Status(); s.Leader != "n3" || s.Term != term {
-		t.Errorf("%s leads in term %d, n3 led in term %d", s.Leader, s.Term, term)
-	}
 }
 
 // TestNode_TransferToSilent ensures that writes continue when the leadership is to go to a voter that the leader cannot reach, and
 // that the caller is told why it stays.
 func TestNode_TransferToSilent(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	leader, silent := c.Leader(), c.Followers()[0]
-	leader.Create("t")
-	links.Part(silent)
-	leader.Put("t", "k", "1") // the silent voter lacks it
-	err := leader.TransferLeader(t.Context(), silent.Config.Name)
-	if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" is unreachable") {
-		t.Errorf("the error is %v", err)
-	}
-	leader.Put("t", "k", "2")
-	if err := leader.TransferLeader(t.Context(), ""); err != nil {
-		t.Errorf("to any voter: %v", err)
-	}
-	if events := leader.Status().Events; events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
-		t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		leader, silent := c.Leader(), c.Followers()[0]
+		leader.Create("t")
+		links.Part(silent)
+		leader.Put("t", "k", "1") // the silent voter lacks it
+		err := leader.TransferLeader(t.Context(), silent.Config.Name)
+		if err == nil || !strings.Contains(err.Error(), silent.Config.Name+" is unreachable") {
+			t.Errorf("the error is %v", err)
+		}
+		leader.Put("t", "k", "2")
+		if err := leader.TransferLeader(t.Context(), ""); err != nil {
+			t.Errorf("to any voter: %v", err)
+		}
+		if events := leader.Status().Events; events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
+			t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
+		}
+	})
 }
 
 // TestNode_LeaderBackBeforeTurn ensures that a voter calls no election against a leader that has restarted and won a later term
 // before it is that voter's turn.
 func TestNode_LeaderBackBeforeTurn(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 3 * time.Second }) // no other election
-	leader := c.Leader()
-	leader.Create("t")
-	term := leader.Status().Term
-	for _, n := range c.Followers() {
-		n.Put("t", "k", "v") // so it knows the leader
-		n.NoticeEnd(leader.Node, term-1)
-		n.Put("t", "k", "v")
-		if now := n.Status().Term; now != term {
-			t.Fatalf("%s has gone from term %d to %d", n.Config.Name, term, now)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 3 * time.Second }) // no other election
+		leader := c.Leader()
+		leader.Create("t")
+		term := leader.Status().Term
+		for _, n := range c.Followers() {
+			n.Put("t", "k", "v") // so it knows the leader
+			n.NoticeEnd(leader.Node, term-1)
+			n.Put("t", "k", "v")
+			if now := n.Status().Term; now != term {
+				t.Fatalf("%s has gone from term %d to %d", n.Config.Name, term, now)
+			}
 		}
-	}
+	})
 }

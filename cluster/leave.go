@@ -25,7 +25,7 @@ const refusedLeavePause = 250 * time.Millisecond
 var ErrLastMember = fmt.Errorf("%w: this is the only member of the cluster", ErrRefused)
 
 // Remove removes the server with this name or id, which is down permanently. It refuses to remove one that is alive: use Leave
-// there.
+// there. The error is dict.ErrUnknownOutcome if the removal may still take effect.
 func (n *Node) Remove(ctx context.Context, name string) error {
 	id, err := n.raft.findServer(name)
 	if err != nil {
@@ -34,15 +34,16 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	if n.peers.isAlive(ctx, id) {
 		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
 	}
-	return n.removeServer(ctx, id)
+	return n.removeServer(ctx, id, &attempts{})
 }
 
-// Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first.
+// Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first. After
+// dict.ErrUnknownOutcome the node keeps running, and stops if it finds that it was removed after all.
 func (n *Node) Leave(ctx context.Context) error {
 	n.survey.leaving.Store(true)
-	if err := n.removeServer(ctx, n.id); err != nil {
+	if err := n.removeServer(ctx, n.id, &attempts{}); err != nil {
 		n.survey.leaving.Store(false)
-		return fmt.Errorf("leave: %w", err)
+		return err
 	}
 	n.disk.markLeft()
 	n.stopAfterLeaving()
@@ -58,7 +59,7 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 	n.survey.leaving.Store(true)
 	if err := n.removeSelfPatiently(ctx); err != nil {
 		n.survey.leaving.Store(false)
-		return fmt.Errorf("leave: %w", err)
+		return err
 	}
 	if err := n.disk.dir.Discard(reason); err != nil {
 		n.disk.markLeft()
@@ -69,12 +70,13 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 
 // removeSelfPatiently repeats the removal of this node while the leader refuses it.
 func (n *Node) removeSelfPatiently(ctx context.Context) error {
+	var tried attempts
 	for {
 		if slices.Equal(n.raft.serverIDs(), []string{n.id}) && !n.hasNewcomer(ctx) {
 			return ErrLastMember
 		}
-		err := n.removeServer(ctx, n.id)
-		if !errors.Is(err, ErrRefused) {
+		err := n.removeServer(ctx, n.id, &tried)
+		if err == nil || !errors.Is(tried.reason, ErrRefused) {
 			return err
 		}
 		sleep(ctx, refusedLeavePause)
@@ -102,18 +104,22 @@ func (n *Node) stopAfterLeaving() {
 	n.cancel(ErrClosed)
 }
 
-// removeServer asks the leader to remove a server. It tries again until ctx ends, unless the leader refuses.
-func (n *Node) removeServer(ctx context.Context, id string) error {
+// removeServer asks the leader to remove a server. It tries again until ctx ends, unless the leader refuses. The error is
+// dict.ErrUnknownOutcome if the server may have been removed, or may still be.
+func (n *Node) removeServer(ctx context.Context, id string, tried *attempts) error {
 	for {
-		_, err := n.peers.askLeader(ctx, askRemove, []byte(id))
-		if err == nil || errors.Is(err, ErrRefused) {
-			return err
+		err := tried.askLeader(ctx, n.peers, askRemove, []byte(id))
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, ErrRefused) {
+			return tried.failure(err)
 		}
 		if id == n.id && n.survey.unlisted.Load() {
 			return nil // An earlier request has succeeded, and its answer was lost.
 		}
 		if n.raft.backOff(ctx) != nil {
-			return fmt.Errorf("%w: %w", ErrNoLeader, err)
+			return tried.failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.reason))
 		}
 	}
 }
@@ -134,7 +140,7 @@ func (l *leader) serveRemove(ctx context.Context, id string) error {
 		return l.reconfigure(ctx, change{kind: remove, id: id, why: "requested by leave, leave_on_stop or remove"})
 	}
 	if err := l.transferTo(ctx, ""); err != nil {
-		return err
+		return fmt.Errorf("%w: the leadership must be transferred first: %v", peer.ErrNotDone, err)
 	}
 	return errNotLeader
 }

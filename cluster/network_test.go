@@ -41,8 +41,9 @@ var errLinkCut = errors.New("link is cut")
 
 // Join lets the node that is made from cfg reach the others by these links.
 func (l *network) Join(cfg *cluster.Config) {
-	from, next := cfg.Bind, net.Dialer{}
-	cfg.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
+	from := cfg.Bind
+	next := networkOf(cfg)
+	cfg.Dial = func(ctx context.Context, _, to string) (net.Conn, error) {
 		l.mu.Lock()
 		blocked := l.blocked[to]
 		l.mu.Unlock()
@@ -53,7 +54,7 @@ func (l *network) Join(cfg *cluster.Config) {
 			}
 			return nil, context.DeadlineExceeded
 		}
-		c, err := next.DialContext(ctx, network, to)
+		c, err := next.Dial(ctx, to)
 		if err != nil {
 			return nil, err
 		}
@@ -82,18 +83,26 @@ func (l *network) Join(cfg *cluster.Config) {
 // gossip that they are behind.
 func (l *network) JoinWithUDP(cfg *cluster.Config) {
 	l.Join(cfg)
-	cfg.Network = udpLinks{links: l, from: cfg.Bind}
+	cfg.Network = udpLinks{Network: networkOf(cfg), links: l, from: cfg.Bind}
 }
 
-// udpLinks is the system's network, with UDP ports of the type udpLink.
+// networkOf returns the real or simulated network of a node.
+func networkOf(cfg *cluster.Config) peer.Network {
+	if cfg.Network == nil {
+		return peer.SystemNetwork{}
+	}
+	return cfg.Network
+}
+
+// udpLinks is a network with UDP ports of the type udpLink.
 type udpLinks struct {
-	peer.SystemNetwork
+	peer.Network
 	links *network
 	from  string
 }
 
 func (u udpLinks) ListenPacket(address string) (net.PacketConn, error) {
-	conn, err := u.SystemNetwork.ListenPacket(address)
+	conn, err := u.Network.ListenPacket(address)
 	if err != nil {
 		return nil, err
 	}

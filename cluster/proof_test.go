@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 )
 
 // readyWithin starts a node again, and ensures that it answers lookups before long.
@@ -47,89 +48,101 @@ func TestNode_SlowDisks(t *testing.T) {
 // TestNode_OneWay ensures that a restarted node becomes ready although a firewall blocks its way to the leader's port.
 func TestNode_OneWay(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	back := c.Followers()[0]
-	back.Kill()
-	c.Leader().Put("t", "new", "v")
-	links.Block(c.Leader().Config.Bind)
-	readyWithin(t, back, 5*time.Second)
-	back.Want("t", "new", "v")
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		back := c.Followers()[0]
+		back.Kill()
+		c.Leader().Put("t", "new", "v")
+		links.Block(c.Leader().Config.Bind)
+		readyWithin(t, back, 5*time.Second)
+		back.Want("t", "new", "v")
+	})
 }
 
 // TestNode_Suspended ensures that a node whose clock stood still, as in a virtual machine that was suspended, answers nothing before
 // the leader has proved again that its tables are current.
 func TestNode_Suspended(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	n := c.Followers()[0]
-	links.Part(n)
-	n.Want("t", "k", "")
-	n.Suspend(10 * time.Second)
-	if _, found, err := n.Lookup("t", "k"); err == nil {
-		t.Errorf("it answers at once: %v", found)
-	}
-	links.Heal()
-	n.WaitReady()
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		n := c.Followers()[0]
+		links.Part(n)
+		n.Want("t", "k", "")
+		n.Suspend(10 * time.Second)
+		if _, found, err := n.Lookup("t", "k"); err == nil {
+			t.Errorf("it answers at once: %v", found)
+		}
+		links.Heal()
+		n.WaitReady()
+	})
 }
 
 // TestNode_OtherRun ensures that a proof for a former run of a node proves nothing to this one.
 func TestNode_OtherRun(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	n := c.Followers()[0]
-	n.Kill()
-	c.Leader().Put("t", "new", "v")
-	links.Part(n)
-	n.Start()
-	n.TellLater()
-	if _, found, err := n.Lookup("t", "new"); err == nil {
-		t.Errorf("it answers at once: %v", found)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		n := c.Followers()[0]
+		n.Kill()
+		c.Leader().Put("t", "new", "v")
+		links.Part(n)
+		n.Start()
+		n.TellLater()
+		if _, found, err := n.Lookup("t", "new"); err == nil {
+			t.Errorf("it answers at once: %v", found)
+		}
+	})
 }
 
 // TestNode_Untold ensures that a node to which the leader proves nothing, as one of version 1.0 does, asks it and keeps answering.
 func TestNode_Untold(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Leader().Create("t")
-	c.Agree()
-	n := c.Followers()[0]
-	n.Forget()
-	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		n.Want("t", "k", "")
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		c.Leader().Create("t")
+		c.Agree()
+		n := c.Followers()[0]
+		n.Forget()
+		for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+			n.Want("t", "k", "")
+		}
+	})
 }
 
 // TestNode_SilentHosts ensures that hosts which do not answer delay nothing for the others.
 func TestNode_SilentHosts(t *testing.T) {
 	t.Parallel()
-	var links network
-	c := clustertest.New(t, 5, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
-	others := c.Followers()
-	links.Block(others[0].Config.Bind, others[1].Config.Bind)
-	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		others[2].Want("t", "k", "")
-		others[3].Want("t", "k", "")
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 5, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+		others := c.Followers()
+		links.Block(others[0].Config.Bind, others[1].Config.Bind)
+		for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+			others[2].Want("t", "k", "")
+			others[3].Want("t", "k", "")
+		}
+	})
 }
 
 // TestNode_LongWay ensures that nodes far from each other form a cluster.
 func TestNode_LongWay(t *testing.T) {
 	t.Parallel()
-	var links network
-	links.Delay(150 * time.Millisecond) // a round trip takes 300 ms
-	c := clustertest.New(t, 3, links.Join)
-	c.Leader().Create("t")
-	c.Agree()
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		links.Delay(150 * time.Millisecond) // a round trip takes 300 ms
+		c := clustertest.New(t, 3, links.Join)
+		c.Leader().Create("t")
+		c.Agree()
+	})
 }

@@ -42,50 +42,54 @@ func compacted(t *testing.T) *clustertest.Node {
 // from its snapshot, which is committed to its end, and has every entry again once there is a leader.
 func TestNode_WatermarkLost(t *testing.T) {
 	t.Parallel()
-	n := compacted(t)
-	n.Put("t", "new", "v")
-	n.Kill()
-	if err := os.Truncate(filepath.Join(n.Config.DataDir, "applied"), 0); err != nil {
-		t.Fatal(err)
-	}
-	n.Start()
-	n.WaitReady()
-	for i := range 20 {
-		n.Want("t", fmt.Sprint("old", i), "v")
-	}
-	if v, found, err := n.Lookup("t", "new"); !errors.Is(err, dict.ErrRetry) &&
-		(err != nil || !found || string(v) != "v") {
-		t.Fatalf("an entry behind the snapshot: %q %v %v", v, found, err)
-	}
-	testkit.Eventually(t, "all entries are back", func() error {
-		v, found, err := n.Lookup("t", "new")
-		if err != nil || !found || string(v) != "v" {
-			return fmt.Errorf("%q %v %v", v, found, err)
+	testkit.Simulate(t, func(t *testing.T) {
+		n := compacted(t)
+		n.Put("t", "new", "v")
+		n.Kill()
+		if err := os.Truncate(filepath.Join(n.Config.DataDir, "applied"), 0); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		n.Start()
+		n.WaitReady()
+		for i := range 20 {
+			n.Want("t", fmt.Sprint("old", i), "v")
+		}
+		if v, found, err := n.Lookup("t", "new"); !errors.Is(err, dict.ErrRetry) &&
+			(err != nil || !found || string(v) != "v") {
+			t.Fatalf("an entry behind the snapshot: %q %v %v", v, found, err)
+		}
+		testkit.Eventually(t, "all entries are back", func() error {
+			v, found, err := n.Lookup("t", "new")
+			if err != nil || !found || string(v) != "v" {
+				return fmt.Errorf("%q %v %v", v, found, err)
+			}
+			return nil
+		})
+		n.Put("t", "after", "v")
 	})
-	n.Put("t", "after", "v")
 }
 
 // TestNode_StaleFromTheStart ensures that a node with a bound on staleness, restarted without a leader, answers
 // nothing: it does not know for how long it was down.
 func TestNode_StaleFromTheStart(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 2, func(cfg *cluster.Config) { cfg.MaxStaleness = time.Hour })
-	c.Leader().Create("t")
-	c.Nodes[0].Put("t", "k", "v")
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-	n := c.Nodes[0]
-	n.Start()
-	if _, _, err := n.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
-		t.Fatalf("lookup: %v", err)
-	}
-	c.Nodes[1].Start()
-	testkit.Eventually(t, "lookups are answered", func() error {
-		_, _, err := n.Lookup("t", "k")
-		return err
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 2, func(cfg *cluster.Config) { cfg.MaxStaleness = time.Hour })
+		c.Leader().Create("t")
+		c.Nodes[0].Put("t", "k", "v")
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		n := c.Nodes[0]
+		n.Start()
+		if _, _, err := n.Lookup("t", "k"); !errors.Is(err, dict.ErrRetry) {
+			t.Fatalf("lookup: %v", err)
+		}
+		c.Nodes[1].Start()
+		testkit.Eventually(t, "lookups are answered", func() error {
+			_, _, err := n.Lookup("t", "k")
+			return err
+		})
 	})
 }
 
@@ -147,22 +151,24 @@ func snapshotOf(t *testing.T, donor, to *clustertest.Node, ahead uint64) {
 // leader do not follow on it, so each would be refused.
 func TestNode_LogBeforeSnapshot(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 3)
-	c.Leader().Create("t")
-	c.Agree()
-	behind := c.Followers()[0]
-	behind.Kill()
-	donor := c.Leader()
-	donor.Put("t", "k", "v")
-	donor.Kill()
-	snapshotOf(t, donor, behind, 0)
-	behind.Start()
-	behind.Kill()
-	stores := openStores(t, behind)
-	defer stores.Close()
-	if last, err := stores.Log.LastIndex(); err != nil || last != 0 {
-		t.Errorf("the log still ends at entry %d, %v", last, err)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		c.Leader().Create("t")
+		c.Agree()
+		behind := c.Followers()[0]
+		behind.Kill()
+		donor := c.Leader()
+		donor.Put("t", "k", "v")
+		donor.Kill()
+		snapshotOf(t, donor, behind, 0)
+		behind.Start()
+		behind.Kill()
+		stores := openStores(t, behind)
+		defer stores.Close()
+		if last, err := stores.Log.LastIndex(); err != nil || last != 0 {
+			t.Errorf("the log still ends at entry %d, %v", last, err)
+		}
+	})
 }
 
 // TestNode_KilledWithSnapshot ensures that a node continues which was killed when it had taken over the leader's
@@ -178,39 +184,41 @@ func TestNode_KilledWithSnapshot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := clustertest.New(t, 3)
-			c.Leader().Create("t")
-			c.Agree()
-			behind := c.Leader()
-			others := c.Followers()
-			for _, n := range others {
-				n.Kill()
-			}
-			for i := range test.uncommitted { // each waits for a quorum, and gives up
-				behind.TryPut("t", fmt.Sprint("lost", i), "v", time.Millisecond)
-			}
-			behind.Kill()
-			for _, n := range others {
-				n.Start()
-			}
-			for i := range 30 {
-				c.Leader().Put("t", fmt.Sprint(i), "v")
-			}
-			c.Agree()
-			for _, n := range others { // a new leader begins behind the snapshot
-				n.Kill()
-			}
-			snapshotOf(t, others[0], behind, test.ahead)
-			for _, n := range append(others, behind) {
-				n.Start()
-			}
-			behind.Put("t", "after", "v")
-			behind.WaitReady()
-			for i := range 30 {
-				behind.Want("t", fmt.Sprint(i), "v")
-			}
-			behind.Want("t", "lost0", "")
-			c.Agree()
+			testkit.Simulate(t, func(t *testing.T) {
+				c := clustertest.New(t, 3)
+				c.Leader().Create("t")
+				c.Agree()
+				behind := c.Leader()
+				others := c.Followers()
+				for _, n := range others {
+					n.Kill()
+				}
+				for i := range test.uncommitted { // each waits for a quorum, and gives up
+					behind.TryPut("t", fmt.Sprint("lost", i), "v", time.Millisecond)
+				}
+				behind.Kill()
+				for _, n := range others {
+					n.Start()
+				}
+				for i := range 30 {
+					c.Leader().Put("t", fmt.Sprint(i), "v")
+				}
+				c.Agree()
+				for _, n := range others { // a new leader begins behind the snapshot
+					n.Kill()
+				}
+				snapshotOf(t, others[0], behind, test.ahead)
+				for _, n := range append(others, behind) {
+					n.Start()
+				}
+				behind.Put("t", "after", "v")
+				behind.WaitReady()
+				for i := range 30 {
+					behind.Want("t", fmt.Sprint(i), "v")
+				}
+				behind.Want("t", "lost0", "")
+				c.Agree()
+			})
 		})
 	}
 }
@@ -219,36 +227,40 @@ func TestNode_KilledWithSnapshot(t *testing.T) {
 // yet the first configuration.
 func TestNode_KilledWhileForming(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 0)
-	n := c.Add()
-	n.Kill()
-	stores := openStores(t, n)
-	if err := errors.Join(stores.Stable.SetUint64([]byte("CurrentTerm"), 1), stores.Close()); err != nil {
-		t.Fatal(err)
-	}
-	n.Config.BootstrapExpect = 1
-	n.Start()
-	n.WaitReady()
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 0)
+		n := c.Add()
+		n.Kill()
+		stores := openStores(t, n)
+		if err := errors.Join(stores.Stable.SetUint64([]byte("CurrentTerm"), 1), stores.Close()); err != nil {
+			t.Fatal(err)
+		}
+		n.Config.BootstrapExpect = 1
+		n.Start()
+		n.WaitReady()
+	})
 }
 
 // TestNode_LargeLog ensures that a log of few but large entries is cut, as a start reads all of it.
 func TestNode_LargeLog(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	n := clustertest.New(t, 1).Nodes[0]
-	n.Create("t")
-	for i := range 200 { // 48 MB
-		n.Put("t", "k", fmt.Sprint(i)+strings.Repeat("v", 240_000))
-	}
-	testkit.Within(t, testkit.LongPatience, "the log is shorter", func() error {
-		files, err := filepath.Glob(filepath.Join(n.Config.DataDir, "wal", "*.wal"))
-		if len(files) == 0 || len(files) > 1 {
-			return fmt.Errorf("files of the log: %q, %v", files, err)
+	testkit.Simulate(t, func(t *testing.T) {
+		n := clustertest.New(t, 1).Nodes[0]
+		n.Create("t")
+		for i := range 200 { // 48 MB
+			n.Put("t", "k", fmt.Sprint(i)+strings.Repeat("v", 240_000))
 		}
-		return nil
+		testkit.Within(t, testkit.LongPatience, "the log is shorter", func() error {
+			files, err := filepath.Glob(filepath.Join(n.Config.DataDir, "wal", "*.wal"))
+			if len(files) == 0 || len(files) > 1 {
+				return fmt.Errorf("files of the log: %q, %v", files, err)
+			}
+			return nil
+		})
+		n.Kill()
+		n.Start()
+		n.WaitReady()
+		n.Want("t", "k", "199"+strings.Repeat("v", 240_000))
 	})
-	n.Kill()
-	n.Start()
-	n.WaitReady()
-	n.Want("t", "k", "199"+strings.Repeat("v", 240_000))
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/peer"
 	"postraft/dict"
 )
 
@@ -20,7 +21,7 @@ const (
 )
 
 // TransferLeader transfers the leadership to the voter with this name or id, or to any healthy voter if name is empty. The error
-// is ErrRefused if the named server is no voter or cannot write.
+// is ErrRefused if the named server is no voter or cannot write, and dict.ErrUnknownOutcome if the transfer may still happen.
 func (n *Node) TransferLeader(ctx context.Context, name string) error {
 	target := ""
 	if name != "" {
@@ -33,28 +34,25 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, transferCommandTimeout)
 	defer cancel()
 	if err := n.raft.waitForLeader(ctx); err != nil {
-		return fmt.Errorf("transfer leadership: %w: %w", ErrNoLeader, err)
+		return fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
 
 	previous := n.raft.leaderID()
-	var reason error // of the latest attempt that was not cut short
+	began := time.Now()
+	var tried attempts
 	for {
 		current := n.raft.leaderID()
 		if current != "" && (current == target || target == "" && current != previous) {
 			return nil
 		}
-		_, err := n.peers.askLeader(ctx, askTransfer, []byte(target))
+		err := tried.askLeader(ctx, n.peers, askTransfer, []byte(target))
 		if errors.Is(err, ErrRefused) {
-			return err
+			return tried.failure(err)
 		}
-		if reason == nil || ctx.Err() == nil {
-			reason = err
-		}
-		if ended := n.raft.backOff(ctx); ended != nil {
-			if reason == nil {
-				reason = ended
-			}
-			return fmt.Errorf("transfer leadership: %s is still the leader: %w: %w", nameOf(current), dict.ErrRetry, reason)
+		// The leader has tried for its whole time. Another attempt would be cut short, and its outcome would be unknown.
+		isHopeless := !tried.mayHaveEffect && time.Since(began) >= transferTimeout
+		if isHopeless || n.raft.backOff(ctx) != nil {
+			return tried.failure(fmt.Errorf("%s is still the leader: %w: %w", nameOf(previous), dict.ErrRetry, tried.reason))
 		}
 	}
 }
@@ -68,7 +66,7 @@ func (l *leader) handOver(ctx context.Context, why string) {
 }
 
 // transferTo transfers the leadership to the server with this id, or to any voter if target is empty. It tries again for
-// transferTimeout, because the successor may be starting or catching up.
+// transferTimeout, because the successor may be starting or catching up. The error is peer.ErrNotDone if raft was never asked.
 func (l *leader) transferTo(ctx context.Context, target string) error {
 	if target == l.id {
 		return nil // An earlier request has succeeded.
@@ -82,28 +80,28 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 	// In an idle cluster, a node notices a failing disk or a broken link only at the next entry. So a named successor has to store one.
 	if target != "" {
 		if err := l.commitEmpty(ctx); err != nil {
-			return fmt.Errorf("transfer leadership: %w", err)
+			return fmt.Errorf("%w: %v", peer.ErrNotDone, err)
 		}
 	}
 	required := l.raft.CommitIndex()
-	var reason error // of the latest attempt that was not cut short
+	var tried attempts
 	for {
 		successor, err := l.chooseSuccessor(ctx, target, required)
-		if err == nil {
+		switch {
+		case err == nil:
 			server := l.raft.server(successor)
 			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(server.ID, server.Address))
+		case target != "" && errors.Is(err, errUnfitToLead):
+			return tried.failure(fmt.Errorf("%w: %v", ErrRefused, err))
+		default:
+			err = fmt.Errorf("%w: %v", peer.ErrNotDone, err)
 		}
 		if err == nil || l.raft.leaderID() != l.id {
 			return nil
 		}
-		if target != "" && errors.Is(err, errUnfitToLead) {
-			return fmt.Errorf("%w: %w", ErrRefused, err)
-		}
-		if reason == nil || ctx.Err() == nil {
-			reason = err
-		}
+		tried.record(ctx, err)
 		if l.raft.backOff(ctx) != nil {
-			return fmt.Errorf("transfer leadership: %w", reason)
+			return tried.failure(tried.reason)
 		}
 	}
 }

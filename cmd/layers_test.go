@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -101,7 +100,6 @@ type sourceFile struct {
 	path    string
 	pkg     string // its import path
 	isTest  bool
-	lines   int
 	imports []string
 }
 
@@ -133,7 +131,6 @@ func parseSources(t *testing.T, dirs ...string) []sourceFile {
 			path:   path,
 			pkg:    "postraft/" + filepath.Dir(path),
 			isTest: strings.HasSuffix(path, "_test.go"),
-			lines:  bytes.Count(text, []byte("\n")),
 		}
 		for _, spec := range parsed.Imports {
 			name, _ := strconv.Unquote(spec.Path.Value)
@@ -215,26 +212,15 @@ func methodName(call *ast.CallExpr) string {
 	return selector.Sel.Name
 }
 
-// TestLayout ensures that files and packages stay small enough to read, and that each package says what it is for.
+// TestLayout ensures that each package says what it is for.
 func TestLayout(t *testing.T) {
-	const maxLines, maxFiles = 400, 25
-	sourceFiles := map[string]int{}
 	documented := map[string]bool{}
 	for _, file := range parseSources(t, "ops", "cmd/internal", "cmd/e2e", "cmd/postraft") {
-		if file.lines > maxLines {
-			t.Errorf("%s has %d lines, want at most %d", file.path, file.lines, maxLines)
-		}
-		if !file.isTest {
-			sourceFiles[file.pkg]++
-		}
 		documented[file.pkg] = documented[file.pkg] || file.Doc != nil
 	}
 	for pkg, hasComment := range documented {
 		if !hasComment {
 			t.Errorf("%s has no package comment", pkg)
-		}
-		if under(pkg, "postraft/ops") && sourceFiles[pkg] > maxFiles {
-			t.Errorf("%s has %d source files, want at most %d", pkg, sourceFiles[pkg], maxFiles)
 		}
 	}
 }

@@ -20,9 +20,9 @@ var (
 	// applied its creation yet.
 	ErrNoTable error = retryError("no such raft table")
 
-	// ErrUnknownOutcome says that a write was sent to the cluster and that its result is not known. It may have
+	// ErrUnknownOutcome says that a change was sent to the cluster and that its result is not known. It may have
 	// happened, or may still happen within seconds. It is an ErrRetry.
-	ErrUnknownOutcome error = retryError("the outcome of the write is unknown")
+	ErrUnknownOutcome error = retryError("the outcome is unknown")
 
 	// ErrFull says that a write would exceed the memory limit for tables. It is an ErrRetry.
 	ErrFull error = retryError("the tables are full")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 
@@ -39,14 +40,15 @@ type table struct {
 	set     *tables
 	name    string
 	kind    dict.Flags
-	entries map[string]string // nil: the table does not exist
-	always  string            // the value of every key
-	err     error             // of every access
-	block   bool              // updates, and making the table, wait for their deadline
-	blocked chan<- struct{}   // told when one does, if not nil
-	within  time.Duration     // the deadline of writes, while the table exists; 0 is a long one
-	made    chan<- struct{}   // told of each update, if not nil
-	vanish  bool              // the next update finds it dropped
+	entries map[string]string    // nil: the table does not exist
+	always  string               // the value of every key
+	err     error                // of every access
+	block   bool                 // updates, and making the table, wait for their deadline
+	blocked chan<- struct{}      // told when one does, if not nil
+	allowed chan<- time.Duration // if not nil, a write that blocks sends the time that it has left
+	within  time.Duration        // the deadline of writes, while the table exists; 0 is a long one
+	made    chan<- struct{}      // told of each update, if not nil
+	vanish  bool                 // the next update finds it dropped
 
 	onUpdate    func() // called at the start of each update, if not nil
 	onExpensive func() // called by a lookup of the key "expensive", if not nil
@@ -165,6 +167,9 @@ func (t *table) Update(ctx context.Context, key, value []byte) error {
 func (t *table) wait(ctx context.Context) error {
 	t.set.mu.Unlock()
 	defer t.set.mu.Lock()
+	if deadline, ok := ctx.Deadline(); ok && t.allowed != nil {
+		t.allowed <- time.Until(deadline)
+	}
 	if t.blocked != nil {
 		t.blocked <- struct{}{}
 	}
@@ -243,7 +248,7 @@ func serve(t testing.TB, cfg proxy.Config, edit func(*proxy.Service)) *harness {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Error("the server does not end")
 		}
 	})
@@ -297,7 +302,7 @@ func (c *client) want(text string) {
 // read returns the next n bytes, NUL as bars.
 func (c *client) read(n int) string {
 	c.t.Helper()
-	c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	c.SetReadDeadline(time.Now().Add(testkit.Patience))
 	for len(c.buf) < n {
 		b := make([]byte, 4096)
 		m, err := c.Read(b)
@@ -314,7 +319,7 @@ func (c *client) read(n int) string {
 // closed waits for the server to close the connection.
 func (c *client) closed() {
 	c.t.Helper()
-	c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	c.SetReadDeadline(time.Now().Add(testkit.Patience))
 	if n, err := c.Read(make([]byte, 1)); n > 0 || err == nil {
 		c.t.Fatal("the connection stays open")
 	} else if ne, ok := err.(net.Error); ok && ne.Timeout() {

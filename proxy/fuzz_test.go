@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 
@@ -57,7 +58,7 @@ func FuzzServeConn(f *testing.F) {
 		cancel()
 		select {
 		case <-ended:
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Fatal("the server does not end")
 		}
 	})

@@ -341,7 +341,7 @@ func TestServer_MostMemory(t *testing.T) {
 		good.send(lookupA)
 		good.want("status|0|value|1||")
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; { // until the last of them are dismissed
+	for deadline := time.Now().Add(testkit.Patience); ; { // until the last of them are dismissed
 		runtime.GC()
 		runtime.ReadMemStats(&after)
 		grown := int64(after.HeapAlloc) - int64(before.HeapAlloc)
@@ -463,68 +463,56 @@ func TestServer_TableDropped(t *testing.T) {
 	}
 }
 
-// TestServer_WriteDeadline ensures that a write that nobody answers is RETRY within its deadline.
+// TestServer_WriteDeadline ensures that a write that nobody answers is RETRY, and that it gets the shorter one of the server's and
+// the table's deadline. A table that is dropped meanwhile, and has to be created first, keeps the deadline that it had.
 func TestServer_WriteDeadline(t *testing.T) {
-	h := serve(t, proxy.Config{WriteTimeout: 100 * time.Millisecond}, nil)
-	h.tables.set("t", table{entries: map[string]string{}, block: true})
-	h.wantRetry(3 * time.Second)
-}
-
-// wantRetry ensures that an update of table t is RETRY within a time.
-func (h *harness) wantRetry(most time.Duration) {
-	h.t.Helper()
-	c := h.dial()
-	c.open("raft:t")
-	began := time.Now()
-	c.send("request|update|table|raft:t|flags|0|key|a|value|1||")
-	c.want("status|2||")
-	if took := time.Since(began); took > most {
-		h.t.Errorf("answered after %v", took)
-	}
-}
-
-// TestServer_TableDeadline ensures that a table with a deadline of its own is answered within that, where it is the
-// shorter one, and that meanwhile opens, lookups and other writes of other connections are answered at once.
-func TestServer_TableDeadline(t *testing.T) {
-	h := serve(t, proxy.Config{WriteTimeout: time.Second}, nil)
-	blocked := make(chan struct{}, 2)
-	h.tables.set("hasty", table{entries: map[string]string{"k": "1"}, block: true, blocked: blocked, within: 100 * time.Millisecond})
-	h.tables.set("slow", table{entries: map[string]string{"k": "1"}, block: true, blocked: blocked, within: time.Hour})
-	h.tables.set("fine", table{entries: map[string]string{}, within: time.Second})
-	for table, most := range map[string]time.Duration{"hasty": 700 * time.Millisecond, "slow": 3 * time.Second} {
-		for range 2 * runtime.GOMAXPROCS(0) {
-			h.dial().send("request|upd") // they have more time
-		}
-		c, other := h.dial(), h.dial()
-		c.open("raft:" + table)
-		other.open("raft:fine")
-		began := time.Now()
-		c.send("request|update|table|raft:" + table + "|flags|0|key|a|value|1||")
-		<-blocked
-		if table == "slow" { // there is time to look
-			other.send("request|open|table|raft:slow|flags|0||")
-			other.want("status|0|flags|16||")
-			other.send("request|lookup|table|raft:slow|flags|0|key|k||")
-			other.want("status|0|value|1||")
-			other.send("request|update|table|raft:fine|flags|0|key|k|value|v||")
-			other.want("status|0||")
-			if took := time.Since(began); took > 700*time.Millisecond {
-				t.Errorf("other connections were answered after %v", took)
+	const short = 100 * time.Millisecond
+	for name, test := range map[string]struct {
+		server time.Duration
+		table  table
+	}{
+		"server":  {server: short, table: table{within: time.Hour}},
+		"table":   {server: time.Hour, table: table{within: short}},
+		"dropped": {server: time.Hour, table: table{within: short, vanish: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := serve(t, proxy.Config{WriteTimeout: test.server}, nil)
+			allowed := make(chan time.Duration, 1)
+			test.table.entries = map[string]string{}
+			test.table.block = true
+			test.table.allowed = allowed
+			h.tables.set("t", test.table)
+			c := h.dial()
+			c.open("raft:t")
+			began := time.Now()
+			c.send("request|update|table|raft:t|flags|0|key|a|value|1||")
+			c.want("status|2||")
+			if got, took := <-allowed, time.Since(began); got > short || took < short {
+				t.Errorf("the write had %v left, and was answered after %v; want %v", got, took, short)
 			}
-		}
-		c.want("status|2||")
-		if took := time.Since(began); took > most || table == "slow" && took < time.Second {
-			t.Errorf("%s was answered after %v", table, took)
-		}
+		})
 	}
 }
 
-// TestServer_DroppedDeadline ensures that an update of a table that is dropped meanwhile, so that it is to be made first, is
-// answered within the limit that the table had.
-func TestServer_DroppedDeadline(t *testing.T) {
-	h := serve(t, proxy.Config{}, nil)
-	h.tables.set("t", table{entries: map[string]string{}, vanish: true, block: true, within: 100 * time.Millisecond})
-	h.wantRetry(2 * time.Second)
+// TestServer_WriteBlocksNobody ensures that while one write waits, and other clients have sent half a request, opens, lookups and
+// writes of other connections are answered.
+func TestServer_WriteBlocksNobody(t *testing.T) {
+	h := serve(t, proxy.Config{WriteTimeout: time.Hour}, nil)
+	g := newGate(t)
+	h.tables.set("slow", table{entries: map[string]string{"k": "1"}, onUpdate: g.wait})
+	h.tables.set("fine", table{entries: map[string]string{}})
+	for range 2 * runtime.GOMAXPROCS(0) {
+		h.dial().send("request|upd")
+	}
+	h.dial().send("request|update|table|raft:slow|flags|0|key|a|value|1||")
+	<-g.arrived
+
+	other := h.dial()
+	other.open("raft:slow")
+	other.send("request|lookup|table|raft:slow|flags|0|key|k||")
+	other.want("status|0|value|1||")
+	other.send("request|update|table|raft:fine|flags|0|key|k|value|v||")
+	other.want("status|0||")
 }
 
 // TestServer_Stops ensures that a server that is told to stop answers the request at hand and closes idle

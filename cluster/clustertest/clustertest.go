@@ -1,4 +1,5 @@
 // Package clustertest runs whole clusters in one process, for tests. The nodes use loopback addresses and temporary directories.
+// Below testkit.Simulate, they use a simulated network instead of sockets.
 package clustertest
 
 import (
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,8 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/internal/simnet"
+	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 	"postraft/dict"
 	"postraft/dict/testkit"
@@ -26,6 +30,9 @@ type Cluster struct {
 	t      testing.TB
 	Secret string
 	Nodes  []*Node
+
+	network  peer.Network // nil unless the test is simulated
+	lastPort int          // of the simulated network
 }
 
 // A Node is one node of a Cluster. It keeps its directory and addresses when it is killed, so that Start can start it again.
@@ -50,6 +57,9 @@ const soloHeartbeat = 50 * time.Millisecond
 func New(t testing.TB, n int, edits ...Edit) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Secret: trust.NewSecret()}
+	if testkit.IsSimulated() {
+		c.network = simnet.New().Host(netip.MustParseAddr("127.0.0.1"))
+	}
 	expect := func(cfg *cluster.Config) {
 		cfg.BootstrapExpect = n
 		if n == 1 {
@@ -70,11 +80,11 @@ func Growing(cfg *cluster.Config) {
 	cfg.HeartbeatTimeout = heartbeat
 }
 
-// Add starts one more node, which joins the first ones. With -short it skips the test instead of starting a second node,
-// because elections and failure detection take seconds.
+// Add starts one more node, which joins the first ones. With -short it skips the test instead of starting a second node on
+// the real clock, because elections and failure detection take seconds.
 func (c *Cluster) Add(edits ...Edit) *Node {
 	c.t.Helper()
-	if testing.Short() && len(c.Nodes) > 0 {
+	if testing.Short() && len(c.Nodes) > 0 && c.network == nil {
 		c.t.Skip("the test needs several nodes")
 	}
 	level := slog.LevelError + 1
@@ -83,11 +93,12 @@ func (c *Cluster) Add(edits ...Edit) *Node {
 	}
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
 	node := &Node{c: c, Config: cluster.Config{
-		Name: name, DataDir: filepath.Join(c.t.TempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
+		Name: name, DataDir: filepath.Join(c.tempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
 		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: heartbeat,
 		CheckEvery:       time.Hour, // else the repair of tables that differ would hide the fault
-		Bind:             testkit.FreePort(c.t), Gossip: testkit.FreePort(c.t),
+		Bind:             c.FreePort(), Gossip: c.FreePort(),
+		Network:   c.network,
 		Advertise: "127.0.0.1", GossipIP: net.IPv4(127, 0, 0, 1),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level})),
 	}}
@@ -103,6 +114,22 @@ func (c *Cluster) Add(edits ...Edit) *Node {
 	node.Start()
 	c.t.Cleanup(node.Kill)
 	return node
+}
+
+// FreePort returns an unused address on the network of the cluster.
+func (c *Cluster) FreePort() string {
+	if c.network == nil {
+		return testkit.FreePort(c.t)
+	}
+	c.lastPort++
+	return fmt.Sprintf("127.0.0.1:%d", 10000+c.lastPort)
+}
+
+func (c *Cluster) tempDir() string {
+	if c.network == nil {
+		return c.t.TempDir()
+	}
+	return testkit.MemoryDir(c.t)
 }
 
 // Start starts the node again on the same directory and addresses.

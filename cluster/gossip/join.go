@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"postraft/dict"
 )
 
 const (
@@ -178,11 +180,17 @@ func (m *Members) latestJoinAddresses() (addresses []string, resolved bool) {
 // Join contacts the gossip of all members with these names (see Resolve). One answer is enough.
 func (m *Members) Join(names []string) error {
 	addresses, resolveErr := resolveAll(m.port.ctx, m.cfg.Network, names)
+	began := time.Now()
 	answered, contactErr := m.contact(m.port.ctx, addresses, 0)
 	if answered {
 		return nil
 	}
-	return oneLine(errors.Join(contactErr, resolveErr))
+	err := oneLine(errors.Join(contactErr, resolveErr))
+	if time.Since(began) >= joinTimeout {
+		// A member that is only slow still reads the request, and then introduces this one to its cluster.
+		return fmt.Errorf("%w: no member has answered within %v: %v", dict.ErrUnknownOutcome, joinTimeout, err)
+	}
+	return err
 }
 
 // withoutHeard returns the distinct addresses at which gossip hears no member.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/internal/simnet"
 )
 
 // A firewall filters the connections that one node opens to the raft ports of the others. Unlike world.drop, it can make them
@@ -82,4 +83,28 @@ func TestFirewall_BlocksLeadersPort(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFirewall_BlocksGossip ensures that every node keeps naming the port of a member that receives no gossip, and keeps counting
+// that member as alive, although gossip hears it again for some seconds twice a minute.
+func TestFirewall_BlocksGossip(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		agents := w.found()
+		blocked := w.leader()
+		w.drop("gossip to "+blocked.name, func(p simnet.Packet) bool { return p.To == netip.AddrPortFrom(blocked.ip, gossipPort) })
+		words := []string{blocked.name + " is not receiving gossip", "7951", "firewall"}
+		for _, a := range agents {
+			w.awaitWarning(a, time.Minute, words...)
+		}
+		for range 90 {
+			w.run(time.Second)
+			for _, a := range agents {
+				w.awaitWarning(a, tick, words...)
+				if alive := a.node.Status().Alive; len(alive) != len(agents) {
+					w.t.Fatalf("%s counts only %v as alive", a, alive)
+				}
+			}
+		}
+	})
 }

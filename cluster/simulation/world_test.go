@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"postraft/cluster/internal/simnet"
 	"postraft/cluster/trust"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 )
 
@@ -55,13 +55,12 @@ type world struct {
 
 // simulate runs a scenario on the simulated clock, and prints its steps if it fails.
 func simulate(t *testing.T, s site, scenario func(*world)) {
-	defer ignoreAbandonedFutures()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
 		w := &world{
 			site:    s,
 			t:       t,
 			began:   time.Now(),
-			dir:     fastTempDir(t),
+			dir:     testkit.MemoryDir(t),
 			secret:  trust.NewSecret(),
 			network: simnet.New(),
 			links:   links{roundTrip: s.roundTrip},
@@ -73,26 +72,7 @@ func simulate(t *testing.T, s site, scenario func(*world)) {
 	})
 }
 
-// ignoreAbandonedFutures recovers from synctest's complaint about goroutines that outlive a scenario. Raft never answers some
-// requests that are pending when it shuts down, and offers no way to stop waiting for them.
-func ignoreAbandonedFutures() {
-	reason := recover()
-	if reason != nil && !strings.Contains(fmt.Sprint(reason), "main bubble goroutine has exited") {
-		panic(reason)
-	}
-}
-
-// fastTempDir returns a directory in memory if the system has one, because the nodes sync every entry to disk.
-func fastTempDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("/dev/shm", "postraft-simulation-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
-// end stops everything, and lets the timers of the libraries run out.
+// end stops everything.
 func (w *world) end() {
 	if w.t.Failed() {
 		w.t.Logf("site: %+v\nsteps:\n%s\nnodes:\n%s", w.site, strings.Join(w.steps, "\n"), w.describeAgents())
@@ -101,7 +81,6 @@ func (w *world) end() {
 		a.node.Close()
 	}
 	w.tasks.Wait()
-	time.Sleep(10 * time.Minute)
 }
 
 // record adds a line to the steps that a failure prints.

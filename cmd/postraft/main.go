@@ -12,7 +12,7 @@ import (
 	"postraft/cmd/internal/cli"
 )
 
-// The linker sets these to the newest version in CHANGELOG.md and to the commit.
+// The linker sets these to the version that .ci/version prints, and to the commit.
 var (
 	version = "unknown"
 	commit  = "unknown"

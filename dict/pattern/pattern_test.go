@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 )
 
 func compileOK(t *testing.T, typ, text string) *Rules {
@@ -216,11 +217,11 @@ func TestRules_Hostile(t *testing.T) {
 		for range 10 { // other programs may keep the processors busy at times
 			start := time.Now()
 			_, err = r.Match([]byte(test.key), 0)
-			if took = min(took, time.Since(start)); took <= limit { // with the race detector
+			if took = min(took, time.Since(start)); took <= testkit.Limit(limit) {
 				break
 			}
 		}
-		if took > limit {
+		if took > testkit.Limit(limit) {
 			t.Errorf("%.60s: %v", test.text, took)
 		}
 		if err != nil && (!errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "line 1")) {

@@ -43,15 +43,26 @@ func Within(t testing.TB, limit time.Duration, what string, check func() error) 
 	}
 }
 
-// Promptly fails the test unless one of five attempts takes at most limit. A busy machine delays some attempts, a slow program
-// delays all.
-func Promptly(t testing.TB, what string, limit time.Duration, attempt func() time.Duration) {
+// Limit returns the time that a test allows for something that is promised within the given time. The promise itself counts on
+// the simulated clock, and in "make long", which has the machine to itself. Elsewhere a test only proves that the wait ends.
+func Limit(promised time.Duration) time.Duration {
+	if IsSimulated() {
+		return promised
+	}
+	return Size(max(promised, Patience), promised)
+}
+
+// Promptly fails the test unless one of five attempts takes at most Limit(promised). Noise delays some attempts, and a slow
+// program delays all.
+func Promptly(t testing.TB, what string, promised time.Duration, attempt func() time.Duration) {
 	t.Helper()
-	var took []time.Duration
+	var times []time.Duration
 	for range 5 {
-		if took = append(took, attempt()); took[len(took)-1] <= limit {
+		took := attempt()
+		if took <= Limit(promised) {
 			return
 		}
+		times = append(times, took)
 	}
-	t.Errorf("%s took %v, each time more than %v", what, took, limit)
+	t.Errorf("%s took %v, each time more than %v", what, times, Limit(promised))
 }

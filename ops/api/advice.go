@@ -46,6 +46,11 @@ var fixedAdvice = map[Reason]string{
 	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
 	ReasonProblems:        "nothing was changed; correct the change, or make it anyway with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
+
+	ReasonJoinUnconfirmed:    "check the address and the firewall; to see whether this node has joined, run: postraft status",
+	ReasonLeaveUnconfirmed:   "if the node has left, its agent exits; to check, run on another node: postraft members",
+	ReasonMembersUnconfirmed: "to check, run: postraft members",
+	ReasonTokensUnconfirmed:  "to check, run: postraft token list",
 }
 
 // errorAdvice returns what an operator should do about an error, or "" if there is no advice.

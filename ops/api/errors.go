@@ -79,6 +79,12 @@ const (
 	ReasonEmptyAlias     // a replacement would leave an alias without recipients
 	ReasonUpgradeNeeded  // some nodes are too old for the change
 	ReasonProblems       // the change would break mail, and the policy of Subject.Table is to refuse that
+
+	// These say how to check a command whose outcome is unknown.
+	ReasonJoinUnconfirmed
+	ReasonLeaveUnconfirmed
+	ReasonMembersUnconfirmed // a removal or a transfer of the leadership
+	ReasonTokensUnconfirmed
 )
 
 // A Subject identifies what an error is about. The Reason says which fields are set.

@@ -40,7 +40,8 @@ const (
 
 // The words in FeaturesHeader.
 const (
-	// FeatureDryRun means that no request with the parameter dry_run changes a table.
+	// FeatureDryRun means that no request with the parameter dry_run changes a table. Older agents with this feature
+	// ignore the parameter for tokens and members.
 	FeatureDryRun = "dry-run"
 
 	// FeatureNotes means that the agent knows notes and temporary entries.

@@ -151,6 +151,7 @@ func (c *Client) SyncSource(ctx context.Context, table string, opts tables.Impor
 		method:    http.MethodPost,
 		path:      apiPath("sources", table),
 		query:     importQuery(opts),
+		effect:    changesTables,
 		noTimeout: true,
 	}
 	var result tables.ImportResult

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
@@ -155,7 +156,7 @@ func TestFileWatch_FIFO(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "is not a regular file") {
 			t.Errorf("a FIFO: %v", err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("it waits for somebody to write to the FIFO")
 	}
 }

@@ -51,12 +51,12 @@ func sendToAll(ctx context.Context, sender Sender, action, key string) ([]Member
 	}
 	for _, member := range members {
 		if member.Silent != "" && member.Server {
-			return nil, api.Errorf(api.Retry, "%s did not answer the step %q: %s", member.Name, action, member.Silent).
-				Advise("start or remove that node, and repeat the command")
+			return nil, api.Errorf(api.UnknownOutcome, "%s did not answer the step %q: %s", member.Name, action, member.Silent).
+				Advise("see postraft keyring list; start or remove that node, and repeat the command")
 		}
 		if member.Refused != "" {
 			return nil, api.Errorf(api.Retry, "the step %q failed on %s: %s", action, member.Name, member.Refused).
-				Advise("fix that and repeat the command")
+				Advise("the other members have made that step; fix this one and repeat the command")
 		}
 	}
 	return members, nil

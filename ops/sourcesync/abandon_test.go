@@ -54,7 +54,7 @@ func TestSources_StuckReading(t *testing.T) {
 		depose()
 		select {
 		case <-ended:
-		case <-time.After(10 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Fatal("the leadership does not end")
 		}
 		if err := os.Remove(path); err != nil {

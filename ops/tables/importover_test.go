@@ -124,208 +124,214 @@ func TestNode_ImportOver(t *testing.T) {
 // more than it may.
 func TestNode_ImportOverFails(t *testing.T) {
 	t.Parallel()
-	count := 20_000 / stretch
-	c := newCluster(t, 2)
-	n := c.Nodes[0]
-	settings := dict.Settings{MaxEntries: int64(count), MaxRemoval: 20}
-	if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "t", Type: dict.TypeHash, Settings: settings}); err != nil {
-		t.Fatal(err)
-	}
-	imported(t, n, tables.ImportOptions{}, stretched(count, same))
-	was := n.Status().Tables[0]
-	another := func(int) string { return "another mailbox" }
-	for _, part := range []int{count / 100, count / 4 * 3} {
-		// then yields a part of the entries, all of them changed, and continues with do.
-		then := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
-			return func(yield func(k, v []byte) bool) {
-				for k, v := range stretched(part, another) {
-					if !yield(k, v) {
-						return
-					}
-				}
-				do(yield)
-			}
+	testkit.Simulate(t, func(t *testing.T) {
+		count := 20_000 / stretch
+		c := newCluster(t, 2)
+		n := c.Nodes[0]
+		settings := dict.Settings{MaxEntries: int64(count), MaxRemoval: 20}
+		if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "t", Type: dict.TypeHash, Settings: settings}); err != nil {
+			t.Fatal(err)
 		}
-		broke := errors.New("the client has gone")
-		ctx, cancel := context.WithCancelCause(patient(t))
-		for name, try := range map[string]struct {
-			opts    tables.ImportOptions
-			entries iter.Seq2[[]byte, []byte]
-			want    error
-		}{
-			"broken off": {entries: then(func(func(k, v []byte) bool) { cancel(broke) }), want: broke},
-			"not in order": {entries: then(func(yield func(k, v []byte) bool) { yield(stretchedKey(0), nil) }),
-				want: dict.ErrBadSource},
-			"twice": {entries: then(func(yield func(k, v []byte) bool) {
-				yield(stretchedKey(part-1), nil)
-			}), want: dict.ErrBadSource},
-			"twice, unchanged": {entries: func(yield func(k, v []byte) bool) {
-				for range 2 {
-					if !yield(stretchedKey(0), []byte(strings.Repeat(same(0), stretch))) {
-						return
+		imported(t, n, tables.ImportOptions{}, stretched(count, same))
+		was := n.Status().Tables[0]
+		another := func(int) string { return "another mailbox" }
+		for _, part := range []int{count / 100, count / 4 * 3} {
+			// then yields a part of the entries, all of them changed, and continues with do.
+			then := func(do func(yield func(k, v []byte) bool)) iter.Seq2[[]byte, []byte] {
+				return func(yield func(k, v []byte) bool) {
+					for k, v := range stretched(part, another) {
+						if !yield(k, v) {
+							return
+						}
 					}
+					do(yield)
 				}
-			}, want: dict.ErrBadSource},
-			"too much": {entries: then(func(func(k, v []byte) bool) {}), want: fsm.ErrTooMuch},
-			"too many": {opts: tables.ImportOptions{Force: true}, entries: then(func(yield func(k, v []byte) bool) {
-				for i := range count + 1 {
-					if !yield(fmt.Appendf(nil, "z%06d", i), []byte("v")) {
-						return
+			}
+			broke := errors.New("the client has gone")
+			ctx, cancel := context.WithCancelCause(patient(t))
+			for name, try := range map[string]struct {
+				opts    tables.ImportOptions
+				entries iter.Seq2[[]byte, []byte]
+				want    error
+			}{
+				"broken off": {entries: then(func(func(k, v []byte) bool) { cancel(broke) }), want: broke},
+				"not in order": {entries: then(func(yield func(k, v []byte) bool) { yield(stretchedKey(0), nil) }),
+					want: dict.ErrBadSource},
+				"twice": {entries: then(func(yield func(k, v []byte) bool) {
+					yield(stretchedKey(part-1), nil)
+				}), want: dict.ErrBadSource},
+				"twice, unchanged": {entries: func(yield func(k, v []byte) bool) {
+					for range 2 {
+						if !yield(stretchedKey(0), []byte(strings.Repeat(same(0), stretch))) {
+							return
+						}
 					}
+				}, want: dict.ErrBadSource},
+				"too much": {entries: then(func(func(k, v []byte) bool) {}), want: fsm.ErrTooMuch},
+				"too many": {opts: tables.ImportOptions{Force: true}, entries: then(func(yield func(k, v []byte) bool) {
+					for i := range count + 1 {
+						if !yield(fmt.Appendf(nil, "z%06d", i), []byte("v")) {
+							return
+						}
+					}
+				}), want: cluster.ErrRefused},
+			} {
+				// Of these the context ends in one only.
+				do := patient(t)
+				if name == "broken off" {
+					do = ctx
 				}
-			}), want: cluster.ErrRefused},
-		} {
-			// Of these the context ends in one only.
-			do := patient(t)
-			if name == "broken off" {
-				do = ctx
-			}
-			if _, err := on(n).Import(do, "t", try.opts, try.entries); !errors.Is(err, try.want) {
-				t.Errorf("%s behind %d: %v, want %v", name, part, err, try.want)
-			}
-			c.Eventually("no stage", func() error {
-				if len(n.FSM().Stages()) != 0 {
-					return fmt.Errorf("%d stages", len(n.FSM().Stages()))
+				if _, err := on(n).Import(do, "t", try.opts, try.entries); !errors.Is(err, try.want) {
+					t.Errorf("%s behind %d: %v, want %v", name, part, err, try.want)
 				}
-				return nil
-			})
-			if now := n.Status().Tables[0]; now.Digest != was.Digest || now.Version != was.Version {
-				t.Fatalf("%s behind %d: the table has changed: %+v", name, part, now)
+				c.Eventually("no stage", func() error {
+					if len(n.FSM().Stages()) != 0 {
+						return fmt.Errorf("%d stages", len(n.FSM().Stages()))
+					}
+					return nil
+				})
+				if now := n.Status().Tables[0]; now.Digest != was.Digest || now.Version != was.Version {
+					t.Fatalf("%s behind %d: the table has changed: %+v", name, part, now)
+				}
 			}
+			cancel(nil)
 		}
-		cancel(nil)
-	}
+	})
 }
 
 // TestNode_ImportOverMeanwhile ensures that an import makes the table what was imported, keeps within its limits and counts
 // what it has done when others have changed the table while its entries came.
 func TestNode_ImportOverMeanwhile(t *testing.T) {
 	t.Parallel()
-	count := 20_000 / stretch
-	c := newCluster(t, 2)
-	n, other := c.Nodes[0], c.Nodes[1]
-	another := func(int) string { return "another mailbox" }
-	// during yields the entries of a table and lets do happen behind three quarters of them.
-	during := func(value func(i int) string, do func()) iter.Seq2[[]byte, []byte] {
-		return func(yield func(k, v []byte) bool) {
-			i := 0
-			for k, v := range stretched(count, value) {
-				if i++; i == count/4*3 {
-					do()
-				}
-				if !yield(k, v) {
-					return
-				}
-			}
-		}
-	}
-	is := func(value func(i int) string) {
-		t.Helper()
-		if got := n.Status().Tables[0]; got.Digest != digestOf(stretched(count, value)) {
-			t.Errorf("the table is not what was imported: %+v", got)
-		}
-		if len(n.FSM().Stages()) != 0 {
-			t.Errorf("%d stages are left", len(n.FSM().Stages()))
-		}
-	}
-	counted := func(got tables.ImportResult, want string) {
-		t.Helper()
-		if text := fmt.Sprint(got.Added, got.Changed, got.Removed, got.Unchanged); text != want || got.Was >= got.Version {
-			t.Errorf("%+v, want %s", got, want)
-		}
-	}
-	imported(t, n, tables.ImportOptions{}, stretched(count, same))
-
-	counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
-		if _, err := other.Delete(t.Context(), "t", string(stretchedKey(7))); err != nil {
-			t.Error(err)
-		}
-	})), fmt.Sprint(1, 0, 0, count-1))
-	is(same)
-
-	grow := func() {
-		imported(t, other, tables.ImportOptions{Merge: true}, func(yield func(k, v []byte) bool) {
-			for i := range count + 1 {
-				if !yield(fmt.Appendf(nil, "z%06d", i), []byte("v")) {
-					return
+	testkit.Simulate(t, func(t *testing.T) {
+		count := 20_000 / stretch
+		c := newCluster(t, 2)
+		n, other := c.Nodes[0], c.Nodes[1]
+		another := func(int) string { return "another mailbox" }
+		// during yields the entries of a table and lets do happen behind three quarters of them.
+		during := func(value func(i int) string, do func()) iter.Seq2[[]byte, []byte] {
+			return func(yield func(k, v []byte) bool) {
+				i := 0
+				for k, v := range stretched(count, value) {
+					if i++; i == count/4*3 {
+						do()
+					}
+					if !yield(k, v) {
+						return
+					}
 				}
 			}
-		})
-	}
-	_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, during(another, grow))
-	if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), fmt.Sprintf("%d of %d entries", count+1, 2*count+1)) {
-		t.Errorf("with so much more to be removed: %v", err)
-	}
-	if got := n.Status().Tables[0]; got.Entries != 2*count+1 {
-		t.Errorf("it did something: %+v", got)
-	}
-	force := tables.ImportOptions{Force: true}
-	imported(t, n, force, stretched(count, same))
-	counted(imported(t, n, force, during(another, grow)), fmt.Sprint(0, count, count+1, 0))
-	is(another)
-
-	// Somebody else has imported the same meanwhile: nothing is written.
-	imported(t, n, tables.ImportOptions{}, stretched(count, same))
-	if got := imported(t, n, tables.ImportOptions{}, during(another, func() {
-		imported(t, other, tables.ImportOptions{}, stretched(count, another))
-	})); got.Unchanged != count || got.Version != got.Was || got.Version != n.Status().Tables[0].Version {
-		t.Errorf("what the table has already: %+v, and the table %+v", got, n.Status().Tables[0])
-	}
-	is(another)
-	// A dry run tells of the table as it is in the end.
-	if got := imported(t, n, tables.ImportOptions{DryRun: true}, during(same, func() {
-		imported(t, other, force, stretched(10, same))
-	})); got.Added != count-10 || got.Unchanged != 10 || got.Version != n.Status().Tables[0].Version {
-		t.Errorf("a dry run: %+v", got)
-	}
-	imported(t, n, tables.ImportOptions{}, stretched(count, another))
-
-	counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
-		if err := on(other).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
-			t.Error(err)
 		}
-	})), fmt.Sprint(count, 0, 0, 0))
-	is(same)
-	c.Agree()
+		is := func(value func(i int) string) {
+			t.Helper()
+			if got := n.Status().Tables[0]; got.Digest != digestOf(stretched(count, value)) {
+				t.Errorf("the table is not what was imported: %+v", got)
+			}
+			if len(n.FSM().Stages()) != 0 {
+				t.Errorf("%d stages are left", len(n.FSM().Stages()))
+			}
+		}
+		counted := func(got tables.ImportResult, want string) {
+			t.Helper()
+			if text := fmt.Sprint(got.Added, got.Changed, got.Removed, got.Unchanged); text != want || got.Was >= got.Version {
+				t.Errorf("%+v, want %s", got, want)
+			}
+		}
+		imported(t, n, tables.ImportOptions{}, stretched(count, same))
 
-	// Where little is left, that is sent and not what goes, which is less than half of the table.
-	long := func(int) string { return strings.Repeat("mailbox", 9) }
-	imported(t, n, tables.ImportOptions{}, stretched(count, long))
-	before := n.Status().LastLogIndex
-	imported(t, n, force, stretched(10, long))
-	if sent := n.Status().LastLogIndex - before; sent > 5 { // two of them are for the reads before and after
-		t.Errorf("%d entries of the log for ten of the table", sent)
-	}
-	imported(t, n, tables.ImportOptions{}, stretched(count, same))
+		counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
+			if _, err := other.Delete(t.Context(), "t", string(stretchedKey(7))); err != nil {
+				t.Error(err)
+			}
+		})), fmt.Sprint(1, 0, 0, count-1))
+		is(same)
+
+		grow := func() {
+			imported(t, other, tables.ImportOptions{Merge: true}, func(yield func(k, v []byte) bool) {
+				for i := range count + 1 {
+					if !yield(fmt.Appendf(nil, "z%06d", i), []byte("v")) {
+						return
+					}
+				}
+			})
+		}
+		_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, during(another, grow))
+		if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), fmt.Sprintf("%d of %d entries", count+1, 2*count+1)) {
+			t.Errorf("with so much more to be removed: %v", err)
+		}
+		if got := n.Status().Tables[0]; got.Entries != 2*count+1 {
+			t.Errorf("it did something: %+v", got)
+		}
+		force := tables.ImportOptions{Force: true}
+		imported(t, n, force, stretched(count, same))
+		counted(imported(t, n, force, during(another, grow)), fmt.Sprint(0, count, count+1, 0))
+		is(another)
+
+		// Somebody else has imported the same meanwhile: nothing is written.
+		imported(t, n, tables.ImportOptions{}, stretched(count, same))
+		if got := imported(t, n, tables.ImportOptions{}, during(another, func() {
+			imported(t, other, tables.ImportOptions{}, stretched(count, another))
+		})); got.Unchanged != count || got.Version != got.Was || got.Version != n.Status().Tables[0].Version {
+			t.Errorf("what the table has already: %+v, and the table %+v", got, n.Status().Tables[0])
+		}
+		is(another)
+		// A dry run tells of the table as it is in the end.
+		if got := imported(t, n, tables.ImportOptions{DryRun: true}, during(same, func() {
+			imported(t, other, force, stretched(10, same))
+		})); got.Added != count-10 || got.Unchanged != 10 || got.Version != n.Status().Tables[0].Version {
+			t.Errorf("a dry run: %+v", got)
+		}
+		imported(t, n, tables.ImportOptions{}, stretched(count, another))
+
+		counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
+			if err := on(other).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+				t.Error(err)
+			}
+		})), fmt.Sprint(count, 0, 0, 0))
+		is(same)
+		c.Agree()
+
+		// Where little is left, that is sent and not what goes, which is less than half of the table.
+		long := func(int) string { return strings.Repeat("mailbox", 9) }
+		imported(t, n, tables.ImportOptions{}, stretched(count, long))
+		before := n.Status().LastLogIndex
+		imported(t, n, force, stretched(10, long))
+		if sent := n.Status().LastLogIndex - before; sent > 5 { // two of them are for the reads before and after
+			t.Errorf("%d entries of the log for ten of the table", sent)
+		}
+		imported(t, n, tables.ImportOptions{}, stretched(count, same))
+	})
 }
 
 // TestNode_ImportIntoFilledMeanwhile ensures that an import into a table that is not there does not empty the one that somebody
 // else has made and filled while its entries came.
 func TestNode_ImportIntoFilledMeanwhile(t *testing.T) {
 	t.Parallel()
-	count := 20_000 / stretch // more than one chunk
-	c := newCluster(t, 2)
-	n, other := c.Nodes[0], c.Nodes[1]
-	_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
-		for k, v := range stretched(count, same) {
-			if !yield(k, v) {
-				return
-			}
-		}
-		imported(t, other, tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
-			for i := range 30 {
-				if !yield(fmt.Appendf(nil, "valid%02d", i), []byte("v")) {
+	testkit.Simulate(t, func(t *testing.T) {
+		count := 20_000 / stretch // more than one chunk
+		c := newCluster(t, 2)
+		n, other := c.Nodes[0], c.Nodes[1]
+		_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
+			for k, v := range stretched(count, same) {
+				if !yield(k, v) {
 					return
 				}
 			}
+			imported(t, other, tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
+				for i := range 30 {
+					if !yield(fmt.Appendf(nil, "valid%02d", i), []byte("v")) {
+						return
+					}
+				}
+			})
 		})
-	})
-	if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), "30 of 30 entries") {
-		t.Errorf("an import in place of 30 other entries: %v", err)
-	}
-	for _, table := range n.Status().Tables {
-		if table.Name == "t" && table.Entries != 30 {
-			t.Errorf("it has left %+v", table)
+		if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), "30 of 30 entries") {
+			t.Errorf("an import in place of 30 other entries: %v", err)
 		}
-	}
+		for _, table := range n.Status().Tables {
+			if table.Name == "t" && table.Entries != 30 {
+				t.Errorf("it has left %+v", table)
+			}
+		}
+	})
 }

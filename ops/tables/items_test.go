@@ -249,146 +249,156 @@ func restoredCopy(t *testing.T, machine *fsm.FSM) *fsm.FSM {
 // raft's snapshots, snapshot files and CSV preserve them.
 func TestItems_LikeModel(t *testing.T) {
 	t.Parallel()
-	node := on(newCluster(t, 1).Leader())
-	s := &itemScenario{T: t, node: node, random: rand.New(rand.NewPCG(54, 1)), want: model{}, past: map[uint64]model{}}
-	execute(t, node, s.importCSV())
-	s.check("the first import")
-	for range 400 {
-		s.step()
-	}
-	execute(t, node, writeOp("k0", "last@x", tables.Details{Note: new("kept"), Expires: time.Now().Add(time.Hour)}))
-	s.want = modelOf(currentTable(node))
-
-	restored := restoredCopy(t, node.FSM())
-	for index, want := range s.past {
-		table, known := restored.History().At(restored.State(), "t", index)
-		if !known || !maps.Equal(modelOf(table), want) {
-			t.Fatalf("after a raft snapshot, the history has another table at index %d (known: %t)", index, known)
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		s := &itemScenario{T: t, node: node, random: rand.New(rand.NewPCG(54, 1)), want: model{}, past: map[uint64]model{}}
+		execute(t, node, s.importCSV())
+		s.check("the first import")
+		for range 400 {
+			s.step()
 		}
-	}
+		execute(t, node, writeOp("k0", "last@x", tables.Details{Note: new("kept"), Expires: time.Now().Add(time.Hour)}))
+		s.want = modelOf(currentTable(node))
 
-	var file, csv bytes.Buffer
-	table := currentTable(node)
-	if err := node.SaveSnapshot(t.Context(), &file); err != nil {
-		t.Fatal(err)
-	}
-	if err := csvtable.Write(&csv, csvtable.ItemRows(table.WithItems(table.All())), 0); err != nil {
-		t.Fatal(err)
-	}
-	for what, op := range map[string]tables.Operation{
-		"a snapshot file": &tables.LoadSnapshot{Snapshot: &file},
-		"CSV":             importOp(t, "t.csv", csv.String(), tables.ImportOptions{}),
-	} {
-		execute(t, node, &tables.AlterTable{Command: &fsm.Drop{Table: "t"}})
-		execute(t, node, op)
-		s.check(what)
-	}
+		restored := restoredCopy(t, node.FSM())
+		for index, want := range s.past {
+			table, known := restored.History().At(restored.State(), "t", index)
+			if !known || !maps.Equal(modelOf(table), want) {
+				t.Fatalf("after a raft snapshot, the history has another table at index %d (known: %t)", index, known)
+			}
+		}
+
+		var file, csv bytes.Buffer
+		table := currentTable(node)
+		if err := node.SaveSnapshot(t.Context(), &file); err != nil {
+			t.Fatal(err)
+		}
+		if err := csvtable.Write(&csv, csvtable.ItemRows(table.WithItems(table.All())), 0); err != nil {
+			t.Fatal(err)
+		}
+		for what, op := range map[string]tables.Operation{
+			"a snapshot file": &tables.LoadSnapshot{Snapshot: &file},
+			"CSV":             importOp(t, "t.csv", csv.String(), tables.ImportOptions{}),
+		} {
+			execute(t, node, &tables.AlterTable{Command: &fsm.Drop{Table: "t"}})
+			execute(t, node, op)
+			s.check(what)
+		}
+	})
 }
 
 // TestItems_NoMetadataLeft ensures that a table pays for metadata only while it has some.
 func TestItems_NoMetadataLeft(t *testing.T) {
 	t.Parallel()
-	node := on(newCluster(t, 1).Leader())
-	execute(t, node, importOp(t, "", "a 1\nb 2\n", tables.ImportOptions{}))
-	plain := node.FSM().State().Tables()[0]
-	size := node.FSM().State().Size()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "a 1\nb 2\n", tables.ImportOptions{}))
+		plain := node.FSM().State().Tables()[0]
+		size := node.FSM().State().Size()
 
-	execute(t, node, writeOp("a", "1", tables.Details{Note: new("note")}))
-	execute(t, node, writeOp("b", "3", tables.Details{Expires: time.Now().Add(time.Hour)}))
-	if node.FSM().State().Size() <= size {
-		t.Error("the memory limit does not count the metadata")
-	}
-	execute(t, node, writeOp("a", "1", tables.Details{Note: new("")}))
-	execute(t, node, writeOp("b", "", tables.Details{OnlyTemporary: true}))
-	got := node.FSM().State().Tables()[0]
-	if currentTable(node).HasMetadata() || got.Digest != plain.Digest || node.FSM().State().Size() != size {
-		t.Errorf("got %+v, want it like %+v", got, plain)
-	}
+		execute(t, node, writeOp("a", "1", tables.Details{Note: new("note")}))
+		execute(t, node, writeOp("b", "3", tables.Details{Expires: time.Now().Add(time.Hour)}))
+		if node.FSM().State().Size() <= size {
+			t.Error("the memory limit does not count the metadata")
+		}
+		execute(t, node, writeOp("a", "1", tables.Details{Note: new("")}))
+		execute(t, node, writeOp("b", "", tables.Details{OnlyTemporary: true}))
+		got := node.FSM().State().Tables()[0]
+		if currentTable(node).HasMetadata() || got.Digest != plain.Digest || node.FSM().State().Size() != size {
+			t.Errorf("got %+v, want it like %+v", got, plain)
+		}
+	})
 }
 
 // TestExpiry_AcrossFailover ensures that a temporary value ends once and on time, although the leader that has stored it is gone.
 func TestExpiry_AcrossFailover(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	first := c.Leader()
-	execute(t, on(first), importOp(t, "", "a old\n", tables.ImportOptions{}))
-	expires := time.Now().Add(4 * time.Second).Truncate(time.Second)
-	execute(t, on(first), writeOp("a", "holiday", tables.Details{Expires: expires}))
-	execute(t, on(first), writeOp("renewed", "ban", tables.Details{Expires: expires}))
-	execute(t, on(first), writeOp("renewed", "ban", tables.Details{Expires: expires.Add(time.Hour)}))
-	execute(t, on(first), importOp(t, "", "a new\n", tables.ImportOptions{}))
-	first.Kill()
-	c.Leader()
-	first.Start()
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		first := c.Leader()
+		execute(t, on(first), importOp(t, "", "a old\n", tables.ImportOptions{}))
+		expires := time.Now().Add(4 * time.Second).Truncate(time.Second)
+		execute(t, on(first), writeOp("a", "holiday", tables.Details{Expires: expires}))
+		execute(t, on(first), writeOp("renewed", "ban", tables.Details{Expires: expires}))
+		execute(t, on(first), writeOp("renewed", "ban", tables.Details{Expires: expires.Add(time.Hour)}))
+		execute(t, on(first), importOp(t, "", "a new\n", tables.ImportOptions{}))
+		first.Kill()
+		c.Leader()
+		first.Start()
 
-	want := model{"a": {value: "new"}, "renewed": {temporaryValue: "ban"}}
-	for _, node := range c.Nodes {
-		testkit.Eventually(t, "the expiry", func() error {
-			if table := currentTable(on(node)); table == nil || !maps.Equal(modelOf(table), want) {
-				return errors.New("the entry has not expired")
+		want := model{"a": {value: "new"}, "renewed": {temporaryValue: "ban"}}
+		for _, node := range c.Nodes {
+			testkit.Eventually(t, "the expiry", func() error {
+				if table := currentTable(on(node)); table == nil || !maps.Equal(modelOf(table), want) {
+					return errors.New("the entry has not expired")
+				}
+				return nil
+			})
+			records, _ := node.FSM().History().Records(node.FSM().State(), "t")
+			expiries := slices.DeleteFunc(slices.Clone(records), func(r fsm.Record) bool { return r.Way != fsm.WayExpiry })
+			if len(expiries) != 1 || expiries[0].ByCache() || string(expiries[0].Old) != "holiday" {
+				t.Fatalf("%s has the expiries %+v", node.Name(), expiries)
 			}
-			return nil
-		})
-		records, _ := node.FSM().History().Records(node.FSM().State(), "t")
-		expiries := slices.DeleteFunc(slices.Clone(records), func(r fsm.Record) bool { return r.Way != fsm.WayExpiry })
-		if len(expiries) != 1 || expiries[0].ByCache() || string(expiries[0].Old) != "holiday" {
-			t.Fatalf("%s has the expiries %+v", node.Name(), expiries)
+			if expiries[0].Time.Before(expires) {
+				t.Errorf("the entry expired at %v, before %v", expiries[0].Time, expires)
+			}
 		}
-		if expiries[0].Time.Before(expires) {
-			t.Errorf("the entry expired at %v, before %v", expiries[0].Time, expires)
-		}
-	}
 
-	_, err := on(c.Leader()).Execute(t.Context(), &tables.UndoEntry{Table: "t", Key: []byte("a")}, tables.ExecuteOptions{})
-	if !errors.Is(err, cluster.ErrRefused) {
-		t.Errorf("undo of the expiry: %v", err)
-	}
+		_, err := on(c.Leader()).Execute(t.Context(), &tables.UndoEntry{Table: "t", Key: []byte("a")}, tables.ExecuteOptions{})
+		if !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("undo of the expiry: %v", err)
+		}
+	})
 }
 
 // TestItems_OlderNode ensures that nothing reaches the log that an older node could not apply.
 func TestItems_OlderNode(t *testing.T) {
 	t.Parallel()
-	c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = fsm.Level - 1 })
-	node := on(c.Leader())
-	execute(t, node, importOp(t, "", "a 1\n", tables.ImportOptions{}))
-	execute(t, node, &tables.AlterTable{Command: &fsm.Create{Table: "nets", Type: dict.TypeCIDR}})
-	for _, op := range []tables.Operation{
-		writeOp("a", "1", tables.Details{Note: new("note")}),
-		writeOp("a", "2", tables.Details{Expires: time.Now().Add(time.Hour)}),
-		importOp(t, "t.csv", "key,value,note\na,1,note\n", tables.ImportOptions{}),
-		&tables.WriteEntry{Table: "nets", Key: []byte("192.0.2.1"), Value: []byte("OK")},
-	} {
-		_, err := node.Execute(t.Context(), op, tables.ExecuteOptions{})
-		if !errors.Is(err, tables.ErrUpgradeNeeded) || !strings.Contains(err.Error(), c.Nodes[1].Name()) {
-			t.Errorf("%+v: %v", op, err)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = fsm.Level - 1 })
+		node := on(c.Leader())
+		execute(t, node, importOp(t, "", "a 1\n", tables.ImportOptions{}))
+		execute(t, node, &tables.AlterTable{Command: &fsm.Create{Table: "nets", Type: dict.TypeCIDR}})
+		for _, op := range []tables.Operation{
+			writeOp("a", "1", tables.Details{Note: new("note")}),
+			writeOp("a", "2", tables.Details{Expires: time.Now().Add(time.Hour)}),
+			importOp(t, "t.csv", "key,value,note\na,1,note\n", tables.ImportOptions{}),
+			&tables.WriteEntry{Table: "nets", Key: []byte("192.0.2.1"), Value: []byte("OK")},
+		} {
+			_, err := node.Execute(t.Context(), op, tables.ExecuteOptions{})
+			if !errors.Is(err, tables.ErrUpgradeNeeded) || !strings.Contains(err.Error(), c.Nodes[1].Name()) {
+				t.Errorf("%+v: %v", op, err)
+			}
 		}
-	}
-	select {
-	case <-node.FSM().ItemsUsed():
-		t.Error("the log has items")
-	default:
-	}
+		select {
+		case <-node.FSM().ItemsUsed():
+			t.Error("the log has items")
+		default:
+		}
+	})
 }
 
 // TestUndoChange_KeepModified ensures that the rest of an import can be undone after one of its entries has changed again,
 // whether the history has it as single entries or as a whole.
 func TestUndoChange_KeepModified(t *testing.T) {
 	t.Parallel()
-	node := on(newCluster(t, 1).Leader())
-	for name, filler := range map[string]string{"whole": "", "entries": "z " + strings.Repeat("z", 100) + "\n"} {
-		execute(t, node, importOp(t, "", "a 1\nb 1\n"+filler, tables.ImportOptions{}))
-		want := modelOf(currentTable(node))
-		imported := execute(t, node, importOp(t, "", "a 2\nb 2\nc 2\n"+filler, tables.ImportOptions{}))
-		execute(t, node, writeOp("b", "later", tables.Details{}))
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		for name, filler := range map[string]string{"whole": "", "entries": "z " + strings.Repeat("z", 100) + "\n"} {
+			execute(t, node, importOp(t, "", "a 1\nb 1\n"+filler, tables.ImportOptions{}))
+			want := modelOf(currentTable(node))
+			imported := execute(t, node, importOp(t, "", "a 2\nb 2\nc 2\n"+filler, tables.ImportOptions{}))
+			execute(t, node, writeOp("b", "later", tables.Details{}))
 
-		_, err := node.Execute(t.Context(), &tables.UndoChange{Index: imported.Index, Guard: allowAll()}, tables.ExecuteOptions{})
-		if !errors.Is(err, tables.ErrChanged) {
-			t.Errorf("%s: undo of everything: %v", name, err)
+			_, err := node.Execute(t.Context(), &tables.UndoChange{Index: imported.Index, Guard: allowAll()}, tables.ExecuteOptions{})
+			if !errors.Is(err, tables.ErrChanged) {
+				t.Errorf("%s: undo of everything: %v", name, err)
+			}
+			undone := execute(t, node, &tables.UndoChange{Index: imported.Index, Guard: allowAll(), KeepModified: true}).Undone
+			want["b"] = modelEntry{value: "later"}
+			if got := modelOf(currentTable(node)); undone.Entries != 2 || undone.Kept != 1 || !maps.Equal(got, want) {
+				t.Errorf("%s: %+v left %v", name, undone, got)
+			}
 		}
-		undone := execute(t, node, &tables.UndoChange{Index: imported.Index, Guard: allowAll(), KeepModified: true}).Undone
-		want["b"] = modelEntry{value: "later"}
-		if got := modelOf(currentTable(node)); undone.Entries != 2 || undone.Kept != 1 || !maps.Equal(got, want) {
-			t.Errorf("%s: %+v left %v", name, undone, got)
-		}
-	}
+	})
 }

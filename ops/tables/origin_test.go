@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -34,57 +35,59 @@ func one(key, value string) iter.Seq2[[]byte, []byte] {
 // read its log again.
 func TestNode_Origin(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	c.Nodes[0].Create("t")
-	var writing sync.WaitGroup
-	for i, way := range []fsm.Way{fsm.WayProxywrite, fsm.WayCommand} { // at once, so that some share a command
-		for j := range 20 {
-			writing.Go(func() {
-				key := fmt.Appendf(nil, "%d/%d", i, j)
-				if err := on(c.Nodes[1]).Table("t", way).Update(t.Context(), key, []byte("1")); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-	}
-	writing.Wait()
-	if _, err := on(c.Nodes[2]).Import(t.Context(), "t", tables.ImportOptions{Merge: true}, one("0/0", "2")); err != nil {
-		t.Fatal(err)
-	}
-	version := c.Nodes[2].Status().Tables[0].Version
-	proxywrite := on(c.Nodes[0]).Table("t", fsm.WayProxywrite)
-	if found, err := proxywrite.DeleteIf(t.Context(), []byte("0/0"), []byte("2")); !found ||
-		err != nil {
-		t.Fatal(found, err)
-	}
-	if _, err := on(c.Nodes[1]).RestoreVersion(t.Context(), "t", version, false); err != nil {
-		t.Fatal(err)
-	}
-	if err := on(c.Nodes[0]).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
-		t.Fatal(err)
-	}
-	watched := tables.ImportOptions{Way: fsm.WayWatchFile}
-	if _, err := on(c.Nodes[0]).Import(t.Context(), "t", watched, one("0/0", "3")); err != nil {
-		t.Fatal(err)
-	}
-	c.Agree()
-	check := func(n *clustertest.Node) {
-		t.Helper()
-		want := []string{"n2 proxywrite 1", "n3 import 2", "n1 proxywrite", "n2 restore 2", "n1 command", "n1 watch-file 3"}
-		if got := origins(t, n, "0/0"); !slices.Equal(got, want) {
-			t.Errorf("%s: %q, want %q", n.Config.Name, got, want)
-		}
-		for j := range 20 {
-			if got := origins(t, n, fmt.Sprintf("1/%d", j)); got[0] != "n2 command 1" {
-				t.Errorf("%s: %q", n.Config.Name, got)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.Nodes[0].Create("t")
+		var writing sync.WaitGroup
+		for i, way := range []fsm.Way{fsm.WayProxywrite, fsm.WayCommand} { // at once, so that some share a command
+			for j := range 20 {
+				writing.Go(func() {
+					key := fmt.Appendf(nil, "%d/%d", i, j)
+					if err := on(c.Nodes[1]).Table("t", way).Update(t.Context(), key, []byte("1")); err != nil {
+						t.Error(err)
+					}
+				})
 			}
 		}
-	}
-	for _, n := range c.Nodes {
-		check(n)
-	}
-	c.Nodes[2].Kill()
-	c.Nodes[2].Start()
-	c.Nodes[2].WaitReady()
-	check(c.Nodes[2])
+		writing.Wait()
+		if _, err := on(c.Nodes[2]).Import(t.Context(), "t", tables.ImportOptions{Merge: true}, one("0/0", "2")); err != nil {
+			t.Fatal(err)
+		}
+		version := c.Nodes[2].Status().Tables[0].Version
+		proxywrite := on(c.Nodes[0]).Table("t", fsm.WayProxywrite)
+		if found, err := proxywrite.DeleteIf(t.Context(), []byte("0/0"), []byte("2")); !found ||
+			err != nil {
+			t.Fatal(found, err)
+		}
+		if _, err := on(c.Nodes[1]).RestoreVersion(t.Context(), "t", version, false); err != nil {
+			t.Fatal(err)
+		}
+		if err := on(c.Nodes[0]).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+			t.Fatal(err)
+		}
+		watched := tables.ImportOptions{Way: fsm.WayWatchFile}
+		if _, err := on(c.Nodes[0]).Import(t.Context(), "t", watched, one("0/0", "3")); err != nil {
+			t.Fatal(err)
+		}
+		c.Agree()
+		check := func(n *clustertest.Node) {
+			t.Helper()
+			want := []string{"n2 proxywrite 1", "n3 import 2", "n1 proxywrite", "n2 restore 2", "n1 command", "n1 watch-file 3"}
+			if got := origins(t, n, "0/0"); !slices.Equal(got, want) {
+				t.Errorf("%s: %q, want %q", n.Config.Name, got, want)
+			}
+			for j := range 20 {
+				if got := origins(t, n, fmt.Sprintf("1/%d", j)); got[0] != "n2 command 1" {
+					t.Errorf("%s: %q", n.Config.Name, got)
+				}
+			}
+		}
+		for _, n := range c.Nodes {
+			check(n)
+		}
+		c.Nodes[2].Kill()
+		c.Nodes[2].Start()
+		c.Nodes[2].WaitReady()
+		check(c.Nodes[2])
+	})
 }

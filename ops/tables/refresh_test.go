@@ -31,51 +31,53 @@ func pass(t *testing.T, n *clustertest.Node, name string, hours int) {
 // differs, and that entries which no import repeats expire.
 func TestNode_ImportRefreshes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2)
-	n := c.Followers()[0]
-	count := testkit.Size(1100, 2500) // more than are written again in one step
-	for name, again := range map[string]struct {
-		opts  tables.ImportOptions
-		count int // entries in the second import
-		stay  int
-	}{
-		"merge":             {tables.ImportOptions{Merge: true}, count / 2, count / 2},
-		"merge with more":   {tables.ImportOptions{Merge: true}, count + 1, count + 1},
-		"all":               {tables.ImportOptions{}, count, count},
-		"all, known digest": {tables.ImportOptions{Digest: digestOf(numbered(count, same))}, count, count},
-		"restore":           {tables.ImportOptions{Force: true, Way: fsm.WayRestore}, count, count},
-		"dry run":           {tables.ImportOptions{DryRun: true}, count, 0},
-		"refused":           {tables.ImportOptions{}, count / 4, 0},
-	} {
-		name = strings.ReplaceAll(strings.ReplaceAll(name, ",", ""), " ", "_")
-		createWith(t, n, name, dict.Settings{ExpireAfter: 24 * time.Hour})
-		if _, err := on(n).Import(patient(t), name, tables.ImportOptions{}, numbered(count, same)); err != nil {
-			t.Fatal(err)
-		}
-		pass(t, n, name, 20)
-		r, err := on(n).Import(patient(t), name, again.opts, numbered(again.count, same))
-		if name == "refused" {
-			if !errors.Is(err, fsm.ErrTooMuch) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		n := c.Followers()[0]
+		count := testkit.Size(1100, 2500) // more than are written again in one step
+		for name, again := range map[string]struct {
+			opts  tables.ImportOptions
+			count int // entries in the second import
+			stay  int
+		}{
+			"merge":             {tables.ImportOptions{Merge: true}, count / 2, count / 2},
+			"merge with more":   {tables.ImportOptions{Merge: true}, count + 1, count + 1},
+			"all":               {tables.ImportOptions{}, count, count},
+			"all, known digest": {tables.ImportOptions{Digest: digestOf(numbered(count, same))}, count, count},
+			"restore":           {tables.ImportOptions{Force: true, Way: fsm.WayRestore}, count, count},
+			"dry run":           {tables.ImportOptions{DryRun: true}, count, 0},
+			"refused":           {tables.ImportOptions{}, count / 4, 0},
+		} {
+			name = strings.ReplaceAll(strings.ReplaceAll(name, ",", ""), " ", "_")
+			createWith(t, n, name, dict.Settings{ExpireAfter: 24 * time.Hour})
+			if _, err := on(n).Import(patient(t), name, tables.ImportOptions{}, numbered(count, same)); err != nil {
+				t.Fatal(err)
+			}
+			pass(t, n, name, 20)
+			r, err := on(n).Import(patient(t), name, again.opts, numbered(again.count, same))
+			if name == "refused" {
+				if !errors.Is(err, fsm.ErrTooMuch) {
+					t.Errorf("%s: %+v, %v", name, r, err)
+				}
+			} else if err != nil || r.Unchanged != min(again.count, count) || r.Changed != 0 {
 				t.Errorf("%s: %+v, %v", name, r, err)
 			}
-		} else if err != nil || r.Unchanged != min(again.count, count) || r.Changed != 0 {
-			t.Errorf("%s: %+v, %v", name, r, err)
-		}
-		pass(t, n, name, 20)
-		var left int
-		c.Eventually("the leader has removed what has expired", func() error {
-			table, _ := n.FSM().State().Table(name)
-			if left = table.Len(); table.Overdue() {
-				return fmt.Errorf("%d entries are left", left)
+			pass(t, n, name, 20)
+			var left int
+			c.Eventually("the leader has removed what has expired", func() error {
+				table, _ := n.FSM().State().Table(name)
+				if left = table.Len(); table.Overdue() {
+					return fmt.Errorf("%d entries are left", left)
+				}
+				return nil
+			})
+			if left != again.stay {
+				t.Errorf("%s: %d entries stay, want %d", name, left, again.stay)
 			}
-			return nil
-		})
-		if left != again.stay {
-			t.Errorf("%s: %d entries stay, want %d", name, left, again.stay)
+			if _, entries := n.FSM().History().Imports(n.FSM().State(), name); len(entries) > 1 {
+				t.Errorf("%s: the history shows %d imports that changed something", name, len(entries))
+			}
 		}
-		if _, entries := n.FSM().History().Imports(n.FSM().State(), name); len(entries) > 1 {
-			t.Errorf("%s: the history shows %d imports that changed something", name, len(entries))
-		}
-	}
-	c.Agree()
+		c.Agree()
+	})
 }

@@ -50,50 +50,54 @@ func put(table, key, value string) fsm.Op {
 func TestNode_RestoreManyTables(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	const count = 5000
-	n := newCluster(t, 1).Nodes[0]
-	var commands []fsm.Body
-	write := &fsm.Write{}
-	for i := range count {
-		commands = append(commands, create(fmt.Sprint("t", i)))
-		write.Ops = append(write.Ops, put(fmt.Sprint("t", i), "k", fmt.Sprint(i)))
-	}
-	file := fileOf(t, append(commands, write)...)
-	before := n.Status().AppliedIndex
-	if names, err := on(n).RestoreSnapshot(patient(t), file, nil); err != nil || len(names) != count {
-		t.Fatalf("%d tables: %v", len(names), err)
-	}
-	for i := range count {
-		n.Want(fmt.Sprint("t", i), "k", fmt.Sprint(i))
-	}
-	if entries := n.Status().AppliedIndex - before; entries > 20 {
-		t.Errorf("it took %d log entries", entries)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		const count = 5000
+		n := newCluster(t, 1).Nodes[0]
+		var commands []fsm.Body
+		write := &fsm.Write{}
+		for i := range count {
+			commands = append(commands, create(fmt.Sprint("t", i)))
+			write.Ops = append(write.Ops, put(fmt.Sprint("t", i), "k", fmt.Sprint(i)))
+		}
+		file := fileOf(t, append(commands, write)...)
+		before := n.Status().AppliedIndex
+		if names, err := on(n).RestoreSnapshot(patient(t), file, nil); err != nil || len(names) != count {
+			t.Fatalf("%d tables: %v", len(names), err)
+		}
+		for i := range count {
+			n.Want(fmt.Sprint("t", i), "k", fmt.Sprint(i))
+		}
+		if entries := n.Status().AppliedIndex - before; entries > 20 {
+			t.Errorf("it took %d log entries", entries)
+		}
+	})
 }
 
 // TestNode_RestoreSlowly ensures that a restore may take longer than a load may stand still.
 func TestNode_RestoreSlowly(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	const timeout = 3 * time.Second
-	disk := &testkit.Disk{}
-	n := newWith(t, 1, func(cfg *cluster.Config) {
-		cfg.LogFault, cfg.Lead = disk.Fault, tables.Leader{StageTimeout: timeout}.Lead
-	}).Nodes[0]
-	write := &fsm.Write{Ops: []fsm.Op{put("a", "k", "v")}}
-	for i := range 14 {
-		write.Ops = append(write.Ops, put("large", fmt.Sprintf("k%02d", i), string(bytes.Repeat([]byte{'v'}, dict.MaxValueLen))))
-	}
-	file := fileOf(t, create("a"), create("large"), write)
-	disk.Slow(timeout / 10)
-	began := time.Now()
-	if _, err := on(n).RestoreSnapshot(t.Context(), file, nil); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took < timeout {
-		t.Errorf("it took %v only", took)
-	}
-	n.Want("a", "k", "v")
+	testkit.Simulate(t, func(t *testing.T) {
+		const timeout = 3 * time.Second
+		disk := &testkit.Disk{}
+		n := newWith(t, 1, func(cfg *cluster.Config) {
+			cfg.LogFault, cfg.Lead = disk.Fault, tables.Leader{StageTimeout: timeout}.Lead
+		}).Nodes[0]
+		write := &fsm.Write{Ops: []fsm.Op{put("a", "k", "v")}}
+		for i := range 14 {
+			write.Ops = append(write.Ops, put("large", fmt.Sprintf("k%02d", i), string(bytes.Repeat([]byte{'v'}, dict.MaxValueLen))))
+		}
+		file := fileOf(t, create("a"), create("large"), write)
+		disk.Slow(timeout / 10)
+		began := time.Now()
+		if _, err := on(n).RestoreSnapshot(t.Context(), file, nil); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took < timeout {
+			t.Errorf("it took %v only", took)
+		}
+		n.Want("a", "k", "v")
+	})
 }
 
 // craftedFile returns a snapshot file of one table with one entry that a cluster would not take from anybody.
@@ -123,59 +127,63 @@ func craftedFile(t *testing.T, typ, key, value string) []byte {
 // TestNode_RestoreCrafted ensures that a snapshot file brings in no entry that the cluster would not take on its own.
 func TestNode_RestoreCrafted(t *testing.T) {
 	t.Parallel()
-	n := newCluster(t, 1).Nodes[0]
-	for _, c := range []struct{ typ, key, value string }{
-		{dict.TypeHash, "k", "v"},
-		{dict.TypeHash, "k", "v\x00\x00status\x000\x00value\x00smuggled\x00\x00"},
-		{dict.TypeHash, "k\x00", "v"},
-		{dict.TypeHash, "k", strings.Repeat("v", dict.MaxValueLen+1)},
-		{dict.TypeCIDR, "00000001", "10.0.0.0/8 v\x00"},
-		{dict.TypeCIDR, "k", "10.0.0.0/8 v"},
-	} {
-		_, err := on(n).RestoreSnapshot(t.Context(), bytes.NewReader(craftedFile(t, c.typ, c.key, c.value)), nil)
-		if good := c.value == "v" && c.key == "k"; good != (err == nil) || !good && !errors.Is(err, dict.ErrBadSource) {
-			t.Errorf("%s table with %.20q, %.40q: %v", c.typ, c.key, c.value, err)
+	testkit.Simulate(t, func(t *testing.T) {
+		n := newCluster(t, 1).Nodes[0]
+		for _, c := range []struct{ typ, key, value string }{
+			{dict.TypeHash, "k", "v"},
+			{dict.TypeHash, "k", "v\x00\x00status\x000\x00value\x00smuggled\x00\x00"},
+			{dict.TypeHash, "k\x00", "v"},
+			{dict.TypeHash, "k", strings.Repeat("v", dict.MaxValueLen+1)},
+			{dict.TypeCIDR, "00000001", "10.0.0.0/8 v\x00"},
+			{dict.TypeCIDR, "k", "10.0.0.0/8 v"},
+		} {
+			_, err := on(n).RestoreSnapshot(t.Context(), bytes.NewReader(craftedFile(t, c.typ, c.key, c.value)), nil)
+			if good := c.value == "v" && c.key == "k"; good != (err == nil) || !good && !errors.Is(err, dict.ErrBadSource) {
+				t.Errorf("%s table with %.20q, %.40q: %v", c.typ, c.key, c.value, err)
+			}
 		}
-	}
-	n.Want("t", "k", "v")
+		n.Want("t", "k", "v")
+	})
 }
 
 // TestNode_Snapshot ensures that a saved snapshot restores the tables, whole or one at a time, and that
 // a damaged one changes nothing.
 func TestNode_Snapshot(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
-	ctx := context.Background()
-	n := c.Nodes[0]
-	n.Create("a")
-	n.Create("b")
-	n.Put("a", "k", "old")
-	n.Put("b", "k", "old")
-	c.Agree()
-	var snap bytes.Buffer
-	if err := on(c.Nodes[1]).SaveSnapshot(ctx, &snap); err != nil {
-		t.Fatal(err)
-	}
-	n.Put("a", "k", "new")
-	n.Put("b", "k", "new")
-	n.Create("c")
-	bad := bytes.Clone(snap.Bytes())
-	bad[len(bad)/2] ^= 1
-	if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(bad), nil); err == nil {
-		t.Fatal("a damaged snapshot was restored")
-	}
-	n.Want("a", "k", "new")
-	if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), []string{"a"}); err != nil {
-		t.Fatal(err)
-	}
-	n.Want("a", "k", "old")
-	n.Want("b", "k", "new")
-	if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), nil); err != nil {
-		t.Fatal(err)
-	}
-	n.Want("b", "k", "old")
-	if infos := n.Status().Tables; len(infos) != 2 {
-		t.Fatalf("tables after the restore: %+v", infos)
-	}
-	c.Agree()
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		ctx := context.Background()
+		n := c.Nodes[0]
+		n.Create("a")
+		n.Create("b")
+		n.Put("a", "k", "old")
+		n.Put("b", "k", "old")
+		c.Agree()
+		var snap bytes.Buffer
+		if err := on(c.Nodes[1]).SaveSnapshot(ctx, &snap); err != nil {
+			t.Fatal(err)
+		}
+		n.Put("a", "k", "new")
+		n.Put("b", "k", "new")
+		n.Create("c")
+		bad := bytes.Clone(snap.Bytes())
+		bad[len(bad)/2] ^= 1
+		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(bad), nil); err == nil {
+			t.Fatal("a damaged snapshot was restored")
+		}
+		n.Want("a", "k", "new")
+		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), []string{"a"}); err != nil {
+			t.Fatal(err)
+		}
+		n.Want("a", "k", "old")
+		n.Want("b", "k", "new")
+		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), nil); err != nil {
+			t.Fatal(err)
+		}
+		n.Want("b", "k", "old")
+		if infos := n.Status().Tables; len(infos) != 2 {
+			t.Fatalf("tables after the restore: %+v", infos)
+		}
+		c.Agree()
+	})
 }

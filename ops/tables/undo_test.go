@@ -58,21 +58,23 @@ func digests(n tables.Node) []string {
 func TestUndoStep_LargeValues(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	node := newCluster(t, 1).Leader()
-	n := on(node)
-	imported(t, node, tables.ImportOptions{}, largeLists(90, 0, ""))
-	node.Put("t", "boss", "ann")
-	right := digests(n)
-	conditional := tables.ImportOptions{Merge: true, Accept: func(string) bool { return true }} // It sends the difference.
-	wrong := imported(t, node, conditional, largeLists(90, 88, "typo"))
-	_, err := n.UndoStep(patient(t), wrong.Version, unguarded)
-	if err != nil || !slices.Equal(digests(n), right) {
-		t.Errorf("undo of the import: %v", err)
-	}
-	_, err = n.Undo(t.Context(), "t", []byte("boss"), 0)
-	if err != nil {
-		t.Errorf("undo of the earlier change: %v", err)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		node := newCluster(t, 1).Leader()
+		n := on(node)
+		imported(t, node, tables.ImportOptions{}, largeLists(90, 0, ""))
+		node.Put("t", "boss", "ann")
+		right := digests(n)
+		conditional := tables.ImportOptions{Merge: true, Accept: func(string) bool { return true }} // It sends the difference.
+		wrong := imported(t, node, conditional, largeLists(90, 88, "typo"))
+		_, err := n.UndoStep(patient(t), wrong.Version, unguarded)
+		if err != nil || !slices.Equal(digests(n), right) {
+			t.Errorf("undo of the import: %v", err)
+		}
+		_, err = n.Undo(t.Context(), "t", []byte("boss"), 0)
+		if err != nil {
+			t.Errorf("undo of the earlier change: %v", err)
+		}
+	})
 }
 
 // TestUndo_AfterHeavyWriter ensures that the changes of others can be undone after one token has filled the history, and that
@@ -80,105 +82,111 @@ func TestUndoStep_LargeValues(t *testing.T) {
 func TestUndo_AfterHeavyWriter(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	node := newCluster(t, 1).Leader()
-	n := on(node)
-	imported(t, node, tables.ImportOptions{}, generation(3, "right"))
-	replaced := imported(t, node, tables.ImportOptions{}, generation(3, "wrong")).Version
-	putWithToken(t, n, "desk", "boss", "ann")
-	putWithToken(t, n, "desk", "boss", "typo")
-	putWithToken(t, n, "script", "shared", "first")
-	hidden := putWithToken(t, n, "desk", "shared", "desk")
-	evicted := putWithToken(t, n, "script", "shared", "other")
-	putWithToken(t, n, "script", "shared", "desk")
-	putWithToken(t, n, "script", "shared", "desk")
-	members := strings.Repeat("x", 200_000)
-	for i := range 90 {
-		putWithToken(t, n, "script", "all", fmt.Sprint(i, members))
-	}
-
-	_, err := n.Undo(t.Context(), "t", []byte("boss"), 0)
-	if err != nil {
-		t.Errorf("undo of a key: %v", err)
-	}
-	node.Want("t", "boss", "ann")
-	undone, err := n.UndoStep(t.Context(), replaced, unguarded)
-	if err != nil || undone.Entries != 3 {
-		t.Errorf("undo of the import: %+v, %v", undone, err)
-	}
-
-	h, _ := n.History("t", nil)
-	reach := fmt.Sprint("index ", h.Begin)
-	_, undoErr := n.Undo(t.Context(), "t", []byte("shared"), 0)
-	_, stepErr := n.UndoStep(t.Context(), evicted, unguarded)
-	_, restoreErr := n.RestoreVersion(t.Context(), "t", evicted, true)
-	watchErr := n.Watch(t.Context(), "t", &replaced, nil, noChange)
-	for what, err := range map[string]error{"undo": undoErr, "undo by index": stepErr, "restore": restoreErr, "watch": watchErr} {
-		if !errors.Is(err, tables.ErrForgotten) || !strings.Contains(err.Error(), reach) {
-			t.Errorf("%s in the gap: %v, want %s", what, err, reach)
+	testkit.Simulate(t, func(t *testing.T) {
+		node := newCluster(t, 1).Leader()
+		n := on(node)
+		imported(t, node, tables.ImportOptions{}, generation(3, "right"))
+		replaced := imported(t, node, tables.ImportOptions{}, generation(3, "wrong")).Version
+		putWithToken(t, n, "desk", "boss", "ann")
+		putWithToken(t, n, "desk", "boss", "typo")
+		putWithToken(t, n, "script", "shared", "first")
+		hidden := putWithToken(t, n, "desk", "shared", "desk")
+		evicted := putWithToken(t, n, "script", "shared", "other")
+		putWithToken(t, n, "script", "shared", "desk")
+		putWithToken(t, n, "script", "shared", "desk")
+		members := strings.Repeat("x", 200_000)
+		for i := range 90 {
+			putWithToken(t, n, "script", "all", fmt.Sprint(i, members))
 		}
-	}
-	_, err = n.Undo(t.Context(), "t", []byte("shared"), hidden)
-	if err != nil {
-		t.Errorf("undo of a named change: %v", err)
-	}
-	node.Want("t", "shared", "first")
-	if warnings := n.Status().Warnings; len(warnings) > 0 {
-		t.Errorf("warnings after an ordinary eviction: %q", warnings)
-	}
+
+		_, err := n.Undo(t.Context(), "t", []byte("boss"), 0)
+		if err != nil {
+			t.Errorf("undo of a key: %v", err)
+		}
+		node.Want("t", "boss", "ann")
+		undone, err := n.UndoStep(t.Context(), replaced, unguarded)
+		if err != nil || undone.Entries != 3 {
+			t.Errorf("undo of the import: %+v, %v", undone, err)
+		}
+
+		h, _ := n.History("t", nil)
+		reach := fmt.Sprint("index ", h.Begin)
+		_, undoErr := n.Undo(t.Context(), "t", []byte("shared"), 0)
+		_, stepErr := n.UndoStep(t.Context(), evicted, unguarded)
+		_, restoreErr := n.RestoreVersion(t.Context(), "t", evicted, true)
+		watchErr := n.Watch(t.Context(), "t", &replaced, nil, noChange)
+		for what, err := range map[string]error{"undo": undoErr, "undo by index": stepErr, "restore": restoreErr, "watch": watchErr} {
+			if !errors.Is(err, tables.ErrForgotten) || !strings.Contains(err.Error(), reach) {
+				t.Errorf("%s in the gap: %v, want %s", what, err, reach)
+			}
+		}
+		_, err = n.Undo(t.Context(), "t", []byte("shared"), hidden)
+		if err != nil {
+			t.Errorf("undo of a named change: %v", err)
+		}
+		node.Want("t", "shared", "first")
+		if warnings := n.Status().Warnings; len(warnings) > 0 {
+			t.Errorf("warnings after an ordinary eviction: %q", warnings)
+		}
+	})
 }
 
 // TestUndoStep_SeveralWholeTables ensures that a restore of several tables is undone atomically even if one holds rules, unless
 // that would overwrite a later change.
 func TestUndoStep_SeveralWholeTables(t *testing.T) {
 	t.Parallel()
-	node := newCluster(t, 1).Leader()
-	n := on(node)
-	fill := func(value string) {
-		imported(t, node, tables.ImportOptions{}, generation(3, value))
-		_, err := n.Import(t.Context(), "rules", tables.ImportOptions{Type: dict.TypeCIDR}, pattern.Entries([]byte("10.0.0.0/8 "+value)))
+	testkit.Simulate(t, func(t *testing.T) {
+		node := newCluster(t, 1).Leader()
+		n := on(node)
+		fill := func(value string) {
+			imported(t, node, tables.ImportOptions{}, generation(3, value))
+			_, err := n.Import(t.Context(), "rules", tables.ImportOptions{Type: dict.TypeCIDR}, pattern.Entries([]byte("10.0.0.0/8 "+value)))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		fill("old")
+		var snapshot bytes.Buffer
+		err := n.SaveSnapshot(t.Context(), &snapshot)
 		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	fill("old")
-	var snapshot bytes.Buffer
-	err := n.SaveSnapshot(t.Context(), &snapshot)
-	if err != nil {
-		t.Fatal(err)
-	}
-	fill("new")
-	want := digests(n)
-	_, err = n.RestoreSnapshot(t.Context(), &snapshot, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	undone, err := n.UndoStep(t.Context(), n.FSM().State().Tables()[0].Version, unguarded)
-	if err != nil || !slices.Equal(digests(n), want) {
-		t.Fatalf("undo of the restore: %v", err)
-	}
-	node.Put("t", "later", "x")
-	_, err = n.UndoStep(t.Context(), undone.Index, unguarded)
-	if !errors.Is(err, cluster.ErrRefused) {
-		t.Errorf("undo over a later change: %v", err)
-	}
+		fill("new")
+		want := digests(n)
+		_, err = n.RestoreSnapshot(t.Context(), &snapshot, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		undone, err := n.UndoStep(t.Context(), n.FSM().State().Tables()[0].Version, unguarded)
+		if err != nil || !slices.Equal(digests(n), want) {
+			t.Fatalf("undo of the restore: %v", err)
+		}
+		node.Put("t", "later", "x")
+		_, err = n.UndoStep(t.Context(), undone.Index, unguarded)
+		if !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("undo over a later change: %v", err)
+		}
+	})
 }
 
 // TestStatus_HistoryLoss ensures that the status names a table whose history was discarded, and the reason.
 func TestStatus_HistoryLoss(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 10 << 20 }).Leader()
-	n := on(node)
-	for _, name := range []string{"first", "second"} {
-		for _, count := range []int{45, 1} {
-			_, err := n.Import(patient(t), name, tables.ImportOptions{Force: true}, largeLists(count, count, fmt.Sprint(count)))
-			if err != nil {
-				t.Fatal(err)
+	testkit.Simulate(t, func(t *testing.T) {
+		node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 10 << 20 }).Leader()
+		n := on(node)
+		for _, name := range []string{"first", "second"} {
+			for _, count := range []int{45, 1} {
+				_, err := n.Import(patient(t), name, tables.ImportOptions{Force: true}, largeLists(count, count, fmt.Sprint(count)))
+				if err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
-	}
-	warnings := n.Status().Warnings
-	if len(warnings) != 1 || !strings.Contains(warnings[0], "history of table first") || !strings.Contains(warnings[0], "max_table_bytes") {
-		t.Errorf("warnings: %q", warnings)
-	}
+		warnings := n.Status().Warnings
+		if len(warnings) != 1 || !strings.Contains(warnings[0], "history of table first") || !strings.Contains(warnings[0], "max_table_bytes") {
+			t.Errorf("warnings: %q", warnings)
+		}
+	})
 }

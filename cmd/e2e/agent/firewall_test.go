@@ -24,7 +24,7 @@ func blockPort(t *testing.T, host, port string) {
 
 // TestFirewall_Gossip ensures that a relay whose gossip port is blocked counts as alive, that every relay names the port, and that
 // nothing leads an operator to remove the relay. When its other port is blocked too, it looks like a host that is gone, and can be
-// removed.
+// removed. Package simulation tests that the warning lasts.
 func TestFirewall_Gossip(t *testing.T) {
 	t.Parallel()
 	blockedNodes := testkit.Size(map[string]int{"leader": 0}, map[string]int{"leader": 0, "follower": 2})
@@ -71,21 +71,7 @@ func TestFirewall_Gossip(t *testing.T) {
 				return nil
 			}
 			for _, n := range nodes {
-				testkit.Within(t, testkit.LongPatience, "every node names the port", func() error { return says(n) })
-			}
-			// Gossip hears the relay again twice a minute, for some seconds. A busy machine may disturb some answers.
-			var other []error
-			asked := 0
-			for end := time.Now().Add(40 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
-				for _, n := range nodes {
-					asked++
-					if err := says(n); err != nil {
-						other = append(other, err)
-					}
-				}
-			}
-			if len(other) > asked/8 {
-				t.Errorf("%d of %d answers are other ones: %v", len(other), asked, other)
+				testkit.Within(t, time.Minute, "every node names the port", func() error { return says(n) })
 			}
 			for _, n := range nodes {
 				n.Fails(cli.ExitUsage, []string{host + " is running; to remove it, run on that node: postraft leave"}, "remove", host)
@@ -96,8 +82,14 @@ func TestFirewall_Gossip(t *testing.T) {
 				}
 			}
 			blockPort(t, host, "7950")
-			testkit.Within(t, testkit.LongPatience, "the node can be removed", func() error {
-				if r := nodes[1].Run("remove", host); r.Code != cli.ExitOK {
+			mayBeRemoved := false
+			testkit.Within(t, time.Minute, "the node can be removed", func() error {
+				r := nodes[1].Run("remove", host)
+				if r.Code == cli.ExitNotFound && !mayBeRemoved {
+					t.Fatalf("the node is gone, although every attempt has reported that nothing was changed: %+v", r)
+				}
+				mayBeRemoved = mayBeRemoved || strings.Contains(r.Err, "may or may not have happened")
+				if r.Code != cli.ExitOK && r.Code != cli.ExitNotFound {
 					return fmt.Errorf("%+v", r)
 				}
 				return nil

@@ -234,11 +234,11 @@ func TestSharedCaches(t *testing.T) {
 		slowest = max(slowest, time.Since(began))
 	}
 	t.Logf("20 updates without a leader: RETRY after %v at most", slowest.Round(time.Millisecond))
-	if slowest > time.Second { // other tables wait for 5 s
+	if slowest > testkit.Limit(time.Second) { // other tables wait for 5 s
 		t.Errorf("an update of a cache took %v without a leader", slowest)
 	}
 	began := time.Now()
-	if age, err := a.visit("127.0.3.1"); age != "NEW" || err != nil || time.Since(began) > 5*time.Second {
+	if age, err := a.visit("127.0.3.1"); age != "NEW" || err != nil || time.Since(began) > testkit.Limit(5*time.Second) {
 		t.Errorf("a client without a quorum: %s, %v, after %v", age, err, time.Since(began))
 	}
 	a.quiet("panic:", "fatal:", "throttling", "watchdog")

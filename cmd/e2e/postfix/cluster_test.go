@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // A node is one agent, a process of its own.
@@ -66,7 +68,7 @@ func (n *node) end(s syscall.Signal) {
 	n.signal(s)
 	select {
 	case <-n.done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		n.t.Fatalf("%s does not end after %v", n.name, s)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // within waits for a condition; the last error says what was missing. limit is for a machine that does nothing else.
 func within(t *testing.T, limit time.Duration, what string, ok func() error) {
 	t.Helper()
-	deadline := time.Now().Add(testkit.Busy * limit)
+	deadline := time.Now().Add(testkit.Limit(testkit.Busy * limit))
 	for {
 		err := ok()
 		if err == nil {

@@ -349,7 +349,7 @@ func TestMail_LeaderKilled(t *testing.T) {
 		for i := 0; ; i++ {
 			if err := write(fmt.Sprintf("after%d-%d", attempt, i)); err == nil {
 				break
-			} else if time.Since(killed) > 15*time.Second {
+			} else if time.Since(killed) > testkit.Patience {
 				t.Fatal(err)
 			}
 		}
@@ -372,7 +372,7 @@ func TestMail_LeaderKilled(t *testing.T) {
 				}
 			}
 		}
-		if took <= 2*time.Second {
+		if took <= testkit.Limit(2*time.Second) {
 			break
 		}
 		if attempt == busyAttempts {

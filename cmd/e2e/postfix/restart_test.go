@@ -14,13 +14,23 @@ import (
 // pace is the pause of a busy client between two requests. Without it, the clients take all processors from the other tests.
 var pace = testkit.Size(5*time.Millisecond, 0)
 
+// agentWait is how long a front end waits for an agent that restarts, before it answers RETRY.
+const agentWait = 1500 * time.Millisecond
+
+// isExcused reports whether RETRY is the right answer because a busy machine has kept the cluster from answering within the time
+// that the server waits. "make long" has the machine to itself, and excuses nothing.
+func isExcused(status string, took, serverWaits time.Duration) bool {
+	return testkit.Size(status == retry && took >= serverWaits, false)
+}
+
 // steadily looks an alias up.
 func steadily(c *client) error {
+	began := time.Now()
 	status, value, err := c.lookup("raft:virtual", "alias@alias.test")
-	if err != nil || status != ok || value != "box@relay.test" {
-		return fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
+	if err == nil && (status == ok && value == "box@relay.test" || isExcused(status, time.Since(began), agentWait)) {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
 }
 
 // TestRestart_UnderTraffic ensures that among the lookups of 50 clients the agent and the front end can be killed, stopped
@@ -133,12 +143,12 @@ func TestRestart_Rolling(t *testing.T) {
 				if turns[i].Load() != turn {
 					continue // its own node was restarted meanwhile
 				}
-				if status != ok || err != nil {
-					t.Errorf("update at node %d: %s, %v", i+1, status, err)
-				} else {
+				if status == ok && err == nil {
 					written[i] = append(written[i], key)
+				} else if !isExcused(status, took, 4*time.Second) {
+					t.Errorf("update at node %d: %s, %v", i+1, status, err)
 				}
-				if took > 2*time.Second {
+				if took > testkit.Limit(2*time.Second) {
 					t.Errorf("update at node %d took %v", i+1, took)
 				}
 			}

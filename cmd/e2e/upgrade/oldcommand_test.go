@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,19 +18,19 @@ import (
 
 // An exchange is a request of an earlier release's command, with the reply of the agent of that release.
 type exchange struct {
-	Command string // the command line that has sent the request
-	Method  string
-	Target  string
-	Request message
-	Status  int
-	Reply   message
+	Command string  `json:"command"` // the command line that has sent the request
+	Method  string  `json:"method"`
+	Target  string  `json:"target"`
+	Request message `json:"request"`
+	Status  int     `json:"status"`
+	Reply   message `json:"reply"`
 }
 
 // A message has a body that is either text or bytes.
 type message struct {
-	Header map[string]string
-	Text   string
-	Bytes  []byte
+	Header map[string]string `json:"header"`
+	Text   string            `json:"text,omitempty"`
+	Bytes  []byte            `json:"bytes,omitempty"`
 }
 
 func (m message) body() []byte {
@@ -40,13 +41,26 @@ func (m message) body() []byte {
 var varyingInExchanges = slices.Concat(varying,
 	strings.Fields("earliest from until created age_ms uses accepts in_file file detail refused"))
 
-// TestUpgrade_OldCommand ensures that the command of commit a3851cf works with this agent. It replays the requests of about 90
-// command lines, in order, and compares the replies with those of the agent of that commit.
+// TestUpgrade_OldCommand ensures that the commands of earlier releases work with this agent.
 func TestUpgrade_OldCommand(t *testing.T) {
 	t.Parallel()
-	node := clitest.StartAgent(t)
+	recordings, _ := filepath.Glob("testdata/*/requests.jsonl")
+	if len(recordings) == 0 {
+		t.Fatal("there is no recording of an earlier release")
+	}
+	for _, recording := range recordings {
+		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
+			t.Parallel()
+			replay(t, clitest.StartAgent(t), recording, varyingInExchanges)
+		})
+	}
+}
+
+// replay sends the requests of a recording in order, and compares the replies with the recorded ones. The JSON fields in varying
+// need only have the same type.
+func replay(t *testing.T, node *clitest.Node, recording string, varying []string) {
 	indexes := map[string]string{} // the raft indexes of this run, by those of the recorded one
-	for line := range bytes.Lines(clitest.ReadFile(t, "testdata/a3851cf/requests.jsonl")) {
+	for line := range bytes.Lines(clitest.ReadFile(t, recording)) {
 		var e exchange
 		if err := json.Unmarshal(line, &e); err != nil {
 			t.Fatal(err)
@@ -61,7 +75,7 @@ func TestUpgrade_OldCommand(t *testing.T) {
 
 		reply := node.Send(request)
 		body, err := io.ReadAll(reply.Body)
-		if err != nil || reply.StatusCode != e.Status || !sameBody(e, body) {
+		if err != nil || reply.StatusCode != e.Status || !sameBody(e, body, varying) {
 			t.Fatalf("%s: %s %s: %v\n got %d %q\nwant %d %q", e.Command, e.Method, e.Target, err, reply.StatusCode, body, e.Status, e.Reply.body())
 		}
 		for name, want := range e.Reply.Header {
@@ -100,7 +114,7 @@ func translateIndex(target string, indexes map[string]string) string {
 }
 
 // sameBody reports whether the body of a reply would serve the old command as well as the recorded one did.
-func sameBody(e exchange, body []byte) bool {
+func sameBody(e exchange, body []byte, varying []string) bool {
 	switch {
 	case e.Method == http.MethodPost && strings.HasPrefix(e.Target, "/v1/tokens") && e.Status == http.StatusOK:
 		// The reply is the new token, which is random after the name.
@@ -109,7 +123,7 @@ func sameBody(e exchange, body []byte) bool {
 	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json"):
 		var got, want any
 		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&
-			includesJSON(got, want, varyingInExchanges)
+			includesJSON(got, want, varying)
 	case strings.HasPrefix(e.Target, "/v1/snapshot"):
 		return slices.Equal(snapshotDigests(body), snapshotDigests(e.Reply.body()))
 	default:

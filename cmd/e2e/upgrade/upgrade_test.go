@@ -19,21 +19,25 @@ import (
 // proposeRequest is the kind of the request with which a node sends a command to the leader.
 const proposeRequest = 1
 
+// farFuture is the expiry of the temporary entries in the test data.
+const farFuture = "2099-01-31T12:00:00Z"
+
 // TestUpgrade ensures that this version reads what each released version has left in testdata: a data directory, a snapshot
 // file, and the request in which a node sends a change to the leader. "make testdata" writes these files.
 func TestUpgrade(t *testing.T) {
 	if to := os.Getenv("TESTDATA"); to != "" {
 		writeTestdata(t, filepath.Join("testdata", to))
 	}
-	versions, err := filepath.Glob("testdata/[0-9]*")
-	if err != nil || len(versions) == 0 {
-		t.Fatal("no data of former versions", err)
+	directories, err := filepath.Glob("testdata/*/data")
+	if err != nil || len(directories) == 0 {
+		t.Fatal("no data of earlier releases", err)
 	}
-	for _, from := range versions {
+	for _, data := range directories {
+		from := filepath.Dir(data)
 		t.Run(filepath.Base(from), func(t *testing.T) {
 			t.Parallel()
 			dir := clitest.ShortDir(t)
-			if err := os.CopyFS(filepath.Join(dir, "data"), os.DirFS(filepath.Join(from, "data"))); err != nil {
+			if err := os.CopyFS(filepath.Join(dir, "data"), os.DirFS(data)); err != nil {
 				t.Fatal(err)
 			}
 			secret := trust.NewSecret()
@@ -42,6 +46,9 @@ func TestUpgrade(t *testing.T) {
 			n := clitest.StartAgentIn(t, dir)
 			if got := n.Everything(); got != want {
 				t.Errorf("tables in the data directory:\n%s\nwant\n%s", got, want)
+			}
+			if reads := filepath.Join(from, "reads.jsonl"); isFile(reads) {
+				replay(t, n, reads, []string{"age_ms"})
 			}
 			if got := n.Run("get", "virtual", "later"); got.Code != cli.ExitNotFound {
 				t.Errorf("get: %+v", got)
@@ -56,6 +63,11 @@ func TestUpgrade(t *testing.T) {
 			}
 		})
 	}
+}
+
+func isFile(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // TestUpgrade_Back ensures that an agent does not touch data in a format of a newer version, and says what to do.
@@ -91,6 +103,10 @@ func writeTestdata(t *testing.T, to string) {
 	n.RunIn("/^x/ REJECT\n", "table", "import", "--type", "pcre", "senders", "-")
 	n.OK("table", "create", "cache", "--expire-after", "1000h")
 	n.OK("put", "cache", "192.0.2.1", "seen")
+	n.OK("put", "virtual", "fair@example.com", "alice", "--expires", farFuture, "--note", "in the snapshot")
+	n.OK("put", "clients", "198.51.100.0/24", "REJECT", "--note", "listed")
+	n.OK("table", "set", "clients", "--on-problem", "ignore")
+	n.OK("token", "create", "desk", "--write", "--domain", "example.com", "--table", "virtual")
 	n.Child.End(syscall.SIGTERM)
 	n.OK("recover", "--data-dir", filepath.Join(n.Dir, "data"), "--name", "n1", "--yes") // makes a snapshot
 	n = clitest.StartAgentIn(t, n.Dir)
@@ -99,10 +115,21 @@ func writeTestdata(t *testing.T, to string) {
 	n.OK("delete", "virtual", "new")
 	n.OK("put", "cache", "192.0.2.2", "seen")
 	n.OK("table", "rename", "senders", "from")
+	n.OK("put", "virtual", "put@example.com", "carol", "--note", "in the log")
+	n.OK("put", "virtual", "put@example.com", "dora", "--expires", farFuture)
+	n.OK("put", "virtual", "brief@example.com", "emil", "--expires", "2s")
+	n.Finds("virtual", "brief@example.com", "")
+	n.OK("put", "clients", "192.0.2.9", "REJECT", "--expires", farFuture)
+	n.OK("put", "clients", "203.0.113.0/24", "OK")
+	n.RunIn("key,value,note\nnoted@example.com,alice,imported\n", "table", "import", "virtual", "-", "--merge", "--format", "csv")
+	n.OK("replace", "alice", "ann")
+	n.OK("table", "set", "virtual", "--on-problem", "refuse")
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	n.OK("snapshot", "save", filepath.Join(to, "snapshot"))
+	clitest.WriteFile(t, filepath.Join(to, "reads.jsonl"), record(t, n, "testdata/reads"))
+	clitest.WriteFile(t, filepath.Join(to, "requests.jsonl"), record(t, clitest.StartAgent(t), "testdata/commands"))
 	clitest.WriteFile(t, filepath.Join(to, "tables"), []byte(n.Everything()))
 	n.Child.End(syscall.SIGTERM)
 	if err := os.CopyFS(filepath.Join(to, "data"), os.DirFS(filepath.Join(n.Dir, "data"))); err != nil {

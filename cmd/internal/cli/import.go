@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -145,26 +144,33 @@ func (c *importCommand) adaptOptions(current fsm.TableInfo) {
 	c.textOptions.NoUTF8 = c.options.TakesBytes(current.Settings.Settings)
 }
 
-// importWithRetries repeats an import across restarts and failovers until the timeout. That is safe
-// because an import is idempotent. If no attempt succeeds, it returns the error of the first.
+// importWithRetries repeats an import across restarts and failovers until the timeout. That is safe because an import is
+// idempotent. Once the outcome of an attempt is unknown, so is that of the command, unless a later attempt succeeds.
 func (c *importCommand) importWithRetries(ctx context.Context, name string, content dict.Content) (tables.ImportResult, error) {
 	deadline := time.Now().Add(c.bulkTimeout(content.Bytes()))
-	var firstErr *api.Error
+	var reported *api.Error // the first unknown outcome, or else the first failure
 	for {
 		result, err := c.importOnce(ctx, name, content, max(time.Until(deadline), minAttemptTimeout))
-		failure, isAPIError := errors.AsType[*api.Error](err)
-		if !isAPIError || ctx.Err() != nil || !isRetryable(failure.Kind, firstErr != nil) {
+		if err == nil {
+			return result, nil
+		}
+		failure := api.Classify(err)
+		wasUnknown := reported != nil && reported.Kind == api.UnknownOutcome
+		if ctx.Err() != nil || !isRetryable(failure.Kind, reported != nil) {
+			if wasUnknown {
+				return result, reported
+			}
 			return result, err
 		}
 
-		if firstErr == nil {
-			firstErr = failure
-			if failure.Kind == api.UnknownOutcome {
-				firstErr = failure.Advise("it is safe to repeat the import")
-			}
+		if failure.Kind == api.UnknownOutcome && !wasUnknown {
+			reported = failure.Advise("it is safe to repeat the import")
+		}
+		if reported == nil {
+			reported = failure
 		}
 		if !time.Now().Before(deadline) || !sleep(ctx, importRetryInterval) {
-			return result, firstErr
+			return result, reported
 		}
 	}
 }

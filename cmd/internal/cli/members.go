@@ -196,8 +196,8 @@ func (a *app) runTransferLeader(ctx context.Context, args []string) error {
 		return err
 	}
 	if !isTransferred(status) {
-		return api.Errorf(api.Retry, "the transfer of leadership is not complete; the leader is %q", status.Leader).
-			Advise("see: postraft status")
+		return api.Errorf(api.UnknownOutcome, "the transfer was accepted, but this node reports %q as the leader", status.Leader).
+			Because(api.ReasonMembersUnconfirmed)
 	}
 	return a.printResult(transferResult{Leader: status.Leader}, "%s leads", status.Leader)
 }

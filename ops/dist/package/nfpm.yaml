@@ -1,6 +1,7 @@
-# The .deb and the .rpm, for nfpm(1). "make packages" has put their files into $ROOT.
+# The .deb and the .rpm, for nfpm(1). "make packages" appends the list of their files: see .ci/contents.
 name: postraft
 version: ${VERSION}
+version_schema: none
 arch: ${ARCH}
 section: mail
 maintainer: postraft maintainers <maintainers@users.noreply.postraft.example>
@@ -19,10 +20,6 @@ overrides:
       preinstall: ops/dist/package/preinstall
   rpm:
     depends: [systemd]
-contents:
-  - {dst: /etc/postraft, type: dir}
-  - {src: "${ROOT}/usr", dst: /usr, type: tree, expand: true}
-  - {src: "${ROOT}/etc/postraft/postraft.cf", dst: /etc/postraft/postraft.cf, type: config|noreplace, expand: true}
 scripts:
   postinstall: ops/dist/package/postinstall
   preremove: ops/dist/package/preremove

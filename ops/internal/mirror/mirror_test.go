@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/task"
@@ -130,7 +131,7 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Errorf("it does not come back: %+v", m.State())
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -126,14 +125,21 @@ func TestClient_NoAgent(t *testing.T) {
 // outcome, and that an agent that says nothing at all does not hold the client, and gets nothing to carry out.
 func TestClient_Timeout(t *testing.T) {
 	t.Parallel()
-	disk := &testkit.Disk{}
-	c := serveLocal(t, opstest.NewNode(t, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault }), nil)
-	disk.Slow(time.Minute)
-	defer disk.Heal()
 	var e *api.Error
-	err := c.WithTimeout(50*time.Millisecond).Put(t.Context(), "t", []byte("k"), []byte("v"), false)
-	if !errors.As(err, &e) || e.Kind != api.UnknownOutcome {
-		t.Errorf("slow agent: %#v", err)
+	// On a busy machine, the time may run out before the write is sent. Such an attempt does not count.
+	for timeout := 50 * time.Millisecond; ; timeout *= 2 {
+		disk := newHeldDisk(t)
+		c := serveLocal(t, opstest.NewNode(t, disk.install), nil)
+		disk.hold()
+		err := c.WithTimeout(timeout).Put(t.Context(), "t", []byte("k"), []byte("v"), false)
+		wasSent := len(disk.reached) > 0
+		disk.release()
+		if wasSent && (!errors.As(err, &e) || e.Kind != api.UnknownOutcome) || timeout > testkit.Patience {
+			t.Fatalf("slow agent: %#v", err)
+		}
+		if wasSent {
+			break
+		}
 	}
 	path := filepath.Join(t.TempDir(), "mute")
 	ln, err := net.Listen("unix", path)

@@ -136,7 +136,7 @@ func TestConsole_NoMajority(t *testing.T) {
 	for _, path := range []string{"/tables/t/entry", "/tables/t/import", "/people"} {
 		began := time.Now()
 		page := r.send(503, "Nothing was saved", path, "key", "k", "value", "my-words", "text", "k my-words", "name", "my-words")
-		if took := time.Since(began); took > testkit.Busy*5*time.Second || !strings.Contains(page, "my-words") {
+		if took := time.Since(began); took > testkit.Limit(5*time.Second) || !strings.Contains(page, "my-words") {
 			t.Errorf("%s after %v: %s", path, took, page)
 		}
 	}

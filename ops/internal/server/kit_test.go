@@ -10,9 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
@@ -144,4 +146,33 @@ func cutting(t *testing.T, c *localClient, after int64) *localClient {
 // entryPath returns the path of an entry in the API.
 func entryPath(table, key string) string {
 	return "/v1/tables/" + table + "/entries/" + strings.ReplaceAll(url.PathEscape(key), ".", "%2E")
+}
+
+// A heldDisk makes a node's writes wait from hold until release.
+type heldDisk struct {
+	held     atomic.Bool
+	reached  chan struct{} // has an element once a write waits
+	released chan struct{}
+	release  func()
+}
+
+func newHeldDisk(t *testing.T) *heldDisk {
+	d := &heldDisk{reached: make(chan struct{}, 1), released: make(chan struct{})}
+	d.release = sync.OnceFunc(func() { close(d.released) })
+	context.AfterFunc(t.Context(), d.release)
+	return d
+}
+
+func (d *heldDisk) hold() {
+	d.held.Store(true)
+}
+
+func (d *heldDisk) install(cfg *cluster.Config) {
+	cfg.LogFault = func() error {
+		if d.held.Swap(false) {
+			d.reached <- struct{}{}
+			<-d.released
+		}
+		return nil
+	}
 }

@@ -212,6 +212,44 @@ func TestPermissions_Matrix(t *testing.T) {
 	}
 }
 
+// TestDryRun_ChangesNothing sends every request with dry_run, and ensures that each is either a preview or rejected.
+func TestDryRun_ChangesNothing(t *testing.T) {
+	t.Parallel()
+	m := newMatrix(t)
+	rejected := []string{"POST /v1/batch", "POST /v1/tokens", "DELETE /v1/tokens/{name}"}
+	for pattern, row := range permissionMatrix {
+		method, path, _ := strings.Cut(pattern, " ")
+		if method == "GET" || isOperatorOnly(pattern) || path == "/logout" {
+			continue
+		}
+		row.target = withDryRun(row.target)
+		status, reply, changed := m.send("admin-writer", method, row)
+		want := 400
+		if strings.HasPrefix(path, "/v1/") && !slices.Contains(rejected, pattern) {
+			want = 200
+		}
+		if changed || status != want && path != "/login" {
+			t.Errorf("%s: status %d, want %d; changed: %v: %.200s", pattern, status, want, changed, reply)
+		}
+	}
+
+	for _, request := range []string{
+		"POST /v1/join?address=127.0.0.1:1", "POST /v1/leave", "DELETE /v1/members/n2", "POST /v1/leader", "POST /v1/keyring?do=reload",
+		"POST /v1/adopted", "POST /v1/remove", "POST /v1/transfer-leader", "POST /v1/keyring/use", "DELETE /v1/table?name=m",
+		"POST /v1/table/put?name=m", "POST /v1/table/delete?name=m", "POST /v1/table/settings?name=m", "POST /v1/snapshot",
+	} {
+		method, target, _ := strings.Cut(request, " ")
+		m.local.raw(t).wants(400, "does not support dry_run", method, withDryRun(target), "{}")
+	}
+}
+
+func withDryRun(target string) string {
+	if strings.Contains(target, "?") {
+		return target + "&dry_run=true"
+	}
+	return target + "?dry_run=true"
+}
+
 // TestPermissions_OldAPI ensures that no token reaches an endpoint that only the old API has.
 func TestPermissions_OldAPI(t *testing.T) {
 	t.Parallel()

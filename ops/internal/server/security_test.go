@@ -5,11 +5,13 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -190,7 +192,8 @@ func TestAPI_StatusOfOthers(t *testing.T) {
 // changes of operators.
 func TestServer_StopWithStranger(t *testing.T) {
 	t.Parallel()
-	n := opstest.NewNode(t, nil)
+	disk := newHeldDisk(t)
+	n := opstest.NewNode(t, disk.install)
 	files := testkit.NewCA(t).Issue("n1", nil)
 	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", apicert.Certificate{Cert: files.Cert, Key: files.Key})
 	if err != nil {
@@ -210,20 +213,30 @@ func TestServer_StopWithStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stranger.Close()
-	for range 8 {
-		running.Go(func() {
-			for c := client.New(config.SocketPath, 3*time.Second); ; {
-				if err := c.Put(t.Context(), "t", []byte("a"), []byte("x"), false); err != nil {
-					if api.Classify(err).Kind == api.UnknownOutcome {
-						t.Errorf("a change was interrupted: %v", err)
-					}
-					return
-				}
-			}
-		})
+	disk.hold()
+	written := make(chan error, 1)
+	running.Go(func() {
+		written <- client.New(config.SocketPath, testkit.Patience).Put(t.Context(), "t", []byte("a"), []byte("x"), false)
+	})
+	<-disk.reached
+
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	running.Go(func() { s.Shutdown(ctx) })
+	testkit.Eventually(t, "the admin socket is closed", func() error {
+		if conn, err := net.Dial("unix", config.SocketPath); err == nil {
+			conn.Close()
+			return errors.New("it accepts connections")
+		}
+		return nil
+	})
+	// The server must not have spent its time on the stranger first, who would be gone by now.
+	stranger.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+	if _, err := stranger.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("the stranger was dealt with before the operators: %v", err)
 	}
-	time.Sleep(100 * time.Millisecond) // the server accepts the stranger
-	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-	defer cancel()
-	s.Shutdown(ctx)
+	disk.release()
+	if err := <-written; err != nil {
+		t.Errorf("a change was interrupted: %v", err)
+	}
 }

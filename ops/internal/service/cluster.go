@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
 )
@@ -70,6 +71,9 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 	if err == nil || errors.Is(err, cluster.ErrRefused) {
 		return err
 	}
+	if errors.Is(err, dict.ErrUnknownOutcome) {
+		return explainUnknown(err, api.ReasonJoinUnconfirmed)
+	}
 	return api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
 }
 
@@ -78,7 +82,7 @@ func (s *Session) Leave(ctx context.Context) error {
 	if err := s.Require(OperatorOnly, ""); err != nil {
 		return err
 	}
-	return s.node.Leave(ctx)
+	return explainUnknown(s.node.Leave(ctx), api.ReasonLeaveUnconfirmed)
 }
 
 // RemoveMember removes a member that is permanently down.
@@ -86,7 +90,7 @@ func (s *Session) RemoveMember(ctx context.Context, name string) error {
 	if err := s.Require(OperatorOnly, ""); err != nil {
 		return err
 	}
-	return s.node.Remove(ctx, name)
+	return explainUnknown(s.node.Remove(ctx, name), api.ReasonMembersUnconfirmed)
 }
 
 // TransferLeader transfers the leadership to the named voter, or to any other voter if name is empty.
@@ -94,7 +98,15 @@ func (s *Session) TransferLeader(ctx context.Context, name string) error {
 	if err := s.Require(OperatorOnly, ""); err != nil {
 		return err
 	}
-	return s.node.TransferLeader(ctx, name)
+	return explainUnknown(s.node.TransferLeader(ctx, name), api.ReasonMembersUnconfirmed)
+}
+
+// explainUnknown gives an unknown outcome the reason that says how to check it. Other errors and nil pass unchanged.
+func explainUnknown(err error, reason api.Reason) error {
+	if !api.HasKind(err, api.UnknownOutcome) {
+		return err
+	}
+	return api.Classify(err).Because(reason)
 }
 
 // Keyring makes every member perform an action on its cluster secrets; see keyring.Order. Secrets are

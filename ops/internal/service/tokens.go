@@ -65,7 +65,7 @@ func (s *Session) CreateToken(ctx context.Context, token api.Token) (secret stri
 	token.Created = time.Now().UTC().Truncate(time.Second)
 	token.By = s.caller.token.Name
 	if err := s.storeToken(ctx, token); err != nil {
-		return "", err
+		return "", explainUnknown(err, api.ReasonTokensUnconfirmed)
 	}
 	return secret, nil
 }
@@ -108,7 +108,7 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
 		return api.Errorf(api.NotFound, "token %s does not exist", name).Because(api.ReasonUnknownToken)
 	}
-	return err
+	return explainUnknown(err, api.ReasonTokensUnconfirmed)
 }
 
 // mayRevoke reports whether the caller may delete a stored token. An operator may even delete one that

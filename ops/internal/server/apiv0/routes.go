@@ -28,6 +28,7 @@ type route struct {
 
 	upload    bool // the handler reads the body itself
 	aboutKeys bool // see gate.Policy
+	dryRun    bool // see gate.Policy
 	endless   bool // no timeout applies
 
 	// shared is true if the current API has an endpoint with the same pattern.
@@ -57,14 +58,14 @@ func routes() map[string]route {
 		"DELETE /v1/table":        {handle: withResult(dropTable)},
 		"POST /v1/table/settings": {handle: withResult(configureTable)},
 		"GET /v1/table/entries":   {handle: listEntries},
-		"POST /v1/table/import":   {handle: withResult(importTable), upload: true},
-		"POST /v1/table/diff":     {handle: diffTable, upload: true},
-		"POST /v1/table/restore":  {handle: withResult(restoreTable)},
+		"POST /v1/table/import":   {handle: withResult(importTable), upload: true, dryRun: true},
+		"POST /v1/table/diff":     {handle: diffTable, upload: true, dryRun: true},
+		"POST /v1/table/restore":  {handle: withResult(restoreTable), dryRun: true},
 		"POST /v1/snapshot":       {handle: withResult(restoreSnapshot), upload: true},
 
-		"POST /v1/table/get":     {handle: withResult(getEntry), aboutKeys: true},
-		"POST /v1/table/lookup":  {handle: withResult(lookUpKeys), aboutKeys: true},
-		"POST /v1/table/explain": {handle: withResult(explainLookup)},
+		"POST /v1/table/get":     {handle: withResult(getEntry), aboutKeys: true, dryRun: true},
+		"POST /v1/table/lookup":  {handle: withResult(lookUpKeys), aboutKeys: true, dryRun: true},
+		"POST /v1/table/explain": {handle: withResult(explainLookup), dryRun: true},
 		"POST /v1/table/put":     {handle: withResult(putEntry), aboutKeys: true},
 		"POST /v1/table/delete":  {handle: withResult(deleteEntry), aboutKeys: true},
 
@@ -121,6 +122,7 @@ func serveRoute(g *gate.Gate, route route) http.Handler {
 		Needs:     service.OperatorOnly,
 		Stream:    route.upload,
 		AboutKeys: route.aboutKeys,
+		DryRun:    route.dryRun,
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)

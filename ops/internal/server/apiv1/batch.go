@@ -20,9 +20,6 @@ var entryETag = regexp.MustCompile(`^"?[0-9a-f]{64}"?$`)
 
 // applyBatch changes entries of several tables atomically.
 func applyBatch(r *gate.Request) (api.BatchReply, error) {
-	if err := rejectDryRun(r); err != nil {
-		return api.BatchReply{}, err
-	}
 	edits, err := decodeBatch(r)
 	if err != nil {
 		return api.BatchReply{}, err

@@ -71,11 +71,6 @@ func etagMatches(etag, current string) bool {
 	return current != "" && (etag == "*" || strings.Trim(etag, `"`) == current)
 }
 
-// isRead reports whether a request only retrieves a representation.
-func isRead(r *gate.Request) bool {
-	return r.Method == http.MethodGet || r.Method == http.MethodHead
-}
-
 // answerConditional evaluates the precondition of a read against the ETag header of its reply. If the client already
 // has that representation, it sends the status 304 and reports that the request is answered.
 func answerConditional(r *gate.Request) (answered bool, err error) {

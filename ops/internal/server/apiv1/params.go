@@ -39,12 +39,3 @@ func optionalNumber(r *gate.Request, name string) (uint64, error) {
 	}
 	return requiredNumber(r, name)
 }
-
-// rejectDryRun is for endpoints without a preview. Ignoring the parameter would make a change that the caller
-// did not want.
-func rejectDryRun(r *gate.Request) error {
-	if r.Flag("dry_run") {
-		return api.Errorf(api.Usage, "%s does not support dry_run", r.URL.Path).Advise("nothing was changed")
-	}
-	return nil
-}

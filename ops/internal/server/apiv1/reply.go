@@ -22,7 +22,7 @@ func withResult[T any](fn func(r *gate.Request) (T, error)) handler {
 		if err != nil {
 			return err
 		}
-		if isRead(r) {
+		if r.IsRead() {
 			return writeResource(r, result)
 		}
 		writeJSON(r, result)

@@ -47,27 +47,27 @@ func endpoints() map[string]endpoint {
 
 		"GET /v1/tables":                  {anyTokenFresh, withResult(listTables)},
 		"GET /v1/tables/{table}":          {reader, getTable},
-		"PUT /v1/tables/{table}":          {writerUpload, withResult(importTable)},
-		"POST /v1/tables/{table}/diff":    {readerUpload, diffTable},
-		"POST /v1/tables/{table}/restore": {writer, withResult(restoreTable)},
+		"PUT /v1/tables/{table}":          {writerUpload.WithDryRun(), withResult(importTable)},
+		"POST /v1/tables/{table}/diff":    {readerUpload.WithDryRun(), diffTable},
+		"POST /v1/tables/{table}/restore": {writer.WithDryRun(), withResult(restoreTable)},
 		"GET /v1/tables/{table}/watch":    {follower, watchTable},
 		"GET /v1/tables/{table}/steps":    {follower, streamSteps},
 
 		"GET /v1/tables/{table}/entries":             {reader, listEntries},
-		"POST /v1/tables/{table}/entries":            {readerOfKeys, withResult(lookUpKeys)},
+		"POST /v1/tables/{table}/entries":            {readerOfKeys.WithDryRun(), withResult(lookUpKeys)},
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
-		"PUT /v1/tables/{table}/entries/{key...}":    {writer, putEntry},
-		"DELETE /v1/tables/{table}/entries/{key...}": {writer, deleteEntry},
+		"PUT /v1/tables/{table}/entries/{key...}":    {writer.WithDryRun(), putEntry},
+		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
 
 		"GET /v1/history":                {anyTokenFresh, listChanges},
 		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},
-		"POST /v1/tables/{table}/undo":   {writer, withResult(undoEntry)},
-		"POST /v1/undo":                  {anyToken, withResult(undoChange)},
+		"POST /v1/tables/{table}/undo":   {writer.WithDryRun(), withResult(undoEntry)},
+		"POST /v1/undo":                  {anyToken.WithDryRun(), withResult(undoChange)},
 
 		"GET /v1/route":    {anyTokenFresh, withResult(traceRoute)},
 		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
-		"POST /v1/replace": {replaceKeys, withResult(replaceRecipient)},
+		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
 		"POST /v1/batch":   {anyToken, withResult(applyBatch)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
@@ -75,18 +75,18 @@ func endpoints() map[string]endpoint {
 		"DELETE /v1/tokens/{name}": {admin, withoutResult(revokeToken)},
 
 		"GET /v1/tables/{table}/uses": {operator, withResult(getTableUses)},
-		"POST /v1/commands":           {operator, alterTable},
+		"POST /v1/commands":           {operator.WithDryRun(), alterTable},
 		"POST /v1/join":               {operator, withoutResult(joinCluster)},
 		"POST /v1/leave":              {operator, withoutResult(leaveCluster)},
 		"DELETE /v1/members/{name}":   {operator, withoutResult(removeMember)},
 		"POST /v1/leader":             {operator, withoutResult(transferLeader)},
 		"POST /v1/keyring":            {operator, withResult(operateKeyring)},
 		"GET /v1/sources":             {operator, withResult(listSources)},
-		"POST /v1/sources/{table}":    {operatorFresh, syncSource},
+		"POST /v1/sources/{table}":    {operatorFresh.WithDryRun(), syncSource},
 		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
 		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
-		"PUT /v1/snapshot":            {operatorUpload, restoreSnapshot},
-		"POST /v1/snapshot/diff":      {operatorUpload, withResult(diffSnapshot)},
+		"PUT /v1/snapshot":            {operatorUpload.WithDryRun(), restoreSnapshot},
+		"POST /v1/snapshot/diff":      {operatorUpload.WithDryRun(), withResult(diffSnapshot)},
 	}
 }
 
@@ -103,7 +103,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 	}
 
 	// ServeMux would answer unknown paths and methods itself, but without authentication or a problem document.
-	rejected := gate.Policy{Needs: service.Authenticated, Stream: true}
+	rejected := gate.Policy{Needs: service.Authenticated, Stream: true, DryRun: true}
 	mux.Handle("/v1/", serveEndpoint(g, endpoint{policy: rejected, handle: rejectPath}))
 	for path, methods := range methodsByPath() {
 		mux.Handle(path, serveEndpoint(g, endpoint{policy: rejected, handle: rejectMethod(methods)}))

@@ -67,6 +67,16 @@ type Policy struct {
 	// AboutKeys says that the endpoint deals with keys even if the request has no Key. For such requests
 	// a missing table is api.NoTable, to tell it from a missing key. For all others it is api.NotFound.
 	AboutKeys bool
+
+	// DryRun says that a request with the query parameter "dry_run" changes nothing: the handler honours it, or never makes a
+	// change. Without DryRun, the gate rejects the parameter with every method but GET and HEAD.
+	DryRun bool
+}
+
+// WithDryRun returns the policy with DryRun set.
+func (p Policy) WithDryRun() Policy {
+	p.DryRun = true
+	return p
 }
 
 type localUserKey struct{}
@@ -82,7 +92,7 @@ func WithLocalUser(ctx context.Context, uid int) context.Context {
 func (g *Gate) Serve(r *Request, policy Policy, handle func() error) error {
 	err := g.admitAndHandle(r, policy, handle)
 	err = r.memoryRefusal(err)
-	if err != nil && r.transfer != nil && r.transfer.stalled {
+	if err != nil && r.transfer != nil && r.transfer.stalled && !api.HasKind(err, api.UnknownOutcome) {
 		// Whatever the handler made of the truncated body, this is the real cause.
 		err = errUploadTimeout
 	}
@@ -100,6 +110,9 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 		return err
 	}
 	if err := authorize(r, policy); err != nil {
+		return err
+	}
+	if err := checkDryRun(r, policy); err != nil {
 		return err
 	}
 	end, err := r.applyLimits(policy)
@@ -168,4 +181,12 @@ func authorize(r *Request, policy Policy) error {
 		return r.Session.RequireKey(r.Table, r.Key)
 	}
 	return nil
+}
+
+// checkDryRun rejects a dry run that the endpoint would ignore, because the caller expects that nothing is changed.
+func checkDryRun(r *Request, policy Policy) error {
+	if policy.DryRun || r.IsRead() || !r.Flag("dry_run") {
+		return nil
+	}
+	return api.Errorf(api.Usage, "%s does not support dry_run", r.Pattern).Advise("nothing was changed")
 }

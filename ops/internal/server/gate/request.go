@@ -71,6 +71,11 @@ func (r *Request) localUser() (uid int, ok bool) {
 	return uid, ok
 }
 
+// IsRead reports whether the request only retrieves a representation.
+func (r *Request) IsRead() bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead
+}
+
 // Query returns the first value of a query parameter, or "".
 func (r *Request) Query(name string) string {
 	return r.URL.Query().Get(name)

@@ -1,0 +1,47 @@
+package testkit
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Simulate runs a test on the clock of package synctest. That clock advances only while all goroutines of the test wait, so timers
+// take no real time, and the speed of the machine cannot affect the result. The test must not wait for real sockets or processes.
+// Package clustertest gives it a simulated network.
+func Simulate(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	defer ignoreAbandonedGoroutines()
+	synctest.Test(t, func(t *testing.T) {
+		// This runs last. It lets the timers of the libraries run out, which ends their goroutines.
+		t.Cleanup(func() { time.Sleep(10 * time.Minute) })
+		test(t)
+	})
+}
+
+// IsSimulated reports whether the caller runs below Simulate, whose clock starts in the year 2000.
+func IsSimulated() bool {
+	return time.Now().Year() < 2010
+}
+
+// ignoreAbandonedGoroutines recovers from synctest's complaint about goroutines that outlive a test. Raft never answers some
+// requests that are pending when it shuts down, and offers no way to stop waiting for them.
+func ignoreAbandonedGoroutines() {
+	reason := recover()
+	if reason != nil && !strings.Contains(fmt.Sprint(reason), "main bubble goroutine has exited") {
+		panic(reason)
+	}
+}
+
+// MemoryDir returns a temporary directory in memory if the system has one. It is for simulated nodes, which sync every entry.
+func MemoryDir(t testing.TB) string {
+	dir, err := os.MkdirTemp("/dev/shm", "postraft-test-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
