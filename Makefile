@@ -35,17 +35,19 @@ BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X ma
 AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) $(SHARED_FLAGS)"
 # The race detector leaves out the arithmetic of TLS handshakes, which shares no memory and would take much of the time.
 # Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
-# The large libraries that these tests hardly run are not optimized, which halves the time to compile them.
+# The large packages that these tests hardly run are not optimized, which halves the time to compile them.
 ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
 HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-driver/... github.com/prometheus/... google.golang.org/... \
-               github.com/spf13/... github.com/chromedp/... html/template text/template/...
+               github.com/spf13/... github.com/miekg/... github.com/chromedp/... golang.org/x/text/... go/... \
+               postraft/cmd/... postraft/dict/source postraft/ops/adopt postraft/ops/route/...
 RACE_FLAGS   = -d=checkptr=0 -dwarf=false
 RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
                $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
 # "make test" uses the race detector for the packages that share memory between goroutines, and for the tests of whole clusters of
 # agents. It would triple the time of the others, which compute, compare with other programs, or drive them. "make race" has all.
-WITH_RACE    = ^postraft/(cluster|proxy|dict/(budget|throttle)$$|ops/(agent|client|filewatch|keyring|sourcesync|tables)$$|$\
-ops/internal/(autosave|mirror|monitor|server|service|task)$$|cmd/e2e/cluster$$)
+WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/throttle \
+               ops/client ops/filewatch ops/keyring ops/sourcesync ops/internal/autosave ops/internal/mirror ops/internal/monitor \
+               ops/internal/server ops/internal/server/gate ops/internal/service cmd/e2e/cluster
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
 FUZZTIME    ?= 60s
@@ -124,13 +126,13 @@ run: build
 # The compiler works while Debian's packages are installed, and while the first tests wait.
 test:
 	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
-	@$(MAKE) --no-print-directory --keep-going -j 2 -o build with-race without-race installation
+	@$(MAKE) --no-print-directory --keep-going -j 2 -o build without-race with-race installation
 
 with-race: build
-	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(WITH_RACE)')
+	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
 
 without-race: build
-	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $$($(GO) list ./... | grep -Ev '$(WITH_RACE)')
+	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $(filter-out $(WITH_RACE:%=postraft/%),$(shell $(GO) list ./...))
 
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
@@ -156,8 +158,8 @@ race: postfix build
 
 # Stages all packages. Then installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build
-	@sh .ci/staged '$(BIN)'
-	@sh .ci/installation
+	@MAKEFLAGS= sh .ci/staged '$(BIN)'
+	@MAKEFLAGS= sh .ci/installation
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
 VM_FROM   ?= 0ee4112

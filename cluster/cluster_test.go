@@ -242,7 +242,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 
 	old := n4.Status().ID
 	n4.Kill()
-	n4.Config.DataDir = t.TempDir()
+	n4.Config.DataDir = c.TempDir()
 	n4.Start()
 	n4.WaitReady()
 	c.Eventually("the rebuilt node has replaced the old one", func() error {

@@ -170,7 +170,7 @@ func TestNode_SameDataDirectory(t *testing.T) {
 		c := clustertest.New(t, 3)
 		original := c.Followers()[0]
 		original.Kill()
-		copied := t.TempDir()
+		copied := c.TempDir()
 		copyDir(t, original.Config.DataDir, copied)
 		original.Start()
 		original.WaitReady()

@@ -117,7 +117,7 @@ func TestNode_CopyTakesOver(t *testing.T) {
 				c.Agree()
 				original := c.Followers()[0]
 				original.Kill()
-				copied := t.TempDir()
+				copied := c.TempDir()
 				copyDir(t, original.Config.DataDir, copied)
 				if runs {
 					original.Start()

@@ -61,7 +61,7 @@ func TestRecovery(t *testing.T) {
 		old, fresh := c.Nodes[0], c.Nodes[2]
 		old.Config.Join, old.Config.BootstrapExpect = []string{survivor.Config.Gossip}, 0
 		old.Start()
-		fresh.Config.Join, fresh.Config.BootstrapExpect, fresh.Config.DataDir = []string{survivor.Config.Gossip}, 0, t.TempDir()
+		fresh.Config.Join, fresh.Config.BootstrapExpect, fresh.Config.DataDir = []string{survivor.Config.Gossip}, 0, c.TempDir()
 		fresh.Start()
 		fresh.WaitReady()
 		fresh.Want("t", "after", "v")

@@ -31,6 +31,7 @@ type Cluster struct {
 	Secret string
 	Nodes  []*Node
 
+	dir      string       // contains the directories of the nodes
 	network  peer.Network // nil unless the test is simulated
 	lastPort int          // of the simulated network
 }
@@ -59,6 +60,9 @@ func New(t testing.TB, n int, edits ...Edit) *Cluster {
 	c := &Cluster{t: t, Secret: trust.NewSecret()}
 	if testkit.IsSimulated() {
 		c.network = simnet.New().Host(netip.MustParseAddr("127.0.0.1"))
+		c.dir = testkit.MemoryDir(t)
+	} else {
+		c.dir = t.TempDir()
 	}
 	expect := func(cfg *cluster.Config) {
 		cfg.BootstrapExpect = n
@@ -93,7 +97,7 @@ func (c *Cluster) Add(edits ...Edit) *Node {
 	}
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
 	node := &Node{c: c, Config: cluster.Config{
-		Name: name, DataDir: filepath.Join(c.tempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
+		Name: name, DataDir: filepath.Join(c.TempDir(), name), Version: "test", StableFor: 300 * time.Millisecond,
 		Secrets:          trust.Secrets{c.Secret},
 		HeartbeatTimeout: heartbeat,
 		CheckEvery:       time.Hour, // else the repair of tables that differ would hide the fault
@@ -125,11 +129,13 @@ func (c *Cluster) FreePort() string {
 	return fmt.Sprintf("127.0.0.1:%d", 10000+c.lastPort)
 }
 
-func (c *Cluster) tempDir() string {
-	if c.network == nil {
-		return c.t.TempDir()
+// TempDir returns a directory for a node. It is removed after the test has ended all nodes.
+func (c *Cluster) TempDir() string {
+	dir, err := os.MkdirTemp(c.dir, "")
+	if err != nil {
+		c.t.Fatal(err)
 	}
-	return testkit.MemoryDir(c.t)
+	return dir
 }
 
 // Start starts the node again on the same directory and addresses.

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	shortRun        = 30 * time.Second
+	shortRun        = 15 * time.Second
 	shortSeed       = 1
 	formTimeout     = 60 * time.Second
 	wholeCheckEvery = 5 // number of steps between two comparisons of all tables

@@ -253,7 +253,6 @@ func TestNode_RestoreBeforeLimit(t *testing.T) {
 // TestTable_MaxStaleness ensures that lookups in a table with a limit end with it on a node without a leader, also
 // after a restart, while other tables are answered, and that they come back with a leader.
 func TestTable_MaxStaleness(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		createWith(t, c.Nodes[0], "strict", dict.Settings{MaxStaleness: 500 * time.Millisecond})

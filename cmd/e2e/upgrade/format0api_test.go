@@ -82,7 +82,7 @@ func TestFormat0_API(t *testing.T) {
 		}
 	}
 	clitest.Has(t, replyText(n.Request("GET", "/v1/reach?index=999&all=true", "", "100ms")), `"alive":"alive"`, `"reached":false`)
-	clitest.Has(t, replyText(n.Request("POST", "/v1/leave", "", "")), `"error":"leave: `, `"detail":"leave: `)
+	clitest.Has(t, replyText(n.Request("POST", "/v1/leave", "", "")), `"error":"refused: `, `"detail":"refused: `)
 	join := fmt.Sprintf(`{"addresses":[%q]}`, n.Object("status")["gossip"])
 	if got := replyText(n.Request("POST", "/v1/join", join, "")); got != "{}\n" {
 		t.Errorf("join: %s", got)
