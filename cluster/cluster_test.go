@@ -183,18 +183,21 @@ func TestNode_LoneRestart(t *testing.T) {
 func TestNode_DoubtfulTail(t *testing.T) {
 	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
-		c := clustertest.New(t, 3)
+		var links network
+		c := clustertest.New(t, 3, links.Join)
 		c.Leader().Create("t")
 		c.Leader().Put("t", "known", "1")
 		c.Agree()
 		leader, followers := c.Leader(), c.Followers()
-		for _, f := range followers {
-			f.Kill()
-		}
+		links.Part(leader)
 		err := leader.TryPut("t", "doubtful", "1", 700*time.Millisecond)
 		if !errors.Is(err, dict.ErrUnknownOutcome) {
 			t.Fatalf("put without a quorum: %v", err)
 		}
+		for _, f := range followers {
+			f.Kill()
+		}
+		links.Heal()
 		leader.Kill()
 		leader.Start()
 		leader.WaitReady()
@@ -492,24 +495,25 @@ func TestNode_JoinRefused(t *testing.T) {
 // and too short to make a connection first, come through in the end, also when earlier ones have used up the connections.
 func TestTable_ShortDeadlineLongWay(t *testing.T) {
 	t.Parallel()
-	var tap *wiretap
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
-		if cfg.Name == "n1" {
-			tap = newWiretap(t, cfg)
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		links.Delay(50 * time.Millisecond) // 100 ms for a request, 200 ms and more with a new connection
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			if cfg.Name == "n2" {
+				links.Join(cfg)
+			}
+		})
+		lead, far := c.Nodes[0], c.Nodes[1]
+		far.Create("t")
+		c.Eventually("n1 leads", func() error { return far.TransferLeader(t.Context(), "n1") })
+		far.Put("t", "k", "0")
+		for range 6 {
+			if err := far.TryPut("t", "k", "1", 60*time.Millisecond); !errors.Is(err, dict.ErrRetry) {
+				t.Fatalf("a write that cannot come through: %v", err)
+			}
 		}
+		c.Eventually("a write in 170 ms", func() error { return far.TryPut("t", "k", "2", 170*time.Millisecond) })
+		c.Agree()
+		lead.Want("t", "k", "2")
 	})
-	lead, far := c.Nodes[0], c.Nodes[1]
-	far.Create("t")
-	c.Eventually("n1 leads", func() error { return far.TransferLeader(t.Context(), "n1") })
-	far.Put("t", "k", "0")
-	tap.Delay(50 * time.Millisecond) // 100 ms for a request, 200 ms and more with a new connection
-	for range 6 {
-		if err := far.TryPut("t", "k", "1", 60*time.Millisecond); !errors.Is(err, dict.ErrRetry) {
-			t.Fatalf("a write that cannot come through: %v", err)
-		}
-	}
-	c.Eventually("a write in 170 ms", func() error { return far.TryPut("t", "k", "2", 170*time.Millisecond) })
-	tap.Delay(0)
-	lead.Want("t", "k", "2")
-	c.Agree()
 }

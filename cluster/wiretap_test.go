@@ -5,9 +5,7 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"postraft/cluster"
 )
@@ -19,7 +17,6 @@ type wiretap struct {
 
 	t     testing.TB
 	tasks sync.WaitGroup
-	delay atomic.Int64 // a Duration
 
 	mu      sync.Mutex
 	closers []io.Closer
@@ -90,13 +87,7 @@ func (tap *wiretap) listen(at, target string) {
 	})
 }
 
-// Delay makes TCP to the node, and back, take so much longer each way.
-func (tap *wiretap) Delay(d time.Duration) { tap.delay.Store(int64(d)) }
-
 func (tap *wiretap) wait() {
-	if d := time.Duration(tap.delay.Load()); d > 0 {
-		time.Sleep(d)
-	}
 }
 
 // pass carries one stream both ways until one end closes.
