@@ -87,9 +87,6 @@ func (tap *wiretap) listen(at, target string) {
 	})
 }
 
-func (tap *wiretap) wait() {
-}
-
 // pass carries one stream both ways until one end closes.
 func (tap *wiretap) pass(c net.Conn, target string) {
 	defer c.Close()
@@ -107,7 +104,6 @@ func (tap *wiretap) pass(c net.Conn, target string) {
 		b := make([]byte, 32<<10)
 		for {
 			n, err := to.Read(b)
-			tap.wait()
 			if _, sent := c.Write(b[:n]); err != nil || sent != nil {
 				break
 			}
@@ -119,7 +115,6 @@ func (tap *wiretap) pass(c net.Conn, target string) {
 	for {
 		n, err := c.Read(b)
 		heard = append(heard, b[:n]...)
-		tap.wait()
 		if err != nil {
 			break
 		}
