@@ -87,6 +87,13 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return err
 }
 
+// IsCatchingUp reports whether this node has received entries from other nodes' writes that it has not applied yet. It is a cheap
+// hint that a Barrier is worth its cost. It is false while this node's own writes are under way.
+func (n *Node) IsCatchingUp() bool {
+	queued, _ := n.queue.load()
+	return queued == 0 && n.raft.LastIndex() > n.fsm.State().Index
+}
+
 // Write updates or deletes one entry. It returns the result once this node has applied the change. The caller may reuse the
 // key and the value after Write has returned.
 func (n *Node) Write(ctx context.Context, op fsm.Op) (fsm.Result, error) {

@@ -5,6 +5,12 @@
 // A lookup has one of three results: found, not found, or an error. An error is an ErrRetry or ErrConfig for errors.Is.
 // "Not found" always means that the key does not exist: Postfix may bounce mail because of it.
 //
+// # Words
+//
+// An entry is what Postfix sees: a key with one value. An Item is all that a raft table holds for a key, and consists of up to two
+// layers: the permanent value, and a temporary one that hides it. Each Layer has its own note. A row is a line of a CSV file or a result
+// of a query, before it has become an entry.
+//
 // # Source text
 //
 // LoadSource reads the input format of postmap(1), and SourceWriter writes it. Entries are logical lines of key, white

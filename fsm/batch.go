@@ -31,7 +31,7 @@ type batch struct {
 	time         time.Time // when the leader appended the entry, by its clock; only for the history
 	origin       Origin    // of the command being applied
 	together     uint32    // see Record.Together
-	unrecorded   bool      // the history gets no records of single entries, see changeEntries
+	unrecorded   bool      // the history gets no records of single entries, see editKeys
 	removalsLeft int       // how many entries removeDue may still remove for this command
 }
 

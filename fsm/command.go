@@ -51,14 +51,15 @@ type Body interface {
 // Nodes of an older version stop at a type or a field that they do not know. So a type that was released gets no new
 // field, unless CommandLevel returns a new level for commands that use the field.
 var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(nil), (*Set)(nil), (*Expire)(nil),
-	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil), (*ExpireItems)(nil)}
+	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil), (*ExpireItems)(nil),
+	(*Commit)(nil)}
 
 // firstTypes is how many types of Body the first release has. Do not change it for a new type.
 const firstTypes = 9
 
 // Level is the highest level of commands that this program supports; it supports all lower levels too. The types of the
 // first release have level 1. A leader refuses commands that one of the servers does not support.
-const Level = itemsLevel
+const Level = commitLevel
 
 // The levels, each named after what it has added.
 const (
@@ -68,10 +69,11 @@ const (
 	ifUnchangedLevel  = 4
 	onProblemLevel    = 5 // the setting OnProblem
 	itemsLevel        = 6 // notes, temporary values and single networks: StagePart.Type may be TypeItems
+	commitLevel       = 7
 )
 
 // laterTypeLevels has the level of each type of Body after firstTypes.
-var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedLevel, itemsLevel}
+var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedLevel, itemsLevel, commitLevel}
 
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {

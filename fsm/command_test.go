@@ -71,6 +71,10 @@ func examples(t *testing.T) []example {
 			"\x08" + id + "\x01\x05other\x05items\x02{}\x01\x0f\x01\x00\x04\x00\x01\x08k" + banned + "\x05other\x04hash\x02{}\x00"},
 		{&StageCommit{ID: ID{8}}, `{"ID":[8,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]}`},
 		{&ExpireItems{"other", 9}, `{"Table":"other","Now":9}`},
+		{&StageChunk{ID{9}, 1, []StagePart{{Table: "t", Type: "hash"}, {Table: "t", Type: "hash"}, {Table: "t", Type: "hash", Blocks: block}}},
+			"\x09" + id + "\x01\x01t\x04hash\x02{}\x00\x01t\x04hash\x02{}\x00\x01t\x04hash\x02{}\x01\n\x01\x00\x04\x00\x01\x03knew"},
+		{&Commit{ID{9}, map[string]TableCommit{"t": {Action: ActionImport, CheckedVersion: new(uint64)}}},
+			`{"ID":[9,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Tables":{"t":{"Action":"import","CheckedVersion":0}}}`},
 	}
 }
 
@@ -127,7 +131,7 @@ func TestCommands(t *testing.T) {
 		&Set{Change: dict.Settings{MaxRemoval: 1}.Change()}: 1, &Set{Change: strict.Change()}: 5, &Create{Settings: strict}: 5,
 		&StageEdit{}: 3, &IfUnchanged{}: 4, &IfUnchanged{Then: Nested{Body: &Create{Settings: strict}}}: 5,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: strict}}}: 5,
-		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeItems}}}:                       6, &ExpireItems{}: 6,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeItems}}}:                       6, &ExpireItems{}: 6, &Commit{}: 7,
 		&StageCommit{IfVersion: 1}: 1, &StageCommit{MustNotExist: true}: 3,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,

@@ -1,123 +1,228 @@
 package fsm
 
 import (
-	"maps"
+	"errors"
+	"fmt"
+	"slices"
 
 	"postraft/dict"
 	"postraft/fsm/packed"
 )
 
-// maxDifference is the largest number of entries that a StageCommit with IfVersion changes one by one. With more it
-// replaces the whole table. The two leave the entries of a table with max-entries or expire-after in a different order,
-// so all nodes must use the same number.
-const maxDifference = 1 << 16
+// maxEditHistory is how many bytes of history the edits of one command may take as single changes. Larger edits replace whole
+// tables, so that they do not push the changes of others out of the history. All nodes must use the same number.
+const maxEditHistory = 8 << 20
 
-// A StageCommit ends an import: it puts all tables of a stage (stage.go) in place at once, or none.
-// An existing table must have the same type, and keeps its settings. Its entries are replaced; with Merge they are kept,
-// and those of the stage are added. Staged entries are permanent values, so the table keeps its temporary ones and its notes; see
-// Table.Reimported.
-//
-// With Restore each table gets exactly the content, the type and the settings of the stage. DropOthers also drops every table that is not in
-// the stage.
-//
-// With IfVersion the stage changes one table. The first staged table holds the entries to add. The second one, if there is
-// one, holds the keys to remove. For a pattern table and with Restore, the first one holds all entries. If the table does not
-// have the version IfVersion, nothing is changed and the stage is kept.
-type StageCommit struct {
-	ID         ID
-	Merge      bool   `json:",omitzero"`
-	Restore    bool   `json:",omitzero"`
-	DropOthers bool   `json:",omitzero"`
-	IfVersion  uint64 `json:",omitzero"`
+// An Action says what a Commit does with the staged entries of a table.
+type Action string
 
-	// CheckedVersion is the version of the table, 0 for none, for which the sender has checked that the import does not
-	// remove more entries than max-removal allows. If the table has changed since, applying the commit checks again.
-	// Nil means that the import may remove any number of entries.
-	CheckedVersion *uint64 `json:",omitempty"`
+// The actions. After each, the keys in the table's part of TypeItems get exactly those items.
+const (
+	// ActionEdit deletes and writes the staged keys. That ends their temporary values.
+	ActionEdit Action = ""
 
-	// MustNotExist makes it a Conflict if one of the tables exists.
-	MustNotExist bool `json:",omitzero"`
+	// ActionImport makes the staged entries the permanent ones; see Table.Reimported. It creates the table if necessary.
+	ActionImport Action = "import"
+
+	// ActionText replaces the text of a pattern table, and keeps all its single networks.
+	ActionText Action = "text"
+
+	// ActionRestore replaces or creates the table, with the staged type and settings.
+	ActionRestore Action = "restore"
+)
+
+// UnmarshalText implements encoding.TextUnmarshaler. An unknown action makes the command unreadable, because a newer node applies it.
+func (a *Action) UnmarshalText(text []byte) error {
+	*a = Action(text)
+	if !slices.Contains([]Action{ActionEdit, ActionImport, ActionText, ActionRestore}, *a) {
+		return fmt.Errorf("unknown action %q", text)
+	}
+	return nil
 }
 
-func (c *StageCommit) apply(b *batch) (r Result) {
+// A Commit changes several tables atomically, on conditions that are as narrow as what its sender has read.
+//
+// The stage has three parts for each table: the Condition of some keys, the keys to delete, and the entries. It may also have a part
+// of TypeItems. If a condition does not hold, the status is Conflict and Result.Text names it. After a failure the stage is kept.
+type Commit struct {
+	ID ID
+
+	// Tables has the details of the staged tables, by name. A table that is not listed is edited.
+	Tables map[string]TableCommit `json:",omitempty"`
+}
+
+// A TableCommit is the part of a Commit for one table.
+type TableCommit struct {
+	Action Action `json:",omitzero"`
+
+	// These are the signatures that the table must have, unless they are empty.
+	IfPermanent string `json:",omitzero"` // see Table.PermanentSignature
+	IfText      string `json:",omitzero"` // see Table.TextSignature
+
+	// CheckedVersion applies to ActionImport, and has the meaning that it has in a StageCommit.
+	CheckedVersion *uint64 `json:",omitempty"`
+}
+
+// A StageEdit is a Commit that only edits. Earlier releases can apply it too.
+type StageEdit struct{ ID ID }
+
+func (c *StageEdit) apply(b *batch) Result {
+	return (&Commit{ID: c.ID}).applyStage(b)
+}
+
+// A tableUpdate is a TableCommit with its part of the stage.
+type tableUpdate struct {
+	TableCommit
+	staged     stagedTable // the part with the entries
+	conditions *packed.Table
+	edit       keyEdit
+}
+
+func (c *Commit) apply(b *batch) Result {
+	b.f.commitUsed.Store(true)
+	return c.applyStage(b)
+}
+
+func (c *Commit) applyStage(b *batch) Result {
 	stage := b.f.stages[c.ID]
 	if stage == nil {
 		return Result{Status: NoStage}
 	}
-	staged, items := stage.split()
-	whole := c.IfVersion == 0 || c.Restore || len(staged) == 0
-	for i, s := range staged {
-		if err := checkItems(s.typ, items[s.name]); err != nil {
-			return refused(err)
+	updates, err := c.updatesIn(stage)
+	if err != nil {
+		return refused(err)
+	}
+
+	var effective []tableUpdate
+	var recordBytes int64
+	for _, update := range updates {
+		table := b.table(update.staged.name)
+		if result := update.check(table); result.Status != Applied {
+			return result
 		}
-		whole = whole || dict.IsPattern(s.typ)
-		t := b.table(s.name)
-		if c.MustNotExist && t != nil || c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion) {
-			return Result{Status: Conflict}
-		}
-		if t == nil {
-			continue
-		}
-		if i == 0 {
-			r.PreviousVersion = t.Version
-		}
-		if t.Type != s.typ && !c.Restore {
-			return exists(s.name, t)
-		}
-		if c.CheckedVersion != nil && t.Version != *c.CheckedVersion {
-			if why := t.Settings.TooMuchRemoved(t.CountRemoved(s.blocks.Table())); why != "" {
-				return Result{Status: TooMuch, Text: why}
+		if update.Action == ActionEdit {
+			size := update.edit.recordBytes(table)
+			if size == 0 {
+				continue
 			}
+			recordBytes += size
+		}
+		effective = append(effective, update)
+	}
+
+	delete(b.f.stages, c.ID)
+	b.together = uint32(len(effective))
+	for _, update := range effective {
+		switch {
+		case update.Action != ActionEdit:
+			b.install(update.Action, update.staged, update.edit.items)
+		case recordBytes > maxEditHistory:
+			b.editAsWhole(update.edit)
+		default:
+			b.editKeys(update.edit)
 		}
 	}
-	delete(b.f.stages, c.ID)
-	if !whole {
-		b.importDifference(staged, items[staged[0].name])
-		return r
-	}
-	others := map[string]*Table{}
-	if c.DropOthers {
-		others = maps.Clone(b.tables)
-	}
-	for _, s := range staged {
-		delete(others, s.name)
-	}
-	b.together = uint32(len(staged) + len(others))
-	for _, s := range staged {
-		t := b.table(s.name)
-		next := c.nextVersion(t, s).withItems(items[s.name])
-		next.Version = b.index
-		b.replace(s.name, t, next)
-	}
-	for name := range others {
-		b.replace(name, b.table(name), nil)
-	}
-	return r
+	return Result{}
 }
 
-// nextVersion returns the table that replaces t, which may be nil.
-func (c *StageCommit) nextVersion(t *Table, staged stagedTable) *Table {
+// updatesIn groups the parts of a stage by table.
+func (c *Commit) updatesIn(stage *stage) ([]tableUpdate, error) {
+	const partsPerTable = 3
+	parts, items := stage.split()
+	if len(parts)%partsPerTable != 0 {
+		return nil, errors.New("the stage does not hold changes of entries")
+	}
+	var updates []tableUpdate
+	for part := range slices.Chunk(parts, partsPerTable) {
+		name := part[0].name
+		updates = append(updates, tableUpdate{
+			TableCommit: c.Tables[name],
+			staged:      part[2],
+			conditions:  part[0].blocks.Table(),
+			edit: keyEdit{
+				table:   name,
+				removed: part[1].blocks.Table(),
+				written: part[2].blocks.Table(),
+				items:   items[name],
+				scope:   wholeItem,
+			},
+		})
+	}
+	return updates, nil
+}
+
+// check returns why a table, which is nil if it does not exist, cannot be updated. The status is Applied if it can.
+func (u tableUpdate) check(table *Table) Result {
+	name := u.edit.table
+	if u.IfPermanent != "" && u.IfPermanent != table.PermanentSignature() || u.IfText != "" && u.IfText != table.TextSignature() {
+		return Result{Status: Conflict, Text: "table " + name}
+	}
+	if result := u.checkAction(table); result.Status != Applied {
+		return result
+	}
+	for key, condition := range u.conditions.All() {
+		if !Condition(condition).Holds(table.Item(key)) {
+			return Result{Status: Conflict, Text: fmt.Sprintf("table %s, key %q", name, key)}
+		}
+	}
+	return Result{}
+}
+
+// checkAction returns why the action and the staged items do not suit a table. The status is Applied if they do.
+func (u tableUpdate) checkAction(table *Table) Result {
+	name := u.edit.table
+	typ := u.staged.typ
+	switch {
+	case u.Action == ActionRestore, u.Action == ActionImport && table == nil:
+		// The stage decides the type.
+	case table == nil:
+		return noTable(name)
+	case u.Action == ActionEdit:
+		typ = table.Type
+		editsOnlyItems := u.edit.items != nil && u.edit.items.Len() == u.edit.len()
+		if typ != dict.TypeHash && !(typ == dict.TypeCIDR && editsOnlyItems) {
+			return refused(fmt.Errorf("table %s holds rules, which only an import changes", name))
+		}
+	case table.Type != typ, u.Action == ActionText && !dict.IsPattern(typ):
+		return exists(name, table)
+	}
+	if err := checkItems(typ, u.edit.items); err != nil {
+		return refused(err)
+	}
+	return checkRemoval(table, u.staged, u.CheckedVersion)
+}
+
+// checkRemoval applies max-removal to an import, unless its sender has checked this version of the table or asks for no check.
+func checkRemoval(table *Table, staged stagedTable, checkedVersion *uint64) Result {
+	if table == nil || checkedVersion == nil || table.Version == *checkedVersion {
+		return Result{}
+	}
+	excess := table.Settings.TooMuchRemoved(table.CountRemoved(staged.blocks.Table()))
+	if excess != "" {
+		return Result{Status: TooMuch, Text: excess}
+	}
+	return Result{}
+}
+
+// actionMerge is ActionImport that keeps the permanent entries which the stage lacks. Only a StageCommit has it.
+const actionMerge Action = "merge"
+
+// install gives a table the staged entries as a whole, and then the staged items, which may be nil.
+func (b *batch) install(action Action, staged stagedTable, items *packed.Table) {
+	previous := b.table(staged.name)
 	entries := staged.blocks.Table()
-	if t != nil && c.Merge {
-		entries = merge(t.Permanent(), entries)
+	var next *Table
+	switch {
+	case previous == nil || action == ActionRestore:
+		next = newTable(entries, staged.typ, 0, staged.settings)
+	case action == ActionText:
+		next = previous.WithText(entries)
+	case action == actionMerge:
+		next = previous.DraftMerge(entries)
+	default:
+		next = previous.Reimported(entries)
 	}
-	if t == nil || c.Restore {
-		return newTable(entries, staged.typ, 0, staged.settings)
-	}
-	return t.Reimported(entries)
-}
-
-// importDifference applies a StageCommit with IfVersion to a table of fixed keys. items may be nil.
-func (b *batch) importDifference(staged []stagedTable, items *packed.Table) {
-	changes := entryChanges{
-		table:    staged[0].name,
-		added:    staged[0].blocks.Table(),
-		removed:  &packed.Table{},
-		items:    items,
-		isImport: true,
-	}
-	if len(staged) > 1 {
-		changes.removed = staged[1].blocks.Table()
-	}
-	b.changeEntries(changes, changes.len() > maxDifference)
+	next = next.withItems(items)
+	next.Version = b.index
+	b.replace(staged.name, previous, next)
 }

@@ -42,6 +42,7 @@ type FSM struct {
 
 	itemsUsedCh   chan struct{} // see ItemsUsed
 	noteItemsUsed func()        // closes itemsUsedCh; it may be called repeatedly
+	commitUsed    atomic.Bool   // see CommitUsed
 }
 
 var (
@@ -59,6 +60,7 @@ func New(opts Options) *FSM {
 		historyLimits: historyLimits{maxChanges: defaultMaxChanges, maxOlder: defaultMaxOlder, maxAll: opts.MaxTableBytes},
 		logger:        opts.Logger,
 		tables:        map[string]*tableHistory{},
+		lastRefresh:   map[string]Record{},
 		protected:     map[uint64]*protectedChange{},
 	}
 	if opts.Logger == nil {
@@ -76,6 +78,9 @@ func (f *FSM) History() *History { return &f.history }
 // ItemsUsed returns a channel that is closed once the log or a snapshot has had a note, a temporary value or a single network.
 // Earlier releases cannot read such data.
 func (f *FSM) ItemsUsed() <-chan struct{} { return f.itemsUsedCh }
+
+// CommitUsed reports whether the log has had a Commit, which earlier releases cannot read.
+func (f *FSM) CommitUsed() bool { return f.commitUsed.Load() }
 
 // Err returns why this node cannot apply any more entries, nil if it can.
 func (f *FSM) Err() error {

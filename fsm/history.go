@@ -19,6 +19,7 @@ type History struct {
 	tables        map[string]*tableHistory
 	completeSince uint64 // tableHistory.completeSince of the names that have neither records nor a table
 	losses        []HistoryLoss
+	lastRefresh   map[string]Record // by table; see LastRefresh
 
 	// These fields follow from the records, see recountLocked.
 	usage     usage
@@ -56,6 +57,14 @@ func (h *History) Records(s *State, table string) (records []Record, begin uint6
 func (h *History) Since(s *State, table string, after uint64) (found []Record, completeSince uint64) {
 	records, begin := h.Records(s, table)
 	return records[firstAfter(records, max(after, begin)):], begin
+}
+
+// LastRefresh returns the index, the time and the origin of the newest import that has written an entry of a table again with its
+// value. The history has no records of those, and forgets this one at a restart.
+func (h *History) LastRefresh(table string) Record {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.lastRefresh[table]
 }
 
 // CompleteSince returns the index after which the history has all changes of all tables.

@@ -5,12 +5,13 @@ import "slices"
 // add stores a change of a table. version is the version of the table before the change, 0 if it did not exist. The record
 // counts towards the limits once finishEntry is called.
 func (h *History) add(table string, version uint64, r Record) {
-	if r.isRefresh() {
-		return
-	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.tables[table]
+	if r.isRefresh() {
+		h.lastRefresh[table] = Record{Index: r.Index, Time: r.Time, Origin: r.Origin}
+		return
+	}
 	if t == nil {
 		t = &tableHistory{name: table, completeSince: version}
 		if version == 0 {

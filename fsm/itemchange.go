@@ -101,6 +101,18 @@ func DiffItems(from, to *Table) iter.Seq[Change] {
 	}
 }
 
+// DiffMetadata yields the changes of those keys whose note, temporary value or rank differs, sorted by key. For a cidr table, these are
+// the changes of its single networks. A table may be nil.
+func DiffMetadata(from, to *Table) iter.Seq[Change] {
+	return func(yield func(Change) bool) {
+		for stored := range Diff(from.storedItems(), to.storedItems()) {
+			if !yield(NewChange(stored.Key, from.Item(stored.Key), to.Item(stored.Key))) {
+				return
+			}
+		}
+	}
+}
+
 func entriesOf(t *Table) *packed.Table {
 	if t == nil {
 		return nil

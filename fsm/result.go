@@ -70,6 +70,9 @@ func (r Result) Err() error {
 	case Exists:
 		return fmt.Errorf("%w: %s", ErrExists, r.Text)
 	case Conflict:
+		if r.Text != "" {
+			return fmt.Errorf("%s: %w", r.Text, ErrConflict)
+		}
 		return ErrConflict
 	case VersionMismatch:
 		return fmt.Errorf("table %s: %w", r.Text, ErrVersionMismatch)

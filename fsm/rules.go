@@ -50,6 +50,13 @@ func (t *Table) DraftMerge(over *packed.Table) *Table {
 	return t.Reimported(merge(t.Permanent(), over))
 }
 
+// WithText returns a pattern table with other lines. It keeps its single networks.
+func (t *Table) WithText(lines *packed.Table) *Table {
+	next := newTable(lines, t.Type, t.Version, t.Settings)
+	next.meta = t.meta
+	return next
+}
+
 // Rules returns the rules of a pattern table. The first call for a version compiles them. Texts are compiled before
 // they are imported, so an error means that another version of the program has accepted the text.
 func (t *Table) Rules() (*pattern.Rules, error) {

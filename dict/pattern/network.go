@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -141,4 +142,45 @@ func RewriteNetwork(text []byte, network netip.Prefix, result []byte) []byte {
 		}
 	}
 	return rewritten
+}
+
+// RestoreNetwork returns a text in which a network has the rule again that it had in an earlier text, at the same place among the
+// other rules. ok is false if that place no longer exists.
+func RestoreNetwork(text, earlier []byte, network netip.Prefix) (restored []byte, ok bool) {
+	if bytes.Equal(RewriteNetwork(text, network, nil), RewriteNetwork(earlier, network, nil)) {
+		return earlier, true
+	}
+	result := FindNetwork(earlier, network)
+	if result == nil || FindNetwork(text, network) != nil {
+		return RewriteNetwork(text, network, result), true
+	}
+
+	lines := splitLines(text)
+	position := 0
+	for rule := range NetworkRules(earlier) {
+		if rule.Network == network {
+			position = positionOfRemoved(DiffLines(splitLines(earlier), lines), rule.Line)
+			break
+		}
+	}
+	lines = slices.Insert(lines, position, string(NetworkLine(AppendNetwork(nil, network), result))+"\n")
+	restored = []byte(strings.Join(lines, ""))
+	// The new line may have landed inside an IF, or before the continuation of another rule.
+	return restored, bytes.Equal(FindNetwork(restored, network), result)
+}
+
+// positionOfRemoved returns how many lines of the new text precede the place from which the changes have removed a line.
+func positionOfRemoved(changes []LineChange, number int) int {
+	position := number - 1
+	for _, change := range changes {
+		switch {
+		case change.Added && change.Number <= position:
+			position++
+		case !change.Added && change.Number < number:
+			position--
+		default:
+			return position
+		}
+	}
+	return position
 }

@@ -21,13 +21,17 @@ import (
 	"postraft/ops/tables"
 )
 
+// The formats of the data directory. A release adds one if earlier releases cannot read what it writes. A directory keeps its
+// format until the cluster uses something newer, so that a downgrade remains possible until then.
 const (
-	// dataFormat is the newest format of the data directory. A release increments it if earlier releases
-	// cannot read what it writes. A directory keeps plainFormat until the cluster has used a note, a
-	// temporary entry or a single network, so that a downgrade remains possible until then.
-	dataFormat  = 2
-	plainFormat = 1
+	plainFormat  = 1
+	itemsFormat  = 2 // notes, temporary entries or single networks
+	commitFormat = 3 // an fsm.Commit
 
+	dataFormat = commitFormat // the newest
+)
+
+const (
 	// versionFile records the release and the format that last wrote the data directory.
 	versionFile = "version"
 
@@ -202,9 +206,12 @@ func (a *agent) maintainVersionFile(ctx context.Context) {
 
 // formatInUse returns the oldest format that describes the data directory.
 func (a *agent) formatInUse() int {
+	if a.node.FSM().CommitUsed() {
+		return commitFormat
+	}
 	select {
 	case <-a.node.FSM().ItemsUsed():
-		return dataFormat
+		return max(a.formatAtStart, itemsFormat)
 	default:
 		return a.formatAtStart
 	}

@@ -66,8 +66,8 @@ const (
 	MaxBatchSize = 10_000
 )
 
-// EntryETag returns the quoted ETag of an entry with the given value. It is empty if value is nil,
-// which stands for an entry that does not exist.
+// EntryETag returns the quoted ETag of an entry that has the given value, and neither a note nor an expiry. It is empty if value
+// is nil, which stands for an entry that does not exist.
 func EntryETag(value []byte) string {
 	if value == nil {
 		return ""

@@ -58,9 +58,16 @@ type BatchRequest struct {
 	Changes []BatchChange `json:"changes"`
 }
 
+// A ChangeReply is the reply to the change of one entry, or of a table's settings or existence.
+type ChangeReply struct {
+	Changed bool `json:"changed"` // false if everything already was as requested
+	Review
+}
+
 // A BatchReply is the reply to a BatchRequest.
 type BatchReply struct {
-	Index uint64 `json:"index"` // raft index of the change, by which it can be undone
+	Index   uint64 `json:"index"` // raft index of the change, by which it can be undone; 0 if nothing was committed
+	Changed bool   `json:"changed"`
 	Review
 }
 

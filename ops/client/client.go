@@ -52,7 +52,8 @@ type Client struct {
 	timeout time.Duration
 	http    *http.Client
 
-	lastIndex atomic.Uint64
+	lastIndex   atomic.Uint64
+	lastChanged atomic.Bool
 }
 
 // New returns a client for the agent whose admin socket is at path. timeout limits how long the

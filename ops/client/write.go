@@ -23,7 +23,7 @@ func (c *Client) Put(ctx context.Context, table string, key, value []byte, force
 	if err := req.setJSON(fsm.NewEntry(key, value)); err != nil {
 		return err
 	}
-	return c.exec(ctx, req)
+	return c.change(ctx, req)
 }
 
 // PutWithDetails writes one entry with a note or an expiry.
@@ -51,7 +51,7 @@ func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []
 	if err := req.setJSON(body); err != nil {
 		return err
 	}
-	return c.exec(ctx, req)
+	return c.change(ctx, req)
 }
 
 // Delete deletes one entry, and reports whether it existed.
@@ -70,7 +70,7 @@ func (c *Client) DeleteTemporary(ctx context.Context, table string, key []byte, 
 }
 
 func (c *Client) delete(ctx context.Context, req request) (found bool, err error) {
-	err = c.exec(ctx, req)
+	err = c.change(ctx, req)
 	if api.HasKind(err, api.NotFound) {
 		return false, nil
 	}
@@ -78,6 +78,19 @@ func (c *Client) delete(ctx context.Context, req request) (found bool, err error
 		return false, err
 	}
 	return true, nil
+}
+
+// change sends a request whose reply is an api.ChangeReply.
+func (c *Client) change(ctx context.Context, req request) error {
+	reply, err := call[struct{ Changed *bool }](ctx, c, req)
+	// An older agent does not tell, and commits every change.
+	c.lastChanged.Store(err == nil && (reply.Changed == nil || *reply.Changed))
+	return err
+}
+
+// Changed reports whether the last Put, Delete or AlterTable through this client, or a variant of these, has changed anything.
+func (c *Client) Changed() bool {
+	return c.lastChanged.Load()
 }
 
 func entryRequest(method, table string, key []byte, force bool) request {
@@ -190,7 +203,7 @@ func (c *Client) ChangeTable(ctx context.Context, command fsm.Body) error {
 
 // AlterTable is ChangeTable with the choice to force the change.
 func (c *Client) AlterTable(ctx context.Context, command fsm.Body, force bool) error {
-	return c.exec(ctx, request{
+	return c.change(ctx, request{
 		method: http.MethodPost,
 		path:   apiPath("commands"),
 		query:  url.Values{"force": {strconv.FormatBool(force)}},

@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -32,7 +33,7 @@ const maxBacklog = 3 * api.StepInterval
 //
 // The copy never goes back in time, even if another node has synchronized it in between: the first step
 // of a connection is at least as new as anything read before, and a step is applied only if nobody else
-// has written to the table since the previous one.
+// has changed a permanent value since the previous one.
 type remoteCopier struct {
 	syncer  *Syncer
 	service *service.Service
@@ -159,7 +160,7 @@ type stepStream struct {
 	handle    stepHandler
 	signature string // of the local table at the start
 
-	version  uint64 // that the local table must have for the next step
+	version  uint64 // of the local table after the previous step
 	received bool   // at least one step has arrived
 	applyErr error  // why the last step could not be applied
 }
@@ -188,10 +189,10 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 	ctx, cancel := context.WithTimeout(ctx, copier.table.syncTimeout())
 	defer cancel()
 
-	expected := s.version
-	request := service.ImportRequest{Table: copier.table.Table, Options: s.opts, OverrideSource: true}
+	request := service.NewImportRequest(copier.table.Table, s.opts)
 	request.Options.Way = fsm.WayServer
-	request.Options.IfVersion = &expected
+	request.OverrideSource = true
+	request.If = tables.IfNoChangeSince(request.Table, s.version, concernsCopy)
 	result, err := copier.service.Session(service.Job()).ApplyStep(ctx, request, step)
 	if err == nil {
 		s.version = result.Import.Version
@@ -201,7 +202,13 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 			copier.syncer.losses.record(result.Import)
 		}
 	}
-	return result, explainImportError(copier.table.Table, expected, result.Import, err)
+	return result, explainImportError(copier.table.Table, err)
+}
+
+// concernsCopy reports whether a local change makes the table differ from what the other cluster believes it has sent. A note or a
+// temporary value does not.
+func concernsCopy(event tables.Event) bool {
+	return event.Whole || isSync(event) || !bytes.Equal(event.OldItem().Permanent.Value, event.NewItem().Permanent.Value)
 }
 
 // logNewRelay logs the relay that has sent a step, unless it also sent the previous one.

@@ -29,8 +29,8 @@ func TestSteps_ForcedEntries(t *testing.T) {
 			return err
 		}
 		request := service.ImportRequest{Table: name, Options: tables.ImportOptions{Way: fsm.WayServer}}
-		r, err := svc.Session(service.Job()).ApplyStep(t.Context(), request, step)
-		return explainImportError(name, r.Import.Was, r.Import, err)
+		_, err = svc.Session(service.Job()).ApplyStep(t.Context(), request, step)
+		return explainImportError(name, err)
 	}
 	changes := n.NewStepper("t", "", 0)
 	for i, entries := range [][]string{{"a", "1"}, {"a", ""}, {"", "x", "a", ""}, {"/^a$/", "OK", "10.0.0.0/8", "OK", "a", "1"}} {

@@ -23,7 +23,7 @@ const (
 	// minSyncTimeout limits one sync. A table with a longer interval gets that interval instead.
 	minSyncTimeout = 2 * time.Minute
 
-	// maxSyncAttempts is how often a source is read if its table keeps changing during the read.
+	// maxSyncAttempts is how often a source is read if other syncs of its table keep finishing during the read.
 	maxSyncAttempts = 3
 )
 
@@ -51,8 +51,8 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 		Advise("to see by whom, run: postraft history %s", name)
 }
 
-// syncOnce reads the source once and imports its content. The error is tables.ErrChanged if somebody
-// else has changed the table since the read started.
+// syncOnce reads the source once and imports its content. The error is tables.ErrChanged if another sync has
+// finished since the read started, because that may have read newer content.
 func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
 	timeout := table.syncTimeout()
@@ -64,17 +64,18 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 		return copier.copyOnce(ctx, opts)
 	}
 
-	// If this node is behind, the import finds another version, and the source is read again.
+	// A write that follows this state is not undone, because the source may have been read before it got the same change.
 	node := svc.Node()
+	if opts.NewVersion {
+		if err := node.Barrier(ctx); err != nil {
+			return service.Result{}, err
+		}
+	}
 	state, err := node.State()
 	if err != nil {
 		return service.Result{}, err
 	}
-	var version uint64
 	current, exists := state.Table(table.Table)
-	if exists {
-		version = current.Version
-	}
 
 	opts.Type = node.TypeOf(table.Table, table.Type)
 	start := time.Now()
@@ -99,7 +100,6 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 	}
 
 	opts.Way = fsm.WayServer
-	opts.IfVersion = &version
 	opts.MayBeEmpty = !content.IsBlank()
 	opts.UTF8 = true // a source folds its keys as Unicode
 	if !opts.NewVersion {
@@ -109,12 +109,20 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 		}
 	}
 
-	request := service.ImportRequest{Table: table.Table, Options: opts, OverrideSource: true}
+	request := service.NewImportRequest(table.Table, opts)
+	request.OverrideSource = true
+	request.ReadAt = state
+	request.If = tables.IfNoChangeSince(table.Table, state.Index, isSync)
 	result, err := svc.Session(service.Job()).ImportEntries(ctx, request, entries)
 	if err == nil && !opts.DryRun && !opts.Force {
 		s.losses.record(result.Import)
 	}
-	return result, explainImportError(table.Table, version, result.Import, err)
+	return result, explainImportError(table.Table, err)
+}
+
+// isSync reports whether a change has come from a source.
+func isSync(event tables.Event) bool {
+	return event.Way == fsm.WayServer
 }
 
 // read reads the whole source of a table.
@@ -160,23 +168,15 @@ func unchangedResult(node tables.Node, name string, opts tables.ImportOptions) (
 	return result, true
 }
 
-// explainImportError returns the error of a sync whose import has returned result and err. The table had
-// the given version when the read started.
-func explainImportError(table string, version uint64, result tables.ImportResult, err error) error {
+// explainImportError adds the advice for a sync to the error of its import, which may be nil.
+func explainImportError(table string, err error) error {
 	if errors.Is(err, fsm.ErrTooMuch) {
 		// The usual advice, to force an import, would not last beyond the next sync.
 		refusal := api.Classify(err)
 		return refusal.Advise("nothing was changed; if the source is correct, run: postraft source sync %s --force, or raise the limit: %s",
 			table, api.RaiseRemovalLimit(refusal.Subject))
 	}
-	if err != nil {
-		return err
-	}
-	// The import has replaced a table that was created during the read; see ImportOptions.IfVersion.
-	if result.Version != result.Was && result.Was != version {
-		return tables.ErrChanged
-	}
-	return nil
+	return err
 }
 
 // ClassifyError gives a kind to a non-nil error of package source. Anything but a bad configuration or

@@ -24,7 +24,7 @@ func createWith(t *testing.T, n *clustertest.Node, name string, s dict.Settings)
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
-	if err := on(n).ChangeTable(ctx, &fsm.Create{Table: name, Type: dict.TypeHash, Settings: s}); err != nil {
+	if err := alter(ctx, on(n), &fsm.Create{Table: name, Type: dict.TypeHash, Settings: s}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -92,7 +92,7 @@ func TestNode_Expiry(t *testing.T) {
 		if took := time.Since(began); err != nil || !found && took < 10*life {
 			t.Errorf("an entry that may stay for %v: %v %v after %v", 10*life, found, err, took)
 		}
-		if err := on(survivors[1]).ChangeTable(t.Context(), &fsm.Drop{Table: "slower"}); err != nil {
+		if err := alter(t.Context(), on(survivors[1]), &fsm.Drop{Table: "slower"}); err != nil {
 			t.Error(err)
 		}
 		leader.Start()
@@ -143,7 +143,7 @@ func TestNode_MaxEntries(t *testing.T) {
 				}
 			}
 		}
-		_, err := on(c.Nodes[1]).Import(t.Context(), "cache", tables.ImportOptions{Force: true}, many)
+		_, err := importInto(t.Context(), on(c.Nodes[1]), "cache", tables.ImportOptions{Force: true}, many)
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "11 entries, and its max-entries is 10") {
 			t.Errorf("import of too much: %v", err)
 		}
@@ -176,47 +176,47 @@ func TestNode_SettingsKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		one := func(yield func(k, v []byte) bool) { yield([]byte("a"), []byte("b")) }
-		if _, err := on(n).Import(ctx, "cache", tables.ImportOptions{Force: true}, one); err != nil {
+		if _, err := importInto(ctx, on(n), "cache", tables.ImportOptions{Force: true}, one); err != nil {
 			t.Fatal(err)
 		}
 		want("import", limits)
-		if err := on(n).ChangeTable(ctx, &fsm.Set{Table: "cache", Change: dict.Settings{}.Change()}); err != nil {
+		if err := alter(ctx, on(n), &fsm.Set{Table: "cache", Change: dict.Settings{}.Change()}); err != nil {
 			t.Fatal(err)
 		}
 		want("cleared", dict.Settings{})
 		if err := on(n).SaveSnapshot(ctx, &before); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(file.Bytes()), []string{"cache"}); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.LoadSnapshot{Snapshot: bytes.NewReader(file.Bytes()), Tables: []string{"cache"}}); err != nil {
 			t.Fatal(err)
 		}
 		want("restored", limits)
 		n.Want("cache", "k", "v")
-		if _, err := on(n).RestoreSnapshot(ctx, &before, nil); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.LoadSnapshot{Snapshot: &before}); err != nil {
 			t.Fatal(err)
 		}
 		want("restored from a file without settings", dict.Settings{})
-		if err := on(n).ChangeTable(ctx, &fsm.Set{Table: "cache", Change: limits.Change()}); err != nil {
+		if err := alter(ctx, on(n), &fsm.Set{Table: "cache", Change: limits.Change()}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := on(n).RestoreVersion(ctx, "cache", at, false); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "cache", Index: at}); err != nil {
 			t.Fatal(err)
 		}
 		want("former version", limits)
-		if err := on(n).ChangeTable(ctx, &fsm.Drop{Table: "cache"}); err != nil {
+		if err := alter(ctx, on(n), &fsm.Drop{Table: "cache"}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := on(n).RestoreVersion(ctx, "cache", at, false); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "cache", Index: at}); err != nil {
 			t.Fatal(err)
 		}
 		want("former version of a table that was dropped", limits)
 		n.Want("cache", "k", "v")
-		if err := on(n).ChangeTable(ctx, &fsm.Set{Table: "none", Change: limits.Change()}); !errors.Is(err, dict.ErrNoTable) {
+		if err := alter(ctx, on(n), &fsm.Set{Table: "none", Change: limits.Change()}); !errors.Is(err, dict.ErrNoTable) {
 			t.Errorf("settings of a table that is not there: %v", err)
 		}
 		bad := -1 * time.Second
 		set := &fsm.Set{Table: "cache", Change: dict.SettingsChange{ExpireAfter: &bad}}
-		if err := on(n).ChangeTable(ctx, set); !errors.Is(err, dict.ErrBadSource) {
+		if err := alter(ctx, on(n), set); !errors.Is(err, dict.ErrBadSource) {
 			t.Errorf("bad settings: %v", err)
 		}
 	})
@@ -232,17 +232,17 @@ func TestNode_RestoreBeforeLimit(t *testing.T) {
 		n.Put("t", "a", "1")
 		n.Put("t", "b", "2")
 		at := n.Status().AppliedIndex
-		if err := on(n).ChangeTable(ctx, &fsm.Set{Table: "t", Change: dict.Settings{MaxEntries: 1}.Change()}); err != nil {
+		if err := alter(ctx, on(n), &fsm.Set{Table: "t", Change: dict.Settings{MaxEntries: 1}.Change()}); err != nil {
 			t.Fatal(err)
 		}
 		n.Want("t", "a", "")
-		if _, err := on(n).RestoreVersion(ctx, "t", at, false); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "t", Index: at}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("restored in spite of the limit: %v", err)
 		}
-		if err := on(n).ChangeTable(ctx, &fsm.Drop{Table: "t"}); err != nil {
+		if err := alter(ctx, on(n), &fsm.Drop{Table: "t"}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := on(n).RestoreVersion(ctx, "t", at, false); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "t", Index: at}); err != nil {
 			t.Fatal(err)
 		}
 		n.Want("t", "a", "1")

@@ -2,42 +2,29 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"io"
 	"iter"
 
 	"postraft/fsm"
 )
 
-// The methods in this file predate Execute. They apply the limits of the table, but neither the
-// authorization nor the other guards of the agent's write path.
+// The methods in this file predate Execute, and only call it. They apply the limits of the tables. Rights, sources and the search for
+// problems are matters of the agent, whose write path does not use them.
 
-// executeWithLimits executes an operation subject to the limits of the tables. In a dry run, an
-// import that exceeds a limit is reported in ImportResult.Refused instead of as an error.
-func (n Node) executeWithLimits(ctx context.Context, op Operation, dryRun bool) (Result, error) {
-	var refusal error
-	check := func(plan *Plan) error {
-		refusal = checkLimits(plan)
-		if dryRun {
-			return nil
-		}
-		return refusal
-	}
-	result, err := n.Execute(ctx, op, ExecuteOptions{DryRun: dryRun, Check: check})
-	if err == nil && refusal != nil {
-		result.Import.Refused = refusal.Error()
-	}
-	return result, err
+// executeWithLimits executes an operation subject to CheckLimits.
+func (n Node) executeWithLimits(ctx context.Context, op Operation) (Result, error) {
+	return n.Execute(ctx, op, ExecuteOptions{Check: n.CheckLimits})
 }
 
-func checkLimits(plan *Plan) error {
-	for _, table := range plan.Tables {
-		for _, check := range []func() error{table.CheckContent, table.CheckRemovalLimit, table.CheckMaxEntries} {
-			if err := check(); err != nil {
-				return err
-			}
-		}
+// executeOrPreview is executeWithLimits with an optional dry run, which reports a refusal in ImportResult.Refused.
+func (n Node) executeOrPreview(ctx context.Context, op Operation, dryRun bool) (Result, error) {
+	result, err := n.Execute(ctx, op, ExecuteOptions{DryRun: dryRun, Check: n.CheckLimits})
+	if refusal, ok := errors.AsType[*Refusal](err); ok && dryRun {
+		result.Import.Refused = refusal.Error()
+		return result, nil
 	}
-	return plan.CheckEmptyAliases()
+	return result, err
 }
 
 // Import replaces the content of a table.
@@ -45,7 +32,7 @@ func checkLimits(plan *Plan) error {
 // Deprecated: Execute an ImportTable.
 func (n Node) Import(ctx context.Context, name string, opts ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (ImportResult, error) {
-	result, err := n.executeWithLimits(ctx, &ImportTable{Table: name, Options: opts, Entries: entries}, opts.DryRun)
+	result, err := n.executeOrPreview(ctx, &ImportTable{Table: name, Options: opts, Entries: entries}, opts.DryRun)
 	if err != nil {
 		return ImportResult{}, err
 	}
@@ -56,7 +43,7 @@ func (n Node) Import(ctx context.Context, name string, opts ImportOptions,
 //
 // Deprecated: Execute an ApplyStep.
 func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, step Step) (ImportResult, error) {
-	result, err := n.executeWithLimits(ctx, &ApplyStep{Table: name, Options: opts, Step: step}, opts.DryRun)
+	result, err := n.executeOrPreview(ctx, &ApplyStep{Table: name, Options: opts, Step: step}, opts.DryRun)
 	return result.Import, err
 }
 
@@ -64,7 +51,7 @@ func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, ste
 //
 // Deprecated: Execute a RestoreTable.
 func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dryRun bool) (ImportResult, error) {
-	result, err := n.executeWithLimits(ctx, &RestoreTable{Table: table, Index: index}, dryRun)
+	result, err := n.executeOrPreview(ctx, &RestoreTable{Table: table, Index: index}, dryRun)
 	return result.Import, err
 }
 
@@ -73,7 +60,7 @@ func (n Node) RestoreVersion(ctx context.Context, table string, index uint64, dr
 // Deprecated: Execute a LoadSnapshot.
 func (n Node) RestoreSnapshot(ctx context.Context, r io.Reader, names []string) ([]string, error) {
 	op := &LoadSnapshot{Snapshot: r, Tables: names}
-	if _, err := n.executeWithLimits(ctx, op, false); err != nil {
+	if _, err := n.executeWithLimits(ctx, op); err != nil {
 		return nil, err
 	}
 	return op.Restored(), nil
@@ -83,7 +70,7 @@ func (n Node) RestoreSnapshot(ctx context.Context, r io.Reader, names []string) 
 //
 // Deprecated: Execute an EditEntries.
 func (n Node) Edit(ctx context.Context, edits []Edit) (index uint64, err error) {
-	result, err := n.executeWithLimits(ctx, &EditEntries{Edits: edits}, false)
+	result, err := n.executeWithLimits(ctx, &EditEntries{Edits: edits})
 	return result.Index, err
 }
 
@@ -92,7 +79,7 @@ func (n Node) Edit(ctx context.Context, edits []Edit) (index uint64, err error) 
 // Deprecated: Execute a ReplaceRecipient.
 func (n Node) Replace(ctx context.Context, q Replacement, sees func(string, []byte) bool,
 	whyNot func(table string) string) (Replaced, error) {
-	result, err := n.executeWithLimits(ctx, &ReplaceRecipient{Request: q, Sees: sees, SkipReason: whyNot}, q.DryRun)
+	result, err := n.executeOrPreview(ctx, &ReplaceRecipient{Request: q, Sees: sees, SkipReason: whyNot}, q.DryRun)
 	return result.Replaced, err
 }
 
@@ -100,7 +87,7 @@ func (n Node) Replace(ctx context.Context, q Replacement, sees func(string, []by
 //
 // Deprecated: Execute an UndoEntry.
 func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) (Event, error) {
-	result, err := n.executeWithLimits(ctx, &UndoEntry{Table: table, Key: key, Index: index}, false)
+	result, err := n.executeWithLimits(ctx, &UndoEntry{Table: table, Key: key, Index: index})
 	return result.Reverted, err
 }
 
@@ -108,7 +95,7 @@ func (n Node) Undo(ctx context.Context, table string, key []byte, index uint64) 
 //
 // Deprecated: Execute an UndoChange.
 func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, error) {
-	result, err := n.executeWithLimits(ctx, &UndoChange{Index: index, Guard: guard}, false)
+	result, err := n.executeWithLimits(ctx, &UndoChange{Index: index, Guard: guard})
 	return result.Undone, err
 }
 
@@ -116,7 +103,7 @@ func (n Node) UndoStep(ctx context.Context, index uint64, guard Guard) (Undone, 
 //
 // Deprecated: Execute an AlterTable.
 func (n Node) ChangeTable(ctx context.Context, body fsm.Body) error {
-	_, err := n.executeWithLimits(ctx, &AlterTable{Command: body}, false)
+	_, err := n.executeWithLimits(ctx, &AlterTable{Command: body})
 	return err
 }
 
@@ -132,6 +119,6 @@ func (t *Table) ChangeIf(ctx context.Context, key, value []byte, accept func(now
 		AllowEmpty: true,
 		way:        t.way,
 	}
-	_, err := t.node.executeWithLimits(ctx, op, false)
+	_, err := t.node.executeWithLimits(ctx, op)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -163,7 +164,7 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 		Version:  table.Version,
 		Settings: table.Settings,
 	}
-	return withItemsOf(part, table, n.Owner(name)), nil
+	return withItemsOf(part, table, n.Owner(name), time.Now()), nil
 }
 
 // PartEntries yields the own entries of a version of a table. Unlike Part, it does not copy them.

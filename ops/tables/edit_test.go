@@ -21,7 +21,7 @@ func skipNone(string) string { return "" }
 // importAliases fills a table with aliases of one value.
 func importAliases(t *testing.T, n tables.Node, table string, count int, value string) {
 	t.Helper()
-	_, err := n.Import(t.Context(), table, tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
+	_, err := importInto(t.Context(), n, table, tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
 		for i := 0; i < count && yield(fmt.Appendf(nil, "list%07d@example.com", i), []byte(value)); i++ {
 		}
 	})
@@ -43,9 +43,9 @@ func TestReplace_Concurrent(t *testing.T) {
 			all.Go(func() {
 				for round := range 10 {
 					q := tables.Replacement{Old: fmt.Sprintf("p%d.%d", i, round), New: fmt.Sprintf("p%d.%d", i, round+1)}
-					r, err := on(n).Replace(t.Context(), q, nil, skipNone)
-					if both := n.FSM().State().Tables(); err != nil || len(r.Changes) != 4 || both[0].Digest != both[1].Digest {
-						t.Errorf("%s: %d changes, %v, tables %+v", q.Old, len(r.Changes), err, both)
+					r, err := attempt(t.Context(), on(n), &tables.ReplaceRecipient{Request: q, SkipReason: skipNone})
+					if both := n.FSM().State().Tables(); err != nil || len(r.Replaced.Changes) != 4 || both[0].Digest != both[1].Digest {
+						t.Errorf("%s: %d changes, %v, tables %+v", q.Old, len(r.Replaced.Changes), err, both)
 						return
 					}
 				}
@@ -70,13 +70,14 @@ func TestReplace_Many(t *testing.T) {
 			importAliases(t, n, "t", count, "bob@example.com, "+others)
 			importAliases(t, n, "u", count, "bob@example.com, "+others)
 			was, began := n.FSM().State().Tables()[0].Digest, time.Now()
-			r, err := n.Replace(t.Context(), tables.Replacement{Old: "bob@example.com", Remove: true}, nil, skipNone)
+			removal := tables.Replacement{Old: "bob@example.com", Remove: true}
+			r, err := attempt(t.Context(), n, &tables.ReplaceRecipient{Request: removal, SkipReason: skipNone})
 			t.Logf("replace in %d aliases: %v", 2*count, time.Since(began))
 			if left, _ := n.Find(t.Context(), tables.Search{Text: "bob", Limit: 1}); err != nil || len(left.Entries) > 0 {
 				t.Fatalf("%d entries are left, %v", len(left.Entries), err)
 			}
-			u, err := n.UndoStep(t.Context(), r.Index, unguarded)
-			if now := n.FSM().State().Tables(); err != nil || u.Entries != 2*count || now[0].Digest != was || now[1].Digest != was {
+			u, err := attempt(t.Context(), n, &tables.UndoChange{Index: r.Index, Guard: unguarded})
+			if now := n.FSM().State().Tables(); err != nil || u.Undone.Entries != 2*count || now[0].Digest != was || now[1].Digest != was {
 				t.Errorf("undo: %+v, %v", u, err)
 			}
 		}
@@ -102,16 +103,16 @@ func TestUndoStep_Refusals(t *testing.T) {
 		}
 		shared := apply(&fsm.Write{Ops: []fsm.Op{{Way: fsm.WayCommand, Table: "t", Key: k, Value: k},
 			{Way: fsm.WayCommand, Table: "u", Key: k, Value: k}}})
-		if _, err := n.UndoStep(t.Context(), shared, unguarded); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: shared, Guard: unguarded}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("two writes in one log entry: %v", err)
 		}
-		index, err := n.Edit(t.Context(), []tables.Edit{{Table: "t", Key: k}, {Table: "u", Key: k}})
+		edited, err := attempt(t.Context(), n, &tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: k}, {Table: "u", Key: k}}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		apply(&fsm.Drop{Table: "v"})
 		apply(&fsm.Rename{Table: "u", To: "v"}) // the history of the dropped table displaces that of u
-		if _, err := n.UndoStep(t.Context(), index, unguarded); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: edited.Index, Guard: unguarded}); !errors.Is(err, tables.ErrForgotten) {
 			t.Errorf("half of the step is forgotten: %v", err)
 		}
 	})
@@ -123,12 +124,13 @@ func TestEdit_OlderNode(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newWith(t, 2, func(cfg *cluster.Config) { cfg.CommandLevel = 2 }).Leader()
 		n.Create("t")
-		_, err := on(n).Edit(t.Context(), []tables.Edit{{Table: "t", Key: []byte("k"), Value: []byte("v")}})
+		edits := []tables.Edit{{Table: "t", Key: []byte("k"), Value: []byte("v")}, {Table: "t", Key: []byte("l"), Value: []byte("v")}}
+		_, err := attempt(t.Context(), on(n), &tables.EditEntries{Edits: edits})
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "upgrade all relays") || len(n.FSM().Stages()) > 0 {
 			t.Errorf("%v; stages: %v", err, n.FSM().Stages())
 		}
 		once := tables.ImportOptions{Force: true, Accept: func(digest string) bool { return digest == "" }}
-		if _, err := on(n).Import(t.Context(), "u", once, func(func(k, v []byte) bool) {}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := importInto(t.Context(), on(n), "u", once, func(func(k, v []byte) bool) {}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("a creation with a condition: %v", err)
 		}
 		importAliases(t, on(n), "u", 1, "ann")
@@ -168,7 +170,7 @@ func TestFind_PartsOfKeys(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		for _, keys := range [][]string{{"Jö.jo.Ann@X.org", "Jö.jo.bob@X.org"}, {"aÄb", "aÖb"}, {"abÄc", "acĄc"}, {"ab@c", "abab@c"}} {
-			_, err := n.Import(t.Context(), "t", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
+			_, err := importInto(t.Context(), n, "t", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
 				_ = yield([]byte(keys[0]), []byte("1")) && yield([]byte(keys[1]), []byte("2"))
 			})
 			if err != nil {

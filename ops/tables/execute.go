@@ -3,10 +3,26 @@ package tables
 import (
 	"context"
 	"errors"
-	"iter"
+	"fmt"
+	"math/rand/v2"
+	"time"
 
+	"postraft/dict"
 	"postraft/fsm"
 )
+
+// An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails
+// after maxAttempts. One that is slow to plan fails sooner: after minAttempts, once they have taken retryTime.
+const (
+	minAttempts  = 3
+	maxAttempts  = 20
+	retryTime    = 5 * time.Second
+	firstPause   = 500 * time.Microsecond
+	longestPause = 200 * time.Millisecond
+)
+
+// ErrContended means that an operation has given up, because others kept changing what it had read. Nothing was changed.
+var ErrContended = fmt.Errorf("conflict with other writers: %w", dict.ErrRetry)
 
 // An Operation is a requested change of one or more tables. It may keep state between attempts,
 // so a value must be executed only once.
@@ -18,9 +34,13 @@ type Operation interface {
 	// validate checks the request itself, independently of the state of the tables.
 	validate() error
 
-	// plan computes the effect of the operation on the current tables. attempt counts from 1.
-	// The error fsm.ErrConflict asks for another attempt.
-	plan(ctx context.Context, n Node, attempt int) (*Plan, error)
+	// plan adds the effect of the operation on the plan's tables to the plan. It sends nothing.
+	plan(p *Plan) error
+}
+
+// A loader is an Operation that has to read an upload before its first plan.
+type loader interface {
+	load(ctx context.Context, n Node) error
 }
 
 // A Target is a table, or one key of a table, that a request names.
@@ -43,6 +63,9 @@ type ExecuteOptions struct {
 	// DryRun plans and checks the operation, but does not commit it.
 	DryRun bool
 
+	// If is what the caller expects of the tables. Nil expects nothing.
+	If Precondition
+
 	// Check is called with each plan before it is committed, and refuses it by returning an
 	// error. It is called again whenever a concurrent write invalidates the plan. Nil accepts
 	// every plan.
@@ -56,11 +79,15 @@ type Result struct {
 	// Overwritable lists those of the tables whose change an import would revert.
 	Overwritable []string
 
+	// Changed is false if the tables already were as the operation asks.
+	Changed bool
+
 	// Index is the raft index of the change. It is 0 if nothing was committed.
 	Index uint64
 
 	// The remaining fields are set by the operations named beside them.
 	Found    bool         // WriteEntry: the entry to delete existed
+	Tag      string       // WriteEntry: fsm.TagOf the new item
 	Import   ImportResult // ImportTable, RestoreTable, ApplyStep
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
@@ -69,251 +96,133 @@ type Result struct {
 	Restored []RestoredTable // LoadSnapshot
 }
 
-// Execute carries out an operation atomically. It retries after conflicts with concurrent writers
-// until ctx ends. If the check refuses the plan, the result describes the refused change.
+// Execute carries out an operation atomically. If the check refuses the plan, the result describes the refused change.
 func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (Result, error) {
 	if err := op.validate(); err != nil {
 		return Result{}, err
 	}
-	for attempt := 1; ; attempt++ {
-		result, err := n.attempt(ctx, op, opts, attempt)
+	if upload, ok := op.(loader); ok {
+		if err := upload.load(ctx, n); err != nil {
+			return Result{}, err
+		}
+	}
+	opts.If = IfAll(n.preconditionIn(op), opts.If)
+	e := execution{node: n, op: op, opts: opts}
+
+	// The tables of this node are usually current, so a small change first does without the round trip of a barrier.
+	if isSmall(op) && !opts.DryRun && !n.IsCatchingUp() {
+		result, err := e.attempt(ctx, withoutBarrier)
 		if !errors.Is(err, fsm.ErrConflict) {
 			return result, err
 		}
 	}
+	return e.retry(ctx)
+}
+
+// isSmall reports whether an operation is cheap to plan twice, and makes its commit depend on everything that it has read.
+func isSmall(op Operation) bool {
+	switch op.(type) {
+	case *WriteEntry, *EditEntries, *AlterTable:
+		return true
+	default:
+		return false
+	}
+}
+
+// An attemptKind says what has preceded a plan.
+type attemptKind int
+
+const (
+	withoutBarrier attemptKind = iota // the tables may lack acknowledged changes
+	afterBarrier
+	afterConflict // a barrier, because a plan for current tables could not be committed
+)
+
+// An execution is one call of Execute.
+type execution struct {
+	node Node
+	op   Operation
+	opts ExecuteOptions
+}
+
+// retry makes attempts with current tables until one ends otherwise than in a conflict.
+func (e execution) retry(ctx context.Context) (Result, error) {
+	began := time.Now()
+	kind := afterBarrier
+	pause := firstPause
+	for attempts := 1; ; attempts++ {
+		if err := e.node.Barrier(ctx); err != nil {
+			return Result{}, err
+		}
+		result, err := e.attempt(ctx, kind)
+		if !errors.Is(err, fsm.ErrConflict) {
+			return result, err
+		}
+		if attempts == maxAttempts || attempts >= minAttempts && time.Since(began) > retryTime {
+			return Result{}, fmt.Errorf("%w: the tables were modified during each of %d attempts", ErrContended, attempts)
+		}
+
+		// The pause is random, so that the writers of one key do not meet again.
+		select {
+		case <-time.After(rand.N(pause)):
+		case <-ctx.Done():
+			return Result{}, fmt.Errorf("%w: %w", ErrContended, context.Cause(ctx))
+		}
+		kind = afterConflict
+		pause = min(2*pause, longestPause)
+	}
 }
 
 // attempt plans, checks and commits once. It returns fsm.ErrConflict if the plan is outdated.
-func (n Node) attempt(ctx context.Context, op Operation, opts ExecuteOptions, attempt int) (Result, error) {
-	plan, err := op.plan(ctx, n, attempt)
-	if err != nil {
-		return Result{}, err
+func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error) {
+	plan := newPlan(e.node, kind)
+	err := e.decide(plan)
+	commits := err == nil && !e.opts.DryRun && plan.writes()
+	if plan.MayBeStale() && !commits {
+		// Only a commit verifies what the plan has read. Every other outcome needs current tables.
+		return Result{}, fsm.ErrConflict
 	}
-	for _, table := range plan.Tables {
-		plan.result.Tables = append(plan.result.Tables, table.Name)
-		if !table.KeepsPermanentValues() {
-			plan.result.Overwritable = append(plan.result.Overwritable, table.Name)
-		}
-	}
-	plan.result.Import.DryRun = opts.DryRun
-	plan.result.Replaced.DryRun = opts.DryRun
-
-	var refusal error
-	if opts.Check != nil {
-		refusal = opts.Check(plan)
-	}
-	if refusal == nil && !opts.DryRun {
-		err := plan.commit(ctx)
+	if err != nil || e.opts.DryRun {
 		return plan.result, err
 	}
 
-	// No commit will verify what the check has read, so it must have read current tables.
-	if plan.mayBeStale && len(plan.pinned) > 0 {
-		return Result{}, fsm.ErrConflict
-	}
-	return plan.result, refusal
-}
-
-// A Plan is the effect that an operation will have if it is committed.
-//
-// A check that needs the current content of a table must get it from Read, TableChange.Changes or
-// TableChange.Inspect. These pin the table: the plan is then committed only if the table has not
-// changed in the meantime. Pinning serializes the writers of a table, so a check should pin only
-// if it must.
-type Plan struct {
-	// Tables lists the tables that the operation writes to.
-	Tables []*TableChange
-
-	// Forced is true if the request asks to override the safety limits, or restores content that
-	// was accepted before.
-	Forced bool
-
-	state      *fsm.State        // the tables that the plan is based on
-	mayBeStale bool              // state was read without a barrier
-	pinned     map[string]uint64 // versions that the check relies on, by table name
-	result     Result            // completed by commit
-
-	// commit replicates the change. It returns fsm.ErrConflict if the plan is outdated.
-	commit func(ctx context.Context) error
-}
-
-func newPlan(state *fsm.State) *Plan {
-	return &Plan{
-		state:  state,
-		pinned: map[string]uint64{},
-		commit: func(context.Context) error { return nil },
-	}
-}
-
-// Read returns any table as it is before the change, or nil if it does not exist. It pins the table.
-func (p *Plan) Read(name string) *fsm.Table {
-	table, _ := p.state.Table(name)
-	p.pinned[name] = versionOf(table)
-	return table
-}
-
-// Peek is like Read, but does not pin the table. It suits a check that only informs.
-func (p *Plan) Peek(name string) *fsm.Table {
-	table, _ := p.state.Table(name)
-	return table
-}
-
-// Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
-func (p *Plan) Imported() int {
-	return p.result.Import.Imported()
-}
-
-// MayBeStale reports whether the plan's tables may lack acknowledged changes. A check that needs current tables can
-// return fsm.ErrConflict, and is then called with a plan that has them.
-func (p *Plan) MayBeStale() bool {
-	return p.mayBeStale
-}
-
-// addTable adds a table to the plan. changes must be safe to iterate more than once.
-func (p *Plan) addTable(name string, changes iter.Seq[fsm.Change]) *TableChange {
-	table := &TableChange{
-		Name:    name,
-		plan:    p,
-		changes: changes,
-	}
-	p.Tables = append(p.Tables, table)
-	return table
-}
-
-// A TableChange is the part of a Plan that concerns one table.
-type TableChange struct {
-	Name string
-
-	// Creates is true if the table does not exist yet.
-	Creates bool
-
-	// Structural is true if the change concerns the table as a whole: its existence, name, type,
-	// settings or key folding, or the rules of a pattern table.
-	Structural bool
-
-	plan    *Plan
-	changes iter.Seq[fsm.Change]
-	limits  *importLimits // nil unless the change is subject to the limits of an import
-	rules   *newRules     // nil unless the change replaces the content of a pattern table
-
-	// draft returns the result of After. It is nil if the result follows from applying the changes one by one.
-	draft func() *fsm.Table
-}
-
-// After returns the table as it will be after the change, or nil if it will not exist. It does not pin the table. The
-// caller must not use the result once the check has returned, because a commit consumes imported entries.
-func (t *TableChange) After() *fsm.Table {
-	if t.draft != nil {
-		return t.draft()
-	}
-	before := t.plan.Peek(t.Name)
-	if before == nil || hasExpressions(before.Type) {
-		return before // The state machine refuses to edit the entries of such a table.
-	}
-	editor := before.EditItems()
-	for change := range t.changes {
-		editor.Set(change.Key, change.NewItem())
-	}
-	return editor.Table()
-}
-
-// PeekChanges is like Changes, but does not pin the table, and omits the writes that change no answer to a lookup.
-func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		for change := range t.changes {
-			if !sameValue(change.Old, change.New) && !yield(change) {
-				return
-			}
+	if commits {
+		if err := plan.commit(ctx); err != nil {
+			return Result{}, err
 		}
 	}
+	if plan.finish != nil {
+		err = plan.finish(ctx)
+	}
+	return plan.result, err
 }
 
-// PeekCoveredChanges yields the changes of permanent values that a temporary value will cover. It does not pin the table.
-func (t *TableChange) PeekCoveredChanges() iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		for change := range t.changes {
-			covered := fsm.Change{Key: change.Key, Old: change.OldItem().Permanent.Value, New: change.NewItem().Permanent.Value}
-			if change.NewItem().IsTemporary() && !covered.IsEmpty() && !yield(covered) {
-				return
-			}
+// decide fills the plan, and returns why it must not be committed.
+func (e execution) decide(plan *Plan) error {
+	plan.isConditional = e.opts.If != nil
+	if err := e.op.plan(plan); err != nil {
+		return err
+	}
+	if e.opts.If != nil {
+		if err := e.opts.If(plan); err != nil {
+			return err
 		}
 	}
-}
 
-// Writes yields each key that the change writes, with its new value. The value is nil for a deletion. A key occurs twice if both
-// its permanent and its temporary value are written. The slices are valid only until the next iteration. Writes does not pin the
-// table.
-func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
-	return func(yield func(key, value []byte) bool) {
-		for change := range fsm.ByLayer(t.changes) {
-			if !yield(change.Key, change.New) {
-				return
-			}
+	result := &plan.result
+	for _, table := range plan.Tables {
+		result.Tables = append(result.Tables, table.Name)
+		result.Changed = result.Changed || table.changesAnything()
+		if !table.KeepsPermanentValues() {
+			result.Overwritable = append(result.Overwritable, table.Name)
 		}
 	}
-}
+	result.Import.Differs = result.Changed
+	result.Import.DryRun = e.opts.DryRun
+	result.Replaced.DryRun = e.opts.DryRun
 
-// KeepsPermanentValues reports whether the change concerns only notes and temporary values, which an import leaves in place. It
-// does not pin the table, because such a change is conditional on the items that it replaces.
-func (t *TableChange) KeepsPermanentValues() bool {
-	if t.Structural || t.limits != nil {
-		return false
+	if e.opts.Check == nil {
+		return nil
 	}
-	for change := range t.changes {
-		if change.Items == nil || !sameValue(change.Items.Old.Permanent.Value, change.Items.New.Permanent.Value) {
-			return false
-		}
-	}
-	return true
+	return e.opts.Check(plan)
 }
-
-// Changes yields each key that the change writes, with its old and new value. It pins the table.
-func (t *TableChange) Changes() iter.Seq[fsm.Change] {
-	t.plan.Read(t.Name)
-	return t.changes
-}
-
-// An Effect compares a table before and after a change.
-type Effect struct {
-	Before *fsm.Table // nil if the table does not exist
-
-	Added   int
-	Changed int
-	Removed int
-}
-
-// EntriesBefore returns the number of entries before the change.
-func (e Effect) EntriesBefore() int {
-	if e.Before == nil {
-		return 0
-	}
-	return e.Before.Len()
-}
-
-// Inspect returns the effect of the change on the current content of the table. It pins the table.
-func (t *TableChange) Inspect() Effect {
-	effect := t.count()
-	effect.Before = t.plan.Read(t.Name)
-	return effect
-}
-
-// count returns the numbers of an Effect, without pinning the table.
-func (t *TableChange) count() Effect {
-	var effect Effect
-	for change := range fsm.ByLayer(t.changes) {
-		switch {
-		case change.IsEmpty():
-			// The write repeats the current value, or deletes a key that does not exist.
-		case change.Old == nil:
-			effect.Added++
-		case change.New == nil:
-			effect.Removed++
-		default:
-			effect.Changed++
-		}
-	}
-	return effect
-}
-
-// noChanges is the empty sequence of changes.
-func noChanges(func(fsm.Change) bool) {}

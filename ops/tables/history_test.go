@@ -50,7 +50,7 @@ func TestNode_UndoWrongImport(t *testing.T) {
 		n.Create("busy")
 		for i := range 2 { // changes of single entries
 			for j := range 25 {
-				if _, err := on(n).Import(patient(t), "busy", tables.ImportOptions{Merge: true},
+				if _, err := importInto(patient(t), on(n), "busy", tables.ImportOptions{Merge: true},
 					generation(2000, fmt.Sprint(i, j))); err != nil {
 					t.Fatal(err)
 				}
@@ -68,10 +68,10 @@ func TestNode_UndoWrongImport(t *testing.T) {
 				t.Errorf("%s: history of the small table: %v %v", n.Config.Name, h, err)
 			}
 		}
-		if r, err := on(n).RestoreVersion(patient(t), "t", right, false); err != nil || r.Added != entries-1 {
+		if r, err := attempt(patient(t), on(n), &tables.RestoreTable{Table: "t", Index: right}); err != nil || r.Import.Added != entries-1 {
 			t.Errorf("restore of the large table: %+v, %v", r, err)
 		}
-		if _, err := on(n).RestoreVersion(patient(t), "small", small, false); err != nil {
+		if _, err := attempt(patient(t), on(n), &tables.RestoreTable{Table: "small", Index: small}); err != nil {
 			t.Errorf("restore of the small table: %v", err)
 		} else {
 			n.Want("small", "k", "right")
@@ -101,12 +101,12 @@ func TestNode_RestoreFolding(t *testing.T) {
 			t.Fatal(err)
 		}
 		unicode := load("äb", tables.ImportOptions{UTF8: true})
-		_, err := on(n).RestoreVersion(patient(t), "t", ascii, false)
+		_, err := attempt(patient(t), on(n), &tables.RestoreTable{Table: "t", Index: ascii})
 		finds("the version without UTF-8", err)
 		load("äb", tables.ImportOptions{UTF8: true})
-		_, err = on(n).RestoreSnapshot(patient(t), &snapshot, nil)
+		_, err = attempt(patient(t), on(n), &tables.LoadSnapshot{Snapshot: &snapshot})
 		finds("the snapshot", err)
-		_, err = on(n).RestoreVersion(patient(t), "t", unicode, false)
+		_, err = attempt(patient(t), on(n), &tables.RestoreTable{Table: "t", Index: unicode})
 		finds("the version with UTF-8", err)
 	})
 }

@@ -67,7 +67,7 @@ func TestNode_Import(t *testing.T) {
 		n := c.Followers()[0]
 		do := func(opts tables.ImportOptions, entries iter.Seq2[[]byte, []byte], want ...int) tables.ImportResult {
 			t.Helper()
-			r, err := on(n).Import(patient(t), "virtual", opts, entries)
+			r, err := importInto(patient(t), on(n), "virtual", opts, entries)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -155,7 +155,7 @@ func patient(t *testing.T) context.Context {
 func imported(t *testing.T, n *clustertest.Node, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) tables.ImportResult {
 	t.Helper()
-	r, err := on(n).Import(patient(t), "t", opts, entries)
+	r, err := importInto(patient(t), on(n), "t", opts, entries)
 	if err != nil || r.Table != "t" || r.DryRun != opts.DryRun || (r.Index == 0) != opts.DryRun {
 		t.Fatalf("%+v, %v", r, err)
 	}
@@ -174,7 +174,7 @@ func TestNode_ImportMinimal(t *testing.T) {
 		before := imported(t, n, tables.ImportOptions{}, stretched(count, same)).Version
 		r := imported(t, n, tables.ImportOptions{}, stretched(count, everyTenth))
 		if want := (tables.ImportResult{Changed: count / 10, Removed: count / 10, Unchanged: count / 10 * 8, Version: r.Version,
-			Was: before}); r != want {
+			Was: before, Differs: true}); r != want {
 			t.Errorf("result %+v, want %+v", r, want)
 		}
 		if entries := r.Version - before; entries > 8 {
@@ -209,17 +209,18 @@ func TestNode_ImportContended(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Nodes[0]
 		imported(t, n, tables.ImportOptions{}, stretched(count, same))
-		ctx, cancel := context.WithCancel(t.Context())
-		var writing sync.WaitGroup
-		for _, w := range c.Nodes[1:] {
-			writing.Go(func() {
-				for i := 0; ctx.Err() == nil; i++ {
-					w.Put("t", fmt.Sprintf("late%d", i%7), w.Config.Name)
-				}
-			})
+		writes := 0
+		interfere := func(*tables.Plan) error {
+			writes++
+			c.Nodes[1].Put("t", fmt.Sprint("late", writes), "x")
+			return nil
 		}
 		for _, entries := range []iter.Seq2[[]byte, []byte]{stretched(count, everyTenth), stretched(count, same)} {
-			r := imported(t, n, tables.ImportOptions{}, entries)
+			result, err := on(n).Execute(patient(t), &tables.ImportTable{Table: "t", Entries: entries}, tables.ExecuteOptions{Check: interfere})
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := result.Import
 			at, err := tableAt(n, "t", r.Version)
 			if err != nil || at.Digest().String() != digestOf(entries) {
 				t.Errorf("at its version the table is another one: %v", err)
@@ -230,8 +231,6 @@ func TestNode_ImportContended(t *testing.T) {
 				t.Errorf("%+v is not what it took the place of: %v %v", r, err, beforeErr)
 			}
 		}
-		cancel()
-		writing.Wait()
 		c.Agree()
 	})
 }
@@ -260,13 +259,13 @@ func TestNode_ImportNewTable(t *testing.T) {
 		n := c.Nodes[0]
 		for range 15 {
 			version := imported(t, n, tables.ImportOptions{}, numbered(3, same)).Version
-			if err := on(n).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+			if err := alter(t.Context(), on(n), &fsm.Drop{Table: "t"}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := on(n).RestoreVersion(t.Context(), "t", version, false); err != nil {
+			if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: version}); err != nil {
 				t.Fatal(err)
 			}
-			if err := on(n).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+			if err := alter(t.Context(), on(n), &fsm.Drop{Table: "t"}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -299,7 +298,7 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Followers()[0]
 		limited := dict.Settings{MaxEntries: int64(count - 1)}
-		if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "limited", Type: dict.TypeHash, Settings: limited}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Create{Table: "limited", Type: dict.TypeHash, Settings: limited}); err != nil {
 			t.Fatal(err)
 		}
 		// halfThen yields half of the entries and continues with do.
@@ -332,29 +331,29 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 		broke := errors.New("the client has gone")
 		for _, existing := range []bool{false, true} {
 			if existing {
-				if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "t", Type: dict.TypeHash}); err != nil {
+				if err := alter(t.Context(), on(n), &fsm.Create{Table: "t", Type: dict.TypeHash}); err != nil {
 					t.Fatal(err)
 				}
 			}
 			ctx, cancel := context.WithCancelCause(patient(t))
-			_, err := on(n).Import(ctx, "t", tables.ImportOptions{}, halfThen(func(func(k, v []byte) bool) { cancel(broke) }))
+			_, err := importInto(ctx, on(n), "t", tables.ImportOptions{}, halfThen(func(func(k, v []byte) bool) { cancel(broke) }))
 			if !errors.Is(err, broke) {
 				t.Errorf("broken off: %v", err)
 			}
 			gone()
-			_, err = on(n).Import(patient(t), "t", tables.ImportOptions{},
+			_, err = importInto(patient(t), on(n), "t", tables.ImportOptions{},
 				halfThen(func(yield func(k, v []byte) bool) { yield([]byte("a"), []byte("v")) }))
 			if !errors.Is(err, dict.ErrBadSource) {
 				t.Errorf("not in order: %v", err)
 			}
 			gone()
 		}
-		if _, err := on(n).Import(patient(t), "limited", tables.ImportOptions{},
+		if _, err := importInto(patient(t), on(n), "limited", tables.ImportOptions{},
 			stretched(count, same)); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("too many: %v", err)
 		}
 		gone()
-		r, err := on(n).Import(patient(t), "limited", tables.ImportOptions{}, stretched(count-1, same))
+		r, err := importInto(patient(t), on(n), "limited", tables.ImportOptions{}, stretched(count-1, same))
 		if err != nil || r.Added != count-1 || r.Was == 0 || r.Version <= r.Was {
 			t.Errorf("as many as it may have: %+v, %v", r, err)
 		}
@@ -378,7 +377,7 @@ func TestImport_IfDigestOfRules(t *testing.T) {
 			rules, _, err := pattern.Load(strings.NewReader(text), dict.TypeCIDR, dict.SourceOptions{})
 			if err == nil {
 				opts := tables.ImportOptions{Type: dict.TypeCIDR, Force: true, IfDigest: ifDigest}
-				_, err = n.Import(patient(t), "nets", opts, rules.All())
+				_, err = importInto(patient(t), n, "nets", opts, rules.All())
 			}
 			return err
 		}

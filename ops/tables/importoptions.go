@@ -28,22 +28,13 @@ type ImportOptions struct {
 	// table's permanent entries already have this digest, Entries is not read.
 	Digest string
 
-	// IfDigest is the digest that the table or its permanent entries must have; empty means any. Otherwise the import
-	// fails with ErrChanged.
-	IfDigest string
+	// IfDigest, Accept and IfVersion are preconditions, for callers that have only these options. Others set ExecuteOptions.If.
+	IfDigest  string                   // that the table or its permanent entries must have; empty means any
+	Accept    func(digest string) bool // see IfContent
+	IfVersion *uint64                  // that the table must have, or 0 if it must not exist; nil means any
 
-	// Accept is called with the digest of the table, or with "" if there is no table. If it
-	// returns false, or if somebody else creates the table meanwhile, the import fails with
-	// ErrChanged. Nodes of version 1.0 refuse to create a table under this condition.
-	Accept func(digest string) bool
-
-	// IfVersion is the version that the table must have, or 0 if it must not exist; nil means
-	// any. Otherwise the import fails with ErrChanged. If somebody else creates the table during
-	// the import, the import may replace it; ImportResult.Was then reports its version.
-	IfVersion *uint64
-
-	// NewVersion gives the table a new version even if nothing differs, so that imports with an
-	// older IfVersion fail. It has no effect on an empty table or a pattern table.
+	// NewVersion gives the table a new version even if nothing differs, so that an import which has read its source
+	// earlier notices this one. It has no effect on an empty table or a pattern table.
 	NewVersion bool
 
 	// Annotations are the notes and the temporary values to import, besides the entries. Their keys must be folded. They never
@@ -56,33 +47,12 @@ type ImportOptions struct {
 	// Way is recorded in the history. Zero means fsm.WayImport.
 	Way fsm.Way
 
-	settings dict.Settings // used if the import creates the table
-	isCopy   bool          // another cluster has accepted the entries, so their content is not checked
+	isCopy bool // another cluster has accepted the entries, so their content is not checked
 }
 
 // TakesBytes reports whether a table with the given settings has NoUTF8 after the import.
 func (o ImportOptions) TakesBytes(now dict.Settings) bool {
 	return o.NoUTF8 || (now.NoUTF8 && !o.UTF8)
-}
-
-// isConditional reports whether the import depends on the current state of the table.
-func (o ImportOptions) isConditional() bool {
-	return o.IfDigest != "" || o.IfVersion != nil || o.Accept != nil
-}
-
-// accepts reports whether a table meets the conditions of the import. Nil stands for no table.
-func (o ImportOptions) accepts(table *fsm.Table) bool {
-	digest := ""
-	if table != nil {
-		digest = table.ContentDigest().String()
-	}
-	if o.IfDigest != "" && o.IfDigest != digest && (table == nil || o.IfDigest != table.Permanent().Digest().String()) {
-		return false
-	}
-	if o.IfVersion != nil && *o.IfVersion != versionOf(table) {
-		return false
-	}
-	return o.Accept == nil || o.Accept(digest)
 }
 
 // changesFolding reports whether the import changes how the keys of a table are folded.
@@ -105,6 +75,7 @@ type ImportResult struct {
 	Index     uint64 `json:"index,omitempty"` // a node that has applied it shows the import; 0 after a dry run
 	DryRun    bool   `json:"dry_run"`
 	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
+	Differs   bool   `json:"modified"`          // the table is not as it was, or after a dry run would not be
 	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
 }
 

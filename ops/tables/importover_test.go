@@ -100,6 +100,7 @@ func TestNode_ImportOver(t *testing.T) {
 			}
 			want.Removed = len(old) - want.Changed - want.Unchanged
 			want.Version, want.Was = was, was
+			want.Differs = want.Modified() > 0
 			if got := imported(t, n, tables.ImportOptions{DryRun: true, Force: true}, ascending(next)); got != want {
 				t.Errorf("a dry run: %+v, want %+v", got, want)
 			}
@@ -129,7 +130,7 @@ func TestNode_ImportOverFails(t *testing.T) {
 		c := newCluster(t, 2)
 		n := c.Nodes[0]
 		settings := dict.Settings{MaxEntries: int64(count), MaxRemoval: 20}
-		if err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "t", Type: dict.TypeHash, Settings: settings}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Create{Table: "t", Type: dict.TypeHash, Settings: settings}); err != nil {
 			t.Fatal(err)
 		}
 		imported(t, n, tables.ImportOptions{}, stretched(count, same))
@@ -181,7 +182,7 @@ func TestNode_ImportOverFails(t *testing.T) {
 				if name == "broken off" {
 					do = ctx
 				}
-				if _, err := on(n).Import(do, "t", try.opts, try.entries); !errors.Is(err, try.want) {
+				if _, err := importInto(do, on(n), "t", try.opts, try.entries); !errors.Is(err, try.want) {
 					t.Errorf("%s behind %d: %v, want %v", name, part, err, try.want)
 				}
 				c.Eventually("no stage", func() error {
@@ -255,7 +256,7 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 				}
 			})
 		}
-		_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, during(another, grow))
+		_, err := importInto(patient(t), on(n), "t", tables.ImportOptions{}, during(another, grow))
 		if !errors.Is(err, fsm.ErrTooMuch) || !strings.Contains(err.Error(), fmt.Sprintf("%d of %d entries", count+1, 2*count+1)) {
 			t.Errorf("with so much more to be removed: %v", err)
 		}
@@ -284,7 +285,7 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 		imported(t, n, tables.ImportOptions{}, stretched(count, another))
 
 		counted(imported(t, n, tables.ImportOptions{}, during(same, func() {
-			if err := on(other).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+			if err := alter(t.Context(), on(other), &fsm.Drop{Table: "t"}); err != nil {
 				t.Error(err)
 			}
 		})), fmt.Sprint(count, 0, 0, 0))
@@ -311,7 +312,7 @@ func TestNode_ImportIntoFilledMeanwhile(t *testing.T) {
 		count := 20_000 / stretch // more than one chunk
 		c := newCluster(t, 2)
 		n, other := c.Nodes[0], c.Nodes[1]
-		_, err := on(n).Import(patient(t), "t", tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
+		_, err := importInto(patient(t), on(n), "t", tables.ImportOptions{}, func(yield func(k, v []byte) bool) {
 			for k, v := range stretched(count, same) {
 				if !yield(k, v) {
 					return

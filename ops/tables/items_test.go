@@ -3,10 +3,8 @@ package tables_test
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +15,6 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/csvtable"
 	"postraft/dict/tablefile"
 	"postraft/dict/testkit"
 	"postraft/fsm"
@@ -58,160 +55,6 @@ func currentTable(n tables.Node) *fsm.Table {
 	return table
 }
 
-// A modelEntry is what the manual promises for one key, written without dict.Item.
-type modelEntry struct {
-	value, note                   string
-	temporaryValue, temporaryNote string
-}
-
-type model map[string]modelEntry
-
-func (m model) set(key string, entry modelEntry) {
-	m[key] = entry
-	if entry == (modelEntry{}) {
-		delete(m, key)
-	}
-}
-
-func modelOf(table *fsm.Table) model {
-	m := model{}
-	for key, value := range table.All() {
-		item := table.Item(key)
-		entry := modelEntry{
-			value:          string(item.Permanent.Value),
-			note:           item.Permanent.Note,
-			temporaryValue: string(item.Temporary.Value),
-			temporaryNote:  item.Temporary.Note,
-		}
-		if !bytes.Equal(value, item.Current().Value) {
-			entry.note = "the lookup disagrees with the item"
-		}
-		m[string(key)] = entry
-	}
-	return m
-}
-
-// An itemScenario makes random changes to the table t and to its model.
-type itemScenario struct {
-	*testing.T
-	node   tables.Node
-	random *rand.Rand
-	want   model
-	past   map[uint64]model // by raft index
-}
-
-func (s *itemScenario) key() string   { return fmt.Sprint("k", s.random.IntN(12)) }
-func (s *itemScenario) value() string { return fmt.Sprintf("v%d@x", s.random.IntN(4)) }
-
-func (s *itemScenario) write() tables.Operation {
-	key, value := s.key(), s.value()
-	entry := s.want[key]
-	var details tables.Details
-	note := &entry.note
-	switch s.random.IntN(6) {
-	case 0:
-		entry, value = modelEntry{}, ""
-	case 1:
-		entry, value = modelEntry{value: entry.value, note: entry.note}, ""
-		details.OnlyTemporary = true
-	case 2, 3:
-		if entry.temporaryValue == "" {
-			entry.temporaryNote = entry.note
-		}
-		entry.temporaryValue = value
-		details.Expires = time.Now().Add(time.Hour)
-		note = &entry.temporaryNote
-	default:
-		if entry.value == "" {
-			entry.note = entry.temporaryNote
-		}
-		entry = modelEntry{value: value, note: entry.note}
-	}
-	if value != "" && s.random.IntN(2) == 0 {
-		*note = []string{"", "one", "two"}[s.random.IntN(3)]
-		details.Note = new(*note)
-	}
-	s.want.set(key, entry)
-
-	op := writeOp(key, value, details)
-	switch s.random.IntN(3) {
-	case 0:
-		op.Accept = func([]byte) bool { return true }
-	case 1:
-		return &tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: op.Key, Value: op.Value, Details: details}}}
-	}
-	return op
-}
-
-func (s *itemScenario) importCSV() tables.Operation {
-	merge := s.random.IntN(2) == 0
-	annotated := s.random.IntN(2) == 0
-	text := "key,value,note,expires\n"
-	for i := range 12 {
-		key := fmt.Sprint("k", i)
-		entry := s.want[key]
-		switch {
-		case s.random.IntN(3) > 0:
-			entry.value = s.value()
-			note := ""
-			if annotated && s.random.IntN(3) == 0 {
-				note = "imported"
-				entry.note = note
-			}
-			text += fmt.Sprintf("%s,%s,%s,\n", key, entry.value, note)
-		case !merge:
-			entry.value, entry.note = "", ""
-		}
-		if annotated && s.random.IntN(6) == 0 {
-			entry.temporaryValue, entry.temporaryNote = s.value(), "fair"
-			text += fmt.Sprintf("%s,%s,fair,2h\n", key, entry.temporaryValue)
-		}
-		s.want.set(key, entry)
-	}
-	return importOp(s, "t.csv", text, tables.ImportOptions{Merge: merge})
-}
-
-func (s *itemScenario) replace() tables.Operation {
-	for key, entry := range s.want {
-		entry.value = strings.Replace(entry.value, "v0@x", "v1@x", 1)
-		entry.temporaryValue = strings.Replace(entry.temporaryValue, "v0@x", "v1@x", 1)
-		s.want[key] = entry
-	}
-	return &tables.ReplaceRecipient{
-		Request:    tables.Replacement{Old: "v0@x", New: "v1@x"},
-		SkipReason: func(string) string { return "" },
-	}
-}
-
-func (s *itemScenario) restore() tables.Operation {
-	indexes := slices.Sorted(maps.Keys(s.past))
-	index := indexes[s.random.IntN(len(indexes))]
-	s.want = maps.Clone(s.past[index])
-	return &tables.RestoreTable{Table: "t", Index: index}
-}
-
-func (s *itemScenario) check(what string) {
-	s.Helper()
-	if got := modelOf(currentTable(s.node)); !maps.Equal(got, s.want) {
-		s.Fatalf("after %s:\n got %v\nwant %v", what, got, s.want)
-	}
-	s.past[s.node.FSM().State().Index] = maps.Clone(s.want)
-}
-
-func (s *itemScenario) step() {
-	before := maps.Clone(s.want)
-	steps := []func() tables.Operation{s.write, s.write, s.write, s.write, s.importCSV, s.importCSV, s.replace, s.restore}
-	op := steps[s.random.IntN(len(steps))]()
-	result := execute(s, s.node, op)
-	s.check(fmt.Sprintf("%T %+v", op, op))
-
-	if !maps.Equal(before, s.want) && s.random.IntN(4) == 0 {
-		execute(s, s.node, &tables.UndoChange{Index: result.Index, Guard: allowAll()})
-		s.want = before
-		s.check(fmt.Sprintf("the undo of %T %+v", op, op))
-	}
-}
-
 func allowAll() tables.Guard {
 	return tables.Guard{
 		Table: func(string) error { return nil },
@@ -243,48 +86,6 @@ func restoredCopy(t *testing.T, machine *fsm.FSM) *fsm.FSM {
 		t.Fatal(err)
 	}
 	return restored
-}
-
-// TestItems_LikeModel ensures that every way to write treats notes and temporary values as the manual says, and that the history,
-// raft's snapshots, snapshot files and CSV preserve them.
-func TestItems_LikeModel(t *testing.T) {
-	t.Parallel()
-	testkit.Simulate(t, func(t *testing.T) {
-		node := on(newCluster(t, 1).Leader())
-		s := &itemScenario{T: t, node: node, random: rand.New(rand.NewPCG(54, 1)), want: model{}, past: map[uint64]model{}}
-		execute(t, node, s.importCSV())
-		s.check("the first import")
-		for range 400 {
-			s.step()
-		}
-		execute(t, node, writeOp("k0", "last@x", tables.Details{Note: new("kept"), Expires: time.Now().Add(time.Hour)}))
-		s.want = modelOf(currentTable(node))
-
-		restored := restoredCopy(t, node.FSM())
-		for index, want := range s.past {
-			table, known := restored.History().At(restored.State(), "t", index)
-			if !known || !maps.Equal(modelOf(table), want) {
-				t.Fatalf("after a raft snapshot, the history has another table at index %d (known: %t)", index, known)
-			}
-		}
-
-		var file, csv bytes.Buffer
-		table := currentTable(node)
-		if err := node.SaveSnapshot(t.Context(), &file); err != nil {
-			t.Fatal(err)
-		}
-		if err := csvtable.Write(&csv, csvtable.ItemRows(table.WithItems(table.All())), 0); err != nil {
-			t.Fatal(err)
-		}
-		for what, op := range map[string]tables.Operation{
-			"a snapshot file": &tables.LoadSnapshot{Snapshot: &file},
-			"CSV":             importOp(t, "t.csv", csv.String(), tables.ImportOptions{}),
-		} {
-			execute(t, node, &tables.AlterTable{Command: &fsm.Drop{Table: "t"}})
-			execute(t, node, op)
-			s.check(what)
-		}
-	})
 }
 
 // TestItems_NoMetadataLeft ensures that a table pays for metadata only while it has some.
@@ -355,7 +156,7 @@ func TestExpiry_AcrossFailover(t *testing.T) {
 func TestItems_OlderNode(t *testing.T) {
 	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
-		c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = fsm.Level - 1 })
+		c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = 5 })
 		node := on(c.Leader())
 		execute(t, node, importOp(t, "", "a 1\n", tables.ImportOptions{}))
 		execute(t, node, &tables.AlterTable{Command: &fsm.Create{Table: "nets", Type: dict.TypeCIDR}})

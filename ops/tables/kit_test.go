@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"context"
 	"iter"
 	"testing"
 
@@ -12,6 +13,23 @@ import (
 )
 
 func on(n *clustertest.Node) tables.Node { return tables.Node{Node: n.Node} }
+
+// attempt carries out an operation subject to the limits of the tables, as the agent does.
+func attempt(ctx context.Context, n tables.Node, op tables.Operation) (tables.Result, error) {
+	return n.Execute(ctx, op, tables.ExecuteOptions{Check: n.CheckLimits})
+}
+
+func alter(ctx context.Context, n tables.Node, command fsm.Body) error {
+	_, err := attempt(ctx, n, &tables.AlterTable{Command: command})
+	return err
+}
+
+func importInto(ctx context.Context, n tables.Node, table string, opts tables.ImportOptions,
+	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
+	op := &tables.ImportTable{Table: table, Options: opts, Entries: entries}
+	result, err := n.Execute(ctx, op, tables.ExecuteOptions{DryRun: opts.DryRun, Check: n.CheckLimits})
+	return result.Import, err
+}
 
 // newCluster starts n nodes whose leaders see to the tables.
 func newCluster(t testing.TB, n int) *clustertest.Cluster { return newWith(t, n, nil) }

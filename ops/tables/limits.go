@@ -12,9 +12,23 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file has the safety limits that are properties of a table or of its settings. None of them
-// pins a table, because the commit of an import enforces them by other means: it is conditional on
-// the table's version, or the state machine evaluates max-removal and max-entries again.
+// This file has the safety limits that are properties of a table or of its settings. None of them adds a condition to the commit,
+// because the state machine evaluates max-removal and max-entries again where a plan does not depend on the whole table.
+
+// CheckLimits applies all limits of this file to a plan.
+func (n Node) CheckLimits(plan *Plan) error {
+	for _, table := range plan.Tables {
+		for _, check := range []func() error{table.CheckContent, table.CheckRemovalLimit, table.CheckMaxEntries} {
+			if err := check(); err != nil {
+				return err
+			}
+		}
+	}
+	if err := plan.CheckEmptyAliases(); err != nil {
+		return err
+	}
+	return n.CheckRuleMemory(plan)
+}
 
 // importLimits holds the figures of an import that the limits are checked against.
 type importLimits struct {
@@ -31,7 +45,7 @@ type importLimits struct {
 
 // newImportLimits collects the figures of an import. current is nil if the table does not exist.
 // next is the imported content; it may be nil unless the table is new or holds patterns.
-func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table, counts importCounts) *importLimits {
+func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table, counts counts) *importLimits {
 	limits := &importLimits{
 		typ:          opts.Type,
 		removed:      counts.removed,
@@ -150,21 +164,14 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 // tables do not count the excess.
 const excessShare = 4
 
-// newRules is the content that a change gives to a pattern table.
-type newRules struct {
-	typ     string
-	entries *packed.Table
-}
-
 // CheckRuleMemory refuses a plan whose rules would exceed the limit for all tables once they are compiled.
 func (n Node) CheckRuleMemory(plan *Plan) error {
 	var size, growth int64
 	for _, table := range plan.Tables {
 		// A restore may also shrink or drop tables, so its growth is left to the commit.
-		if table.rules != nil && len(plan.Tables) == 1 {
-			current, _ := plan.state.Table(table.Name)
-			size = fsm.SizeOf(table.rules.typ, table.rules.entries)
-			growth = size - current.Size()
+		if rules := table.newRules(); rules != nil && len(plan.Tables) == 1 {
+			size = fsm.SizeOf(rules.Type, rules.Table)
+			growth = size - plan.Peek(table.Name).Size()
 		}
 	}
 	if growth > 0 {
@@ -183,14 +190,15 @@ func (n Node) checkExcess(plan *Plan, growth int64) error {
 	var excess int64
 	var replaced []string
 	for _, table := range plan.Tables {
-		if table.rules == nil || !hasExpressions(table.rules.typ) {
+		after := table.newRules()
+		if after == nil || !hasExpressions(after.Type) {
 			continue
 		}
-		rules, err := pattern.CompileWithin(n.Memory, table.rules.typ, table.rules.entries.All())
+		rules, err := pattern.CompileWithin(n.Memory, after.Type, after.All())
 		if err != nil {
 			return err
 		}
-		excess += excessOf(rules, table.rules.typ, table.rules.entries)
+		excess += excessOf(rules, after.Type, after.Table)
 		replaced = append(replaced, table.Name)
 	}
 	if excess == 0 {

@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/tables"
 )
 
@@ -34,7 +36,7 @@ func TestNode_TableLimit(t *testing.T) {
 		n, ctx := c.Nodes[0], patient(t)
 		value := func(letter string, size int) string { return strings.Repeat(letter, size) }
 		load := func(table string, entries int, value string, merge bool) error {
-			_, err := on(n).Import(ctx, table, tables.ImportOptions{Merge: merge}, generation(entries, value))
+			_, err := importInto(ctx, on(n), table, tables.ImportOptions{Merge: merge}, generation(entries, value))
 			return err
 		}
 		accepted := func(what string, err error) {
@@ -72,14 +74,14 @@ func TestNode_TableLimit(t *testing.T) {
 		c.Eventually("the others know the new limit", func() error { return warns(n, " is 1.0 MB") })
 		refused("a longer value", put(1, value("d", 20_000)))
 		refused("a new entry", put(1000, "e"))
-		refused("a new table", on(n).ChangeTable(ctx, &fsm.Create{Table: "new", Type: dict.TypeHash}))
+		refused("a new table", alter(ctx, on(n), &fsm.Create{Table: "new", Type: dict.TypeHash}))
 		accepted("a value of the same length", put(2, value("e", 10_000)))
 		accepted("a shorter value", put(2, "f"))
 		_, err := n.Delete(ctx, "t", "user000003@example.com")
 		accepted("a delete", err)
 		accepted("an import that replaces all by as much", load("t", 348, value("g", 10_000), false))
 		accepted("an import that removes a third", load("t", 240, value("g", 10_000), false))
-		accepted("a drop", on(n).ChangeTable(ctx, &fsm.Drop{Table: "t"}))
+		accepted("a drop", alter(ctx, on(n), &fsm.Drop{Table: "t"}))
 		accepted("an import into the empty cluster", load("t", 50, value("h", 10_000), false))
 		if warns(n, "max_table_bytes") == nil {
 			t.Errorf("warned at 0.5 of 1 MB: %q", on(n).Status().Warnings)
@@ -98,7 +100,7 @@ func TestNode_SmallNonvoter(t *testing.T) {
 		small := c.Add(func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, mb })
 		small.WaitReady()
 		entries := generation(200, strings.Repeat("a", 10_000))
-		if _, err := on(c.Nodes[0]).Import(patient(t), "t", tables.ImportOptions{}, entries); err != nil {
+		if _, err := importInto(patient(t), on(c.Nodes[0]), "t", tables.ImportOptions{}, entries); err != nil {
 			t.Fatalf("import of 2 MB: %v", err)
 		}
 		for _, n := range c.Nodes {
@@ -110,6 +112,33 @@ func TestNode_SmallNonvoter(t *testing.T) {
 			if err := warns(n, "max_table_bytes on n4 is 1.0 MB"); err != nil {
 				t.Error(err)
 			}
+		}
+	})
+}
+
+// TestImport_AfterCrashedImport ensures that the chunks of a sender that has crashed do not keep its import from being repeated.
+func TestImport_AfterCrashedImport(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		entries := generation(2000, strings.Repeat("v", 100))
+		content, err := packed.Build(entries)
+		if err != nil {
+			t.Fatal(err)
+		}
+		limit := fsm.SizeOf(dict.TypeHash, content) * 3 / 2
+		node := on(newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = limit }).Leader())
+		part := fsm.StagePart{Table: "t", Type: dict.TypeHash}
+		for block := range content.Drain() {
+			part.Blocks = append(part.Blocks, bytes.Clone(block))
+		}
+		result, err := node.Apply(t.Context(), &fsm.Command{Body: &fsm.StageChunk{ID: fsm.ID{1}, Number: 1, Parts: []fsm.StagePart{part}}})
+		if err != nil || result.Err() != nil {
+			t.Fatal(err, result)
+		}
+
+		_, err = importInto(patient(t), node, "t", tables.ImportOptions{}, entries)
+		if err != nil || len(node.FSM().Stages()) > 0 {
+			t.Errorf("%v, with the stages %v", err, node.FSM().Stages())
 		}
 	})
 }

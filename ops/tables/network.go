@@ -3,8 +3,8 @@ package tables
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -46,83 +46,101 @@ func withoutText(item dict.Item) dict.Item {
 	return item
 }
 
-// planNetwork plans the write of one network. The plan's tables must be current, so that a new rule outranks all earlier ones.
-func (op *WriteEntry) planNetwork(n Node, plan *Plan, table *fsm.Table) (*Plan, error) {
-	// Anything that is not even meant as an address, such as a line number, fails as in the other pattern tables.
-	if !bytes.ContainsAny(op.Key, ".:") {
-		return nil, fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table))
+// planNetwork plans the write of one network.
+func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
+	if p.MayBeStale() {
+		return fsm.ErrConflict // A new rule must outrank all that were acknowledged before.
 	}
-	network, err := pattern.ParseNetwork(string(op.Key))
+	network, err := op.network()
 	if err != nil {
-		return nil, fmt.Errorf("table %s: %w", op.Table, err)
-	}
-	key := pattern.AppendNetwork(nil, network)
-	if op.Value != nil {
-		if err := pattern.CheckResult(key, op.Value); err != nil {
-			return nil, fmt.Errorf("table %s: %w", op.Table, err)
-		}
+		return err
 	}
 
 	// A ban must not take longer in a long table, so it does not read the text.
-	before := table.Item(key)
-	if op.isConditional() || op.DropPermanent || op.Expires.IsZero() && !op.OnlyTemporary {
+	readsText := op.DropPermanent || op.Expires.IsZero() && !op.OnlyTemporary
+	before := table.Item(pattern.AppendNetwork(nil, network))
+	if readsText {
 		before = itemWithText(table, network)
 	}
-	after, err := op.nextItem(plan, before)
-	if err != nil {
-		return nil, err
-	}
-	isInText := before.Permanent.Value != nil && before.Permanent.Rank == 0
+	p.result.Found = op.finds(before)
 	// A table that was restored from another cluster can have ranks above the index.
-	topRank := max(plan.state.Index, table.TopRank()) + 1
-	switch {
-	case !op.Expires.IsZero():
-		after.Temporary.Rank = topRank
-	case op.Value != nil && before.Permanent.Value == nil:
-		after.Permanent.Rank = topRank
-	}
+	after := op.ranked(before, op.apply(before, op.Value), max(p.state.Index, table.TopRank())+1)
+	p.result.Tag = fsm.TagOf(after)
 
 	// A rule that precedes the text can hide one in the text, which a deletion must not uncover.
 	deletesAll := op.Value == nil && !op.OnlyTemporary
+	isInText := before.Permanent.Value != nil && before.Permanent.Rank == 0
+	change := fsm.NewChange(pattern.AppendNetwork(nil, network), before, after)
 	if deletesAll || isInText && !bytes.Equal(before.Permanent.Value, after.Permanent.Value) {
-		text := pattern.Text(table.After(nil))
-		rewritten := pattern.RewriteNetwork(text, network, after.Permanent.Value)
-		if !bytes.Equal(text, rewritten) {
-			return op.planText(n, plan, rewritten, key, withoutText(after))
-		}
+		text := pattern.RewriteNetwork(pattern.Text(table.After(nil)), network, after.Permanent.Value)
+		return p.addNetworkWithText(op.Table, change, text)
 	}
-	change := fsm.NewChange(key, table.Item(key), withoutText(after))
-	if change.IsEmpty() {
-		plan.addTable(op.Table, noChanges)
-	} else {
-		n.planEdits(plan, []Edit{exactEdit(op.Table, change)})
-	}
-	return plan, nil
+	p.addNetwork(op.Table, change)
+	return nil
 }
 
-// planText plans to replace the text of a cidr table, and the item of one network.
-func (op *WriteEntry) planText(n Node, plan *Plan, text, key []byte, item dict.Item) (*Plan, error) {
-	lines, err := n.pack(pattern.Entries(text))
-	if err != nil {
-		return nil, err
+// network validates the key and the value as the parts of a rule.
+func (op *WriteEntry) network() (netip.Prefix, error) {
+	// Anything that is not even meant as an address, such as a line number, fails as in the other pattern tables.
+	if !bytes.ContainsAny(op.Key, ".:") {
+		return netip.Prefix{}, fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table))
 	}
-	table := plan.Peek(op.Table)
-	editor := withItemsOf(fsm.DraftTable(lines, table.Type, table.Settings), table, allKeys).EditItems()
-	editor.Set(key, item)
-	next := editor.Table()
+	network, err := pattern.ParseNetwork(string(op.Key))
+	if err == nil && op.Value != nil {
+		err = pattern.CheckResult(pattern.AppendNetwork(nil, network), op.Value)
+	}
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("table %s: %w", op.Table, err)
+	}
+	return network, nil
+}
 
-	plan.addWholeTable(op.Table, next)
-	plan.commit = func(ctx context.Context) error {
-		change := stagedChange{loads: []load{loadOf(op.Table, next)}, way: op.way, pinned: plan.pinned}
-		result, err := n.commitStage(ctx, change, fsm.StageCommit{Restore: true, IfVersion: table.Version})
-		plan.result.Index = result.Index
+// ranked returns the item after the write with a rank for its new rule. A rule that exists keeps its place.
+func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
+	isSameTemporary := bytes.Equal(before.Temporary.Value, after.Temporary.Value) && before.Expires.Equal(after.Expires)
+	switch {
+	case after.IsTemporary() && isSameTemporary:
+		after.Temporary.Rank = before.Temporary.Rank
+	case after.IsTemporary():
+		after.Temporary.Rank = rank
+	case op.Value != nil && before.Permanent.Value == nil:
+		after.Permanent.Rank = rank
+	}
+	return after
+}
+
+// addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
+func (p *Plan) addNetwork(name string, change fsm.Change) {
+	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
+	table.stored = p.storedNetwork(name, change)
+}
+
+// addNetworkWithText adds a change of one network after which the table has the given text.
+func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) error {
+	lines, err := p.node.pack(pattern.Entries(text))
+	if err != nil {
 		return err
 	}
-	return plan, nil
+	before := p.Peek(name)
+	if lines.Digest() == before.Digest() {
+		p.addNetwork(name, change)
+		return nil
+	}
+	editor := before.WithText(lines).EditItems()
+	editor.Set(change.Key, withoutText(change.NewItem()))
+
+	table := p.addWhole(name, fsm.ActionText, editor.Table())
+	table.changes = slices.Values([]fsm.Change{change})
+	table.stored = p.storedNetwork(name, change)
+	p.readText(name)
+	p.readKey(name, change.Key)
+	return nil
 }
 
-func allKeys([]byte) bool {
-	return true
+// storedNetwork yields what the change of a network means for the items that precede the text.
+func (p *Plan) storedNetwork(name string, change fsm.Change) iter.Seq[fsm.Change] {
+	stored := fsm.NewChange(change.Key, p.Peek(name).Item(change.Key), withoutText(change.NewItem()))
+	return filter(slices.Values([]fsm.Change{stored}), isEffective)
 }
 
 // addTextEvents adds the changes of a cidr table's text that have concerned one network to the history of that network.
@@ -158,32 +176,29 @@ func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name stri
 	}
 }
 
-// ruleNotes returns the notes of a cidr table's permanent rules, by network. table may be nil, or of another type.
-func ruleNotes(table *fsm.Table) map[string]string {
-	if table == nil || table.Type != dict.TypeCIDR {
-		return nil
-	}
+// keepRuleNotes gives the rules in the text of an imported cidr table the notes that their networks had before. editor edits that table.
+func keepRuleNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
 	notes := map[string]string{}
-	for key, item := range table.AnnotatedItems() {
+	for network, item := range before.AnnotatedItems() {
 		if item.Permanent.Note != "" {
-			notes[string(key)] = item.Permanent.Note
+			notes[string(network)] = item.Permanent.Note
 		}
 	}
-	return notes
-}
-
-// withRuleNotes returns a cidr table with notes on the rules of its text.
-func withRuleNotes(table *fsm.Table, notes map[string]string) *fsm.Table {
-	editor := table.EditItems()
-	for rule := range pattern.NetworkRules(pattern.Text(table.After(nil))) {
-		key := pattern.AppendNetwork(nil, rule.Network)
-		item := editor.Item(key)
-		if note := notes[string(key)]; note != "" && item.Permanent.Value == nil {
-			item.Permanent = dict.Layer{Value: []byte(rule.Result), Note: note}
-			editor.Set(key, item)
-		}
+	if len(notes) == 0 {
+		return
 	}
-	return editor.Table()
+	var network []byte
+	for rule := range pattern.NetworkRules(pattern.Text(imported.After(nil))) {
+		network = pattern.AppendNetwork(network[:0], rule.Network)
+		note := notes[string(network)]
+		if note == "" {
+			continue
+		}
+		item := editor.Item(network)
+		item.Permanent = dict.Layer{Value: []byte(rule.Result), Note: note}
+		editor.Set(network, item)
+		delete(notes, string(network)) // Only the first rule of a network counts.
+	}
 }
 
 // matchedItem returns the item that has answered a lookup.
@@ -203,8 +218,13 @@ func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
 
 // Item returns everything that a table holds for a folded key. For a cidr table, the key is a network and not an address to look up.
 func (n Node) Item(name string, key []byte) dict.Item {
-	table, exists := n.FSM().State().Table(name)
-	if !exists || table.Type != dict.TypeCIDR {
+	table, _ := n.FSM().State().Table(name)
+	return itemOf(table, key)
+}
+
+// itemOf is Node.Item for one version of a table, which may be nil.
+func itemOf(table *fsm.Table, key []byte) dict.Item {
+	if table == nil || table.Type != dict.TypeCIDR {
 		return table.Item(key)
 	}
 	network, err := pattern.ParseNetwork(string(key))

@@ -50,7 +50,7 @@ func TestNode_Origin(t *testing.T) {
 			}
 		}
 		writing.Wait()
-		if _, err := on(c.Nodes[2]).Import(t.Context(), "t", tables.ImportOptions{Merge: true}, one("0/0", "2")); err != nil {
+		if _, err := importInto(t.Context(), on(c.Nodes[2]), "t", tables.ImportOptions{Merge: true}, one("0/0", "2")); err != nil {
 			t.Fatal(err)
 		}
 		version := c.Nodes[2].Status().Tables[0].Version
@@ -59,14 +59,14 @@ func TestNode_Origin(t *testing.T) {
 			err != nil {
 			t.Fatal(found, err)
 		}
-		if _, err := on(c.Nodes[1]).RestoreVersion(t.Context(), "t", version, false); err != nil {
+		if _, err := attempt(t.Context(), on(c.Nodes[1]), &tables.RestoreTable{Table: "t", Index: version}); err != nil {
 			t.Fatal(err)
 		}
-		if err := on(c.Nodes[0]).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+		if err := alter(t.Context(), on(c.Nodes[0]), &fsm.Drop{Table: "t"}); err != nil {
 			t.Fatal(err)
 		}
 		watched := tables.ImportOptions{Way: fsm.WayWatchFile}
-		if _, err := on(c.Nodes[0]).Import(t.Context(), "t", watched, one("0/0", "3")); err != nil {
+		if _, err := importInto(t.Context(), on(c.Nodes[0]), "t", watched, one("0/0", "3")); err != nil {
 			t.Fatal(err)
 		}
 		c.Agree()

@@ -50,11 +50,11 @@ func TestNode_ImportRefreshes(t *testing.T) {
 		} {
 			name = strings.ReplaceAll(strings.ReplaceAll(name, ",", ""), " ", "_")
 			createWith(t, n, name, dict.Settings{ExpireAfter: 24 * time.Hour})
-			if _, err := on(n).Import(patient(t), name, tables.ImportOptions{}, numbered(count, same)); err != nil {
+			if _, err := importInto(patient(t), on(n), name, tables.ImportOptions{}, numbered(count, same)); err != nil {
 				t.Fatal(err)
 			}
 			pass(t, n, name, 20)
-			r, err := on(n).Import(patient(t), name, again.opts, numbered(again.count, same))
+			r, err := importInto(patient(t), on(n), name, again.opts, numbered(again.count, same))
 			if name == "refused" {
 				if !errors.Is(err, fsm.ErrTooMuch) {
 					t.Errorf("%s: %+v, %v", name, r, err)

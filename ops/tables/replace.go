@@ -1,10 +1,11 @@
 package tables
 
 import (
-	"context"
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -106,37 +107,43 @@ func parseAddress(text string) (string, error) {
 	return address, nil
 }
 
-func (op *ReplaceRecipient) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
-	if err := n.Barrier(ctx); err != nil {
-		return nil, err
-	}
-	plan := newPlan(n.FSM().State())
-	plan.Forced = op.Request.Force
-	op.memory = n.Memory
-	replaced, err := op.findChanges(plan.state)
+func (op *ReplaceRecipient) plan(p *Plan) error {
+	p.Forced = op.Request.Force
+	op.memory = p.node.Memory
+	replaced, err := op.findChanges(p.state)
 	if err != nil {
-		return nil, err
-	}
-	if op.Request.IfDigest != "" && op.Request.IfDigest != replaced.Digest {
-		return nil, fmt.Errorf("the list of entries with %s: %w", op.Request.Old, ErrChanged)
-	}
-	plan.result.Replaced = replaced
-	if len(replaced.Changes) == 0 {
-		return plan, nil
-	}
-
-	groups := plan.addEdits(replacementEdits(plan.state, replaced.Changes))
-	for _, edit := range replaced.Changes {
-		if err := dict.CheckEntry([]byte(edit.Key), []byte(edit.Value)); err != nil {
-			return nil, fmt.Errorf("table %s, key %.200q: %w", edit.Table, edit.Key, err)
-		}
-	}
-	plan.commit = func(ctx context.Context) error {
-		_, err := n.commitEdits(ctx, plan, groups)
-		plan.result.Replaced.Index = plan.result.Index
 		return err
 	}
-	return plan, nil
+	p.result.Replaced = replaced
+
+	byTable := map[string][]fsm.Change{}
+	for _, entry := range replaced.Changes {
+		key := []byte(entry.Key)
+		if err := dict.CheckEntry(key, []byte(entry.Value)); err != nil {
+			return fmt.Errorf("table %s, key %.200q: %w", entry.Table, entry.Key, err)
+		}
+		changes := byTable[entry.Table]
+		before := p.Peek(entry.Table).Item(key)
+		after := before
+		// The entries for the two values of one key are adjacent, and make one change.
+		if last := len(changes) - 1; last >= 0 && bytes.Equal(changes[last].Key, key) {
+			after = changes[last].NewItem()
+			changes = changes[:last]
+		}
+		byTable[entry.Table] = append(changes, fsm.NewChange(key, before, entry.applyTo(after)))
+	}
+	for _, name := range slices.Sorted(maps.Keys(byTable)) {
+		p.addEdit(name, slices.Values(byTable[name]))
+	}
+	return nil
+}
+
+// ifSameChanges is the Precondition for Replacement.IfDigest.
+func (op *ReplaceRecipient) ifSameChanges(p *Plan) error {
+	if op.Request.IfDigest != p.result.Replaced.Digest {
+		return fmt.Errorf("the list of entries with %s: %w", op.Request.Old, ErrChanged)
+	}
+	return nil
 }
 
 // findChanges returns what the replacement would do to the tables of a state.
@@ -261,25 +268,6 @@ func describeEmptyAliases(changes []ReplacedEntry) string {
 		names = append(names[:maxNamedAliases], more)
 	}
 	return "no recipient would be left in " + strings.Join(names, ", ")
-}
-
-// replacementEdits returns the conditional edits that make the changes to the tables of a state.
-func replacementEdits(state *fsm.State, changes []ReplacedEntry) []Edit {
-	var edits []Edit
-	var next dict.Item
-	for i, change := range changes {
-		table, _ := state.Table(change.Table)
-		key := []byte(change.Key)
-		current := table.Item(key)
-		if i > 0 && changes[i-1].Table == change.Table && changes[i-1].Key == change.Key {
-			edits = edits[:len(edits)-1] // One edit changes both values of the key.
-		} else {
-			next = current
-		}
-		next = change.applyTo(next)
-		edits = append(edits, exactEdit(change.Table, fsm.NewChange(key, current, next)))
-	}
-	return edits
 }
 
 // applyTo returns an item with the new value in the layer that the change belongs to.

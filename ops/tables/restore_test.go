@@ -61,8 +61,8 @@ func TestNode_RestoreManyTables(t *testing.T) {
 		}
 		file := fileOf(t, append(commands, write)...)
 		before := n.Status().AppliedIndex
-		if names, err := on(n).RestoreSnapshot(patient(t), file, nil); err != nil || len(names) != count {
-			t.Fatalf("%d tables: %v", len(names), err)
+		if r, err := attempt(patient(t), on(n), &tables.LoadSnapshot{Snapshot: file}); err != nil || len(r.Restored) != count {
+			t.Fatalf("%d tables: %v", len(r.Restored), err)
 		}
 		for i := range count {
 			n.Want(fmt.Sprint("t", i), "k", fmt.Sprint(i))
@@ -90,7 +90,7 @@ func TestNode_RestoreSlowly(t *testing.T) {
 		file := fileOf(t, create("a"), create("large"), write)
 		disk.Slow(timeout / 10)
 		began := time.Now()
-		if _, err := on(n).RestoreSnapshot(t.Context(), file, nil); err != nil {
+		if _, err := attempt(t.Context(), on(n), &tables.LoadSnapshot{Snapshot: file}); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(began); took < timeout {
@@ -137,7 +137,7 @@ func TestNode_RestoreCrafted(t *testing.T) {
 			{dict.TypeCIDR, "00000001", "10.0.0.0/8 v\x00"},
 			{dict.TypeCIDR, "k", "10.0.0.0/8 v"},
 		} {
-			_, err := on(n).RestoreSnapshot(t.Context(), bytes.NewReader(craftedFile(t, c.typ, c.key, c.value)), nil)
+			_, err := attempt(t.Context(), on(n), &tables.LoadSnapshot{Snapshot: bytes.NewReader(craftedFile(t, c.typ, c.key, c.value))})
 			if good := c.value == "v" && c.key == "k"; good != (err == nil) || !good && !errors.Is(err, dict.ErrBadSource) {
 				t.Errorf("%s table with %.20q, %.40q: %v", c.typ, c.key, c.value, err)
 			}
@@ -168,16 +168,16 @@ func TestNode_Snapshot(t *testing.T) {
 		n.Create("c")
 		bad := bytes.Clone(snap.Bytes())
 		bad[len(bad)/2] ^= 1
-		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(bad), nil); err == nil {
+		if _, err := attempt(ctx, on(n), &tables.LoadSnapshot{Snapshot: bytes.NewReader(bad)}); err == nil {
 			t.Fatal("a damaged snapshot was restored")
 		}
 		n.Want("a", "k", "new")
-		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), []string{"a"}); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.LoadSnapshot{Snapshot: bytes.NewReader(snap.Bytes()), Tables: []string{"a"}}); err != nil {
 			t.Fatal(err)
 		}
 		n.Want("a", "k", "old")
 		n.Want("b", "k", "new")
-		if _, err := on(n).RestoreSnapshot(ctx, bytes.NewReader(snap.Bytes()), nil); err != nil {
+		if _, err := attempt(ctx, on(n), &tables.LoadSnapshot{Snapshot: bytes.NewReader(snap.Bytes())}); err != nil {
 			t.Fatal(err)
 		}
 		n.Want("b", "k", "old")

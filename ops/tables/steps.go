@@ -202,62 +202,49 @@ func (op *ApplyStep) validate() error {
 	return op.whole.validate()
 }
 
-func (op *ApplyStep) plan(ctx context.Context, n Node, attempt int) (*Plan, error) {
-	if op.whole != nil {
-		return op.whole.plan(ctx, n, attempt)
+func (op *ApplyStep) load(ctx context.Context, n Node) error {
+	if op.whole == nil {
+		return nil
 	}
-	plan := newPlan(n.FSM().State())
-	plan.Forced = op.Options.Force
-	table, exists := plan.state.Table(op.Table)
-	if !exists || !op.Options.accepts(table) || (dict.IsPattern(table.Type) && !op.Step.IsEmpty()) {
-		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	return op.whole.load(ctx, n)
+}
+
+func (op *ApplyStep) plan(p *Plan) error {
+	if op.whole != nil {
+		return op.whole.plan(p)
+	}
+	table := p.Peek(op.Table)
+	if table == nil || dict.IsPattern(table.Type) && !op.Step.IsEmpty() {
+		return fmt.Errorf("table %s: %w", op.Table, ErrChanged)
 	}
 
-	counts := countChanges(op.changes(table), 0)
-	plan.result.Import = ImportResult{
+	p.Forced = op.Options.Force
+	p.way = op.Options.Way
+	edit := p.addEdit(op.Table, op.changes(table))
+	p.readPermanent(op.Table)
+	changed := count(edit.changes)
+	if changed.total() > 0 {
+		edit.limits = newImportLimits(op.Options, table, nil, changed)
+	}
+	p.result.Import = ImportResult{
 		Table:     op.Table,
-		Added:     counts.added,
-		Changed:   counts.changed,
-		Removed:   counts.removed,
-		Unchanged: table.Len() - counts.changed - counts.removed,
+		Added:     changed.added,
+		Changed:   changed.changed,
+		Removed:   changed.removed,
+		Unchanged: table.Len() - changed.changed - changed.removed,
 		Version:   table.Version,
 		Was:       table.Version,
 	}
-	change := plan.addTable(op.Table, op.changes(table))
-	if op.Step.IsEmpty() {
-		return plan, nil
-	}
-	change.limits = newImportLimits(op.Options, table, nil, counts)
-
-	plan.commit = func(ctx context.Context) error {
-		staged := stagedChange{
-			loads:  differenceLoads(op.Table, table.Type, op.Step.Put, op.Step.Removed),
-			way:    op.Options.Way,
-			pinned: plan.pinned,
-		}
-		result, err := n.commitStage(ctx, staged, fsm.StageCommit{IfVersion: table.Version})
-		if err != nil {
-			return err
-		}
-		plan.result.Index = result.Index
-		plan.result.Import.Version = result.Index
-		return nil
-	}
-	return plan, nil
+	return nil
 }
 
-// changes yields what a step that is not Whole changes in a table.
+// changes yields what a step that is not Whole changes in a table, ordered by key.
 func (op *ApplyStep) changes(table *fsm.Table) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
-		for key, value := range op.Step.Put.After(nil) {
-			item := table.Item(key)
-			if !yield(fsm.NewChange(key, item, item.WithPermanent(value))) {
-				return
-			}
-		}
-		for key := range op.Step.Removed.After(nil) {
-			item := table.Item(key)
-			if !yield(fsm.NewChange(key, item, item.WithPermanent(nil))) {
+		// No key is in both parts, so their difference has every key, and the value of each that is put.
+		for step := range fsm.Diff(op.Step.Removed, op.Step.Put) {
+			item := table.Item(step.Key)
+			if !yield(fsm.NewChange(step.Key, item, item.WithPermanent(step.New))) {
 				return
 			}
 		}

@@ -148,7 +148,7 @@ func (t *Table) Create(ctx context.Context) error {
 		Type:     dict.TypeHash,
 		Settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline},
 	}
-	if _, err := t.node.applyPinned(ctx, t.way, nil, create); err != nil {
+	if _, err := t.node.applyIf(ctx, t.way, nil, create); err != nil {
 		return fmt.Errorf("create table %s: %w", t.name, err)
 	}
 	return nil

@@ -10,10 +10,11 @@
 //
 // Every change is an Operation, and Node.Execute is the only function that carries one out:
 //
-//	validate ─> plan against the current tables ─> caller's check ─> conditional commit
+//	validate ─> Plan ─> Precondition ─> caller's check ─> commit, conditional on what was read
 //
-// The check sees the Plan and can refuse it. If the check has inspected a table, the commit only
-// succeeds while that table is unchanged; otherwise Execute plans and checks again.
+// A Plan says for each table which keys get which items; package dict defines these words. The condition of its commit is as narrow
+// as what was read: the items of some keys, the permanent values, the text of the rules, or the whole table. After a conflict, Execute
+// plans again, a limited number of times. A plan that changes nothing commits nothing.
 //
 // This package knows nothing about callers and their rights. The agent supplies the check from
 // its service layer. The only writes that bypass Execute are Postfix's own cache updates (Table)
@@ -197,11 +198,15 @@ func (n Node) DiffAnnotated(ctx context.Context, name string, entries iter.Seq2[
 	if part != nil && dict.IsPattern(part.Type) {
 		return fsm.Diff(part.Permanent(), next), nil
 	}
-	op := &ImportTable{Table: name, Options: ImportOptions{Annotations: annotations}, next: next}
+	op := &ImportTable{Table: name, Options: ImportOptions{Annotations: annotations}, loaded: next}
 	if err := op.validate(); err != nil {
 		return nil, err
 	}
-	return fsm.ByLayer(op.effectOn(part).changes), nil
+	wanted, err := op.contentFor(part, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	return fsm.ByLayer(changesBetween(part, wanted.after)), nil
 }
 
 // An Explanation is the result of a lookup on this node, with the facts that led to it.
@@ -226,6 +231,8 @@ type Explanation struct {
 	Note      string    `json:"note,omitempty"`
 	Expires   time.Time `json:"expires,omitzero"`
 	Permanent string    `json:"permanent,omitempty"`
+
+	Tag string `json:"-"` // see fsm.TagOf
 }
 
 // ValueBytes returns the exact bytes of the value.
@@ -291,7 +298,8 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 		err = n.CheckComplete()
 	}
 
-	entry := fsm.NewItemEntry(nil, matchedItem(table, folded, match))
+	item := matchedItem(table, folded, match)
+	entry := fsm.NewItemEntry(nil, item)
 	return Explanation{
 		Table:       name,
 		Type:        table.Type,
@@ -303,6 +311,7 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 		Note:        entry.Note,
 		Expires:     entry.Expires,
 		Permanent:   entry.Permanent,
+		Tag:         fsm.TagOf(item),
 		Line:        match.Line,
 		Rule:        match.Rule,
 		Version:     table.Version,

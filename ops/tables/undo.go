@@ -1,14 +1,13 @@
 package tables
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 )
 
@@ -36,51 +35,58 @@ func (op *UndoEntry) validate() error {
 	return nil
 }
 
-func (op *UndoEntry) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
+func (op *UndoEntry) plan(p *Plan) error {
+	table := p.Peek(op.Table)
+	if table == nil {
+		return noTableError(op.Table)
+	}
+	if hasExpressions(table.Type) {
+		return readOnlyError(op.Table)
+	}
 	// A later attempt must not pick a newer change, which would be somebody else's.
 	if op.event == nil {
-		event, err := op.findEvent(ctx, n)
+		event, err := op.findEvent(p, table)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		op.event = &event
 	}
+	event := *op.event
+	p.result.Reverted = event
 
-	plan, err := op.planRevert(ctx, n)
-	if errors.Is(err, ErrChanged) {
-		return nil, fmt.Errorf("%w: %s", err, n.whoChanged(op.Table, op.Key, op.event.Index))
+	// The history of a cidr table has the rule in the text only for a change of that text.
+	changedText := event.Whole && table.Type == dict.TypeCIDR
+	current := table.Item(event.Key)
+	if changedText {
+		current = itemOf(table, event.Key)
 	}
-	if err != nil {
-		return nil, err
+	revert, ok := Revert(event.Change, current, p.now)
+	if !ok || revert.IsEmpty() {
+		return fmt.Errorf("table %s: %w: %s", op.Table, ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index))
 	}
-	plan.result.Reverted = *op.event
-	return plan, nil
+	if changedText {
+		return op.planText(p, table, revert)
+	}
+	p.addEdit(op.Table, slices.Values([]fsm.Change{revert}))
+	return nil
 }
 
-// planRevert plans the write that reverts the event.
-func (op *UndoEntry) planRevert(ctx context.Context, n Node) (*Plan, error) {
-	if err := n.Barrier(ctx); err != nil {
-		return nil, err
+// planText reverts what a change of the text of a cidr table has done to one network.
+func (op *UndoEntry) planText(p *Plan, table *fsm.Table, revert fsm.Change) error {
+	network, err := pattern.ParseNetwork(string(revert.Key))
+	if err != nil {
+		return err
 	}
-	plan := newPlan(n.FSM().State())
-	table := plan.Peek(op.Table)
-	if table == nil {
-		return nil, noTableError(op.Table)
+	var earlier []byte
+	if op.event.Before != nil {
+		earlier = pattern.Text(op.event.Before.After(nil))
 	}
-	revert, ok := Revert(op.event.Change, table.Item(op.event.Key), time.Now())
-	if !ok || revert.IsEmpty() {
-		return nil, fmt.Errorf("table %s: %w", op.Table, ErrChanged)
+	text, ok := pattern.RestoreNetwork(pattern.Text(table.After(nil)), earlier, network)
+	if !ok {
+		return fmt.Errorf("%w: the place of the rule in the text of table %s no longer exists; put the network again, or import the text",
+			cluster.ErrRefused, op.Table)
 	}
-	if revert.Items != nil {
-		n.planEdits(plan, []Edit{exactEdit(op.Table, revert)})
-		return plan, nil
-	}
-
-	// Unlike an edit, this also works in a cluster with nodes of version 1.0.
-	write := &WriteEntry{Table: op.Table, Key: op.Key, Value: revert.New, way: fsm.WayCommand}
-	plan.addTable(op.Table, slices.Values([]fsm.Change{revert}))
-	plan.commit = func(ctx context.Context) error { return write.commitIfVersion(ctx, n, plan, table) }
-	return plan, nil
+	return p.addNetworkWithText(op.Table, revert, text)
 }
 
 // Revert returns the change that reverts an earlier one. ok is false if the current item has been modified since. The expiry of a
@@ -92,33 +98,14 @@ func Revert(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Ch
 	return fsm.NewChange(earlier.Key, current, earlier.OldItem().At(now)), true
 }
 
-func (op *UndoEntry) findEvent(ctx context.Context, n Node) (Event, error) {
-	if err := n.Barrier(ctx); err != nil {
-		return Event{}, err
-	}
-	state, err := n.State()
-	if err != nil {
-		return Event{}, err
-	}
-	table, exists := state.Table(op.Table)
-	if !exists {
-		return Event{}, noTableError(op.Table)
-	}
-	if hasExpressions(table.Type) {
-		return Event{}, readOnlyError(op.Table)
-	}
-
-	history := n.keyHistory(state, op.Table, op.Key)
+func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
+	history := p.node.keyHistory(p.state, op.Table, op.Key)
 	event, err := findChange(history, op.Index)
 	if err != nil {
 		return Event{}, err
 	}
 	if event.EndsTemporary() {
 		return Event{}, undoExpiryError(event.Index)
-	}
-	if event.Whole && table.Type == dict.TypeCIDR {
-		return Event{}, fmt.Errorf("%w: change %d has replaced the text of table %s, so it can only be undone as a whole",
-			cluster.ErrRefused, event.Index, op.Table)
 	}
 	if op.Index == 0 && history.Superseded && CanUndo(event, table.Item(event.Key).Current().Value) {
 		return Event{}, &Refusal{

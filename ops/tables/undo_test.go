@@ -66,11 +66,11 @@ func TestUndoStep_LargeValues(t *testing.T) {
 		right := digests(n)
 		conditional := tables.ImportOptions{Merge: true, Accept: func(string) bool { return true }} // It sends the difference.
 		wrong := imported(t, node, conditional, largeLists(90, 88, "typo"))
-		_, err := n.UndoStep(patient(t), wrong.Version, unguarded)
+		_, err := attempt(patient(t), n, &tables.UndoChange{Index: wrong.Version, Guard: unguarded})
 		if err != nil || !slices.Equal(digests(n), right) {
 			t.Errorf("undo of the import: %v", err)
 		}
-		_, err = n.Undo(t.Context(), "t", []byte("boss"), 0)
+		_, err = attempt(t.Context(), n, &tables.UndoEntry{Table: "t", Key: []byte("boss")})
 		if err != nil {
 			t.Errorf("undo of the earlier change: %v", err)
 		}
@@ -99,28 +99,28 @@ func TestUndo_AfterHeavyWriter(t *testing.T) {
 			putWithToken(t, n, "script", "all", fmt.Sprint(i, members))
 		}
 
-		_, err := n.Undo(t.Context(), "t", []byte("boss"), 0)
+		_, err := attempt(t.Context(), n, &tables.UndoEntry{Table: "t", Key: []byte("boss")})
 		if err != nil {
 			t.Errorf("undo of a key: %v", err)
 		}
 		node.Want("t", "boss", "ann")
-		undone, err := n.UndoStep(t.Context(), replaced, unguarded)
-		if err != nil || undone.Entries != 3 {
+		undone, err := attempt(t.Context(), n, &tables.UndoChange{Index: replaced, Guard: unguarded})
+		if err != nil || undone.Undone.Entries != 3 {
 			t.Errorf("undo of the import: %+v, %v", undone, err)
 		}
 
 		h, _ := n.History("t", nil)
 		reach := fmt.Sprint("index ", h.Begin)
-		_, undoErr := n.Undo(t.Context(), "t", []byte("shared"), 0)
-		_, stepErr := n.UndoStep(t.Context(), evicted, unguarded)
-		_, restoreErr := n.RestoreVersion(t.Context(), "t", evicted, true)
+		_, undoErr := attempt(t.Context(), n, &tables.UndoEntry{Table: "t", Key: []byte("shared")})
+		_, stepErr := attempt(t.Context(), n, &tables.UndoChange{Index: evicted, Guard: unguarded})
+		_, restoreErr := attempt(t.Context(), n, &tables.RestoreTable{Table: "t", Index: evicted})
 		watchErr := n.Watch(t.Context(), "t", &replaced, nil, noChange)
 		for what, err := range map[string]error{"undo": undoErr, "undo by index": stepErr, "restore": restoreErr, "watch": watchErr} {
 			if !errors.Is(err, tables.ErrForgotten) || !strings.Contains(err.Error(), reach) {
 				t.Errorf("%s in the gap: %v, want %s", what, err, reach)
 			}
 		}
-		_, err = n.Undo(t.Context(), "t", []byte("shared"), hidden)
+		_, err = attempt(t.Context(), n, &tables.UndoEntry{Table: "t", Key: []byte("shared"), Index: hidden})
 		if err != nil {
 			t.Errorf("undo of a named change: %v", err)
 		}
@@ -131,8 +131,8 @@ func TestUndo_AfterHeavyWriter(t *testing.T) {
 	})
 }
 
-// TestUndoStep_SeveralWholeTables ensures that a restore of several tables is undone atomically even if one holds rules, unless
-// that would overwrite a later change.
+// TestUndoStep_SeveralWholeTables ensures that a restore of several tables is undone atomically even if one holds rules, and
+// that later entries are kept.
 func TestUndoStep_SeveralWholeTables(t *testing.T) {
 	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
@@ -140,7 +140,7 @@ func TestUndoStep_SeveralWholeTables(t *testing.T) {
 		n := on(node)
 		fill := func(value string) {
 			imported(t, node, tables.ImportOptions{}, generation(3, value))
-			_, err := n.Import(t.Context(), "rules", tables.ImportOptions{Type: dict.TypeCIDR}, pattern.Entries([]byte("10.0.0.0/8 "+value)))
+			_, err := importInto(t.Context(), n, "rules", tables.ImportOptions{Type: dict.TypeCIDR}, pattern.Entries([]byte("10.0.0.0/8 "+value)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -153,18 +153,22 @@ func TestUndoStep_SeveralWholeTables(t *testing.T) {
 		}
 		fill("new")
 		want := digests(n)
-		_, err = n.RestoreSnapshot(t.Context(), &snapshot, nil)
+		_, err = attempt(t.Context(), n, &tables.LoadSnapshot{Snapshot: &snapshot})
 		if err != nil {
 			t.Fatal(err)
 		}
-		undone, err := n.UndoStep(t.Context(), n.FSM().State().Tables()[0].Version, unguarded)
+		undone, err := attempt(t.Context(), n, &tables.UndoChange{Index: n.FSM().State().Tables()[0].Version, Guard: unguarded})
 		if err != nil || !slices.Equal(digests(n), want) {
 			t.Fatalf("undo of the restore: %v", err)
 		}
 		node.Put("t", "later", "x")
-		_, err = n.UndoStep(t.Context(), undone.Index, unguarded)
-		if !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("undo over a later change: %v", err)
+		_, err = attempt(t.Context(), n, &tables.UndoChange{Index: undone.Index, Guard: unguarded})
+		if err != nil {
+			t.Errorf("undo beside a later change: %v", err)
+		}
+		node.Want("t", "later", "x")
+		if lookup, _ := n.Explain("rules", []byte("10.0.0.1"), true); lookup.Value != "old" {
+			t.Errorf("the rules answer %q", lookup.Value)
 		}
 	})
 }
@@ -178,7 +182,7 @@ func TestStatus_HistoryLoss(t *testing.T) {
 		n := on(node)
 		for _, name := range []string{"first", "second"} {
 			for _, count := range []int{45, 1} {
-				_, err := n.Import(patient(t), name, tables.ImportOptions{Force: true}, largeLists(count, count, fmt.Sprint(count)))
+				_, err := importInto(patient(t), n, name, tables.ImportOptions{Force: true}, largeLists(count, count, fmt.Sprint(count)))
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -1,9 +1,11 @@
 package tables
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -79,13 +81,6 @@ func (p tablePart) isEmpty() bool {
 	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !r.IsEmpty() })
 }
 
-func hasAny(changes iter.Seq[fsm.Change]) bool {
-	for range changes {
-		return true
-	}
-	return false
-}
-
 // isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
 // existence, type or key folding of the table.
 func (p tablePart) isStructural() bool {
@@ -114,8 +109,7 @@ func (p tablePart) isCheaperToReplace(entries int) bool {
 	if p.before() == nil || p.current == nil || entries <= p.before().Len()/2 {
 		return false
 	}
-	isNewest := p.current.Version == p.records[0].Index
-	return isNewest && p.current.Settings == p.before().Settings && !p.current.Settings.IsCache()
+	return p.current.Settings == p.before().Settings && !p.current.Settings.IsCache()
 }
 
 // changes yields the changed entries. A key is valid only until the next iteration.
@@ -133,4 +127,69 @@ func (p tablePart) changes() iter.Seq[fsm.Change] {
 			}
 		}
 	}
+}
+
+// visibleChanges is changes with the lines of a pattern table compared as a preview shows them.
+func (p tablePart) visibleChanges() iter.Seq[fsm.Change] {
+	if p.isWhole() {
+		return changesBetween(p.before(), p.after)
+	}
+	return p.changes()
+}
+
+// planRevert adds the change that reverts the part, and keeps what has changed since.
+func (p tablePart) planRevert(plan *Plan) {
+	if !p.isStructural() {
+		plan.addEdit(p.name, p.reverts(plan.now))
+		if p.isWhole() && plan.attempt != afterConflict {
+			plan.readPermanent(p.name) // This spares a large change the conditions of its keys.
+		}
+		return
+	}
+
+	plan.Forced = true
+	after := p.revertedTable(plan.now)
+	if p.current == nil || p.current.Type != after.Type || !dict.IsPattern(after.Type) {
+		plan.addWhole(p.name, fsm.ActionRestore, after)
+		plan.Read(p.name)
+		return
+	}
+	table := plan.addWhole(p.name, fsm.ActionText, after)
+	table.stored = fsm.DiffMetadata(p.current, after)
+	plan.readText(p.name)
+}
+
+// reverts yields the changes that revert the entries which have not been modified again, ordered by key.
+func (p tablePart) reverts(now time.Time) iter.Seq[fsm.Change] {
+	changes := p.changes()
+	if !p.isWhole() {
+		byKey := func(a, b fsm.Change) int { return bytes.Compare(a.Key, b.Key) }
+		changes = slices.Values(slices.SortedStableFunc(changes, byKey))
+	}
+	return func(yield func(fsm.Change) bool) {
+		for change := range changes {
+			revert, ok := Revert(change, p.current.Item(change.Key), now)
+			if ok && !yield(revert) {
+				return
+			}
+		}
+	}
+}
+
+// revertedTable returns the table before a structural change, with the notes and temporary values that were written since.
+func (p tablePart) revertedTable(now time.Time) *fsm.Table {
+	editor := restoredOver(p.current, p.before(), now).EditItems()
+	for later := range fsm.DiffMetadata(p.after, p.current) {
+		was := later.OldItem().At(now)
+		is := later.NewItem().At(now)
+		if was.Equal(is) {
+			continue
+		}
+		// Rules are reverted as a whole, so a later ban must not keep the rule underneath it from returning.
+		if was.WithoutTemporary().Equal(is.WithoutTemporary()) {
+			is.Permanent = editor.Item(later.Key).Permanent
+		}
+		editor.Set(later.Key, is)
+	}
+	return editor.Table()
 }

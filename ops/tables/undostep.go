@@ -2,11 +2,8 @@ package tables
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"postraft/cluster"
 	"postraft/fsm"
@@ -59,65 +56,56 @@ func (op *UndoChange) validate() error {
 	return nil
 }
 
-func (op *UndoChange) plan(ctx context.Context, n Node, _ int) (*Plan, error) {
-	if err := n.Barrier(ctx); err != nil {
-		return nil, err
-	}
-	state := n.FSM().State()
-	parts, err := op.findParts(n, state)
+func (op *UndoChange) plan(p *Plan) error {
+	parts, err := op.findParts(p.node, p.state)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var undone Undone
+	undone := &p.result.Undone
 	for _, part := range parts {
-		if err := op.checkPart(n, part, &undone); err != nil {
-			return nil, err
+		if err := op.checkPart(p, part, undone); err != nil {
+			return err
 		}
 		undone.Tables = append(undone.Tables, part.name)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
-		return nil, fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
+		return fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
 	}
 
-	plan, err := op.planRevert(ctx, n, state, parts, undone.Entries)
-	if err != nil {
-		return nil, replanIfChanged(err)
+	if slices.ContainsFunc(parts, tablePart.isWhole) && (len(parts) == 1 || slices.ContainsFunc(parts, tablePart.isStructural)) {
+		p.way = fsm.WayRestore
 	}
-	plan.result.Undone = undone
-	commit := plan.commit
-	plan.commit = func(ctx context.Context) error {
-		if err := commit(ctx); err != nil {
-			return replanIfChanged(err)
+	if op.canRestore(p, parts, undone.Entries) {
+		p.Forced = true
+		p.way = fsm.WayRestore
+		for _, part := range parts {
+			p.addWhole(part.name, fsm.ActionRestore, part.before())
+			p.Read(part.name)
 		}
-		// An import that finds nothing to do leaves the table at its version.
-		plan.result.Undone.Index = max(plan.result.Index, plan.result.Import.Version)
 		return nil
 	}
-	return plan, nil
+	if len(parts) > 1 && undone.Entries > MaxEdits {
+		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
+	}
+	for _, part := range parts {
+		part.planRevert(p)
+	}
+	return nil
 }
 
-// planRevert chooses how to revert the parts, which together have changed the given number of entries.
-func (op *UndoChange) planRevert(ctx context.Context, n Node, state *fsm.State, parts []tablePart, entries int) (*Plan, error) {
-	first := parts[0]
-	switch {
-	case len(parts) == 1 && first.isCheaperToReplace(entries) && op.Guard.Key(first.name, nil) == nil:
-		return op.planUndoByRestore(n, state, parts)
-	case len(parts) == 1 && first.isWhole():
-		return planUndoByImport(ctx, n, first)
-	case entries > MaxEdits || slices.ContainsFunc(parts, tablePart.isStructural):
-		return op.planUndoByRestore(n, state, parts)
-	default:
-		return planUndoByEdits(n, state, parts), nil
+// canRestore reports whether the parts, which have changed the given number of entries, are best undone by putting back the previous
+// versions of their tables, with their settings. That is only right while nothing else has changed those tables.
+func (op *UndoChange) canRestore(p *Plan, parts []tablePart, entries int) bool {
+	for _, part := range parts {
+		isNewest := part.current != nil && part.current.Version == op.Index
+		if !isNewest || part.before() == nil || op.Guard.Key(part.name, nil) != nil {
+			return false
+		}
 	}
-}
-
-// replanIfChanged asks for another attempt if somebody has written since the undo was checked. The
-// next attempt either succeeds or names the entry that is in the way.
-func replanIfChanged(err error) error {
-	if errors.Is(err, ErrChanged) {
-		return fsm.ErrConflict
+	if len(parts) == 1 {
+		return parts[0].isCheaperToReplace(entries)
 	}
-	return err
+	return entries > MaxEdits || slices.ContainsFunc(parts, tablePart.isStructural)
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {
@@ -182,8 +170,8 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 }
 
 // checkPart adds the entries of a part to the counts in undone, or returns why the part cannot be undone.
-func (op *UndoChange) checkPart(n Node, part tablePart, undone *Undone) error {
-	for change := range part.changes() {
+func (op *UndoChange) checkPart(p *Plan, part tablePart, undone *Undone) error {
+	for change := range part.visibleChanges() {
 		if err := op.Guard.Key(part.name, change.Key); err != nil {
 			return err
 		}
@@ -196,9 +184,8 @@ func (op *UndoChange) checkPart(n Node, part tablePart, undone *Undone) error {
 	if part.current == nil {
 		return noTableError(part.name)
 	}
-	now := time.Now()
 	for change := range part.changes() {
-		_, canRevert := Revert(change, part.current.Item(change.Key), now)
+		_, canRevert := Revert(change, part.current.Item(change.Key), p.now)
 		switch {
 		case canRevert:
 		case op.KeepModified:
@@ -208,7 +195,7 @@ func (op *UndoChange) checkPart(n Node, part tablePart, undone *Undone) error {
 				undone.KeptSample = append(undone.KeptSample, Target{Table: part.name, Key: bytes.Clone(change.Key)})
 			}
 		default:
-			who := n.whoChanged(part.name, change.Key, op.Index)
+			who := p.node.whoChanged(part.name, change.Key, op.Index)
 			return fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
 		}
 	}
@@ -227,85 +214,4 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
 	}
 	return nil
-}
-
-// planUndoByEdits reverts each entry that has not been modified again.
-func planUndoByEdits(n Node, state *fsm.State, parts []tablePart) *Plan {
-	var edits []Edit
-	now := time.Now()
-	for _, part := range parts {
-		for change := range part.changes() {
-			if revert, ok := Revert(change, part.current.Item(change.Key), now); ok {
-				edits = append(edits, exactEdit(part.name, revert))
-			}
-		}
-	}
-	plan := newPlan(state)
-	n.planEdits(plan, edits)
-	return plan
-}
-
-// planUndoByRestore atomically puts back the previous versions of whole tables, with their
-// settings. The commit has one condition for all tables, so each must still have the version that
-// the change gave it.
-func (op *UndoChange) planUndoByRestore(n Node, state *fsm.State, parts []tablePart) (*Plan, error) {
-	plan := newPlan(state)
-	plan.Forced = true
-	change := stagedChange{way: fsm.WayRestore, pinned: plan.pinned}
-	for _, part := range parts {
-		if err := op.Guard.Key(part.name, nil); err != nil {
-			return nil, err
-		}
-		before := part.before()
-		if before == nil || part.current == nil || part.current.Version != op.Index {
-			why := fmt.Sprintf("it affects several tables, and table %s was dropped by it or has changed since", part.name)
-			return nil, op.refuse(ErrUndoRestore, "", why)
-		}
-		plan.addWholeTable(part.name, before)
-		change.loads = append(change.loads, loadOf(part.name, before))
-	}
-	plan.commit = func(ctx context.Context) error {
-		result, err := n.commitStage(ctx, change, fsm.StageCommit{Restore: true, IfVersion: op.Index})
-		plan.result.Index = result.Index
-		return err
-	}
-	return plan, nil
-}
-
-// planUndoByImport reverts the change of a whole table with an import, which has no size limit.
-// Later changes of other entries are preserved.
-func planUndoByImport(ctx context.Context, n Node, part tablePart) (*Plan, error) {
-	before := part.before()
-	opts := ImportOptions{
-		Type:     before.Type,
-		Force:    true,
-		Way:      fsm.WayRestore,
-		settings: before.Settings,
-	}
-	if part.current != nil {
-		opts.IfVersion = &part.current.Version
-	} else {
-		opts.Accept = func(digest string) bool { return digest == "" }
-	}
-	if part.isStructural() {
-		opts.NoUTF8 = before.Settings.NoUTF8
-		opts.UTF8 = !before.Settings.NoUTF8
-	}
-
-	editor := before.EditItems()
-	now := time.Now()
-	for later := range fsm.DiffItems(part.after, part.current) {
-		was, is := later.OldItem().At(now), later.NewItem().At(now)
-		if was.Equal(is) {
-			continue
-		}
-		// Rules are reverted as a whole, so a later ban must not keep the rule underneath it from returning.
-		if part.isStructural() && was.WithoutTemporary().Equal(is.WithoutTemporary()) {
-			is.Permanent = editor.Item(later.Key).Permanent
-		}
-		editor.Set(later.Key, is)
-	}
-	next := editor.Table()
-	op := &ImportTable{Table: part.name, Options: opts, Entries: next.All(), exact: next}
-	return op.plan(ctx, n, 1)
 }

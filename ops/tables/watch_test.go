@@ -73,7 +73,7 @@ func TestNode_Watch(t *testing.T) {
 			entries[fmt.Sprintf("k%05d", i)] = "v"
 		}
 		sorted := slices.Sorted(maps.Keys(entries))
-		if _, err := on(n).Import(t.Context(), "t", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
+		if _, err := importInto(t.Context(), on(n), "t", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
 			for _, k := range sorted {
 				if !yield([]byte(k), []byte(entries[k])) {
 					return
@@ -82,7 +82,7 @@ func TestNode_Watch(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		if err := on(n).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Drop{Table: "t"}); err != nil {
 			t.Fatal(err)
 		}
 		n.Create("t")
@@ -114,7 +114,7 @@ func TestNode_WatchRename(t *testing.T) {
 		n.Create("old")
 		from := n.Status().AppliedIndex
 		n.Put("old", "a", "1")
-		if err := on(n).ChangeTable(t.Context(), &fsm.Rename{Table: "old", To: "t"}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Rename{Table: "old", To: "t"}); err != nil {
 			t.Fatal(err)
 		}
 		n.Put("t", "b", "1")
@@ -140,7 +140,7 @@ func TestNode_WatchRename(t *testing.T) {
 			})
 			<-begun
 		}
-		if err := on(n).ChangeTable(t.Context(), &fsm.Rename{Table: "t", To: "new"}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Rename{Table: "t", To: "new"}); err != nil {
 			t.Fatal(err)
 		}
 		var gone []string
@@ -168,7 +168,7 @@ func TestNode_WatchBusy(t *testing.T) {
 		t.Cleanup(importing.Wait)
 		importing.Go(func() {
 			for i := range rounds {
-				if _, err := on(n).Import(t.Context(), "t", tables.ImportOptions{Merge: true},
+				if _, err := importInto(t.Context(), on(n), "t", tables.ImportOptions{Merge: true},
 					generation(entries, fmt.Sprint(i))); err != nil {
 					return // the test has ended
 				}
@@ -213,10 +213,10 @@ func TestNode_RestoreVersion(t *testing.T) {
 		if _, err := n.Delete(t.Context(), "t", "goes"); err != nil {
 			t.Fatal(err)
 		}
-		if err := on(n).ChangeTable(t.Context(), &fsm.Drop{Table: "t"}); err != nil {
+		if err := alter(t.Context(), on(n), &fsm.Drop{Table: "t"}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := on(n).RestoreVersion(t.Context(), "t", version, false); err != nil {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: version}); err != nil {
 			t.Fatal(err)
 		}
 		c.Agree()
@@ -234,10 +234,10 @@ func TestNode_RestoreVersion(t *testing.T) {
 		if want := []string{"goes >1 false", "goes 1> false", "goes >1 true"}; !slices.Equal(seen, want) {
 			t.Errorf("history %q, want %q", seen, want)
 		}
-		if _, err := on(n).RestoreVersion(t.Context(), "t", 1, false); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("a version before the table: %v", err)
 		}
-		if _, err := on(n).RestoreVersion(t.Context(), "t", 1<<40, false); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1 << 40}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("a version to come: %v", err)
 		}
 	})
@@ -260,7 +260,7 @@ func TestNode_HistoryForgets(t *testing.T) {
 		for i := range 100 { // 20 MB, and as much again of old values
 			n.Put("t", "k", fmt.Sprint(i, string(value)))
 		}
-		if _, err := on(n).RestoreVersion(t.Context(), "t", version, false); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: version}); !errors.Is(err, tables.ErrForgotten) {
 			t.Errorf("restored: %v", err)
 		}
 		if err := on(n).Watch(t.Context(), "t", &version, nil, noChange); !errors.Is(err, tables.ErrForgotten) {
@@ -337,7 +337,7 @@ func TestNode_OlderNode(t *testing.T) {
 		older := c.Nodes[1]
 		older.Create("t")
 		for _, n := range c.Nodes {
-			err := on(n).ChangeTable(t.Context(), &fsm.Create{Table: "networks", Type: "cidr"})
+			err := alter(t.Context(), on(n), &fsm.Create{Table: "networks", Type: "cidr"})
 			if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "n2 runs version 0.1, which does not support "+
 				"this command") {
 				t.Errorf("%s: a table that n2 cannot keep: %v", n.Config.Name, err)
@@ -349,7 +349,7 @@ func TestNode_OlderNode(t *testing.T) {
 		older.Start()
 		older.WaitReady()
 		c.Eventually("all can, and the leader knows", func() error {
-			return on(c.Leader()).ChangeTable(t.Context(), &fsm.Create{Table: "networks", Type: "cidr"})
+			return alter(t.Context(), on(c.Leader()), &fsm.Create{Table: "networks", Type: "cidr"})
 		})
 		c.Agree()
 	})
@@ -379,7 +379,7 @@ func TestWatch_Renamed(t *testing.T) {
 			}
 			step := steps[0]
 			steps = steps[1:]
-			return n.ChangeTable(t.Context(), step)
+			return alter(t.Context(), n, step)
 		})
 		if !errors.Is(err, done) || !slices.Equal(seen, []string{"delete old", "put new"}) {
 			t.Errorf("%q, %v", seen, err)

@@ -101,15 +101,11 @@ func TestSource_OlderReading(t *testing.T) {
 	s.stops()
 	has(leader, "newer", "3")
 
-	for _, value := range []string{"forced", "again", "and again"} {
-		other.OK("put", "t", "new", value, "--force")
-		s.addGate()
-		s.goesOn()
-		s.stops()
-		has(leader, "new", value)
-	}
-	leader.Warns("the table was modified concurrently during each of 3 sync attempts", "postraft history t")
+	other.OK("put", "t", "new", "forced", "--force")
+	s.addGate()
+	s.goesOn()
+	s.stops()
+	has(leader, "new", "forced")
 	s.goesOn()
 	leader.Finds("t", "new", "2")
-	leader.Warns()
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/cmd/internal/cli"
 )
 
 // TestNetworks_AfterRestore ensures that a new rule precedes those from a cluster whose log was longer.
@@ -35,8 +34,12 @@ func TestNetworks_Undo(t *testing.T) {
 	n.OK("delete", "nets", "10.1.1.1", "--temporary")
 	deletion := fmt.Sprint(n.Object("delete", "nets", "10.1.1.1", "--json")["index"])
 	clitest.Has(t, n.OK("history", "nets", "10.1.1.1"), "\n"+deletion+" ")
-	n.Fails(cli.ExitUsage, []string{"change " + deletion, "as a whole"}, "undo", "nets", "10.1.1.1")
-	n.OK("undo", "--index", deletion)
+	n.OK("delete", "nets", "10.2.0.0/16")
+	n.OK("undo", "nets", "10.1.1.1")
+	n.OK("undo", "nets", "10.2.0.0/16")
+	if got := n.OK("list", "nets", "--long"); got != "10.1.1.1\tDUNNO\t-\t-\n10.2.0.0/16\tOK\t-\t-\n" {
+		t.Errorf("the long listing is %q", got)
+	}
 	n.Finds("nets", "10.1.1.1", "DUNNO")
 
 	n.OK("put", "nets", "10.7.7.7", "OK", "--note", "partner")

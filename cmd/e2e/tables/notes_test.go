@@ -154,12 +154,18 @@ func TestWatchedCSV_Unchanged(t *testing.T) {
 	clitest.WriteFile(t, path, text)
 	n := clitest.StartAgent(t, "--watch-file", "t="+path, "--log-level", "debug")
 	n.Finds("t", "b", "2")
-	n.OK("put", "t", "a", "edited")
+	put := func(value string) {
+		// A warning about the file follows as soon as the agent has announced it.
+		if result := n.Run("put", "t", "a", value); result.Code != 0 {
+			t.Fatalf("%+v", result)
+		}
+	}
+	put("edited")
 	clitest.WriteFile(t, path, text)
 	testkit.Eventually(t, "the file is read again", func() error { return n.Child.Said("file has not changed") })
 	n.Finds("t", "a", "edited")
 
-	n.OK("put", "t", "a", "1")
+	put("1")
 	n.OK("table", "set", "t", "--expire-after", "1h")
 	n.OK("put", "t", "a", "covering", "--expires", "1h")
 	clitest.WriteFile(t, path, text)

@@ -120,6 +120,9 @@ func sameBody(e exchange, body []byte, varying []string) bool {
 		// The reply is the new token, which is random after the name.
 		name, _, _ := strings.Cut(e.Reply.Text, ".")
 		return len(body) == len(e.Reply.Text) && strings.HasPrefix(string(body), name+".")
+	case e.Reply.Text == "null\n":
+		// The command ignores this reply, which may now say whether anything has changed.
+		return json.Valid(body)
 	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json"):
 		var got, want any
 		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&

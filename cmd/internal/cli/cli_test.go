@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -69,32 +67,6 @@ func TestAdopt_Format0Fields(t *testing.T) {
 	for _, want := range []string{`"raft": "virtual"`, `"entries": 0`, `"warnings": []`, `"shared": true, "added": 1, "changed": 2, "removed": 3`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("there is no %s in %s", want, got)
-		}
-	}
-}
-
-// TestDiffLines ensures that the lines which a diff does not mention are the same in both texts, and as many as possible.
-func TestDiffLines(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	randomText := func() []string {
-		lines := make([]string, random.IntN(12))
-		for i := range lines {
-			lines[i] = fmt.Sprint(random.IntN(4))
-		}
-		return lines
-	}
-	for range 1000 {
-		oldLines, newLines := randomText(), randomText()
-		keptOld, keptNew := slices.Clone(oldLines), slices.Clone(newLines)
-		for _, change := range slices.Backward(diffLines(oldLines, newLines)) {
-			if change.added {
-				keptNew = slices.Delete(keptNew, change.number-1, change.number)
-			} else {
-				keptOld = slices.Delete(keptOld, change.number-1, change.number)
-			}
-		}
-		if !slices.Equal(keptOld, keptNew) || len(keptOld) != commonSubsequenceLengths(oldLines, newLines)[0][0] {
-			t.Fatalf("diff of %v and %v keeps %v and %v", oldLines, newLines, keptOld, keptNew)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -106,7 +107,7 @@ func (c *diffCommand) diffRules(ctx context.Context, name string, content tablef
 	}
 
 	printer := newListPrinter(c.app, writeRuleDifference)
-	for _, change := range diffLines(oldLines, newLines) {
+	for _, change := range pattern.DiffLines(oldLines, newLines) {
 		if err := printer.print(newRuleDifference(change)); err != nil {
 			return 0, err
 		}
@@ -125,13 +126,13 @@ func newEntryDifference(change fsm.Change) difference {
 }
 
 // newRuleDifference uses the line number as the key, as a pattern table does.
-func newRuleDifference(change lineChange) difference {
-	d := difference{line: change.number}
-	d.Key = fmt.Sprintf("%08d", change.number)
-	if change.added {
-		d.New = &change.text
+func newRuleDifference(change pattern.LineChange) difference {
+	d := difference{line: change.Number}
+	d.Key = fmt.Sprintf("%08d", change.Number)
+	if change.Added {
+		d.New = &change.Text
 	} else {
-		d.Old = &change.text
+		d.Old = &change.Text
 	}
 	return d
 }

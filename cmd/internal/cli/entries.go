@@ -12,6 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // foldKey returns a key as the table stores it, or unchanged if noFold is set.
@@ -127,7 +128,7 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 	if err := agent.PutWithDetails(ctx, table, key, []byte(value), c.details, c.force); err != nil {
 		return err
 	}
-	return c.finish(ctx, agent.Index())
+	return c.finish(ctx, agent)
 }
 
 func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
@@ -151,20 +152,20 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 	if !found {
 		return api.Errorf(api.NotFound, "key %q not found", args[1])
 	}
-	return c.finish(ctx, agent.Index())
+	return c.finish(ctx, agent)
 }
 
 // finish reports a successful write. Without --json, it prints nothing.
-func (c *writeCommand) finish(ctx context.Context, index uint64) error {
+func (c *writeCommand) finish(ctx context.Context, agent *client.Client) error {
 	if c.dryRun {
-		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
 	}
 	if c.json {
-		if err := c.printJSON(changeResult{Index: index, Review: c.review}); err != nil {
+		if err := c.printJSON(changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review}); err != nil {
 			return err
 		}
 	}
-	return c.waitAllIfRequested(ctx, index)
+	return c.waitAllIfRequested(ctx, agent.Index())
 }
 
 // listCommand implements "postraft list".
@@ -178,8 +179,10 @@ type listCommand struct {
 func newListCommand(a *app) *cobra.Command {
 	c := &listCommand{app: a}
 	cmd := &cobra.Command{
-		Use:               "list TABLE",
-		Short:             "Print the entries of a table in key order",
+		Use:   "list TABLE",
+		Short: "Print the entries of a table in key order",
+		Long: `Prints the entries of a table in key order. The keys of a pattern table are its line numbers. With --long, a cidr table is
+listed by network instead, in the order of its rules.`,
 		Example:           "  postraft list virtual_alias --prefix info@",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
@@ -194,13 +197,65 @@ func newListCommand(a *app) *cobra.Command {
 
 func (c *listCommand) run(ctx context.Context, args []string) error {
 	printer := newListPrinter(c.app, entryWriter(c.long))
-	err := c.client().Items(ctx, args[0], []byte(c.prefix), func(key []byte, item dict.Item) error {
-		if c.onlyTemporary && !item.IsTemporary() {
+	emit := func(key []byte, item dict.Item) error {
+		if c.onlyTemporary && !item.IsTemporary() || !bytes.HasPrefix(key, []byte(c.prefix)) {
 			return nil
 		}
 		return printer.print(fsm.NewItemEntry(key, item))
+	}
+	if c.long && !c.json {
+		info, err := c.tableOrEmpty(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if info.Type == dict.TypeCIDR {
+			return printer.finish(c.listNetworks(ctx, args[0], emit))
+		}
+	}
+	return printer.finish(c.client().Items(ctx, args[0], []byte(c.prefix), emit))
+}
+
+// listNetworks calls emit with each rule of a cidr table, in their order. The key is the network, and the value its result.
+func (c *listCommand) listNetworks(ctx context.Context, table string, emit func(key []byte, item dict.Item) error) error {
+	var rules []dict.Item
+	err := c.client().Items(ctx, table, nil, func(_ []byte, item dict.Item) error {
+		line := item.Current().Value
+		content := bytes.TrimLeft(line, dict.Blanks)
+		switch {
+		case len(content) == 0 || content[0] == '#':
+		case len(content) < len(line) && len(rules) > 0:
+			// Only the imported text has continuation lines, and its rules are permanent.
+			last := &rules[len(rules)-1].Permanent
+			last.Value = append(last.Value, line...)
+		default:
+			rules = append(rules, withValue(item, bytes.Clone(line)))
+		}
+		return nil
 	})
-	return printer.finish(err)
+	if err != nil {
+		return err
+	}
+	for _, rule := range rules {
+		line := rule.Current().Value
+		end := bytes.IndexAny(line, dict.Blanks)
+		if end < 0 {
+			end = len(line)
+		}
+		if err := emit(line[:end], withValue(rule, bytes.Trim(line[end:], dict.Blanks))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withValue returns an item with another value in the layer that lookups see.
+func withValue(item dict.Item, value []byte) dict.Item {
+	if item.IsTemporary() {
+		item.Temporary.Value = value
+	} else {
+		item.Permanent.Value = value
+	}
+	return item
 }
 
 func addLongFlag(cmd *cobra.Command, long *bool) {

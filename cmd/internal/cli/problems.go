@@ -80,8 +80,9 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 
 // A changeResult is the JSON result of a change that has no other details.
 type changeResult struct {
-	Index  uint64 `json:"index"` // 0 after a dry run
-	DryRun bool   `json:"dry_run,omitempty"`
+	Index   uint64 `json:"index"`   // 0 after a dry run
+	Changed bool   `json:"changed"` // false if everything already was as requested
+	DryRun  bool   `json:"dry_run,omitempty"`
 	api.Review
 }
 

@@ -43,11 +43,18 @@ func (a *app) tableOrEmpty(ctx context.Context, name string) (fsm.TableInfo, err
 	return info, err
 }
 
+// An alterResult is the JSON result of "postraft table create" and "postraft table set".
+type alterResult struct {
+	Index   uint64 `json:"index"`
+	Changed bool   `json:"changed"`
+}
+
 // tableCreateCommand implements "postraft table create".
 type tableCreateCommand struct {
 	*app
-	tableType string
-	settings  settingFlags
+	tableType   string
+	ifNotExists bool
+	settings    settingFlags
 }
 
 func newTableCreateCommand(a *app) *cobra.Command {
@@ -61,6 +68,7 @@ func newTableCreateCommand(a *app) *cobra.Command {
 		RunE: a.runE(c.run),
 	}
 	cmd.Flags().StringVar(&c.tableType, "type", dict.TypeHash, "`type` of the table: "+tableTypesHelp)
+	cmd.Flags().BoolVar(&c.ifNotExists, "if-not-exists", false, "succeed if the table exists with this type, and leave its settings alone")
 	c.settings.addTo(cmd.Flags())
 	return cmd
 }
@@ -83,12 +91,16 @@ func (c *tableCreateCommand) run(ctx context.Context, args []string) error {
 		Table:        name,
 		Type:         fsm.TableType(c.tableType),
 		Settings:     settings,
-		MustNotExist: true,
+		MustNotExist: !c.ifNotExists,
 	})
 	if err != nil {
 		return err
 	}
-	return c.printResult(indexResult{Index: agent.Index()}, "%s: created; Postfix names it %s", name, postfixName(name))
+	result := alterResult{Index: agent.Index(), Changed: agent.Changed()}
+	if !result.Changed {
+		return c.printResult(result, "%s: exists already", name)
+	}
+	return c.printResult(result, "%s: created; Postfix names it %s", name, postfixName(name))
 }
 
 // postfixName returns the name under which main.cf refers to a raft table.

@@ -60,10 +60,10 @@ func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
 		return err
 	}
 	if c.dryRun {
-		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
 	}
 	if c.json {
-		return c.printJSON(changeResult{Index: agent.Index(), Review: c.review})
+		return c.printJSON(changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review})
 	}
 
 	// The version to restore must come from the history. The index of the reply may already include
@@ -113,9 +113,9 @@ func (c *retireCommand) runRename(ctx context.Context, args []string) error {
 		return err
 	}
 	if c.dryRun {
-		return c.printDryRun(changeResult{DryRun: true, Review: c.review})
+		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
 	}
-	result := changeResult{Index: agent.Index(), Review: c.review}
+	result := changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review}
 	return c.printResult(result, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
 }
 

@@ -49,7 +49,7 @@ func (c *tableSetCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if c.json {
-		return c.printJSON(indexResult{Index: agent.Index()})
+		return c.printJSON(alterResult{Index: agent.Index(), Changed: agent.Changed()})
 	}
 
 	table, err := agent.Table(ctx, name)

@@ -129,7 +129,7 @@ func TestAPI_Rights(t *testing.T) {
 		r.wants(403, dict.TokenTable, "PUT", "/v1/tables/"+dict.TokenTable+"/entries/me", `{"value":"{}"}`)
 	}
 	r.token = writer
-	r.wants(200, "null", "PUT", "/v1/tables/t/entries/New%2Fkey", `{"value":"v"}`)
+	r.wants(200, `"changed":`, "PUT", "/v1/tables/t/entries/New%2Fkey", `{"value":"v"}`)
 	h, err := local.History(t.Context(), "t", []byte("new/key"))
 	if err != nil || len(h.Events) != 1 || h.Events[0].Token != "writer" {
 		t.Errorf("the history does not name the token: %+v, %v", h, err)
@@ -234,7 +234,7 @@ func TestAPI_WatchedFile(t *testing.T) {
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
 	const want = "table t is imported from the file mx2:/etc/postfix/t, "
 	testkit.Eventually(t, "the reply names the file", func() error {
-		header := r.wants(200, "null", "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
+		header := r.wants(200, `"changed":`, "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
 		if got := header.Get("Postraft-Warning"); !strings.HasPrefix(got, want) || strings.Contains(got, "/u") {
 			return errors.New(got)
 		}

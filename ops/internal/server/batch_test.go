@@ -32,7 +32,7 @@ func (r *remote) hasText(table, want string) {
 func (r *remote) step(method, path, body string) (undo string) {
 	r.t.Helper()
 	status, text, _ := r.do(method, path, body)
-	var reply api.BatchReply
+	var reply struct{ Index uint64 }
 	if err := json.Unmarshal([]byte(text), &reply); err != nil || status != 200 {
 		r.t.Fatalf("%s %s: %d %s", method, path, status, text)
 	}

@@ -137,11 +137,14 @@ func TestConsole_TokenField(t *testing.T) {
 // TestConsole_UnknownOutcome ensures that a change that is confirmed too late is not called lost, and can be sent again.
 func TestConsole_UnknownOutcome(t *testing.T) {
 	t.Parallel()
-	var sent atomic.Bool
+	var staged, sent atomic.Bool
 	diskCh := make(chan struct{})
 	node := opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.LevelOf = func(command []byte) int {
-			sent.CompareAndSwap(false, bytes.Contains(command, []byte("my-words")))
+			// The command that applies the entry follows the one that carries it.
+			carriesEntry := bytes.Contains(command, []byte("my-words"))
+			staged.CompareAndSwap(false, carriesEntry)
+			sent.CompareAndSwap(false, staged.Load() && !carriesEntry)
 			return fsm.CommandLevel(command)
 		}
 		cfg.LogFault = func() error {

@@ -216,7 +216,7 @@ func TestPermissions_Matrix(t *testing.T) {
 func TestDryRun_ChangesNothing(t *testing.T) {
 	t.Parallel()
 	m := newMatrix(t)
-	rejected := []string{"POST /v1/batch", "POST /v1/tokens", "DELETE /v1/tokens/{name}"}
+	rejected := []string{"POST /v1/tokens", "DELETE /v1/tokens/{name}"}
 	for pattern, row := range permissionMatrix {
 		method, path, _ := strings.Cut(pattern, " ")
 		if method == "GET" || isOperatorOnly(pattern) || path == "/logout" {

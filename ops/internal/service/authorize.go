@@ -11,11 +11,11 @@ import (
 // actually writes, which for an undo or an import is only known later.
 
 // admit returns an error if a change can be rejected from its request alone.
-func (s *Session) admit(change Change) error {
+func (s *Session) admit(change submission) error {
 	if err := s.authorizeOperation(change); err != nil {
 		return err
 	}
-	targets := change.Op.Targets()
+	targets := change.op.Targets()
 	admitted := map[string]bool{}
 	for i, target := range targets {
 		if !admitted[target.Table] {
@@ -27,7 +27,7 @@ func (s *Session) admit(change Change) error {
 		if target.Key == nil || s.canSeeKey(target.Table, target.Key) {
 			continue
 		}
-		if _, isBatch := change.Op.(*tables.EditEntries); isBatch {
+		if _, isBatch := change.op.(*tables.EditEntries); isBatch {
 			return denied("the token %s has no access to the key of changes[%d]", s.caller.token.Name, i)
 		}
 		return s.otherDomainError()
@@ -36,11 +36,11 @@ func (s *Session) admit(change Change) error {
 }
 
 // admitTable returns an error if a change may not touch a table at all.
-func (s *Session) admitTable(change Change, table string) error {
+func (s *Session) admitTable(change submission, table string) error {
 	if err := s.authorizeTable(change, table); err != nil {
 		return err
 	}
-	if change.OverrideSource || mayKeepPermanentValue(change.Op) {
+	if change.OverrideSource || mayKeepPermanentValue(change.op) {
 		return nil
 	}
 	return s.service.checkNotSourceOwned(table)
@@ -54,8 +54,8 @@ func mayKeepPermanentValue(op tables.Operation) bool {
 }
 
 // authorizeOperation returns an error unless the caller may perform this kind of change.
-func (s *Session) authorizeOperation(change Change) error {
-	switch change.Op.(type) {
+func (s *Session) authorizeOperation(change submission) error {
+	switch change.op.(type) {
 	case *tables.AlterTable, *tables.LoadSnapshot, *tables.ApplyStep:
 		return s.Require(OperatorOnly, "")
 	}
@@ -66,8 +66,8 @@ func (s *Session) authorizeOperation(change Change) error {
 }
 
 // authorizeTable returns an error unless the caller may make a change to a table.
-func (s *Session) authorizeTable(change Change, table string) error {
-	switch change.Op.(type) {
+func (s *Session) authorizeTable(change submission, table string) error {
+	switch change.op.(type) {
 	case *tables.EditEntries, *tables.UndoChange:
 		// An operator can repair a single token, but these would affect tokens in passing.
 		if table == dict.TokenTable {
@@ -82,13 +82,13 @@ func (s *Session) authorizeTable(change Change, table string) error {
 
 // isSearchPreview reports whether a change is the dry run of a replacement. That reveals no more than
 // a search, so it only needs the right to read.
-func isSearchPreview(change Change) bool {
-	_, isReplacement := change.Op.(*tables.ReplaceRecipient)
+func isSearchPreview(change submission) bool {
+	_, isReplacement := change.op.(*tables.ReplaceRecipient)
 	return isReplacement && change.DryRun
 }
 
 // authorizePlan returns an error unless the caller may write every table and key of a plan.
-func (s *Session) authorizePlan(change Change, plan *tables.Plan) error {
+func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
 	for _, table := range plan.Tables {
 		if err := s.authorizeTable(change, table.Name); err != nil {
 			return err
@@ -111,7 +111,7 @@ func (s *Session) authorizePlan(change Change, plan *tables.Plan) error {
 
 // undoGuard returns the checks that an undo must pass before it may explain why it is not possible.
 // Its errors do not name the table, which the caller may not even know about.
-func (s *Session) undoGuard(change Change, index uint64) tables.Guard {
+func (s *Session) undoGuard(change submission, index uint64) tables.Guard {
 	foreign := denied("change %d includes entries that the token %s has no access to", index, s.caller.token.Name)
 	return tables.Guard{
 		Table: func(table string) error {

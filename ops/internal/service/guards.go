@@ -26,7 +26,7 @@ type guard func(r *review) error
 type review struct {
 	ctx     context.Context // of the submission
 	session *Session
-	change  Change
+	change  submission
 	plan    *tables.Plan
 
 	problems *problemSearch // outlives the review
@@ -37,13 +37,8 @@ func standardGuards() []guard {
 	return []guard{
 		guardTenant,
 		guardSourceOwnership,
-		guardPreview,
 		guardChangeLimit,
-		guardContent,
-		guardRemovalLimit,
-		guardMaxEntries,
-		guardEmptyAliases,
-		guardRuleMemory,
+		guardLimits,
 		guardProblems,
 	}
 }
@@ -64,22 +59,14 @@ func guardSourceOwnership(r *review) error {
 		return nil
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
-		if _, isWrite := r.change.Op.(*tables.WriteEntry); isWrite && table.KeepsPermanentValues() {
+		if _, isWrite := r.change.op.(*tables.WriteEntry); isWrite && table.KeepsPermanentValues() {
 			return nil
 		}
 		return r.session.service.checkNotSourceOwned(table.Name)
 	})
 }
 
-// guardPreview enforces Change.IfPreview.
-func guardPreview(r *review) error {
-	if r.change.IfPreview == "" || r.change.IfPreview == digestOfPreview(previewOf(r.plan)) {
-		return nil
-	}
-	return fmt.Errorf("an entry of the preview: %w", tables.ErrChanged)
-}
-
-// guardChangeLimit enforces Change.MaxChangePercent.
+// guardChangeLimit enforces WriteOptions.MaxChangePercent.
 func guardChangeLimit(r *review) error {
 	if r.change.MaxChangePercent == 0 {
 		return nil
@@ -93,24 +80,9 @@ func guardChangeLimit(r *review) error {
 	})
 }
 
-// guardContent refuses an import that adds empty entries, or creates a table from an empty text.
-func guardContent(r *review) error {
-	return r.eachTable((*tables.TableChange).CheckContent)
-}
-
-// guardRemovalLimit refuses an import that deletes more than the table's max-removal allows.
-func guardRemovalLimit(r *review) error {
-	return r.eachTable((*tables.TableChange).CheckRemovalLimit)
-}
-
-// guardMaxEntries refuses an import that would exceed the table's max-entries.
-func guardMaxEntries(r *review) error {
-	return r.eachTable((*tables.TableChange).CheckMaxEntries)
-}
-
-// guardEmptyAliases refuses a replacement that would leave an alias without recipients.
-func guardEmptyAliases(r *review) error {
-	return r.plan.CheckEmptyAliases()
+// guardLimits enforces the limits that are properties of the tables, such as max-removal.
+func guardLimits(r *review) error {
+	return r.session.node.CheckLimits(r.plan)
 }
 
 // checkNotSourceOwned returns an error if a table is synchronized from a source.
@@ -158,7 +130,7 @@ func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool
 // CheckWritable returns an error unless the caller could change entries of a table without overriding
 // its source. Front ends use it to decide whether to offer a change.
 func (s *Session) CheckWritable(table string) error {
-	return s.admitTable(Change{Op: &tables.EditEntries{}}, table)
+	return s.admitTable(submission{op: &tables.EditEntries{}}, table)
 }
 
 // OverwriteWarnings returns the watched files and the source that would overwrite a change of a table.
@@ -179,7 +151,7 @@ func (s *Session) OverwriteWarnings(table string) []api.Warning {
 // coveredChange returns the part of a change that takes effect only when temporary values expire. Nothing checks an expiry, so
 // that part has to be checked now. ok is false if there is none.
 func (r *review) coveredChange(change check.Change) (covered check.Change, ok bool) {
-	imported, isImport := r.change.Op.(*tables.ImportTable)
+	imported, isImport := r.change.op.(*tables.ImportTable)
 	mayAddTemporary := isImport && len(imported.Options.Annotations) > 0
 
 	covered.Entries = map[string]iter.Seq[fsm.Change]{}

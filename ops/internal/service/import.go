@@ -14,45 +14,43 @@ import (
 	"postraft/ops/tables"
 )
 
-// The methods in this file change whole tables. Each builds a Change and submits it. Imports report
-// their counts in Result.Import.
+// The methods in this file change whole tables. Imports report their counts in Result.Import.
 
 // An ImportRequest asks to replace the content of a table, or to merge entries into it.
 type ImportRequest struct {
 	Table   string
 	Options tables.ImportOptions
 	Format  tablefile.Options // for ParseText
-
-	// These are passed on to the Change.
-	OverrideSource   bool
-	MaxChangePercent float64
-	IfPreview        string
-
-	// KeepsPolicy applies the table's policy for problems despite Options.Force.
-	KeepsPolicy bool
+	ReadAt  *fsm.State        // see tables.ImportTable
+	WriteOptions
 }
 
-// change returns the Change that imports the given entries.
-func (req ImportRequest) change(entries iter.Seq2[[]byte, []byte]) Change {
-	return Change{
-		Op:               &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries},
-		DryRun:           req.Options.DryRun,
-		OverrideSource:   req.OverrideSource,
-		AcceptProblems:   req.Options.Force && !req.KeepsPolicy,
-		MaxChangePercent: req.MaxChangePercent,
-		IfPreview:        req.IfPreview,
+// NewImportRequest returns a request that is a dry run, or accepts problems, as the options of the import say.
+func NewImportRequest(table string, opts tables.ImportOptions) ImportRequest {
+	return ImportRequest{
+		Table:        table,
+		Options:      opts,
+		WriteOptions: WriteOptions{DryRun: opts.DryRun, AcceptProblems: opts.Force},
+	}
+}
+
+// submission returns the import of the given entries.
+func (req ImportRequest) submission(entries iter.Seq2[[]byte, []byte]) submission {
+	return submission{
+		op:           &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries, ReadAt: req.ReadAt},
+		WriteOptions: req.WriteOptions,
 	}
 }
 
 // ImportEntries imports entries, and logs the outcome. See tables.ImportTable for the requirements on
 // the entries.
 func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries iter.Seq2[[]byte, []byte]) (Result, error) {
-	change := req.change(entries)
+	change := req.submission(entries)
 	// A change that is not even admitted is the caller's mistake, not worth a warning in the log.
 	if err := s.admit(change); err != nil {
 		return Result{}, err
 	}
-	result, err := s.Submit(ctx, change)
+	result, err := s.Submit(ctx, change.op, change.WriteOptions)
 	s.logImport(req, result.Import, err)
 	return result, err
 }
@@ -67,7 +65,7 @@ type Text struct {
 // table has, or that the request would give a new table.
 func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
 	// The text may be large, so a hopeless request is rejected before it is read.
-	if err := s.admit(req.change(nil)); err != nil {
+	if err := s.admit(req.submission(nil)); err != nil {
 		return Text{}, err
 	}
 	return s.parseText(ctx, req, r)
@@ -124,7 +122,8 @@ func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) 
 // Import implements api.Importer for watched files, which log their own outcome.
 func (s *Session) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
-	result, err := s.Submit(ctx, ImportRequest{Table: table, Options: opts}.change(entries))
+	change := NewImportRequest(table, opts).submission(entries)
+	result, err := s.Submit(ctx, change.op, change.WriteOptions)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}
@@ -142,12 +141,7 @@ func (r Result) ImportReport() tables.ImportResult {
 
 // ApplyStep applies a step from another cluster to the local copy of its table.
 func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.Step) (Result, error) {
-	result, err := s.Submit(ctx, Change{
-		Op:             &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step},
-		DryRun:         req.Options.DryRun,
-		OverrideSource: req.OverrideSource,
-		AcceptProblems: req.Options.Force,
-	})
+	result, err := s.Submit(ctx, &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step}, req.WriteOptions)
 	// Other steps arrive several times per second.
 	if err == nil && step.Whole {
 		s.logImport(req, result.Import, nil)
@@ -160,7 +154,7 @@ func (s *Session) logImport(req ImportRequest, result tables.ImportResult, err e
 	way := cmp.Or(req.Options.Way, fsm.WayImport)
 	logger := s.service.logger.With("table", req.Table, "way", way.String())
 	switch {
-	case req.Options.DryRun:
+	case req.DryRun:
 		// A preview changes nothing, and its caller sees any refusal at once.
 	case api.HasKind(err, api.BadData), api.HasKind(err, api.Refused):
 		logger.Warn("import refused", "err", err)

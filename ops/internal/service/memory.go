@@ -66,11 +66,6 @@ func (s *Session) NewReservation() *budget.Reservation {
 	return s.service.budget.NewReservation(s.caller.token.Name)
 }
 
-// guardRuleMemory refuses regular expressions that would exceed the limit for all tables once they are compiled.
-func guardRuleMemory(r *review) error {
-	return r.session.node.CheckRuleMemory(r.plan)
-}
-
 // LimitWarnings reports the recent refusals for lack of memory or connections.
 func (s *Service) LimitWarnings() []api.Warning {
 	var warnings []api.Warning

@@ -25,8 +25,8 @@ const (
 
 	// maxPinnedAttempts is how often a change under the policy "refuse" is made conditional on the tables that its check has
 	// read. After that, a busy table could keep it from ever being committed.
-	maxPinnedAttempts     = 8
-	maxPinnedBulkAttempts = 2
+	maxPinnedAttempts     = 3
+	maxPinnedBulkAttempts = 1
 
 	// maxPreviewEntries is the number of entries in an api.Preview.
 	maxPreviewEntries = 20
@@ -106,7 +106,7 @@ func (p *problemSearch) run(r *review) {
 			entries[table.Name] = table.PeekChanges()
 		}
 	}
-	if len(entries) == 0 || changesNoEntries(r.change.Op) {
+	if len(entries) == 0 || changesNoEntries(r.change.op) {
 		return
 	}
 
@@ -247,7 +247,7 @@ func (p *problemSearch) refusal(s *Session, table string) error {
 }
 
 // reviewOf returns what the caller is told about a change that has been made, or about a dry run.
-func (s *Session) reviewOf(change Change, search *problemSearch) api.Review {
+func (s *Session) reviewOf(change submission, search *problemSearch) api.Review {
 	review := api.Review{
 		Problems:  search.report.Problems,
 		Unchecked: search.report.Unchecked,
@@ -350,34 +350,6 @@ func (s *Session) newPreview(result Result, search *problemSearch) *api.Preview 
 		}
 	}
 	return preview
-}
-
-// checkApplicable returns the error with which the state machine would answer a change for the sake of a table's existence.
-// A dry run does not get that far.
-func checkApplicable(op tables.Operation, plan *tables.Plan) error {
-	var needed []string
-	switch op := op.(type) {
-	case *tables.WriteEntry:
-		needed = append(needed, op.Table)
-	case *tables.AlterTable:
-		switch command := op.Command.(type) {
-		case *fsm.Drop:
-			needed = append(needed, command.Table)
-		case *fsm.Set:
-			needed = append(needed, command.Table)
-		case *fsm.Rename:
-			needed = append(needed, command.Table)
-			if plan.Peek(command.To) != nil {
-				return fmt.Errorf("%w: %s", fsm.ErrExists, command.To)
-			}
-		}
-	}
-	for _, name := range needed {
-		if plan.Peek(name) == nil {
-			return fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
-		}
-	}
-	return nil
 }
 
 func policyOf(table *fsm.Table) dict.ProblemPolicy {

@@ -157,31 +157,31 @@ func TestProblems_Policy(t *testing.T) {
 	repaired := s.must(s.write("aliases sales@example.com ann@example.com", false))
 	s.setPolicy("aliases", dict.RefuseProblems)
 
+	forcedDryRun := func(force bool) WriteOptions { return WriteOptions{AcceptProblems: force, DryRun: force} }
 	changes := map[string]func(force bool) (Result, error){
 		"delete": func(force bool) (Result, error) {
-			return s.WriteEntry(ctx, EntryRequest{Table: "aliases", Key: key, AcceptProblems: force, DryRun: force})
+			return s.Submit(ctx, &tables.WriteEntry{Table: "aliases", Key: key}, forcedDryRun(force))
 		},
 		"replace": func(force bool) (Result, error) {
-			replacement := tables.Replacement{Old: "ann@example.com", New: "gone@example.com", Force: force, DryRun: force}
-			return s.Replace(ctx, ReplaceRequest{Replacement: replacement})
+			return s.Replace(ctx, tables.Replacement{Old: "ann@example.com", New: "gone@example.com"}, nil, forcedDryRun(force))
 		},
 		"undo of an entry": func(force bool) (Result, error) {
-			return s.UndoEntry(ctx, UndoEntryRequest{Table: "aliases", Key: key, AcceptProblems: force, DryRun: force})
+			return s.UndoEntry(ctx, tables.UndoEntry{Table: "aliases", Key: key}, forcedDryRun(force))
 		},
 		"undo of a change": func(force bool) (Result, error) {
-			return s.Undo(ctx, UndoRequest{Index: repaired.Index, AcceptProblems: force, DryRun: force})
+			return s.Undo(ctx, tables.UndoChange{Index: repaired.Index}, forcedDryRun(force))
 		},
 		"merge": func(force bool) (Result, error) {
 			return s.importText("aliases", "x@example.com gone@example.com", tables.ImportOptions{Merge: true, Force: force, DryRun: force})
 		},
 		"restore": func(force bool) (Result, error) {
-			return s.RestoreTable(ctx, RestoreRequest{Table: "aliases", Index: broken.Index, AcceptProblems: force, DryRun: force})
+			return s.RestoreTable(ctx, "aliases", broken.Index, forcedDryRun(force))
 		},
 		"drop": func(force bool) (Result, error) {
-			return s.AlterTable(ctx, AlterRequest{Command: &fsm.Drop{Table: "aliases"}, AcceptProblems: force, DryRun: force})
+			return s.AlterTable(ctx, &fsm.Drop{Table: "aliases"}, forcedDryRun(force))
 		},
 		"rename": func(force bool) (Result, error) {
-			return s.AlterTable(ctx, AlterRequest{Command: &fsm.Rename{Table: "aliases", To: "x"}, AcceptProblems: force, DryRun: force})
+			return s.AlterTable(ctx, &fsm.Rename{Table: "aliases", To: "x"}, forcedDryRun(force))
 		},
 	}
 	before, _ := s.node.FSM().State().Table("aliases")
@@ -199,10 +199,10 @@ func TestProblems_Policy(t *testing.T) {
 		t.Error("a refusal or a dry run has changed the table")
 	}
 
-	batch := s.must(s.Batch(ctx, BatchRequest{Edits: []tables.Edit{
+	batch := s.must(s.Batch(ctx, []tables.Edit{
 		{Table: "aliases", Key: key, Value: []byte("new@example.com")},
 		{Table: "recipients", Key: []byte("new@example.com"), Value: []byte("OK")},
-	}}))
+	}, WriteOptions{}))
 	if !batch.Review.IsEmpty() {
 		t.Errorf("an alias together with its recipient gives %+v", batch.Review)
 	}

@@ -87,7 +87,7 @@ func (s *site) must(result Result, err error) Result {
 }
 
 func (s *site) importText(table, text string, opts tables.ImportOptions) (Result, error) {
-	request := ImportRequest{Table: table, Options: opts}
+	request := NewImportRequest(table, opts)
 	parsed, err := s.ParseText(s.t.Context(), request, strings.NewReader(text+"\n"))
 	if err != nil {
 		return Result{}, err
@@ -102,11 +102,11 @@ func (s *site) write(line string, dryRun bool) (Result, error) {
 		return s.importText(table, entry, tables.ImportOptions{DryRun: dryRun})
 	}
 	key, value, hasValue := strings.Cut(entry, " ")
-	request := EntryRequest{Table: table, Key: []byte(key), DryRun: dryRun}
+	request := &tables.WriteEntry{Table: table, Key: []byte(key)}
 	if hasValue {
 		request.Value = []byte(value)
 	}
-	return s.WriteEntry(s.t.Context(), request)
+	return s.Submit(s.t.Context(), request, WriteOptions{DryRun: dryRun})
 }
 
 func (s *site) setPolicy(table string, policy dict.ProblemPolicy) {

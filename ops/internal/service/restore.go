@@ -9,62 +9,29 @@ import (
 	"postraft/ops/tables"
 )
 
-// A RestoreRequest asks to restore the content that a table had at a raft index.
-type RestoreRequest struct {
-	Table          string
-	Index          uint64
-	DryRun         bool
-	OverrideSource bool // see Change; a dry run does not need it
-	AcceptProblems bool // see Change
+// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import. A dry run is possible
+// for a table with a source too.
+func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, opts WriteOptions) (Result, error) {
+	opts.OverrideSource = opts.OverrideSource || opts.DryRun
+	return s.Submit(ctx, &tables.RestoreTable{Table: table, Index: index}, opts)
 }
 
-// RestoreTable restores a previous version of a table, and reports the counts in Result.Import.
-func (s *Session) RestoreTable(ctx context.Context, req RestoreRequest) (Result, error) {
-	return s.Submit(ctx, Change{
-		Op:             &tables.RestoreTable{Table: req.Table, Index: req.Index},
-		DryRun:         req.DryRun,
-		OverrideSource: req.OverrideSource || req.DryRun,
-		AcceptProblems: req.AcceptProblems,
-	})
-}
-
-// A SnapshotRequest asks to restore tables from a snapshot file.
-type SnapshotRequest struct {
-	Snapshot io.Reader
-
-	// Tables names the tables to restore. Empty means all, and drops the tables that the snapshot
-	// does not have.
-	Tables []string
-
-	DryRun         bool
-	OverrideSource bool // see Change; only needed for named tables, and not for a dry run
-	AcceptProblems bool // see Change
-}
-
-// RestoreSnapshot restores tables atomically. Result.Tables lists the restored tables, and
-// Result.Restored has the counts.
+// RestoreSnapshot atomically restores the named tables from a snapshot file. Without names it restores all, and drops the tables that
+// the snapshot does not have. Result.Tables lists the restored tables, and Result.Restored has the counts.
 //
 // Restoring all tables is the last resort after a disaster, so it goes ahead even if sources will
 // overwrite some of them. Result.Warnings then names those.
-func (s *Session) RestoreSnapshot(ctx context.Context, req SnapshotRequest) (Result, error) {
-	restoresAll := len(req.Tables) == 0
-	op := &tables.LoadSnapshot{
-		Snapshot: req.Snapshot,
-		Tables:   req.Tables,
-		Memory:   s.Memory(),
-	}
-	result, err := s.Submit(ctx, Change{
-		Op:             op,
-		DryRun:         req.DryRun,
-		OverrideSource: req.OverrideSource || req.DryRun || restoresAll,
-		AcceptProblems: req.AcceptProblems,
-	})
+func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, opts WriteOptions) (Result, error) {
+	onlyWarns := len(names) == 0 || opts.DryRun
+	opts.OverrideSource = opts.OverrideSource || onlyWarns
+	op := &tables.LoadSnapshot{Snapshot: snapshot, Tables: names, Memory: s.Memory()}
+	result, err := s.Submit(ctx, op, opts)
 	if err != nil {
 		return Result{}, err
 	}
 
 	result.Tables = op.Restored()
-	if restoresAll || req.DryRun {
+	if onlyWarns {
 		for _, table := range result.Tables {
 			if warning, ok := s.service.sourceWarning(table); ok {
 				result.Warnings = append(result.Warnings, warning)
@@ -98,22 +65,9 @@ func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
 	return fsm.WriteFormat0(w, state, s.node.SnapshotHeader())
 }
 
-// An AlterRequest asks to create, configure, rename or drop a table.
-type AlterRequest struct {
-	Command fsm.Body // see tables.AlterTable
-
-	// These are passed on to the Change.
-	DryRun         bool
-	AcceptProblems bool
-}
-
 // AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
 // prevent that, because it only owns the entries.
-func (s *Session) AlterTable(ctx context.Context, req AlterRequest) (Result, error) {
-	return s.Submit(ctx, Change{
-		Op:             &tables.AlterTable{Command: req.Command},
-		DryRun:         req.DryRun,
-		AcceptProblems: req.AcceptProblems,
-		OverrideSource: true,
-	})
+func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {
+	opts.OverrideSource = true
+	return s.Submit(ctx, &tables.AlterTable{Command: command}, opts)
 }

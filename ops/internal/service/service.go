@@ -9,7 +9,7 @@
 //
 // Every change of a table goes through Session.Submit:
 //
-//	Change ─> authorize ─> validate ─> plan ─> guards ─> conditional commit ─> Result
+//	Operation ─> authorize ─> validate ─> plan ─> guards ─> conditional commit ─> Result
 //
 // A dry run is the same call without the commit. To add a rule for all changes, add a function to
 // the list in guards.go.

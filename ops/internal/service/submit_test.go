@@ -50,22 +50,23 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 		t.Fatal(err)
 	}
 
+	var none WriteOptions
 	failure := func(_ Result, err error) error { return err }
 	return map[string]func(*Session) error{
 		"put": func(s *Session) error {
-			return failure(s.WriteEntry(ctx, EntryRequest{Table: "t", Key: key, Value: []byte("new")}))
+			return failure(s.Submit(ctx, &tables.WriteEntry{Table: "t", Key: key, Value: []byte("new")}, none))
 		},
 		"conditional delete": func(s *Session) error {
-			return failure(s.WriteEntry(ctx, EntryRequest{Table: "t", Key: key, Accept: func([]byte) bool { return true }}))
+			return failure(s.Submit(ctx, &tables.WriteEntry{Table: "t", Key: key}, WriteOptions{If: tables.IfEntry("t", key, fsm.IfPresent.Holds)}))
 		},
 		"batch": func(s *Session) error {
-			return failure(s.Batch(ctx, BatchRequest{Edits: []tables.Edit{{Table: "t", Key: key}}}))
+			return failure(s.Batch(ctx, []tables.Edit{{Table: "t", Key: key}}, none))
 		},
 		"replace": func(s *Session) error {
-			return failure(s.Replace(ctx, ReplaceRequest{Replacement: tables.Replacement{Old: "x@y.org", New: "z@y.org"}}))
+			return failure(s.Replace(ctx, tables.Replacement{Old: "x@y.org", New: "z@y.org"}, nil, none))
 		},
-		"undo of an entry": func(s *Session) error { return failure(s.UndoEntry(ctx, UndoEntryRequest{Table: "t", Key: key})) },
-		"undo of a change": func(s *Session) error { return failure(s.Undo(ctx, UndoRequest{Index: index})) },
+		"undo of an entry": func(s *Session) error { return failure(s.UndoEntry(ctx, tables.UndoEntry{Table: "t", Key: key}, none)) },
+		"undo of a change": func(s *Session) error { return failure(s.Undo(ctx, tables.UndoChange{Index: index}, none)) },
 		"import": func(s *Session) error {
 			return failure(s.ImportEntries(ctx, ImportRequest{Table: "t"}, opstest.Pairs("a", "new", "b", "new", "ba", "new")))
 		},
@@ -80,12 +81,12 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 			step.Put = editor.Table()
 			return failure(s.ApplyStep(ctx, ImportRequest{Table: "t"}, step))
 		},
-		"restore": func(s *Session) error { return failure(s.RestoreTable(ctx, RestoreRequest{Table: "t", Index: before})) },
+		"restore": func(s *Session) error { return failure(s.RestoreTable(ctx, "t", before, none)) },
 		"snapshot": func(s *Session) error {
-			return failure(s.RestoreSnapshot(ctx, SnapshotRequest{Snapshot: bytes.NewReader(snapshot.Bytes()), Tables: []string{"t"}}))
+			return failure(s.RestoreSnapshot(ctx, bytes.NewReader(snapshot.Bytes()), []string{"t"}, none))
 		},
 		"drop": func(s *Session) error {
-			return failure(s.AlterTable(ctx, AlterRequest{Command: &fsm.Drop{Table: "t"}}))
+			return failure(s.AlterTable(ctx, &fsm.Drop{Table: "t"}, none))
 		},
 	}
 }
@@ -175,7 +176,7 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 			&tables.ImportTable{Table: "t", Options: tables.ImportOptions{Merge: true}, Entries: opstest.Pairs(string(key), "v")},
 		}[i%3]
 		writers.Go(func() {
-			_, err := session.Submit(t.Context(), Change{Op: op})
+			_, err := session.Submit(t.Context(), op, WriteOptions{})
 			if err == nil {
 				accepted.Add(1)
 			} else if !errors.Is(err, errFull) {
@@ -201,7 +202,7 @@ func TestSubmit_DryRun(t *testing.T) {
 	before := node.FSM().State().Tables()
 
 	edits := []tables.Edit{{Table: "t", Key: []byte("a")}, {Table: "t", Key: []byte("c"), Value: []byte("4")}}
-	result, err := session.Submit(t.Context(), Change{Op: &tables.EditEntries{Edits: edits}, DryRun: true})
+	result, err := session.Submit(t.Context(), &tables.EditEntries{Edits: edits}, WriteOptions{DryRun: true})
 	if err != nil || !errors.Is(result.Refusal, errNo) {
 		t.Fatalf("got the refusal %v and the error %v", result.Refusal, err)
 	}
@@ -238,7 +239,7 @@ func TestSubmit_OlderNodes(t *testing.T) {
 		}
 	}
 	reset()
-	limited := ImportRequest{Table: "t", Options: tables.ImportOptions{Merge: true}, MaxChangePercent: 50}
+	limited := ImportRequest{Table: "t", Options: tables.ImportOptions{Merge: true}, WriteOptions: WriteOptions{MaxChangePercent: 50}}
 	if _, err := session.ImportEntries(t.Context(), limited, opstest.Pairs("a", "new")); err != nil {
 		t.Errorf("import with a change limit: %v", err)
 	}
@@ -304,7 +305,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 func plausibleArgument(ctx context.Context, typ reflect.Type) reflect.Value {
 	for _, value := range []any{
 		ctx, "t", io.Discard, route.Mail{To: "a@example.com"}, tables.Search{Text: "a"},
-		Text{File: tablefile.File{Content: &dict.Source{}}}, Change{Op: &tables.WriteEntry{Table: "t"}},
+		Text{File: tablefile.File{Content: &dict.Source{}}}, &tables.WriteEntry{Table: "t"},
 	} {
 		if reflect.TypeOf(value).AssignableTo(typ) {
 			return reflect.ValueOf(value)

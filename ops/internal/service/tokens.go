@@ -78,16 +78,12 @@ func (s *Session) storeToken(ctx context.Context, token api.Token) error {
 		return api.Errorf(api.Usage, "the expiry of the token is out of range")
 	}
 	writer := s.tokenWriter()
-	if _, err := writer.AlterTable(ctx, AlterRequest{Command: &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}}); err != nil {
+	if _, err := writer.AlterTable(ctx, &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}, WriteOptions{}); err != nil {
 		return err
 	}
 
-	_, err = writer.WriteEntry(ctx, EntryRequest{
-		Table:  dict.TokenTable,
-		Key:    []byte(token.Name),
-		Value:  encoded,
-		Accept: func(current []byte) bool { return current == nil },
-	})
+	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(token.Name), Value: encoded}
+	_, err = writer.Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, fsm.IfAbsent.Holds)})
 	if errors.Is(err, tables.ErrChanged) {
 		return api.Errorf(api.Exists, "token %s already exists", token.Name).
 			Because(api.ReasonTokenExists).About(api.Subject{Token: token.Name})
@@ -100,11 +96,9 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	if err := s.Require(ManageTokens, ""); err != nil {
 		return err
 	}
-	_, err := s.tokenWriter().WriteEntry(ctx, EntryRequest{
-		Table:  dict.TokenTable,
-		Key:    []byte(name),
-		Accept: s.mayRevoke,
-	})
+	deletion := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name)}
+	isRevocable := tables.IfEntry(deletion.Table, deletion.Key, func(item dict.Item) bool { return s.mayRevoke(item.Current().Value) })
+	_, err := s.tokenWriter().Submit(ctx, deletion, WriteOptions{If: isRevocable})
 	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
 		return api.Errorf(api.NotFound, "token %s does not exist", name).Because(api.ReasonUnknownToken)
 	}

@@ -112,12 +112,8 @@ func deleteEntry(r *gate.Request) (deleteReply, error) {
 
 // writeEntry submits the change of one entry. A nil value deletes it.
 func writeEntry(r *gate.Request, key, value []byte) (service.Result, error) {
-	result, err := r.Session.WriteEntry(r.Context(), service.EntryRequest{
-		Table:          r.Table,
-		Key:            key,
-		Value:          value,
-		OverrideSource: r.Flag("force"),
-	})
+	write := &tables.WriteEntry{Table: r.Table, Key: key, Value: value}
+	result, err := r.Session.Submit(r.Context(), write, service.WriteOptions{OverrideSource: r.Flag("force")})
 	if err != nil {
 		return service.Result{}, err
 	}

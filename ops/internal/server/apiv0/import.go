@@ -30,7 +30,6 @@ func importTable(r *gate.Request) (tables.ImportResult, error) {
 	// This API had no guard but max_change, and therefore has no parameter to force an import. The newer guards
 	// apply only to a table on which an operator has explicitly set max-removal.
 	request.Options.Force = current.Info.Settings.MaxRemoval == 0
-	request.KeepsPolicy = true
 
 	entries, err := entriesToImport(r, current, request.Options.Digest)
 	if err != nil {
@@ -76,10 +75,9 @@ func parseImportRequest(r *gate.Request) (service.ImportRequest, error) {
 		Options: tables.ImportOptions{
 			Type:   r.Query("type"),
 			Merge:  boolParam(r, "merge"),
-			DryRun: boolParam(r, "dry_run"),
 			Digest: r.Query("digest"),
 		},
-		OverrideSource: boolParam(r, "dry_run"),
+		WriteOptions: service.WriteOptions{DryRun: boolParam(r, "dry_run"), OverrideSource: boolParam(r, "dry_run")},
 	}
 
 	switch way := r.Query("way"); way {

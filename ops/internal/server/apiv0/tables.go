@@ -68,7 +68,7 @@ func createWithSettings(r *gate.Request, typ string, settings dict.Settings) (in
 }
 
 func alterTable(r *gate.Request, command fsm.Body) (indexReply, error) {
-	if _, err := r.Session.AlterTable(r.Context(), service.AlterRequest{Command: command}); err != nil {
+	if _, err := r.Session.AlterTable(r.Context(), command, service.WriteOptions{}); err != nil {
 		return indexReply{}, err
 	}
 	return newIndexReply(r), nil
@@ -80,12 +80,8 @@ func restoreTable(r *gate.Request) (tables.ImportResult, error) {
 	if err != nil {
 		return tables.ImportResult{}, api.Errorf(api.Usage, "version: want a number")
 	}
-	result, err := r.Session.RestoreTable(r.Context(), service.RestoreRequest{
-		Table:          r.Table,
-		Index:          version,
-		DryRun:         boolParam(r, "dry_run"),
-		OverrideSource: r.Flag("force"),
-	})
+	opts := service.WriteOptions{DryRun: boolParam(r, "dry_run"), OverrideSource: r.Flag("force")}
+	result, err := r.Session.RestoreTable(r.Context(), r.Table, version, opts)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}
@@ -111,11 +107,7 @@ func restoreSnapshot(r *gate.Request) (restoreSnapshotReply, error) {
 			return restoreSnapshotReply{}, api.Errorf(api.Usage, "table %s is listed twice", name).Advise("remove the duplicate")
 		}
 	}
-	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{
-		Snapshot:       r.Body,
-		Tables:         names,
-		OverrideSource: r.Flag("force"),
-	})
+	result, err := r.Session.RestoreSnapshot(r.Context(), r.Body, names, service.WriteOptions{OverrideSource: r.Flag("force")})
 	if err != nil {
 		return restoreSnapshotReply{}, err
 	}

@@ -11,7 +11,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -24,16 +23,12 @@ func applyBatch(r *gate.Request) (api.BatchReply, error) {
 	if err != nil {
 		return api.BatchReply{}, err
 	}
-	result, err := r.Session.Batch(r.Context(), service.BatchRequest{
-		Edits:          edits,
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	})
+	result, err := r.Session.Batch(r.Context(), edits, writeOptions(r))
 	if err != nil {
 		return api.BatchReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return api.BatchReply{Index: result.Index, Review: result.Review}, nil
+	return api.BatchReply{Index: result.Index, Changed: result.Changed, Review: result.Review}, nil
 }
 
 // decodeBatch returns the edits in the body. Their keys are folded, unless the query has "exact".
@@ -117,8 +112,7 @@ func parseCondition(change api.BatchChange) (fsm.Condition, error) {
 		if !entryETag.MatchString(*change.IfMatch) {
 			return "", errors.New("if_match: want the ETag of the entry")
 		}
-		// The ETag of an entry is its condition in quotes.
-		conditions = append(conditions, fsm.Condition(strings.Trim(*change.IfMatch, `"`)))
+		conditions = append(conditions, fsm.IfTag(strings.Trim(*change.IfMatch, `"`)))
 	}
 
 	switch len(conditions) {

@@ -2,6 +2,7 @@ package apiv1
 
 import (
 	"net/http"
+	"strconv"
 	"time"
 
 	"postraft/dict"
@@ -70,10 +71,9 @@ func getEntry(r *gate.Request) (tables.Explanation, error) {
 		}
 		return tables.Explanation{}, entryNotFound(r)
 	}
-	r.Writer.Header().Set("ETag", api.EntryETag([]byte(lookup.Value)))
-	if lookup.Note != "" || !lookup.Expires.IsZero() {
-		// The ETag stands for the value, so it does not show that a client's copy of the other fields is current.
-		r.Header.Del("If-None-Match")
+	// An explanation of a missing key has no entry to stand for, so its ETag is derived from its JSON.
+	if lookup.Found {
+		r.Writer.Header().Set("ETag", strconv.Quote(lookup.Tag))
 	}
 	return lookup, nil
 }
@@ -119,9 +119,9 @@ func putEntry(r *gate.Request) error {
 		return err
 	}
 	if !r.Flag("dry_run") {
-		r.Writer.Header().Set("ETag", api.EntryETag(value))
+		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
 	}
-	writeReview(r, result.Review)
+	writeChangeReply(r, result)
 	return nil
 }
 
@@ -134,32 +134,23 @@ func deleteEntry(r *gate.Request) error {
 	if _, isConditional := preconditionOf(r); !result.Found && !isConditional {
 		return entryNotFound(r)
 	}
-	writeReview(r, result.Review)
+	writeChangeReply(r, result)
 	return nil
 }
 
 // writeEntry submits the change of the request's entry, subject to its If-Match and If-None-Match headers. A nil
 // value deletes the entry.
 func writeEntry(r *gate.Request, value []byte, details tables.Details) (service.Result, error) {
-	request := service.EntryRequest{
-		Table:          r.Table,
-		Key:            r.FoldedKey(),
-		Value:          value,
-		Details:        details,
-		DryRun:         r.Flag("dry_run"),
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	}
-	if err := checkKeyLength(request.Key); err != nil {
+	write := &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Value: value, Details: details}
+	if err := checkKeyLength(write.Key); err != nil {
 		return service.Result{}, err
 	}
+	opts := writeOptions(r)
 	if condition, ok := preconditionOf(r); ok {
-		request.Accept = func(current []byte) bool {
-			return condition.holdsFor(api.EntryETag(current))
-		}
+		opts.If = tables.IfEntry(write.Table, write.Key, func(item dict.Item) bool { return condition.holdsFor(fsm.TagOf(item)) })
 	}
 
-	result, err := r.Session.WriteEntry(r.Context(), request)
+	result, err := r.Session.Submit(r.Context(), write, opts)
 	if err != nil {
 		return service.Result{}, err
 	}

@@ -9,7 +9,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -98,14 +97,7 @@ func undoEntry(r *gate.Request) (undoEntryReply, error) {
 		return undoEntryReply{}, err
 	}
 
-	result, err := r.Session.UndoEntry(r.Context(), service.UndoEntryRequest{
-		Table:          r.Table,
-		Key:            r.FoldedKey(),
-		Index:          index,
-		DryRun:         r.Flag("dry_run"),
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	})
+	result, err := r.Session.UndoEntry(r.Context(), tables.UndoEntry{Table: r.Table, Key: r.FoldedKey(), Index: index}, writeOptions(r))
 	if err != nil {
 		return undoEntryReply{}, err
 	}
@@ -120,13 +112,7 @@ func undoChange(r *gate.Request) (undoChangeReply, error) {
 		return undoChangeReply{}, err
 	}
 
-	result, err := r.Session.Undo(r.Context(), service.UndoRequest{
-		Index:          index,
-		KeepModified:   r.Flag("keep_modified"),
-		DryRun:         r.Flag("dry_run"),
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	})
+	result, err := r.Session.Undo(r.Context(), tables.UndoChange{Index: index, KeepModified: r.Flag("keep_modified")}, writeOptions(r))
 	if err != nil {
 		return undoChangeReply{}, err
 	}

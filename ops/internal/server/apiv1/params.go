@@ -5,6 +5,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
 )
 
 // defaultPageSize is the number of entries in a page if the request has no limit.
@@ -38,4 +39,13 @@ func optionalNumber(r *gate.Request, name string) (uint64, error) {
 		return 0, nil
 	}
 	return requiredNumber(r, name)
+}
+
+// writeOptions returns the options of a change that its query has.
+func writeOptions(r *gate.Request) service.WriteOptions {
+	return service.WriteOptions{
+		DryRun:         r.Flag("dry_run"),
+		OverrideSource: r.Flag("force"),
+		AcceptProblems: r.Flag("force"),
+	}
 }

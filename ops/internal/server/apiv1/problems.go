@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -49,12 +50,7 @@ func checkSite(r *gate.Request) (api.Review, error) {
 	return r.Session.Check(r.Context(), r.URL.Query()["table"])
 }
 
-// writeReview answers a change that has no result of its own. As in earlier releases, the reply is null unless there is
-// something to report.
-func writeReview(r *gate.Request, review api.Review) {
-	var reply *api.Review
-	if !review.IsEmpty() {
-		reply = &review
-	}
-	writeJSON(r, reply)
+// writeChangeReply answers a change that has no result of its own.
+func writeChangeReply(r *gate.Request, result service.Result) {
+	writeJSON(r, api.ChangeReply{Changed: result.Changed, Review: result.Review})
 }

@@ -68,7 +68,7 @@ func endpoints() map[string]endpoint {
 		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
 		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
-		"POST /v1/batch":   {anyToken, withResult(applyBatch)},
+		"POST /v1/batch":   {anyToken.WithDryRun(), withResult(applyBatch)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
 		"POST /v1/tokens":          {admin, withResult(createToken)},

@@ -34,7 +34,8 @@ func replaceRecipient(r *gate.Request) (replaceReply, error) {
 	replacement.Force = replacement.Force || r.Flag("force")
 	replacement.Tables = append(replacement.Tables, r.URL.Query()["table"]...)
 
-	result, err := r.Session.Replace(r.Context(), service.ReplaceRequest{Replacement: replacement})
+	opts := service.WriteOptions{DryRun: replacement.DryRun, OverrideSource: replacement.Force, AcceptProblems: replacement.Force}
+	result, err := r.Session.Replace(r.Context(), replacement, nil, opts)
 	if err != nil {
 		return replaceReply{}, err
 	}

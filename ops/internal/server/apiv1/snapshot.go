@@ -3,7 +3,6 @@ package apiv1
 import (
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 )
 
 // saveSnapshot streams a snapshot of all tables.
@@ -33,13 +32,9 @@ func diffSnapshot(r *gate.Request) (api.RestoreReport, error) {
 }
 
 func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
-	result, err := r.Session.RestoreSnapshot(r.Context(), service.SnapshotRequest{
-		Snapshot:       r.Body,
-		Tables:         r.URL.Query()["table"],
-		DryRun:         dryRun,
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	})
+	opts := writeOptions(r)
+	opts.DryRun = dryRun
+	result, err := r.Session.RestoreSnapshot(r.Context(), r.Body, r.URL.Query()["table"], opts)
 	if err != nil {
 		return api.RestoreReport{}, err
 	}

@@ -69,11 +69,10 @@ func getTable(r *gate.Request) error {
 
 // importTable replaces a table with the body, which is an entry stream, source text or CSV.
 func importTable(r *gate.Request) (api.ImportReply, error) {
-	opts := importOptions(r)
-	request := service.ImportRequest{
-		Table:          r.Table,
-		Options:        opts,
-		OverrideSource: opts.Force || opts.DryRun,
+	request := service.NewImportRequest(r.Table, importOptions(r))
+	request.OverrideSource = request.Options.Force || request.DryRun
+	if condition, ok := preconditionOf(r); ok {
+		request.If = tables.IfContent(r.Table, condition.holdsForTable)
 	}
 	var result service.Result
 	var reading api.Reading
@@ -119,7 +118,7 @@ func importStream(r *gate.Request, request service.ImportRequest) (service.Resul
 	return r.Session.ImportEntries(ctx, request, entries)
 }
 
-// importOptions returns the options in the query and in the precondition headers.
+// importOptions returns the options in the query.
 func importOptions(r *gate.Request) tables.ImportOptions {
 	opts := tables.ImportOptions{
 		Type:       r.Query("type"),
@@ -130,9 +129,6 @@ func importOptions(r *gate.Request) tables.ImportOptions {
 		MayBeEmpty: r.Flag("may_be_empty"),
 		NoUTF8:     r.Flag("no_utf8"),
 		UTF8:       r.Flag("utf8"),
-	}
-	if condition, ok := preconditionOf(r); ok {
-		opts.Accept = condition.holdsForTable
 	}
 
 	// A client may only choose among the ways of importing. WayProxywrite would hide the change from the
@@ -232,13 +228,7 @@ func restoreTable(r *gate.Request) (restoreReply, error) {
 	if err != nil {
 		return restoreReply{}, err
 	}
-	result, err := r.Session.RestoreTable(r.Context(), service.RestoreRequest{
-		Table:          r.Table,
-		Index:          index,
-		DryRun:         r.Flag("dry_run"),
-		OverrideSource: r.Flag("force"),
-		AcceptProblems: r.Flag("force"),
-	})
+	result, err := r.Session.RestoreTable(r.Context(), r.Table, index, writeOptions(r))
 	if err != nil {
 		return restoreReply{}, err
 	}
@@ -252,15 +242,11 @@ func alterTable(r *gate.Request) error {
 	if err != nil {
 		return api.Errorf(api.BadData, "%v", err)
 	}
-	result, err := r.Session.AlterTable(r.Context(), service.AlterRequest{
-		Command:        command.Body,
-		DryRun:         r.Flag("dry_run"),
-		AcceptProblems: r.Flag("force"),
-	})
+	result, err := r.Session.AlterTable(r.Context(), command.Body, writeOptions(r))
 	if err != nil {
 		return err
 	}
-	writeReview(r, result.Review)
+	writeChangeReply(r, result)
 	return nil
 }
 

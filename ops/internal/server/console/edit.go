@@ -239,15 +239,10 @@ func (w entryWrite) checkConfirmed(r *request) error {
 }
 
 func (w entryWrite) send(r *request, dryRun bool) (service.Result, error) {
+	write := &tables.WriteEntry{Table: r.Table, Key: w.key, Value: w.value, Details: w.details}
+	opts := service.WriteOptions{DryRun: dryRun, If: tables.IfEntry(r.Table, w.key, conditionOfSeen(w.form.Seen).Holds)}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.WriteEntry(ctx, service.EntryRequest{
-			Table:   r.Table,
-			Key:     w.key,
-			Value:   w.value,
-			Details: w.details,
-			If:      conditionOfSeen(w.form.Seen),
-			DryRun:  dryRun,
-		})
+		return r.Session.Submit(ctx, write, opts)
 	})
 }
 

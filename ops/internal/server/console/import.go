@@ -213,13 +213,11 @@ func (c *columnChoice) Use(column int) string {
 // submit parses the page's text and imports it. seen is empty for a dry run.
 func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) (service.Result, service.Text, error) {
 	opts.Merge = !p.Replace
-	opts.DryRun = seen == ""
 	request := service.ImportRequest{
-		Table:       r.Table,
-		Options:     opts,
-		Format:      tablefile.Options{Format: p.Format},
-		KeepsPolicy: true,
-		IfPreview:   seen,
+		Table:        r.Table,
+		Options:      opts,
+		Format:       tablefile.Options{Format: p.Format},
+		WriteOptions: service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen)},
 	}
 	if p.Columns != nil {
 		request.Format.CSV = p.Columns.options

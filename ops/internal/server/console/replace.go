@@ -40,13 +40,13 @@ func replaceRecipient(r *request) (response, error) {
 
 // send submits a replacement that is limited to the tables that Postfix uses for aliases. seen is empty for a dry run.
 func (p *replacePage) send(r *request, seen string) (service.Result, error) {
-	request := service.ReplaceRequest{Replacement: p.Replacement, Roles: r.Session.Roles(r.Context()), KeepsPolicy: true}
-	request.DryRun = seen == ""
-	request.IfDigest = seen
+	replacement := p.Replacement
 	// The preview has its own warning about the aliases that this deletes.
-	request.Force = true
+	replacement.Force = true
+	roles := r.Session.Roles(r.Context())
+	opts := service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen), OverrideSource: true}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Replace(ctx, request)
+		return r.Session.Replace(ctx, replacement, roles, opts)
 	})
 }
 
@@ -58,7 +58,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Seen = result.Replaced.Digest
+	p.Seen = result.PreviewDigest()
 	p.Skipped = result.Replaced.Skipped
 
 	for table, change := range result.Preview {

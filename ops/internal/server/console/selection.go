@@ -28,7 +28,7 @@ func (p *batchPreview) previewEdits(r *request, edits []tables.Edit, input ...st
 	*p = batchPreview{edits: edits}
 	p.Previewed = inputDigest(input...)
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, service.BatchRequest{Edits: edits, DryRun: true})
+		return r.Session.Batch(ctx, edits, service.WriteOptions{DryRun: true})
 	})
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (d *difference) addPreview(r *request, result service.Result) (entries int)
 // commitEdits makes the previewed edits, and redirects to a page that confirms them.
 func (p *batchPreview) commitEdits(r *request, seen, path string, query url.Values) (response, error) {
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, service.BatchRequest{Edits: p.edits, IfPreview: seen})
+		return r.Session.Batch(ctx, p.edits, service.WriteOptions{If: tables.IfPreview(seen)})
 	})
 	if err != nil {
 		return response{}, err

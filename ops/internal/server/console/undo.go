@@ -85,16 +85,11 @@ func (p *undoPage) commit(r *request, seen string) (response, error) {
 }
 
 func (p *undoPage) send(r *request, dryRun bool, seen string) (service.Result, error) {
+	opts := service.WriteOptions{DryRun: dryRun, If: tables.IfPreview(seen)}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		if p.key != nil {
-			return r.Session.UndoEntry(ctx, service.UndoEntryRequest{
-				Table:     r.Table,
-				Key:       p.key,
-				Index:     p.index,
-				DryRun:    dryRun,
-				IfPreview: seen,
-			})
+			return r.Session.UndoEntry(ctx, tables.UndoEntry{Table: r.Table, Key: p.key, Index: p.index}, opts)
 		}
-		return r.Session.Undo(ctx, service.UndoRequest{Index: p.index, KeepModified: true, DryRun: dryRun, IfPreview: seen})
+		return r.Session.Undo(ctx, tables.UndoChange{Index: p.index, KeepModified: true}, opts)
 	})
 }

@@ -1,0 +1,92 @@
+package tables
+
+import (
+	"fmt"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// AlterTable is the Operation that applies a command of the state machine as it is: fsm.Create,
+// fsm.Set, fsm.Rename or fsm.Drop.
+type AlterTable struct {
+	Command fsm.Body
+}
+
+// Targets implements Operation.
+func (op *AlterTable) Targets() []Target {
+	switch command := op.Command.(type) {
+	case *fsm.Create:
+		return tableTargets(command.Table)
+	case *fsm.Set:
+		return tableTargets(command.Table)
+	case *fsm.Rename:
+		return tableTargets(command.Table, command.To)
+	case *fsm.Drop:
+		return tableTargets(command.Table)
+	}
+	return nil
+}
+
+func (op *AlterTable) validate() error {
+	// Any other command could write entries that no plan describes.
+	if len(op.Targets()) == 0 {
+		return fmt.Errorf("%w: %T does not create, configure, rename or drop a table", dict.ErrBadSource, op.Command)
+	}
+	// Every node stops at a command that it cannot decode, such as a table of an unknown type.
+	if err := fsm.CheckCommand(fsm.EncodeCommand(&fsm.Command{Body: op.Command})); err != nil {
+		return fmt.Errorf("%w: %w", dict.ErrBadSource, err)
+	}
+	return nil
+}
+
+func (op *AlterTable) plan(p *Plan) error {
+	p.command = op.Command
+	name := op.Targets()[0].Table
+	current := p.Peek(name)
+	if create, ok := op.Command.(*fsm.Create); ok {
+		return planCreate(p, create, current)
+	}
+	if current == nil {
+		return noTableError(name)
+	}
+
+	switch command := op.Command.(type) {
+	case *fsm.Set:
+		settings := current.Settings.With(command.Change)
+		if err := settings.Check(current.Type); err != nil {
+			return fmt.Errorf("%w: %v", dict.ErrBadSource, err)
+		}
+		if settings == current.Settings {
+			p.addEdit(name, noChanges)
+			return nil
+		}
+		p.addWhole(name, fsm.ActionRestore, current)
+	case *fsm.Rename:
+		if taken := p.Peek(command.To); taken != nil {
+			return existsError(command.To, taken)
+		}
+		p.addWhole(name, fsm.ActionRestore, nil)
+		p.addWhole(command.To, fsm.ActionRestore, current)
+	case *fsm.Drop:
+		p.addWhole(name, fsm.ActionRestore, nil)
+	}
+	return nil
+}
+
+func planCreate(p *Plan, create *fsm.Create, current *fsm.Table) error {
+	switch {
+	case current == nil:
+		p.addWhole(create.Table, fsm.ActionRestore, fsm.DraftTable(&packed.Table{}, string(create.Type), create.Settings))
+	case create.MustNotExist || current.Type != string(create.Type):
+		return existsError(create.Table, current)
+	default:
+		p.addEdit(create.Table, noChanges)
+	}
+	return nil
+}
+
+func existsError(name string, table *fsm.Table) error {
+	return fmt.Errorf("%w: %s, of type %s", fsm.ErrExists, name, table.Type)
+}

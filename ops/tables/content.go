@@ -1,0 +1,128 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// A content is what an import or a restore wants a table to hold.
+type content struct {
+	table  string
+	before *fsm.Table // the caller's part of the current table; nil if there is no table
+	after  *fsm.Table // that part as it is to be
+	values int        // how many values the caller has supplied, for the counts
+
+	// action installs after as a whole. The keys in items then still need their new items.
+	action fsm.Action
+	items  iter.Seq[fsm.Change]
+
+	// isAbsolute is true if after does not depend on the permanent values of before.
+	isAbsolute bool
+}
+
+// addContent adds the change that gives a table a content, and sets Result.Import.
+//
+// A hash table normally gets only the keys that differ. That is the same as replacing it only while its other permanent values stay as
+// they were compared, so the commit depends on those. After a conflict it no longer does: an absolute content is then sent as a
+// whole, and any other depends only on the keys that it changes. So no writer of other keys can starve an import.
+func (p *Plan) addContent(c content) (*TableChange, counts, error) {
+	if err := p.checkContent(c); err != nil {
+		return nil, counts{}, err
+	}
+	changes := changesBetween(c.before, c.after)
+	changed := count(changes)
+	version := versionOf(c.before)
+	p.result.Import = ImportResult{
+		Table:     c.table,
+		Added:     changed.added,
+		Changed:   changed.changed,
+		Removed:   changed.removed,
+		Unchanged: max(0, c.values-changed.added-changed.changed),
+		Version:   version,
+		Was:       version,
+	}
+
+	var table *TableChange
+	switch {
+	case c.changesFolding():
+		// The keys and the setting must change atomically.
+		table = p.addWhole(c.table, fsm.ActionRestore, c.after)
+		p.Read(c.table)
+	case c.before != nil && changed.total() == 0:
+		table = p.addEdit(c.table, noChanges)
+	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
+		table = p.addWhole(c.table, c.action, c.after)
+		table.changes = changes
+		table.stored = c.items
+		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
+		if !c.isAbsolute {
+			p.readReplaced(c)
+		}
+	default:
+		table = p.addEdit(c.table, changes)
+		if !p.node.hasDomains() {
+			table.after = c.after
+		}
+		if p.attempt != afterConflict {
+			p.readPermanent(c.table)
+		}
+	}
+	return table, changed, nil
+}
+
+// checkContent returns an error if the caller cannot give the table this content.
+func (p *Plan) checkContent(c content) error {
+	if p.node.hasDomains() && (c.before == nil || dict.IsPattern(c.before.Type) || c.changesFolding()) {
+		return p.node.otherDomain("it cannot create a table, or change how a table folds its keys")
+	}
+	if c.before != nil && c.before.Type != c.after.Type {
+		return fmt.Errorf("%w: %s is of type %s", fsm.ErrExists, c.table, c.before.Type)
+	}
+	return nil
+}
+
+func (c content) changesFolding() bool {
+	return c.before != nil && c.before.Settings.NoUTF8 != c.after.Settings.NoUTF8
+}
+
+// prefersWhole reports whether a hash table is better replaced than edited. The history of a replacement does not list its entries,
+// which a caller with a precondition has seen and may want to undo one by one.
+func (p *Plan) prefersWhole(c content, changed counts) bool {
+	if !c.isAbsolute || p.isConditional || p.node.hasDomains() {
+		return false
+	}
+	if p.attempt == afterConflict {
+		return true
+	}
+	return changed.bytes > c.after.Bytes()/2 && !hasAny(c.items)
+}
+
+// readReplaced makes the replacement of a whole table depend on what it replaces.
+func (p *Plan) readReplaced(c content) {
+	if c.before == nil {
+		p.Read(c.table)
+	} else {
+		p.readText(c.table)
+	}
+}
+
+// finishImport makes the plan renew the imported entries of a table with expire-after, and complete Result.Import.
+func (p *Plan) finishImport(name string, imported *packed.Table) {
+	if before := p.Peek(name); before == nil || before.Settings.ExpireAfter == 0 {
+		imported = nil
+	}
+	p.finish = func(ctx context.Context) error {
+		if imported != nil {
+			if err := p.node.renew(ctx, name, p.way, imported); err != nil {
+				return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)
+			}
+		}
+		p.result.Import.Index = p.node.FSM().State().Index
+		return nil
+	}
+}

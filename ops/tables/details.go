@@ -1,0 +1,67 @@
+package tables
+
+import (
+	"fmt"
+	"time"
+
+	"postraft/dict"
+)
+
+// Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value
+// and keeps the note.
+type Details struct {
+	// Note replaces the note of the written value. Nil keeps it, and "" removes it.
+	Note *string
+
+	// Expires, unless zero, makes the value temporary. The permanent value stays underneath, and returns at that time.
+	Expires time.Time
+
+	// DropPermanent makes a write with Expires delete the permanent value, so that the entry itself ends at that time.
+	DropPermanent bool
+
+	// OnlyTemporary makes a deletion end the temporary value early, and keep the permanent one.
+	OnlyTemporary bool
+}
+
+// IsZero reports whether the write is an ordinary one.
+func (d Details) IsZero() bool {
+	return d.Note == nil && d.Expires.IsZero() && !d.OnlyTemporary
+}
+
+// check validates the details of a write. value is nil for a deletion.
+func (d Details) check(key, value []byte) error {
+	switch {
+	case value == nil && (d.Note != nil || !d.Expires.IsZero()):
+		return fmt.Errorf("%w: a deletion takes neither a note nor an expiry", dict.ErrBadSource)
+	case value != nil && d.OnlyTemporary:
+		return fmt.Errorf("%w: only a deletion can be limited to the temporary value", dict.ErrBadSource)
+	}
+	annotation := dict.Annotation{Key: key}
+	if d.Note != nil {
+		annotation.Note = *d.Note
+	}
+	if !d.Expires.IsZero() {
+		annotation.Value = value
+		annotation.Expires = d.Expires
+	}
+	return annotation.Check()
+}
+
+// apply returns an item after the write. value is nil for a deletion.
+func (d Details) apply(item dict.Item, value []byte) dict.Item {
+	switch {
+	case d.OnlyTemporary:
+		return item.WithoutTemporary()
+	case d.Expires.IsZero():
+		item = item.Put(value)
+	default:
+		item = item.PutTemporary(value, d.Expires.Truncate(time.Second))
+		if d.DropPermanent {
+			item = item.WithPermanent(nil)
+		}
+	}
+	if d.Note != nil {
+		item = item.WithNote(*d.Note)
+	}
+	return item
+}

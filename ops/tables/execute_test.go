@@ -1,0 +1,175 @@
+package tables_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/testkit"
+	"postraft/fsm"
+	"postraft/ops/tables"
+)
+
+// interfering returns options with which another write is committed between each plan and its commit.
+func interfering(t *testing.T, n tables.Node, write func(attempt int) tables.Operation) tables.ExecuteOptions {
+	attempts := 0
+	return tables.ExecuteOptions{Check: func(*tables.Plan) error {
+		attempts++
+		execute(t, n, write(attempts))
+		return nil
+	}}
+}
+
+// TestExecute_BesideOtherKeys ensures that permanent writes to other keys neither starve an operation, nor are lost by it.
+func TestExecute_BesideOtherKeys(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}))
+		conditional := writeOp("a", "2", tables.Details{})
+		conditional.If = fsm.IfValue([]byte("1"))
+		sync := importOp(t, "", "a 5\n", tables.ImportOptions{})
+
+		for i, op := range []tables.Operation{
+			conditional,
+			writeOp("a", "3", tables.Details{Note: new("note")}),
+			importOp(t, "", "a 4\n", tables.ImportOptions{Merge: true}),
+			&tables.UndoEntry{Table: "t", Key: []byte("a")},
+			sync,
+		} {
+			sync.ReadAt = node.FSM().State()
+			var written []string
+			opts := interfering(t, node, func(attempt int) tables.Operation {
+				written = append(written, fmt.Sprint("other", i, attempt))
+				return writeOp(written[len(written)-1], "x", tables.Details{})
+			})
+			result, err := node.Execute(t.Context(), op, opts)
+			if err != nil || !result.Changed || len(written) > 2 {
+				t.Fatalf("%T: %+v, %v after %d attempts", op, result, err, len(written))
+			}
+			for _, key := range written {
+				if node.Item("t", []byte(key)).Permanent.Value == nil {
+					t.Errorf("%T has lost the concurrent write of %s", op, key)
+				}
+			}
+		}
+		if got := modelOf(currentTable(node)); got["a"].value != "5" || got["b"].value != "" {
+			t.Errorf("the sync has left %v", got)
+		}
+	})
+}
+
+func TestExecute_GivesUpOnOneBusyKey(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "a 0\n", tables.ImportOptions{}))
+		opts := interfering(t, node, func(attempt int) tables.Operation { return writeOp("a", fmt.Sprint(attempt), tables.Details{}) })
+
+		began := time.Now()
+		_, err := node.Execute(t.Context(), writeOp("a", "mine", tables.Details{Note: new("note")}), opts)
+		if !errors.Is(err, tables.ErrContended) || time.Since(began) > 5*time.Second {
+			t.Errorf("got %v after %v, want a prompt conflict", err, time.Since(began))
+		}
+	})
+}
+
+func TestExecute_NoChangeCommitsNothing(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		expires := time.Now().Add(time.Hour)
+		operations := func() []tables.Operation {
+			return []tables.Operation{
+				&tables.AlterTable{Command: &fsm.Create{Table: "t", Type: dict.TypeHash}},
+				&tables.AlterTable{Command: &fsm.Set{Table: "t", Change: dict.SettingsChange{MaxRemoval: new(70)}}},
+				importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}),
+				writeOp("a", "2", tables.Details{}),
+				writeOp("a", "2", tables.Details{Note: new("note")}),
+				writeOp("a", "3", tables.Details{Expires: expires}),
+				&tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: []byte("c"), Value: []byte("1")}}},
+				writeOp("b", "", tables.Details{}),
+			}
+		}
+		repeated := operations()
+		for i, op := range operations() {
+			first := execute(t, node, op)
+			version := currentTable(node).Version
+			second := execute(t, node, repeated[i])
+			if !first.Changed || second.Changed || currentTable(node).Version != version {
+				t.Errorf("%+v: changed %t, and then %t with version %d after %d", op, first.Changed, second.Changed, currentTable(node).Version, version)
+			}
+		}
+	})
+}
+
+// TestIfNoChangeSince_SeesNewVersion ensures that a slow sync notices a later one that has found nothing to change.
+func TestIfNoChangeSince_SeesNewVersion(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}))
+		isSync := func(event tables.Event) bool { return event.Way == fsm.WayServer }
+		opts := tables.ExecuteOptions{If: tables.IfNoChangeSince("t", node.FSM().State().Index, isSync)}
+
+		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{NewVersion: true, Way: fsm.WayServer}))
+		if _, err := node.Execute(t.Context(), importOp(t, "", "a 1\n", tables.ImportOptions{}), opts); !errors.Is(err, tables.ErrChanged) {
+			t.Errorf("got %v, want ErrChanged", err)
+		}
+	})
+}
+
+func TestExecute_InsertedRuleIsOneChange(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		const rules = "/a/ OK\n/b/ OK\n/c/ OK\n"
+		regexp := tables.ImportOptions{Type: dict.TypeRegexp}
+		execute(t, node, importOp(t, "", rules, regexp))
+
+		result, err := node.Execute(t.Context(), importOp(t, "", "/new/ REJECT\n"+rules, regexp), tables.ExecuteOptions{DryRun: true})
+		if got := result.Import; err != nil || got.Added != 1 || got.Modified() != 1 || got.Unchanged != 3 {
+			t.Errorf("got %+v, %v; want one added line", got, err)
+		}
+	})
+}
+
+// TestDeprecatedMethods ensures that the methods which predate Execute still do their work, within the limits of the tables.
+func TestDeprecatedMethods(t *testing.T) {
+	t.Parallel()
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		ctx := t.Context()
+		expect := func(step string, err error, value string) {
+			t.Helper()
+			if got := node.Item("t", []byte("a")).Permanent.Value; err != nil || string(got) != value {
+				t.Fatalf("after %s: %q, %v; want %q", step, got, err, value)
+			}
+		}
+		expect("ChangeTable", node.ChangeTable(ctx, &fsm.Create{Table: "t", Type: dict.TypeHash}), "")
+		first, err := node.Import(ctx, "t", tables.ImportOptions{}, importOp(t, "", "a ann@x\n", tables.ImportOptions{}).Entries)
+		expect("Import", err, "ann@x")
+		var snapshot bytes.Buffer
+		expect("SaveSnapshot", node.SaveSnapshot(ctx, &snapshot), "ann@x")
+		replaced, err := node.Replace(ctx, tables.Replacement{Old: "ann@x", New: "bob@x"}, nil, skipNone)
+		expect("Replace", err, "bob@x")
+		_, err = node.UndoStep(ctx, replaced.Index, allowAll())
+		expect("UndoStep", err, "ann@x")
+		_, err = node.Edit(ctx, []tables.Edit{{Table: "t", Key: []byte("a")}})
+		expect("Edit", err, "")
+		_, err = node.RestoreVersion(ctx, "t", first.Version, false)
+		expect("RestoreVersion", err, "ann@x")
+		_, err = node.Undo(ctx, "t", []byte("a"), 0)
+		expect("Undo", err, "")
+		_, err = node.RestoreSnapshot(ctx, &snapshot, nil)
+		expect("RestoreSnapshot", err, "ann@x")
+
+		nothing := func(func(key, value []byte) bool) {}
+		if _, err := node.Import(ctx, "t", tables.ImportOptions{}, nothing); !errors.Is(err, tables.ErrRemovalLimit) {
+			t.Errorf("an import that empties the table: %v", err)
+		}
+	})
+}

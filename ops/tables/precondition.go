@@ -1,0 +1,176 @@
+package tables
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// A Precondition is what a caller expects of the tables. It is called with each plan, and returns an ErrChanged unless it holds. It
+// reads through the plan, so it still holds when that is committed.
+type Precondition func(*Plan) error
+
+// IfAll returns the Precondition that each of some others holds. It ignores those that are nil, and returns nil if all are.
+func IfAll(preconditions ...Precondition) Precondition {
+	preconditions = slices.DeleteFunc(preconditions, func(precondition Precondition) bool { return precondition == nil })
+	if len(preconditions) == 0 {
+		return nil
+	}
+	return func(p *Plan) error {
+		for _, precondition := range preconditions {
+			if err := precondition(p); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// IfEntry returns the Precondition that holds accepts the item of a folded key, or of a network.
+func IfEntry(table string, key []byte, holds func(dict.Item) bool) Precondition {
+	return func(p *Plan) error {
+		current := p.Peek(table)
+		p.readKey(table, itemKey(current, key))
+		if current != nil && current.Type == dict.TypeCIDR {
+			p.readText(table)
+		}
+		if !holds(itemOf(current, key)) {
+			return fmt.Errorf("table %s, key %.200q: %w", table, key, ErrChanged)
+		}
+		return nil
+	}
+}
+
+// IfContent returns the Precondition that holds accepts the digest of the caller's part of a table. The digest is that of
+// fsm.TableInfo, or empty if there is no table.
+func IfContent(table string, holds func(digest string) bool) Precondition {
+	return func(p *Plan) error {
+		digest := ""
+		if current := p.Read(table); current != nil {
+			digest = p.node.PartDigest(table, current).String()
+		}
+		return changedUnless(holds(digest), table)
+	}
+}
+
+// IfPreview returns the Precondition that an operation still does to the same entries what an earlier dry run has shown. digest is
+// the PreviewDigest of that run. Changes of other entries do not matter. For an empty digest, IfPreview returns nil.
+func IfPreview(digest string) Precondition {
+	if digest == "" {
+		return nil
+	}
+	return func(p *Plan) error {
+		for _, table := range p.Tables {
+			table.Changes()
+		}
+		if PreviewDigest(p.Preview()) != digest {
+			return fmt.Errorf("an entry of the preview: %w", ErrChanged)
+		}
+		return nil
+	}
+}
+
+// PreviewDigest identifies the changes of a Plan.Preview.
+func PreviewDigest(preview iter.Seq2[string, fsm.Change]) string {
+	hash := sha256.New()
+	var encoded []byte
+	for table, change := range preview {
+		// A duration gives another expiry each time that it is resolved, and a new network another rank.
+		next := change.NewItem()
+		next.Expires = time.Unix(0, 0)
+		next.Permanent.Rank = 0
+		next.Temporary.Rank = 0
+		encoded = encoded[:0]
+		for _, part := range [][]byte{[]byte(table), change.Key, change.OldItem().Encode(), next.Encode()} {
+			encoded = binary.AppendUvarint(encoded, uint64(len(part)))
+			encoded = append(encoded, part...)
+		}
+		hash.Write(encoded)
+	}
+	return hex.EncodeToString(hash.Sum(nil))
+}
+
+// IfNoChangeSince returns the Precondition that no change of a table after a raft index is one that matters. It fails if the history
+// does not reach back that far. Unlike the others, it is verified only when the plan is made.
+func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Precondition {
+	return func(p *Plan) error {
+		if versionOf(p.Peek(table)) <= index {
+			return nil
+		}
+		history := p.node.FSM().History()
+		if refresh := history.LastRefresh(table); refresh.Index > index && matters(refresh) {
+			return changedError(table)
+		}
+		events, completeAfter := history.Since(p.state, table, index)
+		return changedUnless(completeAfter <= index && !slices.ContainsFunc(events, matters), table)
+	}
+}
+
+// preconditionIn translates the fields with which the operations can also state a precondition.
+func (n Node) preconditionIn(op Operation) Precondition {
+	var all []Precondition
+	switch op := op.(type) {
+	case *WriteEntry:
+		if op.Accept != nil {
+			all = append(all, IfEntry(op.Table, op.Key, func(item dict.Item) bool { return op.Accept(item.Current().Value) }))
+		}
+		if op.If != "" {
+			all = append(all, IfEntry(op.Table, op.Key, op.If.Holds))
+		}
+	case *EditEntries:
+		for _, edit := range op.Edits {
+			if edit.If != "" {
+				all = append(all, IfEntry(edit.Table, edit.Key, edit.If.Holds))
+			}
+		}
+	case *ImportTable:
+		all = op.Options.preconditions(op.Table)
+	case *ApplyStep:
+		all = op.Options.preconditions(op.Table)
+	case *ReplaceRecipient:
+		if op.Request.IfDigest != "" {
+			all = append(all, op.ifSameChanges)
+		}
+	}
+	return IfAll(all...)
+}
+
+func (o ImportOptions) preconditions(table string) []Precondition {
+	var all []Precondition
+	if o.Accept != nil {
+		all = append(all, IfContent(table, o.Accept))
+	}
+	if o.IfVersion != nil {
+		all = append(all, func(p *Plan) error {
+			return changedUnless(versionOf(p.Read(table)) == *o.IfVersion, table)
+		})
+	}
+	if o.IfDigest != "" {
+		all = append(all, func(p *Plan) error {
+			if current := p.Peek(table); current != nil && current.Permanent().Digest().String() == o.IfDigest {
+				p.readPermanent(table)
+				return nil
+			}
+			return IfContent(table, func(digest string) bool { return digest == o.IfDigest })(p)
+		})
+	}
+	return all
+}
+
+func changedUnless(holds bool, table string) error {
+	if holds {
+		return nil
+	}
+	return changedError(table)
+}
+
+func changedError(table string) error {
+	return fmt.Errorf("table %s: %w", table, ErrChanged)
+}

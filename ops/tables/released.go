@@ -1,0 +1,107 @@
+package tables
+
+import (
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// This file expresses a plan as an fsm.StageCommit, which every release can apply. Its only condition is the version of a table.
+
+// oldestStage returns commands for the plan that as many releases as possible can apply. They conflict with every concurrent write.
+func (p *Plan) oldestStage() (*stage, error) {
+	for _, table := range p.Tables {
+		p.Read(table.Name)
+	}
+	// The history of a difference does not say that its entries belong to one command, which an undo needs to know.
+	if p.isDifference() && (p.way != fsm.WayCommand || count(p.Tables[0].stored).total() == 1) {
+		return p.differenceStage()
+	}
+	if p.mixesActions() {
+		return p.wholeStage(), nil
+	}
+	return p.newStage()
+}
+
+// isDifference reports whether the plan edits one known version of one hash table.
+func (p *Plan) isDifference() bool {
+	table := p.Tables[0]
+	return len(p.Tables) == 1 && table.action == fsm.ActionEdit && p.readsOf(table.Name).version && p.Peek(table.Name).Type == dict.TypeHash
+}
+
+// differenceStage returns the commands for a plan for which isDifference holds.
+func (p *Plan) differenceStage() (*stage, error) {
+	table := p.Tables[0]
+	keys, err := table.packStored()
+	if err != nil {
+		return nil, err
+	}
+	stage := newStage(p.versionsRead())
+	stage.parts = []part{{table: table.Name, typ: dict.TypeHash, entries: keys.written, items: keys.items}}
+	if keys.removed.Len() > 0 {
+		stage.parts = append(stage.parts, part{table: table.Name, typ: dict.TypeHash, entries: keys.removed})
+	}
+	stage.final = &fsm.StageCommit{ID: stage.id, IfVersion: stage.versions[table.Name]}
+	delete(stage.versions, table.Name)
+	return stage, nil
+}
+
+// wholeStage returns commands that send all entries of the plan's tables. The plan must have no narrow reads.
+func (p *Plan) wholeStage() *stage {
+	stage := newStage(p.versionsRead())
+	commit := &fsm.StageCommit{ID: stage.id, DropOthers: p.dropsOthers}
+	stage.final = commit
+
+	if len(p.Tables) == 1 {
+		table := p.Tables[0]
+		version, isRead := stage.versions[table.Name]
+		if table.action == fsm.ActionImport && !isRead {
+			commit.CheckedVersion = table.checkedVersion()
+			stage.parts = []part{table.importedPart()}
+			return stage
+		}
+		// The command's own condition spares it an fsm.IfUnchanged, which older nodes lack.
+		commit.IfVersion = version
+		commit.MustNotExist = isRead && version == 0
+		delete(stage.versions, table.Name)
+	}
+
+	// For a known version of a table, every action gives a known result, which can be restored.
+	commit.Restore = true
+	for _, table := range p.Tables {
+		after := table.After()
+		if after != nil && table.writes() {
+			stage.parts = append(stage.parts, restoredPart(table.Name, after, p.now))
+		}
+	}
+	return stage
+}
+
+// importedPart returns the part for fsm.ActionImport or fsm.ActionText, without items.
+func (t *TableChange) importedPart() part {
+	entries := t.after.Table
+	if t.after.Type == dict.TypeHash {
+		entries = t.after.Permanent()
+	}
+	return part{table: t.Name, typ: t.after.Type, settings: t.after.Settings, entries: entries}
+}
+
+// restoredPart returns the part that restores a version of a table. It leaves out the temporary values that have expired, which an
+// earlier version or a snapshot may have.
+func restoredPart(name string, table *fsm.Table, now time.Time) part {
+	restored := part{table: name, typ: table.Type, settings: table.Settings, entries: table.Table}
+	if !table.HasMetadata() {
+		return restored
+	}
+	// Build cannot fail, because the keys ascend.
+	restored.items, _ = packed.Build(func(yield func(key, value []byte) bool) {
+		for key, item := range table.AnnotatedItems() {
+			if !yield(key, item.At(now).Encode()) {
+				return
+			}
+		}
+	})
+	return restored
+}

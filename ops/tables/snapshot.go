@@ -1,0 +1,186 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/budget"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+)
+
+// SaveSnapshot writes a snapshot of all tables of this node to w.
+func (n Node) SaveSnapshot(_ context.Context, w io.Writer) error {
+	state, err := n.State()
+	if err != nil {
+		return fmt.Errorf("save snapshot: %w", err)
+	}
+	return fsm.WriteSnapshot(w, state, n.SnapshotHeader())
+}
+
+// SnapshotHeader returns the header for a snapshot file that this node writes now.
+func (n Node) SnapshotHeader() fsm.SnapshotHeader {
+	return fsm.SnapshotHeader{
+		Created: time.Now().UTC().Format(time.RFC3339),
+		Node:    n.Name(),
+		Program: n.Version(),
+	}
+}
+
+// LoadSnapshot is the Operation that atomically replaces tables with those of a snapshot file. The
+// whole file is verified first. A restored table gets the type, entries and settings that it has
+// in the snapshot.
+type LoadSnapshot struct {
+	Snapshot io.Reader
+
+	// Tables names the tables to restore. If it is empty, all are restored, and tables that are
+	// not in the snapshot are dropped.
+	Tables []string
+
+	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
+	Memory *budget.Reservation
+
+	restored    []string
+	content     map[string]*fsm.Table // verified, by table name
+	writeOrders map[string][][]byte   // keys of each cache, least recently written first
+}
+
+// Targets implements Operation.
+func (op *LoadSnapshot) Targets() []Target {
+	return tableTargets(op.Tables...)
+}
+
+// Restored returns the sorted names of the tables that the operation takes from the snapshot.
+func (op *LoadSnapshot) Restored() []string {
+	return op.restored
+}
+
+func (op *LoadSnapshot) validate() error {
+	snapshot, err := fsm.ReadSnapshot(op.Snapshot)
+	if err != nil {
+		return fmt.Errorf("restore snapshot: %w", err)
+	}
+	names := slices.Clone(op.Tables)
+	if len(names) == 0 {
+		for name := range snapshot.State.Each() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	op.restored = slices.Compact(names)
+
+	op.content = map[string]*fsm.Table{}
+	op.writeOrders = map[string][][]byte{}
+	for _, name := range op.restored {
+		table, ok := snapshot.State.Table(name)
+		if !ok {
+			return fmt.Errorf("restore snapshot: it has no table %s: %w", name, dict.ErrBadSource)
+		}
+		if err := checkEntries(op.Memory, table); err != nil {
+			return fmt.Errorf("restore snapshot: table %s: %w", name, err)
+		}
+		op.content[name] = table
+		op.writeOrders[name] = snapshot.WriteOrder(name)
+	}
+	return nil
+}
+
+func (op *LoadSnapshot) plan(p *Plan) error {
+	p.Forced = true
+	p.way = fsm.WayRestore
+	for _, name := range op.restored {
+		p.addRestoredTable(name, op.content[name])
+	}
+	p.dropsOthers = len(op.Tables) == 0
+	for _, info := range p.state.Tables() {
+		if p.dropsOthers && !slices.Contains(op.restored, info.Name) {
+			p.addRestoredTable(info.Name, nil)
+		}
+	}
+
+	p.release = func() { op.content = nil }
+	p.finish = func(ctx context.Context) error {
+		for _, name := range op.restored {
+			if err := p.node.restoreWriteOrder(ctx, name, op.writeOrders[name]); err != nil {
+				return fmt.Errorf("restore snapshot: %w: all entries are restored, but not the order of the cache %s: %v",
+					dict.ErrUnknownOutcome, name, err)
+			}
+		}
+		return nil
+	}
+	return nil
+}
+
+// A RestoredTable describes the effect of a snapshot on one table.
+type RestoredTable struct {
+	Table   string `json:"table"`
+	Added   int    `json:"added"`
+	Changed int    `json:"changed"`
+	Removed int    `json:"removed"`
+	Created bool   `json:"created"` // the table exists only in the snapshot
+	Dropped bool   `json:"dropped"` // the table is not in the snapshot
+
+	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
+	PreviousVersion uint64 `json:"previous_version"`
+}
+
+// addRestoredTable adds a table to the plan of a LoadSnapshot. content is nil for a table that is dropped.
+//
+// The commit does not depend on the counts. Postfix writes to its caches all the time, so such a restore might never be committed.
+func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
+	table := p.addWhole(name, fsm.ActionRestore, content)
+	changed := count(table.changes)
+	p.result.Restored = append(p.result.Restored, RestoredTable{
+		Table:   name,
+		Added:   changed.added,
+		Changed: changed.changed,
+		Removed: changed.removed,
+		Created: table.Creates,
+		Dropped: content == nil,
+
+		PreviousVersion: versionOf(p.Peek(name)),
+	})
+}
+
+// restoreWriteOrder rewrites entries of a cache with their current values in the given order, so
+// that they are evicted in that order. A concurrent write of the same key by Postfix may be lost,
+// as if it had come just before the restore.
+func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte) error {
+	for len(keys) > 0 {
+		table, _ := n.FSM().State().Table(name)
+		write := &fsm.Write{}
+		size := 0
+		for len(keys) > 0 && len(write.Ops) < renewBatch && size < chunkBytes {
+			key := keys[0]
+			keys = keys[1:]
+			item := table.Item(key)
+			value := item.Permanent.Value
+			if value == nil || item.IsTemporary() { // A write would end the temporary value.
+				continue
+			}
+			write.Ops = append(write.Ops, fsm.Op{Kind: fsm.OpUpdate, Way: fsm.WayRestore, Table: name, Key: key, Value: value})
+			size += len(key) + len(value)
+		}
+		if _, err := n.applyIf(ctx, fsm.WayUnknown, nil, write); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkEntries returns dict.ErrBadSource if the table has an invalid entry or rule.
+func checkEntries(memory *budget.Reservation, table *fsm.Table) error {
+	if dict.IsPattern(table.Type) {
+		return pattern.CheckEntriesWithin(memory, table.Type, table.All())
+	}
+	for key, value := range table.All() {
+		if err := dict.CheckEntry(key, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
