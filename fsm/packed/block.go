@@ -36,6 +36,22 @@ type blockWriter struct {
 // entryAdded must be called after an encoded entry was appended to body.
 func (w *blockWriter) entryAdded() { w.ends = append(w.ends, len(w.body)) }
 
+// encodeLeaf returns the entries of a leaf as a block. It is valid until w is used again.
+func (w *blockWriter) encodeLeaf(l leaf) []byte {
+	prefix, suffix := l.prefix(), l.suffix()
+	for i := range l.count() {
+		middle, value := l.entry(i)
+		body := binary.AppendUvarint(w.body, uint64(len(prefix)+len(middle)+len(suffix)))
+		body = binary.AppendUvarint(body, uint64(len(value)))
+		body = append(body, prefix...)
+		body = append(body, middle...)
+		body = append(body, suffix...)
+		w.body = append(body, value...)
+		w.entryAdded()
+	}
+	return w.block()
+}
+
 // block returns a block of all entries since the last call. It is valid until the next call.
 func (w *blockWriter) block() []byte {
 	head, wide := 2+2*len(w.ends), false

@@ -31,7 +31,7 @@ func (c *Cursor) Next() (key, value []byte, ok bool) {
 		return nil, nil, false
 	}
 	middle, value := c.leaf.entry(c.at)
-	c.key = append(append(c.key[:c.leaf[2]], middle...), c.leaf.suffix()...)
+	c.key = append(append(c.key[:c.leaf.prefixLen()], middle...), c.leaf.suffix()...)
 	c.at++
 	c.left--
 	return c.key, value, true

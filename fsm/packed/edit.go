@@ -1,6 +1,9 @@
 package packed
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // An Editor makes the next version of a table. The original does not change. Only one goroutine may use an Editor. Keys
 // and values that it returns stay valid forever.
@@ -89,11 +92,16 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 	}
 	l := n.leaves[i]
 	at, old, had := l.lookup(key)
-	if !had {
-		at, _ = l.find(key)
-	}
 	e.old, e.had = old, had
-	if next, ok := l.splice(at, key, value, had); ok {
+	var next leaf
+	var spliced bool
+	if had {
+		next, spliced = l.withValue(at, value)
+	} else {
+		at, _ = l.search(key)
+		next, spliced = l.withEntry(at, key, value)
+	}
+	if spliced {
 		n.leaves[i] = next
 		return n, nil
 	}
@@ -116,8 +124,20 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 func (e *Editor) loadEntries(leaves ...leaf) {
 	e.entries, e.keys = e.entries[:0], e.keys[:0]
 	for _, l := range leaves {
-		e.entries, e.keys = l.appendTo(e.entries, e.keys)
+		e.appendEntries(l)
 	}
+}
+
+// appendEntries appends the entries of a leaf to e.entries, and the memory of their keys to e.keys.
+func (e *Editor) appendEntries(l leaf) {
+	entries, keys := e.entries, e.keys
+	for i := range l.count() {
+		start := len(keys)
+		keys = l.appendKey(keys, i)
+		_, value := l.entry(i)
+		entries = append(entries, entry{key: slices.Clip(keys[start:]), value: value})
+	}
+	e.entries, e.keys = entries, keys
 }
 
 // makeLeaves appends the leaves for the entries to dst: one if they fit, otherwise more. With ascending the last entry

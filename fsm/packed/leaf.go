@@ -1,328 +1,214 @@
 package packed
 
+// This file defines the format of a leaf, and reads it. layout.go and splice.go write it.
+//
+// Invariant: a leaf has at least one entry, its entries are sorted by key, and it never changes. Only this package makes leaves,
+// and they are never stored or sent, so the methods do not validate the bytes.
+//
+// A leaf stores the prefix and the suffix that all of its keys share only once. The rest of a key is its middle. For example, the
+// keys anna@example.com and arno@example.com have the prefix "a", the suffix "@example.com", and the middles "nna" and "rno".
+//
+//	| count | prefix length | suffix length | prefix | suffix | tags | offsets | records |
+//	 2 bytes     1 byte          1 byte
+//
+// Each entry has one tag, one offset and one record, at the same index of the three arrays:
+//
+//	tag     1 byte of the hash of the middle
+//	offset  where the record starts in the leaf: 2 bytes, or 4 bytes in a leaf that is larger than maxNarrowLeaf
+//	record  | length of the middle, as a uvarint | middle | value |
+//
+// A record ends where the next one starts, and the last one ends with the leaf. The count and the offsets are little endian.
+
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 
 	"github.com/zeebo/xxh3"
 )
 
+// The header is the part of a leaf before the prefix. It starts with the count.
 const (
-	// leafSize is the largest size of a leaf with several entries, in bytes. It is a size class of Go's allocator, so a
-	// full leaf wastes no memory.
-	leafSize = 2048
-
-	// maxLeafEntries limits the entries of a leaf. With more, too many entries would have the same tag of one byte.
-	maxLeafEntries = 256
-
-	maxAffix = 255 // largest length of a leaf's prefix or suffix in bytes
-
-	leafHeaderSize = 4 // size of count and lengths
-	entryOverhead  = 3 // size of a tag and of an offset of 2 bytes
+	prefixLenAt    = 2
+	suffixLenAt    = 3
+	leafHeaderSize = 4
 )
 
-// A leaf holds the entries of a block in memory. Its prefix is the common beginning of all keys, and its suffix their
-// common end. The rest of a key is called its middle:
-//
-//	count    uint16  number of entries, little endian
-//	lengths  2 × uint8, of the prefix and of the suffix
-//	prefix, suffix
-//	tags     count × uint8, lowest byte of the hash of the middle
-//	offsets  count × uint16 or, in a leaf of more than 65535 bytes, uint32
-//	entries  count × (length of the middle uvarint, middle, value)
-//
-// A lookup searches the tags and then reads only the entries with the right tag, usually one. Binary search would cost
-// a cache miss for each key that it compares. A leaf never changes. Its methods do not check its content.
+// These are the sizes of the array elements, in bytes.
+const (
+	tagSize          = 1
+	narrowOffsetSize = 2
+	wideOffsetSize   = 4
+)
+
+// maxNarrowLeaf is the size of the largest leaf that has narrow offsets, in bytes.
+const maxNarrowLeaf = math.MaxUint16
+
+// maxOneByteUvarint is the largest number whose uvarint encoding is a single byte: the number itself.
+const maxOneByteUvarint = 0x7f
+
+// A leaf holds a run of neighbouring entries of a table, in the format above.
 type leaf []byte
 
-// A layout is the length of the prefix and suffix of a leaf, and its size in bytes.
-type layout struct {
-	prefix, suffix int
-	size           int
+// count returns the number of entries.
+func (l leaf) count() int {
+	return int(binary.LittleEndian.Uint16(l))
 }
 
-// layoutOf returns the layout of a leaf with these entries. There must be at least one, and they must be sorted.
-func layoutOf(entries []entry) (l layout) {
-	first, last := entries[0].key, entries[len(entries)-1].key
-	l.prefix = min(sharedPrefix(first, last), maxAffix)
-	l.suffix = min(len(first)-l.prefix, maxAffix)
-	l.size = leafHeaderSize
-	for _, e := range entries {
-		l.suffix = sharedSuffix(first, e.key, min(l.suffix, len(e.key)-l.prefix))
-		l.size += len(e.key) + len(e.value)
-	}
-	shared := l.prefix + l.suffix
-	l.size += shared + (entryOverhead+1-shared)*len(entries)
-	for _, e := range entries {
-		if middle := len(e.key) - shared; middle >= 0x80 {
-			l.size += uvarintLen(middle) - 1
-		}
-	}
-	if l.size > 0xffff {
-		l.size += 2 * len(entries)
-	}
-	return l
+func (l leaf) prefixLen() int {
+	return int(l[prefixLenAt])
 }
 
-// fits reports whether one leaf may hold this number of entries with this layout. A single entry always fits.
-func (l layout) fits(entries int) bool {
-	return entries == 1 || entries <= maxLeafEntries && l.size <= leafSize
+func (l leaf) suffixLen() int {
+	return int(l[suffixLenAt])
 }
 
-func sharedPrefix(a, b []byte) (n int) {
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
-	}
-	return n
+// prefix returns the bytes with which all keys start.
+func (l leaf) prefix() []byte {
+	return l[leafHeaderSize : leafHeaderSize+l.prefixLen()]
 }
 
-// sharedSuffix returns the length of the common end of a and b, at most most. Neither may be shorter than most.
-func sharedSuffix(a, b []byte, most int) (n int) {
-	if string(a[len(a)-most:]) == string(b[len(b)-most:]) {
-		return most
-	}
-	for a[len(a)-1-n] == b[len(b)-1-n] {
-		n++
-	}
-	return n
+// suffix returns the bytes with which all keys end.
+func (l leaf) suffix() []byte {
+	return l[leafHeaderSize+l.prefixLen() : l.tagsStart()]
 }
 
-// makeLeaf returns a leaf with copies of the sorted entries.
-func makeLeaf(entries []entry) leaf { return layoutOf(entries).make(entries) }
-
-func (l layout) make(entries []entry) leaf {
-	made := make(leaf, l.size)
-	binary.LittleEndian.PutUint16(made, uint16(len(entries)))
-	made[2], made[3] = byte(l.prefix), byte(l.suffix)
-	first := entries[0].key
-	at := leafHeaderSize + copy(made[leafHeaderSize:], first[:l.prefix])
-	at += copy(made[at:], first[len(first)-l.suffix:])
-	tags := made[at : at+len(entries)]
-	offsets := made[at+len(entries):]
-	width := made.width()
-	at += (1 + width) * len(entries)
-	for i, e := range entries {
-		if width == 2 {
-			binary.LittleEndian.PutUint16(offsets[2*i:], uint16(at))
-		} else {
-			binary.LittleEndian.PutUint32(offsets[4*i:], uint32(at))
-		}
-		middle := e.key[l.prefix : len(e.key)-l.suffix]
-		tags[i] = tagOf(middle)
-		at += binary.PutUvarint(made[at:], uint64(len(middle)))
-		at += copy(made[at:], middle)
-		at += copy(made[at:], e.value)
-	}
-	return made
+// tagsStart returns where the array of tags starts in the leaf.
+func (l leaf) tagsStart() int {
+	return leafHeaderSize + l.prefixLen() + l.suffixLen()
 }
 
-func tagOf(middle []byte) byte { return byte(xxh3.Hash(middle)) }
-
-func (l leaf) count() int     { return int(binary.LittleEndian.Uint16(l)) }
-func (l leaf) prefix() []byte { return l[leafHeaderSize : leafHeaderSize+int(l[2])] }
-func (l leaf) suffix() []byte { return l[leafHeaderSize+int(l[2]):][:l[3]] }
-func (l leaf) shared() int    { return int(l[2]) + int(l[3]) }
-
-// width returns the size of an offset in bytes.
-func (l leaf) width() int {
-	if len(l) <= 0xffff {
-		return 2
-	}
-	return 4
+// offsetsStart returns where the array of offsets starts in the leaf.
+func (l leaf) offsetsStart() int {
+	return l.tagsStart() + l.count()*tagSize
 }
 
-// offsets returns the position of the offsets in the leaf.
-func (l leaf) offsets() int { return leafHeaderSize + l.shared() + l.count() }
-
-// offset returns the position of entry i, or the end of the leaf if i is count. offsets and count are the results of
-// these methods.
-func (l leaf) offset(offsets, i, count int) int {
-	switch {
-	case i == count:
+// recordStart returns where record i starts in the leaf. If i is the number of entries, it returns the end of the leaf.
+func (l leaf) recordStart(i int) int {
+	if i == l.count() {
 		return len(l)
-	case len(l) <= 0xffff:
-		return int(binary.LittleEndian.Uint16(l[offsets+2*i:]))
 	}
-	return int(binary.LittleEndian.Uint32(l[offsets+4*i:]))
+	return l.readOffset(l.offsetsStart(), i)
 }
 
-// entry returns the middle of key i and its value.
+// readOffset returns element i of the array of offsets, which starts at arrayStart.
+func (l leaf) readOffset(arrayStart, i int) int {
+	if len(l) <= maxNarrowLeaf {
+		return int(binary.LittleEndian.Uint16(l[arrayStart+i*narrowOffsetSize:]))
+	}
+	return int(binary.LittleEndian.Uint32(l[arrayStart+i*wideOffsetSize:]))
+}
+
+// entry returns the middle and the value of entry i. Both share the memory of the leaf. They have no spare capacity, so a caller
+// that appends to them cannot overwrite the leaf.
 func (l leaf) entry(i int) (middle, value []byte) {
-	count, offsets := l.count(), l.offsets()
-	return splitEntry(l[l.offset(offsets, i, count):l.offset(offsets, i+1, count)])
-}
-
-// splitEntry divides an encoded entry of a leaf.
-func splitEntry(e []byte) (middle, value []byte) {
-	n, at := int(e[0]), 1
-	if n >= 0x80 {
-		long, m := binary.Uvarint(e)
-		n, at = int(long), m
+	// This is the hot path of lookups. Two calls of recordStart would find the offsets twice.
+	offsetsStart := l.offsetsStart()
+	start := l.readOffset(offsetsStart, i)
+	end := len(l)
+	if i+1 < l.count() {
+		end = l.readOffset(offsetsStart, i+1)
 	}
-	end := at + n
-	return e[at:end:end], e[end:len(e):len(e)]
+
+	// The length of the middle nearly always takes one byte.
+	middleLen := uint64(l[start])
+	uvarintSize := 1
+	if middleLen > maxOneByteUvarint {
+		middleLen, uvarintSize = binary.Uvarint(l[start:end])
+	}
+	middleStart := start + uvarintSize
+	valueStart := middleStart + int(middleLen)
+	return l[middleStart:valueStart:valueStart], l[valueStart:end:end]
 }
 
-// appendKey appends the key of entry i to dst.
+// appendKey appends the whole key of entry i to dst.
 func (l leaf) appendKey(dst []byte, i int) []byte {
 	middle, _ := l.entry(i)
-	return append(append(append(dst, l.prefix()...), middle...), l.suffix()...)
+	dst = append(dst, l.prefix()...)
+	dst = append(dst, middle...)
+	return append(dst, l.suffix()...)
 }
 
-// keyBytes returns the total length of the keys from entry i on.
-func (l leaf) keyBytes(i int) (n int) {
-	for j := i; j < l.count(); j++ {
-		middle, _ := l.entry(j)
-		n += len(middle)
+// keyBytesFrom returns the total length of the whole keys of entry first and all later entries.
+func (l leaf) keyBytesFrom(first int) int {
+	total := (l.count() - first) * (l.prefixLen() + l.suffixLen())
+	for i := first; i < l.count(); i++ {
+		middle, _ := l.entry(i)
+		total += len(middle)
 	}
-	return n + (l.count()-i)*l.shared()
+	return total
 }
 
-// appendTo appends all entries to dst. The memory of their keys is appended to keys.
-func (l leaf) appendTo(dst []entry, keys []byte) ([]entry, []byte) {
-	for i := range l.count() {
-		from := len(keys)
-		keys = l.appendKey(keys, i)
-		_, value := l.entry(i)
-		dst = append(dst, entry{keys[from:len(keys):len(keys)], value})
-	}
-	return dst, keys
+// hasAffixes reports whether key starts with prefix and ends with suffix, without an overlap.
+func hasAffixes(key, prefix, suffix []byte) bool {
+	return len(key) >= len(prefix)+len(suffix) && bytes.HasPrefix(key, prefix) && bytes.HasSuffix(key, suffix)
 }
 
-// encode returns the entries as a block. It is valid until w is used again.
-func (l leaf) encode(w *blockWriter) []byte {
-	prefix, suffix := l.prefix(), l.suffix()
-	for i := range l.count() {
-		middle, value := l.entry(i)
-		w.body = binary.AppendUvarint(w.body, uint64(len(prefix)+len(middle)+len(suffix)))
-		w.body = binary.AppendUvarint(w.body, uint64(len(value)))
-		w.body = append(append(append(w.body, prefix...), middle...), suffix...)
-		w.body = append(w.body, value...)
-		w.entryAdded()
-	}
-	return w.block()
+// middleOf returns key without the prefix and the suffix of the leaf. The key must have both.
+func (l leaf) middleOf(key []byte) []byte {
+	return key[l.prefixLen() : len(key)-l.suffixLen()]
 }
 
-// middleOf returns the part of key between prefix and suffix. ok is false if key does not have both.
-func (l leaf) middleOf(key []byte) (middle []byte, ok bool) {
-	prefix, end := int(l[2]), len(key)-int(l[3])
-	if end < prefix || string(key[:prefix]) != string(l[leafHeaderSize:leafHeaderSize+prefix]) ||
-		string(key[end:]) != string(l[leafHeaderSize+prefix:][:l[3]]) {
-		return nil, false
-	}
-	return key[prefix:end], true
+// tagOf returns the tag of the entry with this middle.
+func tagOf(middle []byte) byte {
+	return byte(xxh3.Hash(middle))
 }
 
 // lookup returns the index and the value of the entry with this key.
-func (l leaf) lookup(key []byte) (at int, value []byte, ok bool) {
-	middle, ok := l.middleOf(key)
-	if !ok {
+//
+// It scans the tags, and reads only the records whose tag matches, which is usually one. A binary search would cost a cache miss
+// for each record that it compares.
+func (l leaf) lookup(key []byte) (index int, value []byte, found bool) {
+	if !hasAffixes(key, l.prefix(), l.suffix()) {
 		return 0, nil, false
 	}
-	count, from := l.count(), leafHeaderSize+l.shared()
-	tags := l[from : from+count]
-	for tag := tagOf(middle); ; at++ {
-		next := bytes.IndexByte(tags[at:], tag)
-		if next < 0 {
+	wanted := l.middleOf(key)
+	tag := tagOf(wanted)
+	tags := l[l.tagsStart():l.offsetsStart()]
+	for i := 0; ; i++ {
+		skipped := bytes.IndexByte(tags[i:], tag)
+		if skipped < 0 {
 			return 0, nil, false
 		}
-		at += next
-		m, value := splitEntry(l[l.offset(from+count, at, count):l.offset(from+count, at+1, count)])
-		if string(m) == string(middle) {
-			return at, value, true
+		i += skipped
+		middle, value := l.entry(i)
+		if bytes.Equal(middle, wanted) {
+			return i, value, true
 		}
 	}
 }
 
-// find returns the index of the first entry whose key is not less than key, and whether it is key.
-func (l leaf) find(key []byte) (int, bool) {
-	count, prefix, suffix := l.count(), l.prefix(), l.suffix()
-	if c := bytes.Compare(key[:min(len(key), len(prefix))], prefix); c < 0 {
-		return 0, false
-	} else if c > 0 {
-		return count, false
+// search returns the index of the first entry whose key is not less than key, and whether that entry has this key. It is slower
+// than lookup, but also tells where a missing key belongs.
+func (l leaf) search(key []byte) (index int, found bool) {
+	// A key without the prefix sorts before all entries, or after all of them.
+	rest, hasPrefix := bytes.CutPrefix(key, l.prefix())
+	if !hasPrefix {
+		if bytes.Compare(key, l.prefix()) < 0 {
+			return 0, false
+		}
+		return l.count(), false
 	}
-	rest := key[len(prefix):]
-	lo, hi := 0, count
-	for lo < hi {
-		mid := int(uint(lo+hi) >> 1)
-		middle, _ := l.entry(mid)
-		c := bytes.Compare(middle, rest[:min(len(middle), len(rest))])
-		if c == 0 {
-			c = bytes.Compare(suffix, rest[len(middle):])
+
+	suffix := l.suffix()
+	low, high := 0, l.count()
+	for low < high {
+		i := (low + high) / 2
+		middle, _ := l.entry(i)
+
+		// Compare middle+suffix with rest, without concatenating them.
+		order := bytes.Compare(middle, rest[:min(len(middle), len(rest))])
+		if order == 0 {
+			order = bytes.Compare(suffix, rest[len(middle):])
 		}
 		switch {
-		case c == 0:
-			return mid, true
-		case c < 0:
-			lo = mid + 1
+		case order == 0:
+			return i, true
+		case order < 0:
+			low = i + 1
 		default:
-			hi = mid
+			high = i
 		}
 	}
-	return lo, false
-}
-
-// splice returns a copy of l with one entry changed. The new entry is inserted at index at; with replace it takes the
-// place of the entry there, which must have the same key. The result is the same as that of makeLeaf with all entries,
-// but splice is faster. ok is false if it cannot be used: the prefix or suffix would change, or the size or number of
-// entries would exceed the limit.
-func (l leaf) splice(at int, key, value []byte, replace bool) (next leaf, ok bool) {
-	middle, ok := l.middleOf(key)
-	count, from := l.count(), leafHeaderSize+l.shared() // from is the position of the tags
-	offsets := from + count
-	added := entryOverhead
-	begin, end := l.offset(offsets, at, count), 0 // position of the replaced entry; both are the same for an insertion
-	if replace {
-		added, end = 0, l.offset(offsets, at+1, count)
-	} else {
-		end = begin
-	}
-	grown := uvarintLen(len(middle)) + len(middle) + len(value) - (end - begin) // growth of the encoded entries
-	size := len(l) + added + grown
-	if !ok || len(l) > leafSize || size > leafSize || !replace && count == maxLeafEntries {
-		return nil, false
-	}
-	if replace && grown == 0 {
-		next = append(leaf(nil), l...) // faster than make, which would clear the memory first
-		copy(next[end-len(value):], value)
-		return next, true
-	}
-	next = make(leaf, size)
-	copy(next, l[:from+at])
-	addedEntries := added / entryOverhead
-	binary.LittleEndian.PutUint16(next, uint16(count+addedEntries))
-	if !replace {
-		next[from+at] = tagOf(middle)
-	}
-	copy(next[from+at+addedEntries:], l[from+at:offsets])
-	to := offsets + addedEntries // position of the offsets in next
-	copyOffsets(next[to:to+2*at], l[offsets:offsets+2*at], added)
-	binary.LittleEndian.PutUint16(next[to+2*at:], uint16(begin+added))
-	following := at + 1 - addedEntries // index in l of the entry after the new one
-	copyOffsets(next[to+2*at+2:], l[offsets+2*following:offsets+2*count], added+grown)
-	n := offsets + 2*count + added
-	n += copy(next[n:], l[offsets+2*count:begin])
-	n += binary.PutUvarint(next[n:], uint64(len(middle)))
-	n += copy(next[n:], middle)
-	n += copy(next[n:], value)
-	copy(next[n:], l[end:])
-	return next, true
-}
-
-// copyOffsets copies 16-bit offsets from src to dst and adds by to each. It works on four offsets at a time.
-func copyOffsets(dst, src []byte, by int) {
-	const ones, high = 0x0001_0001_0001_0001, 0x8000_8000_8000_8000
-	each := uint64(uint16(by)) * ones
-	for len(src) >= 8 && len(dst) >= 8 {
-		x := binary.LittleEndian.Uint64(src)
-		// The highest bits are added without carry, so that no sum overflows into the next offset.
-		sum := (x&^high + each&^high) ^ (x^each)&high
-		binary.LittleEndian.PutUint64(dst, sum)
-		src, dst = src[8:], dst[8:]
-	}
-	for len(src) >= 2 && len(dst) >= 2 {
-		binary.LittleEndian.PutUint16(dst, binary.LittleEndian.Uint16(src)+uint16(by))
-		src, dst = src[2:], dst[2:]
-	}
+	return low, false
 }

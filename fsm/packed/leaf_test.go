@@ -35,21 +35,23 @@ func TestLeaf(t *testing.T) {
 	for range 500 {
 		entries := randomEntries(r, 60)
 		l := makeLeaf(entries)
-		got, _ := l.appendTo(nil, nil)
+		var editor Editor
+		editor.loadEntries(l)
+		got := editor.entries
 		if !slices.EqualFunc(got, entries, func(a, b entry) bool {
 			return bytes.Equal(a.key, b.key) && bytes.Equal(a.value, b.value)
 		}) {
 			t.Fatalf("leaf of %q holds %q", entries, got)
 		}
 		var w blockWriter
-		if read, err := readBlock(nil, l.encode(&w)); err != nil || !bytes.Equal(makeLeaf(read), l) {
+		if read, err := readBlock(nil, w.encodeLeaf(l)); err != nil || !bytes.Equal(makeLeaf(read), l) {
 			t.Fatalf("leaf of %q read again: %v, %q", entries, err, read)
 		}
 		for _, e := range append(randomEntries(r, 60), entries...) {
 			for _, key := range [][]byte{e.key, e.key[:len(e.key)/2], append(bytes.Clone(e.key), 'a')} {
 				place, there := slices.BinarySearchFunc(entries, key, func(e entry, key []byte) int { return bytes.Compare(e.key, key) })
-				if at, found := l.find(key); at != place || found != there {
-					t.Fatalf("find(%q) in %q is %d %v, want %d %v", key, entries, at, found, place, there)
+				if at, found := l.search(key); at != place || found != there {
+					t.Fatalf("search(%q) in %q is %d %v, want %d %v", key, entries, at, found, place, there)
 				}
 				at, value, found := l.lookup(key)
 				if found != there || found && (at != place || !bytes.Equal(value, entries[place].value)) {
@@ -75,13 +77,16 @@ func TestLeaf_Splice(t *testing.T) {
 				e.key = slices.Concat(l.prefix(), middle, l.suffix())
 			}
 		}
-		at, replace := l.find(e.key)
+		at, replace := l.search(e.key)
+		var next leaf
+		var ok bool
 		if replace {
 			want[at] = e
+			next, ok = l.withValue(at, e.value)
 		} else {
 			want = slices.Insert(want, at, e)
+			next, ok = l.withEntry(at, e.key, e.value)
 		}
-		next, ok := l.splice(at, e.key, e.value, replace)
 		if !ok {
 			continue
 		}

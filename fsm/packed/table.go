@@ -89,7 +89,7 @@ func (t *Table) All() iter.Seq2[[]byte, []byte] { return t.Prefix(nil) }
 func (t *Table) Prefix(prefix []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for l, at := range t.leavesFrom(prefix, false) {
-			keys := make([]byte, 0, l.keyBytes(at))
+			keys := make([]byte, 0, l.keyBytesFrom(at))
 			for ; at < l.count(); at++ {
 				from := len(keys)
 				keys = l.appendKey(keys, at)
@@ -113,7 +113,7 @@ func (t *Table) Search(after []byte, wanted func(prefix, suffix, rest []byte) bo
 	return func(yield func(key, value []byte) bool) {
 		key := []byte{}
 		for l, at := range t.leavesFrom(after, after != nil) {
-			if wanted != nil && !wanted(l.prefix(), l.suffix(), l[l.offset(l.offsets(), at, l.count()):]) {
+			if wanted != nil && !wanted(l.prefix(), l.suffix(), l[l.recordStart(at):]) {
 				continue
 			}
 			key = append(key[:0], l.prefix()...)
@@ -146,7 +146,7 @@ func (n *node) walk(key []byte, after bool, yield func(leaf, int) bool) bool {
 			continue
 		}
 		l := n.leaves[i]
-		at, found := l.find(key)
+		at, found := l.search(key)
 		if found && after {
 			at++
 		}
@@ -163,7 +163,7 @@ func (t *Table) Blocks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var w blockWriter
 		for l := range t.leavesFrom(nil, false) {
-			if !yield(l.encode(&w)) {
+			if !yield(w.encodeLeaf(l)) {
 				return
 			}
 		}
@@ -181,7 +181,7 @@ func (t *Table) Drain() iter.Seq[[]byte] {
 		var w blockWriter
 		for i, l := range leaves {
 			leaves[i] = nil
-			if !yield(l.encode(&w)) {
+			if !yield(w.encodeLeaf(l)) {
 				return
 			}
 		}
@@ -250,7 +250,7 @@ func (a *Assembler) Blocks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var w blockWriter
 		for _, l := range slices.Concat(a.runs()...) {
-			if !yield(l.encode(&w)) {
+			if !yield(w.encodeLeaf(l)) {
 				return
 			}
 		}
