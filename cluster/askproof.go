@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 )
 
 // A node that has just started asks the leader for its first proof, which is quicker than to wait for the leader's next request.
@@ -18,9 +21,9 @@ const untoldAfter = 2 * time.Second
 func (n *Node) askForProofs() {
 	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
 		if at := n.lookups.view.Load().provedAt(); at > 0 && n.uptime() < at+untoldAfter {
-			sleep(n.ctx, at+untoldAfter-n.uptime())
+			wait.Sleep(n.ctx, at+untoldAfter-n.uptime())
 		} else if n.peers.count() >= largeCluster && !n.peers.hasOldVoter() { // a question costs two entries in every log
-			sleep(n.ctx, statusPause)
+			wait.Sleep(n.ctx, statusPause)
 		} else if err := n.askForProof(); err != nil {
 			n.logger.Debug("no proof from the leader", "err", err)
 		}
@@ -55,7 +58,7 @@ func (n *Node) askForProof() error {
 
 // serveApplied answers askApplied. It returns nil only if the tables of the asking node fit this leader's log.
 func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) error {
-	var applied position
+	var applied consensus.Position
 	if err := json.Unmarshal(payload, &applied); err != nil {
 		return fmt.Errorf("%w: malformed position", ErrRefused)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 )
 
@@ -50,7 +51,7 @@ type bootstrapper struct {
 	coordinating atomic.Bool // an attempt collects pledges or uses them
 	sawCluster   atomic.Bool // this process has seen a member of a cluster, which may be unreachable now
 
-	pledging    lock      // held by pledgeTo; guards contactedAt
+	pledging    wait.Lock // held by pledgeTo; guards contactedAt
 	contactedAt time.Time // when ContactAll returned last
 }
 
@@ -67,7 +68,7 @@ func (b *bootstrapper) run() {
 			lastReason = err.Error()
 		}
 		if !b.raft.formed() {
-			sleep(b.ctx, bootstrapPause+rand.N(bootstrapPause))
+			wait.Sleep(b.ctx, bootstrapPause+rand.N(bootstrapPause))
 		}
 	}
 	// The other nodes announce their cluster when they are ready.
@@ -184,10 +185,10 @@ func (b *bootstrapper) firstConfiguration(pledged map[string]gossip.Member) (raf
 // pledgeTo promises to form a cluster only with this coordinator. The promise is kept on disk, and holds while the coordinator
 // may rely on it.
 func (b *bootstrapper) pledgeTo(ctx context.Context, coordinator string) error {
-	if err := b.pledging.acquire(ctx); err != nil {
+	if err := b.pledging.Acquire(ctx); err != nil {
 		return err
 	}
-	defer b.pledging.release()
+	defer b.pledging.Release()
 
 	if b.checkMayBootstrap() == nil && time.Since(b.contactedAt) > contactValidFor {
 		if err := b.members.ContactAll(b.ctx); err != nil {

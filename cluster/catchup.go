@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
+
+	"postraft/cluster/internal/wait"
 )
 
 // CatchUp waits until this node has applied every write that the leader had applied before the call, which includes all
@@ -29,7 +31,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 type leaderIndex struct {
 	peers *peers
 
-	asking  lock      // guards the fields below, and is held during a request
+	asking  wait.Lock // guards the fields below, and is held during a request
 	askedAt time.Time // when the latest request was sent
 	index   uint64    // the answer to that request
 	err     error     // why that request has failed
@@ -37,10 +39,10 @@ type leaderIndex struct {
 
 // since returns the outcome of a request that was sent after the given time. It sends one unless another caller has.
 func (l *leaderIndex) since(ctx context.Context, after time.Time) (uint64, error) {
-	if err := l.asking.acquire(ctx); err != nil {
+	if err := l.asking.Acquire(ctx); err != nil {
 		return 0, err
 	}
-	defer l.asking.release()
+	defer l.asking.Release()
 	if !l.askedAt.After(after) {
 		l.askedAt = time.Now()
 		l.index, l.err = l.ask(ctx)

@@ -53,7 +53,7 @@ func findWrongTables(found map[string][]fsm.Checkpoint, voters []string) map[str
 // leadership; the next leader does the rest.
 func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
 	reason := fmt.Sprintf("tables of %s differ from those of the majority at index %d", nameOf(id), index)
-	l.events.add(EventDigestMismatch)
+	l.events.Add(EventDigestMismatch)
 	l.setWrongTables(id, reason)
 	l.logger.Error("tables have diverged", "member", nameOf(id), "id", id, "index", index)
 	if id == l.id {

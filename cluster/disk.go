@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/logbridge"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 )
 
@@ -38,12 +40,12 @@ func openDisk(p *nodeBase) (d *disk, err error) {
 			"start it once with: postraft agent --reset", ErrRefused, d.dir)
 	}
 	if d.discarded != "" {
-		d.events.add(EventHealed)
+		d.events.Add(EventHealed)
 	}
 	cluster, _ := d.dir.Read(store.ClusterFile) // after an error, the next leader tells it again
 	d.cluster.Store(&cluster)
 	opts := store.Options{LogFault: d.cfg.LogFault}
-	if d.Stores, err = store.Open(string(d.dir), opts, raftLogger(d.logger), d.logger); err != nil {
+	if d.Stores, err = store.Open(string(d.dir), opts, logbridge.Raft(d.logger), d.logger); err != nil {
 		return nil, err
 	}
 	// Raft stores term 1 and then the first configuration. If the process has ended in between, raft would never form a cluster.
@@ -95,16 +97,16 @@ func (d *disk) explain(failure string, h store.Health) error {
 
 // watch counts and logs when this node can no longer write. It returns when the node ends.
 func (d *disk) watch() {
-	for failing := false; d.ctx.Err() == nil; sleep(d.ctx, d.cfg.leaderLease()/4) {
+	for failing := false; d.ctx.Err() == nil; wait.Sleep(d.ctx, d.cfg.leaderLease()/4) {
 		err := d.err()
 		switch {
 		case failing == (err != nil): // no change
 		case err == nil:
 			d.logger.Info("disk writes have resumed")
 		case d.Disk.Health().Failing != nil: // package store has logged it
-			d.events.add(EventDiskFailing)
+			d.events.Add(EventDiskFailing)
 		default:
-			d.events.add(EventDiskStuck)
+			d.events.Add(EventDiskStuck)
 			d.logger.Error("disk is unresponsive; this node will not lead or start elections until it recovers", "err", err)
 		}
 		failing = err != nil
@@ -146,7 +148,7 @@ func (d *disk) clusterID() string {
 
 // saveCluster writes the id of the cluster whenever it has changed, until the node ends. So no request waits for the disk.
 func (d *disk) saveCluster() {
-	for saved := ""; d.ctx.Err() == nil; sleep(d.ctx, time.Second) {
+	for saved := ""; d.ctx.Err() == nil; wait.Sleep(d.ctx, time.Second) {
 		if id := d.clusterID(); id != saved && d.dir.Write(store.ClusterFile, id) == nil {
 			saved = id
 		}

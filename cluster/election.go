@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 )
 
@@ -35,7 +36,7 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 			continue
 		}
 		if len(r.servers()) >= largeCluster && !r.isVoter(r.id) { // only voters call elections
-			sleep(leadership, time.Second)
+			wait.Sleep(leadership, time.Second)
 			continue
 		}
 		err := port.Hold(leadership, address)

@@ -3,10 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"log"
 	"slices"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/store"
 )
 
@@ -29,7 +29,7 @@ func (n *Node) newMembers() *gossip.Members {
 		Conflict:  func(id, address string) { n.survey.setCopyAddress(id, address) },
 		Network:   n.cfg.Network,
 		Logger:    n.logger,
-		Library:   log.New(gossipWriter{to: n.logger, refused: n.port.CountStranger}, "", 0),
+		Library:   logbridge.Gossip(n.logger, n.port.CountStranger),
 	})
 }
 

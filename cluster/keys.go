@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 )
@@ -57,7 +58,7 @@ func (k Keys) distrust() (closed int) {
 
 // watchCertificate warns once a day while the operator's certificate is about to expire, until the node ends.
 func (k Keys) watchCertificate() {
-	for ; k.ctx.Err() == nil; sleep(k.ctx, 24*time.Hour) {
+	for ; k.ctx.Err() == nil; wait.Sleep(k.ctx, 24*time.Hour) {
 		for _, w := range k.identity.Warnings() {
 			k.logger.Warn("certificate", "warning", w)
 		}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/wait"
 )
 
 // This file paces the messages of a leader in a large cluster. Raft sends each follower about 27 messages a second, even if there
@@ -57,9 +59,9 @@ func (t *transport) pauseAfter(m *raft.AppendEntriesRequest, sent time.Time) {
 	isCommand := func(e *raft.Log) bool { return e.Type != raft.LogConfiguration }
 	switch {
 	case isHeartbeat(m):
-		sleep(t.raft.ctx, t.raft.cfg.HeartbeatTimeout/4-time.Since(sent))
+		wait.Sleep(t.raft.ctx, t.raft.cfg.HeartbeatTimeout/4-time.Since(sent))
 	case len(m.Entries) > 0 && !slices.ContainsFunc(m.Entries, isCommand):
-		sleep(t.raft.ctx, admissionPause)
+		wait.Sleep(t.raft.ctx, admissionPause)
 	case m.LeaderCommitIndex == last: // the nonvoter has all entries, and knows that they are committed
 		select {
 		case <-added:

@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 	"postraft/fsm"
 )
@@ -73,7 +75,7 @@ func (l *leader) commitFirst(ctx context.Context) error {
 	for {
 		err := l.commitEmpty(ctx)
 		if err == nil {
-			l.events.add(EventElection)
+			l.events.Add(EventElection)
 			return nil
 		}
 		// This can fail while the leadership continues: the disk may fail for a while, or a leadership transfer may not
@@ -106,13 +108,13 @@ func (l *leader) run(ctx context.Context) {
 		}
 		// A new leader waits before it judges its disk. So the leadership does not go round all the time if all disks are slow.
 		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
-			l.events.add(EventDiskSlow)
+			l.events.Add(EventDiskSlow)
 			l.handOver(ctx, "disk writes take longer than the leader lease")
 		} else if l.isUnreachable() {
 			l.handOver(ctx, "most voters cannot reach this node's port")
 		}
 		if slices.Equal(before, l.raft.servers()) { // after a change, the next one may be due
-			sleep(ctx, leaderRound*time.Duration(1+len(before)/50))
+			wait.Sleep(ctx, leaderRound*time.Duration(1+len(before)/50))
 		}
 	}
 }
@@ -120,7 +122,7 @@ func (l *leader) run(ctx context.Context) {
 // isUnreachable reports whether a majority of the voters gets no answer from this leader, because of a firewall perhaps.
 // Raft does not notice that: it sends its messages from the leader to the others.
 func (l *leader) isUnreachable() bool {
-	return isMajority(l.raft.voters(), func(id string) bool { s := l.healthOf(id); return s.err == nil && s.status.LeaderSilent })
+	return consensus.IsMajority(l.raft.voters(), func(id string) bool { s := l.healthOf(id); return s.err == nil && s.status.LeaderSilent })
 }
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
@@ -176,10 +178,10 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 // makeChange carries out a change, unless the servers are no longer those for which it was planned: a server that has left
 // meanwhile must not come back.
 func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) error {
-	if l.raft.reconfiguring.acquire(ctx) != nil {
+	if l.raft.reconfiguring.Acquire(ctx) != nil {
 		return nil // The leadership has ended.
 	}
-	defer l.raft.reconfiguring.release()
+	defer l.raft.reconfiguring.Release()
 	if !slices.Equal(plannedFor, l.raft.servers()) {
 		return nil
 	}
@@ -209,7 +211,7 @@ func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
 	}
 	l.logger.Info(string(c.kind), "member", nameOf(c.id), "id", c.id, "reason", c.why)
 	if c.event != "" {
-		l.events.add(c.event)
+		l.events.Add(c.event)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 )
 
@@ -79,7 +81,7 @@ func (n *Node) removeSelfPatiently(ctx context.Context) error {
 		if err == nil || !errors.Is(tried.reason, ErrRefused) {
 			return err
 		}
-		sleep(ctx, refusedLeavePause)
+		wait.Sleep(ctx, refusedLeavePause)
 		if ctx.Err() != nil {
 			return err
 		}
@@ -126,10 +128,10 @@ func (n *Node) removeServer(ctx context.Context, id string, tried *attempts) err
 
 // serveRemove serves askRemove. A leader does not remove itself: it transfers its leadership, and the next leader is asked.
 func (l *leader) serveRemove(ctx context.Context, id string) error {
-	if err := l.raft.reconfiguring.acquire(ctx); err != nil {
+	if err := l.raft.reconfiguring.Acquire(ctx); err != nil {
 		return fmt.Errorf("%w: %w", peer.ErrNotDone, err)
 	}
-	defer l.raft.reconfiguring.release()
+	defer l.raft.reconfiguring.Release()
 
 	if l.raft.isVoter(id) {
 		if err := l.prepareVoterRemoval(ctx, id); err != nil {
@@ -196,9 +198,9 @@ func (l *leader) checkQuorum(departing string, remaining []string, answers map[s
 	switch {
 	case len(remaining) == 0:
 		return fmt.Errorf("%w: this is the only voter; to dissolve the cluster, stop the agent and delete its data directory", ErrRefused)
-	case isMajority(remaining, answered):
+	case consensus.IsMajority(remaining, answered):
 		return nil
-	case isMajority(remaining, running):
+	case consensus.IsMajority(remaining, running):
 		return fmt.Errorf("%w: too few of the other voters responded in time", peer.ErrNotDone)
 	}
 	return fmt.Errorf("%w: without %s the cluster would lose quorum; first start, repair or remove the voters that have failed",

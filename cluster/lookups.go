@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 )
 
@@ -19,12 +21,12 @@ type lookupGuard struct {
 
 	expectsLeader atomic.Bool // this node has started, and the others have a leader that has not reached it yet (moved.go)
 
-	mu        sync.Mutex    // guards the fields below, and is held while view is replaced
-	run       uint64        // random number of this run of the node; see statement
-	provedBy  string        // server id of the present leader, once that leader has sent a proof; else empty
-	toCompare position      // the newest entry that was applied before raft started, or while provedBy was set
-	ahead     time.Duration // the leader's wall clock minus this node's clock; 0 before the first notice
-	hearsay   leaderHearsay // see presumedLeader
+	mu        sync.Mutex         // guards the fields below, and is held while view is replaced
+	run       uint64             // random number of this run of the node; see statement
+	provedBy  string             // server id of the present leader, once that leader has sent a proof; else empty
+	toCompare consensus.Position // the newest entry that was applied before raft started, or while provedBy was set
+	ahead     time.Duration      // the leader's wall clock minus this node's clock; 0 before the first notice
+	hearsay   leaderHearsay      // see presumedLeader
 }
 
 // newLookupGuard must be called before raft is started.
@@ -66,7 +68,7 @@ func (g *lookupGuard) tables() tablesState { return g.view.Load().tables }
 
 // tickUntilEnd calls tick until the node ends.
 func (g *lookupGuard) tickUntilEnd() {
-	for ; g.ctx.Err() == nil; sleep(g.ctx, tickInterval) {
+	for ; g.ctx.Err() == nil; wait.Sleep(g.ctx, tickInterval) {
 		g.tick()
 	}
 }

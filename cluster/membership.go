@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"postraft/cluster/gossip"
-
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/gossip"
+	"postraft/cluster/internal/consensus"
 )
 
 const maxLag = 256 // a nonvoter that lacks more entries than this is not promoted
@@ -163,7 +164,7 @@ func (v *clusterView) planDemotion(voters, dead []string) change {
 		return change{}
 	}
 	left := slices.DeleteFunc(slices.Clone(voters), func(id string) bool { return id == c.id })
-	if !isMajority(left, func(id string) bool { return id == v.self || v.state(id).answersNow() }) {
+	if !consensus.IsMajority(left, func(id string) bool { return id == v.self || v.state(id).answersNow() }) {
 		return change{}
 	}
 	return c
@@ -178,12 +179,6 @@ func (v *clusterView) leastUseful(voters []string) string {
 	}
 	slices.SortStableFunc(others, func(a, b string) int { return v.inZoneOf(a, voters) - v.inZoneOf(b, voters) })
 	return others[len(others)-1]
-}
-
-// isMajority reports whether something holds for more than half of the voters.
-func isMajority[T any](voters []T, holds func(T) bool) bool {
-	others := slices.DeleteFunc(slices.Clone(voters), holds)
-	return len(voters)-len(others) > len(voters)/2
 }
 
 // nextVoter returns the nonvoter to promote next, or "" if there is none. It must have been healthy for stableFor. The zone

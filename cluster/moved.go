@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/wait"
 )
 
 // A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has
@@ -34,7 +35,7 @@ func (n *Node) sendAddress() {
 		n.raft.waitForLeader(soon)
 		cancel()
 	}
-	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); sleep(n.ctx, time.Second) {
+	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); wait.Sleep(n.ctx, time.Second) {
 		ids := n.peers.memberIDs() // Servers may have joined while this node was down.
 		if leader := n.raft.leaderID(); leader != "" && otherAt.IsZero() {
 			ids = []string{leader} // its gossip may have an address from before the previous start

@@ -11,12 +11,17 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/event"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/throttle"
 	"postraft/fsm"
 )
+
+// maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.
+const maxWarnings = 2000
 
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
@@ -45,7 +50,7 @@ type nodeBase struct {
 	id       string // raft server id: NAME/RANDOM
 	openedAt time.Time
 	logger   *slog.Logger
-	events   events
+	events   *event.Counters
 	report   atomic.Pointer[report] // of the leader, about all members
 	ctx      context.Context        // ends with the node; its cause is the reason
 	cancel   context.CancelCauseFunc
@@ -66,7 +71,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	logger := throttle.New(maxWarnings).Logger(cfg.Logger, "member").With("node", cfg.Name)
-	p := &nodeBase{cfg: cfg, openedAt: time.Now(), logger: logger, events: newEvents()}
+	p := &nodeBase{cfg: cfg, openedAt: time.Now(), logger: logger, events: event.NewCounters()}
 	p.report.Store(&report{AllWatched: cfg.WatchedFiles})
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	n := &Node{nodeBase: p, done: make(chan struct{})}
@@ -122,10 +127,10 @@ func (n *Node) start() (err error) {
 // connectParts makes the parts of the node that use each other.
 func (n *Node) connectParts() {
 	n.members = n.newMembers()
-	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: newLock()}
+	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: wait.NewLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
 	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
-	n.leaderIndex = &leaderIndex{peers: n.peers, asking: newLock()}
+	n.leaderIndex = &leaderIndex{peers: n.peers, asking: wait.NewLock()}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
 	n.bootstrap = &bootstrapper{
@@ -134,7 +139,7 @@ func (n *Node) connectParts() {
 		peers:    n.peers,
 		members:  n.members,
 		dir:      n.disk.dir,
-		pledging: newLock(),
+		pledging: wait.NewLock(),
 	}
 	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
 }
@@ -153,7 +158,7 @@ func (n *Node) markReady() {
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)
 	if n.peers.count() >= largeCluster { // this gossip would slow down the admission of other new nodes
-		sleep(n.ctx, 15*time.Second)
+		wait.Sleep(n.ctx, 15*time.Second)
 	}
 	if n.ctx.Err() == nil {
 		n.members.Announce()

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 )
 
 // This file is how a leader makes proofs (read.go). So a node learns that its tables are current without reaching the leader.
@@ -20,10 +23,10 @@ import (
 
 // A statement is what a server says about itself, so that the leader can make a proof for it.
 type statement struct {
-	Run     uint64        // random number of this run of the node, whose clock began at 0; 0 means no statement
-	Clock   time.Duration // of the node
-	Applied position      // an entry in the node's tables, which the leader's log must have
-	Waits   bool          `json:",omitempty"` // the node has no proof that still counts
+	Run     uint64             // random number of this run of the node, whose clock began at 0; 0 means no statement
+	Clock   time.Duration      // of the node
+	Applied consensus.Position // an entry in the node's tables, which the leader's log must have
+	Waits   bool               `json:",omitempty"` // the node has no proof that still counts
 }
 
 // A notice is what the leader sends with each request for a server's status.
@@ -63,7 +66,7 @@ func (p *proving) addAnswer(asked time.Time, answer heard, inTerm bool) {
 // takeConfirmed returns toProve and moves on, if a majority of the voters has confirmed the leader since. Else it returns no
 // statement.
 func (p *proving) takeConfirmed(voters []proving) (s statement) {
-	if isMajority(voters, func(v proving) bool { return v.confirmed.After(p.toProve.at) }) {
+	if consensus.IsMajority(voters, func(v proving) bool { return v.confirmed.After(p.toProve.at) }) {
 		s, p.toProve = p.toProve.statement, p.latest
 	}
 	return s
@@ -84,7 +87,7 @@ func (l *leader) askServers(ctx context.Context) {
 		for id, s := range l.takeDueServers(round%hurry == 0) {
 			asking.Go(func() { l.askServer(ctx, id, s) })
 		}
-		sleep(ctx, statusPause/hurry)
+		wait.Sleep(ctx, statusPause/hurry)
 	}
 }
 
@@ -169,7 +172,7 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 //
 // Raft does not always notice this. A restored voter can vote twice in the same term, so two different entries can have the
 // same index and term. Their checksums differ.
-func (r *raftNode) logHas(applied position) bool {
+func (r *raftNode) logHas(applied consensus.Position) bool {
 	stamp, ok := r.disk.Log.Stamp(applied.Index)
 	if !ok {
 		return applied.Index <= r.fsm.State().Index // a snapshot may have replaced the entry

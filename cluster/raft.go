@@ -12,6 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/logbridge"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/fsm"
 )
@@ -35,7 +38,7 @@ type raftNode struct {
 
 	// reconfiguring is held while a server is added or removed. Raft's own guard for that needs the index of the configuration,
 	// which GetConfiguration always reports as 0.
-	reconfiguring lock
+	reconfiguring wait.Lock
 
 	leaderChanged func() // called by raft when this node hears another leader, or none any more
 
@@ -47,7 +50,7 @@ type raftNode struct {
 // start starts raft. The other fields must be set before.
 func (r *raftNode) start() (err error) {
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = raft.ServerID(r.id), raftLogger(r.logger)
+	c.LocalID, c.Logger = raft.ServerID(r.id), logbridge.Raft(r.logger)
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.cfg.HeartbeatTimeout, r.cfg.HeartbeatTimeout, r.cfg.leaderLease()
 	c.SnapshotInterval = 30 * time.Second
 	// Keep more entries than there are between two snapshots. If the newest snapshot is damaged, the older one and the log
@@ -79,7 +82,7 @@ const minLogSize = 32 << 20
 // limitLog cuts the log when it is large beside the tables, because a start reads all of it. Raft itself only counts entries, and
 // those of an import are a thousand times larger than others. The entries after the last snapshot but one stay.
 func (r *raftNode) limitLog() {
-	for usual := r.ReloadableConfig(); r.ctx.Err() == nil; sleep(r.ctx, 5*time.Second) {
+	for usual := r.ReloadableConfig(); r.ctx.Err() == nil; wait.Sleep(r.ctx, 5*time.Second) {
 		snapshots, err := r.disk.Snapshots.List()
 		// The entries of an unfinished import do not count. Each snapshot would write all of it again, which takes quadratic time.
 		if err != nil || r.disk.Log.Size()-r.fsm.StagedSize() < max(minLogSize, r.fsm.State().Size()/2) {
@@ -128,14 +131,6 @@ func (r *raftNode) backOff(ctx context.Context) error {
 		return ErrClosed
 	}
 	return nil
-}
-
-// sleep returns after this time, or when ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // waitForLeader returns when a leader is known.
@@ -218,50 +213,44 @@ func (r *raftNode) await(ctx context.Context, future raft.Future) error {
 	}
 }
 
-// A position identifies an entry of the log.
-type position struct {
-	Index, Term uint64
-	Checksum    []byte `json:",omitempty"` // only if it is known
-}
-
 // lastApplied returns the newest entry in this node's tables.
-func (r *raftNode) lastApplied() position {
+func (r *raftNode) lastApplied() consensus.Position {
 	s := r.fsm.State()
 	if stamp, ok := r.disk.Log.Stamp(s.Index); ok && stamp.Term == s.Term {
-		return position{s.Index, s.Term, stamp.Checksum[:]}
+		return consensus.Position{Index: s.Index, Term: s.Term, Checksum: stamp.Checksum[:]}
 	}
-	return position{Index: s.Index, Term: s.Term} // a snapshot has replaced the entry
+	return consensus.Position{Index: s.Index, Term: s.Term} // a snapshot has replaced the entry
 }
 
 // propose appends a command to the log of this node, which must be the leader, and returns its position once it is
 // committed. The error is peer.ErrNotDone if the command is certainly not in the log. With any other error it may be there.
-func (r *raftNode) propose(ctx context.Context, command []byte) (position, error) {
+func (r *raftNode) propose(ctx context.Context, command []byte) (consensus.Position, error) {
 	future := r.Apply(command, enqueueTimeout)
 	err := r.await(ctx, future)
 	if stuck := r.transfers.add(err); stuck != nil {
-		r.events.add(EventTransferStuck)
+		r.events.Add(EventTransferStuck)
 		r.fail(stuck)
 	}
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||
 		errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-		return position{}, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+		return consensus.Position{}, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
 	}
 	if err == nil {
 		err, _ = future.Response().(error)
 	}
 	if err != nil {
-		return position{}, err
+		return consensus.Position{}, err
 	}
 	stamp, ok := r.disk.Log.Stamp(future.Index())
 	if !ok {
-		return position{}, raft.ErrLogNotFound
+		return consensus.Position{}, raft.ErrLogNotFound
 	}
-	return position{Index: future.Index(), Term: stamp.Term}, nil
+	return consensus.Position{Index: future.Index(), Term: stamp.Term}, nil
 }
 
 // waitApplied returns when this node has applied a committed entry. The leader tells a follower only with its next message,
 // up to 50 ms later, that an entry is committed. So waitApplied tells this node's raft as soon as the entry is in its log.
-func (r *raftNode) waitApplied(ctx context.Context, at position) error {
+func (r *raftNode) waitApplied(ctx context.Context, at consensus.Position) error {
 	for r.fsm.State().Index < at.Index {
 		last, added := r.disk.Log.Added()
 		if last >= at.Index {
@@ -280,7 +269,7 @@ func (r *raftNode) waitApplied(ctx context.Context, at position) error {
 
 // notifyCommitted tells this node's raft that an entry in its log is committed, before the leader's next message does. The
 // entries before it are committed too, by the Log Matching Property (raft paper, section 5.3).
-func (r *raftNode) notifyCommitted(at position) {
+func (r *raftNode) notifyCommitted(at consensus.Position) {
 	term := r.CurrentTerm()
 	address, leader := r.LeaderWithID()
 	if leader == "" || string(leader) == r.id || r.CurrentTerm() != term {

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/wait"
 )
 
 // This file works around faults of hashicorp/raft. Each workaround can be deleted when raft has fixed the fault.
@@ -39,32 +42,24 @@ func limitCommit(m *raft.AppendEntriesRequest) {
 //
 // Only a candidate whose log is newer than this node's can know a newer configuration. All others remain subject to raft's
 // check, so a removed server cannot raise the term of a node that knows of the removal.
-func (t *transport) admitCandidate(header *raft.RPCHeader, candidateLast position) {
+func (t *transport) admitCandidate(header *raft.RPCHeader, candidateLast consensus.Position) {
 	voters := t.raft.voters()
 	if len(voters) == 0 || slices.Contains(voters, string(header.ID)) {
 		return
 	}
-	if candidateLast.isNewerThan(t.raft.lastEntry()) {
+	if candidateLast.IsNewerThan(t.raft.lastEntry()) {
 		header.ID = []byte(voters[0])
 	}
 }
 
 // lastEntry returns the position of the last entry in this node's log or snapshot.
-func (r *raftNode) lastEntry() position {
+func (r *raftNode) lastEntry() consensus.Position {
 	index := r.LastIndex()
 	if stamp, ok := r.disk.Log.Stamp(index); ok {
-		return position{Index: index, Term: stamp.Term}
+		return consensus.Position{Index: index, Term: stamp.Term}
 	}
 	term, _ := strconv.ParseUint(r.Stats()["last_snapshot_term"], 10, 64) // Raft has formatted the number.
-	return position{Index: index, Term: term}
-}
-
-// isNewerThan compares the last entries of two logs (raft paper, section 5.4.1).
-func (p position) isNewerThan(other position) bool {
-	if p.Term != other.Term {
-		return p.Term > other.Term
-	}
-	return p.Index > other.Index
+	return consensus.Position{Index: index, Term: term}
 }
 
 // maxMessageBytes limits the entries in one message. A message must arrive within the transport's timeout, or raft sends it
@@ -99,7 +94,7 @@ func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, arg
 		if err == nil || !t.shouldResend(id, args) {
 			return err
 		}
-		sleep(t.raft.ctx, pause)
+		wait.Sleep(t.raft.ctx, pause)
 	}
 }
 
@@ -183,7 +178,7 @@ func (t *transport) installSnapshot(r raft.RPC, m *raft.InstallSnapshotRequest) 
 	case a := <-answered:
 		r.RespChan <- a
 		if done, ok := a.Response.(*raft.InstallSnapshotResponse); ok && done.Success && t.raft.LastIndex() > m.LastLogIndex {
-			t.raft.events.add(EventSnapshotLoop)
+			t.raft.events.Add(EventSnapshotLoop)
 			t.raft.fail(fmt.Errorf("a snapshot has replaced a longer log: %w", ErrRestart))
 		}
 	case <-t.raft.ctx.Done():

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"postraft/cluster/internal/event"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/fsm"
@@ -74,7 +74,7 @@ func (n *Node) Status() Status {
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
-		Strangers: n.port.Strangers(), Events: n.events.counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),
+		Strangers: n.port.Strangers(), Events: n.events.Counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
 	err := n.CheckServing("")
@@ -164,39 +164,15 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 
 // Names of the events that a node counts.
 const (
-	EventDiskFailing    = "disk_failing"    // writes began to fail
-	EventDiskSlow       = "disk_slow"       // leadership was transferred because of slow writes
-	EventDiskStuck      = "disk_stuck"      // a write took so long that the node stopped leading
-	EventTransferStuck  = "transfer_stuck"  // the node was restarted because a leadership transfer did not end
-	EventSnapshotLoop   = "snapshot_loop"   // the node was restarted, as it would have needed one snapshot after the other
-	EventDigestMismatch = "digest_mismatch" // the tables of a node differed from the majority's at the same index
-	EventHealed         = "healed"          // this node discarded its tables, to get them from the cluster again
-	EventVoterReplaced  = "voter_replaced"  // a dead voter was demoted after another one was promoted
-	EventVoterPromoted  = "voter_promoted"  // a nonvoter became a voter
-	EventElection       = "election"        // this node became the leader
-	EventStranger       = "stranger"        // a connection was refused: its other end did not prove membership
+	EventDiskFailing    = event.DiskFailing    // writes began to fail
+	EventDiskSlow       = event.DiskSlow       // leadership was transferred because of slow writes
+	EventDiskStuck      = event.DiskStuck      // a write took so long that the node stopped leading
+	EventTransferStuck  = event.TransferStuck  // the node was restarted because a leadership transfer did not end
+	EventSnapshotLoop   = event.SnapshotLoop   // the node was restarted, as it would have needed one snapshot after the other
+	EventDigestMismatch = event.DigestMismatch // the tables of a node differed from the majority's at the same index
+	EventHealed         = event.Healed         // this node discarded its tables, to get them from the cluster again
+	EventVoterReplaced  = event.VoterReplaced  // a dead voter was demoted after another one was promoted
+	EventVoterPromoted  = event.VoterPromoted  // a nonvoter became a voter
+	EventElection       = event.Election       // this node became the leader
+	EventStranger       = event.Stranger       // a connection was refused: its other end did not prove membership
 )
-
-// events counts events by name.
-type events map[string]*atomic.Uint64
-
-func newEvents() events {
-	e := events{}
-	for _, name := range []string{
-		EventDiskFailing, EventDiskSlow, EventDiskStuck, EventTransferStuck, EventSnapshotLoop, EventDigestMismatch, EventHealed,
-		EventVoterReplaced, EventVoterPromoted, EventElection, EventStranger,
-	} {
-		e[name] = new(atomic.Uint64)
-	}
-	return e
-}
-
-func (e events) add(name string) { e[name].Add(1) }
-
-func (e events) counts() map[string]uint64 {
-	counts := map[string]uint64{}
-	for name, count := range e {
-		counts[name] = count.Load()
-	}
-	return counts
-}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"postraft/cluster/internal/wait"
 )
 
 // otherClusterAfter is how long a member must seem to belong to another cluster before it is reported. A server that was
@@ -44,7 +46,7 @@ type leaderFault struct {
 
 // run returns when the node has ended.
 func (s *survey) run() {
-	for ; s.ctx.Err() == nil; sleep(s.ctx, time.Second) {
+	for ; s.ctx.Err() == nil; wait.Sleep(s.ctx, time.Second) {
 		leader := s.lookups.presumedLeader()
 		members := s.peers.count()
 		results := s.peers.askMembers(s.ctx, func(id string) bool { return id == leader || s.shouldAsk(id, members) })
@@ -66,7 +68,7 @@ func (s *survey) run() {
 		// The report grows with the cluster, and all nodes fetch it. So a large cluster does that less often.
 		current, _, leadership := s.raft.leader()
 		if current == leader && answers[leader].Servers != nil {
-			sleep(leadership, time.Duration(members/25)*time.Second)
+			wait.Sleep(leadership, time.Duration(members/25)*time.Second)
 		}
 	}
 }

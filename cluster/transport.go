@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/logbridge"
 )
 
 // transport is raft's TCP transport. This node can also use it to send requests to its own raft. The workarounds for faults
@@ -22,7 +25,7 @@ type transport struct {
 func newTransport(r *raftNode, peers *peers) *transport {
 	return &transport{raft: r, requests: make(chan raft.RPC), turns: make(chan struct{}, bulkTurns),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: peers.port.RaftStream(), MaxPool: 3, Timeout: 10 * time.Second, Logger: raftLogger(r.logger).Named(transportName),
+			Stream: peers.port.RaftStream(), MaxPool: 3, Timeout: 10 * time.Second, Logger: logbridge.RaftTransport(r.logger),
 			MaxRPCsInFlight: maxRPCsInFlight, ServerAddressProvider: peers,
 		})}
 }
@@ -58,9 +61,9 @@ func (t *transport) forward(r raft.RPC) {
 		limitCommit(m)
 		t.acceptAfterSnapshot(m)
 	case *raft.RequestPreVoteRequest:
-		t.admitCandidate(&m.RPCHeader, position{Index: m.LastLogIndex, Term: m.LastLogTerm})
+		t.admitCandidate(&m.RPCHeader, consensus.Position{Index: m.LastLogIndex, Term: m.LastLogTerm})
 	case *raft.RequestVoteRequest:
-		t.admitCandidate(&m.RPCHeader, position{Index: m.LastLogIndex, Term: m.LastLogTerm})
+		t.admitCandidate(&m.RPCHeader, consensus.Position{Index: m.LastLogIndex, Term: m.LastLogTerm})
 	}
 	t.pass(r)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"postraft/cluster/internal/consensus"
 	"postraft/cluster/peer"
 	"postraft/dict"
 	"postraft/fsm"
@@ -113,7 +114,7 @@ func (s *sender) send(ctx context.Context, command []byte) outcome {
 
 // propose has the present leader commit the command of the latest batch, and waits until this node has applied it.
 func (s *sender) propose(ctx context.Context, command []byte) (fsm.Result, error) {
-	var entry position
+	var entry consensus.Position
 	answer, err := s.peers.askLeader(ctx, askPropose, command)
 	if err == nil {
 		err = json.Unmarshal(answer, &entry)

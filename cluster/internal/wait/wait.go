@@ -1,0 +1,39 @@
+// Package wait has a lock and a sleep that end early when a context ends.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep returns after this time, or when ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// A Lock is a mutex for work that waits for the network. Unlike sync.Mutex, it lets a waiter give up, and does not stop the
+// simulated clock of testing/synctest. The zero value is not usable: call NewLock.
+type Lock chan struct{}
+
+// NewLock returns a Lock that nobody holds.
+func NewLock() Lock {
+	return make(Lock, 1)
+}
+
+// Acquire waits for the lock. If ctx ends first, it returns the cause, and the caller must not call Release.
+func (l Lock) Acquire(ctx context.Context) error {
+	select {
+	case l <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Release frees the lock, which the caller must hold.
+func (l Lock) Release() {
+	<-l
+}
