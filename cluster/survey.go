@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/cluster/internal/conflict"
 	"postraft/cluster/internal/wait"
 )
 
@@ -19,7 +20,7 @@ const otherClusterAfter = 3 * time.Second
 // A survey asks other agents for their status once a second. Gossip is not enough: it calls a killed agent alive for some seconds.
 // The answers show:
 //
-//   - conflicts for which this node stops (conflicts.go);
+//   - conflicts for which this node stops (package conflict);
 //   - other clusters with the same secret, as when the old servers come back after a recovery;
 //   - the leader's report about all members (faults.go), or that the leader's port does not answer;
 //   - whether this node is behind (progress.go).
@@ -51,8 +52,8 @@ func (s *survey) run() {
 		members := s.peers.count()
 		results := s.peers.askMembers(s.ctx, func(id string) bool { return id == leader || s.shouldAsk(id, members) })
 		answers := answered(results)
-		if conflict := s.findConflict(answers); conflict != nil {
-			s.stopNode(conflict)
+		if reason := s.findConflict(answers); reason != nil {
+			s.stopNode(reason)
 			return
 		}
 		for _, a := range answers {
@@ -115,17 +116,17 @@ func (s *survey) setCopyAddress(id, address string) {
 
 // findConflict compares the claim of this node with the answers, and sets unlisted.
 func (s *survey) findConflict(answers map[string]peerStatus) error {
-	if conflict := s.checkCopy(); conflict != nil {
-		return conflict
+	if reason := s.checkCopy(); reason != nil {
+		return reason
 	}
 	own := s.ownClaim()
 	unlisted := false
 	for id, a := range answers {
 		other := claimOf(id, s.peers.address(id), a)
-		if conflict := own.conflictWith(other); conflict != nil {
-			return conflict
+		if reason := own.Check(other); reason != nil {
+			return reason
 		}
-		unlisted = unlisted || own.isDisownedBy(other)
+		unlisted = unlisted || own.IsUnlistedBy(other)
 	}
 	s.unlisted.Store(unlisted)
 	return nil
@@ -142,58 +143,58 @@ func (s *survey) checkCopy() error {
 	if err != nil || a.Statement.Run == s.lookups.statement().Run { // A previous address of this host may lead to this very node.
 		return nil
 	}
-	conflict := s.ownClaim().conflictWith(claimOf(s.id, *address, a))
-	if conflict == nil { // The other agent has to stop, and may not know of this one.
+	reason := s.ownClaim().Check(claimOf(s.id, *address, a))
+	if reason == nil { // The other agent has to stop, and may not know of this one.
 		s.peers.ask(s.ctx, s.id, *address, askAddress, []byte(s.peers.port.Address()), nil)
 	}
-	return conflict
+	return reason
 }
 
-func (s *survey) ownClaim() ownClaim {
-	return ownClaim{
-		claim: claim{
-			id:      s.id,
-			cluster: s.raft.disk.clusterID(),
-			started: s.openedAt.Round(0), // The other agent gets no monotonic reading either.
-			uptime:  s.uptime(),
-			formed:  s.raft.formed(),
-			led:     s.raft.leaderID() != "",
-			servers: s.raft.serverIDs(),
+func (s *survey) ownClaim() conflict.OwnClaim {
+	return conflict.OwnClaim{
+		Claim: conflict.Claim{
+			ID:        s.id,
+			Cluster:   s.raft.disk.clusterID(),
+			Started:   s.openedAt.Round(0), // The other agent gets no monotonic reading either.
+			Uptime:    s.uptime(),
+			IsServer:  s.raft.formed(),
+			HasLeader: s.raft.leaderID() != "",
+			Servers:   s.raft.serverIDs(),
 		},
-		leaving:    s.leaving.Load(),
-		neverReady: s.lookups.tables() == tablesIncomplete,
+		Leaving:    s.leaving.Load(),
+		NeverReady: s.lookups.tables() == tablesIncomplete,
 	}
 }
 
-func claimOf(id, address string, status peerStatus) claim {
-	return claim{
-		id:      id,
-		cluster: status.Cluster,
-		address: address,
-		started: status.Started,
-		uptime:  status.Uptime,
-		formed:  status.Formed,
-		led:     status.Led,
-		leads:   len(status.Servers) > 0,
-		servers: status.Servers,
+func claimOf(id, address string, status peerStatus) conflict.Claim {
+	return conflict.Claim{
+		ID:        id,
+		Cluster:   status.Cluster,
+		Address:   address,
+		Started:   status.Started,
+		Uptime:    status.Uptime,
+		IsServer:  status.Formed,
+		HasLeader: status.Led,
+		IsLeader:  len(status.Servers) > 0,
+		Servers:   status.Servers,
 	}
 }
 
 // stopNode stops this node because of a conflict.
-func (s *survey) stopNode(conflict error) {
+func (s *survey) stopNode(reason error) {
 	switch {
-	case errors.Is(conflict, errAdmissionLost):
-		s.rejoin(errAdmissionLost)
+	case errors.Is(reason, conflict.ErrAdmissionLost):
+		s.rejoin(conflict.ErrAdmissionLost)
 		return
-	case errors.Is(conflict, errRemoved) && s.cfg.Rejoin:
-		s.rejoin(errRemoved)
+	case errors.Is(reason, conflict.ErrRemoved) && s.cfg.Rejoin:
+		s.rejoin(conflict.ErrRemoved)
 		return
-	case errors.Is(conflict, errRemoved):
+	case errors.Is(reason, conflict.ErrRemoved):
 		s.raft.disk.markLeft()
-	case errors.Is(conflict, errSameName):
+	case errors.Is(reason, conflict.ErrSameName):
 		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}
-	s.fail(fmt.Errorf("%w: %w", ErrRefused, conflict))
+	s.fail(fmt.Errorf("%w: %w", ErrRefused, reason))
 }
 
 // rejoin restarts the node without its data, so that it joins as a new member.
