@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/attempt"
 )
 
 // Diverge has this node know its tables to be wrong, as the leader's comparison would.
@@ -39,7 +41,7 @@ func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID())
 // BeginLeave has the leader remove this node, as a Leave does whose answer is lost.
 func (n *Node) BeginLeave() error {
 	n.survey.leaving.Store(true)
-	return n.removeServer(n.ctx, n.id, &attempts{})
+	return n.removeServer(n.ctx, n.id, &attempt.History{})
 }
 
 // Receive has this node get a message of a leader, and reports whether raft has accepted it.

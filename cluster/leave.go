@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/internal/attempt"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
@@ -36,14 +37,14 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	if n.peers.isAlive(ctx, id) {
 		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
 	}
-	return n.removeServer(ctx, id, &attempts{})
+	return n.removeServer(ctx, id, &attempt.History{})
 }
 
 // Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first. After
 // dict.ErrUnknownOutcome the node keeps running, and stops if it finds that it was removed after all.
 func (n *Node) Leave(ctx context.Context) error {
 	n.survey.leaving.Store(true)
-	if err := n.removeServer(ctx, n.id, &attempts{}); err != nil {
+	if err := n.removeServer(ctx, n.id, &attempt.History{}); err != nil {
 		n.survey.leaving.Store(false)
 		return err
 	}
@@ -72,13 +73,13 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 
 // removeSelfPatiently repeats the removal of this node while the leader refuses it.
 func (n *Node) removeSelfPatiently(ctx context.Context) error {
-	var tried attempts
+	var tried attempt.History
 	for {
 		if slices.Equal(n.raft.serverIDs(), []string{n.id}) && !n.hasNewcomer(ctx) {
 			return ErrLastMember
 		}
 		err := n.removeServer(ctx, n.id, &tried)
-		if err == nil || !errors.Is(tried.reason, ErrRefused) {
+		if err == nil || !errors.Is(tried.Reason(), ErrRefused) {
 			return err
 		}
 		wait.Sleep(ctx, refusedLeavePause)
@@ -108,20 +109,20 @@ func (n *Node) stopAfterLeaving() {
 
 // removeServer asks the leader to remove a server. It tries again until ctx ends, unless the leader refuses. The error is
 // dict.ErrUnknownOutcome if the server may have been removed, or may still be.
-func (n *Node) removeServer(ctx context.Context, id string, tried *attempts) error {
+func (n *Node) removeServer(ctx context.Context, id string, tried *attempt.History) error {
 	for {
-		err := tried.askLeader(ctx, n.peers, askRemove, []byte(id))
+		err := n.peers.tryLeader(ctx, tried, askRemove, []byte(id))
 		if err == nil {
 			return nil
 		}
 		if errors.Is(err, ErrRefused) {
-			return tried.failure(err)
+			return tried.Failure(err)
 		}
 		if id == n.id && n.survey.unlisted.Load() {
 			return nil // An earlier request has succeeded, and its answer was lost.
 		}
 		if n.raft.backOff(ctx) != nil {
-			return tried.failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.reason))
+			return tried.Failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.Reason()))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/attempt"
 	"postraft/cluster/peer"
 )
 
@@ -176,4 +177,15 @@ func (p *peers) askLeader(ctx context.Context, kind byte, payload []byte) ([]byt
 	defer cancel(nil)
 	defer context.AfterFunc(leadership, func() { cancel(errors.New("the leader has changed")) })()
 	return p.port.Ask(ctx, address, kind, payload)
+}
+
+// tryLeader makes one attempt to have the leader carry out a command, and records it. It sends nothing if ctx has ended.
+func (p *peers) tryLeader(ctx context.Context, tried *attempt.History, kind byte, payload []byte) error {
+	if ctx.Err() != nil {
+		tried.Record(ctx, fmt.Errorf("%w: %w", peer.ErrNotDone, context.Cause(ctx)))
+		return tried.Reason()
+	}
+	_, err := p.askLeader(ctx, kind, payload)
+	tried.Record(ctx, err)
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/internal/attempt"
 	"postraft/cluster/peer"
 	"postraft/dict"
 )
@@ -39,20 +40,20 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 
 	previous := n.raft.leaderID()
 	began := time.Now()
-	var tried attempts
+	var tried attempt.History
 	for {
 		current := n.raft.leaderID()
 		if current != "" && (current == target || target == "" && current != previous) {
 			return nil
 		}
-		err := tried.askLeader(ctx, n.peers, askTransfer, []byte(target))
+		err := n.peers.tryLeader(ctx, &tried, askTransfer, []byte(target))
 		if errors.Is(err, ErrRefused) {
-			return tried.failure(err)
+			return tried.Failure(err)
 		}
 		// The leader has tried for its whole time. Another attempt would be cut short, and its outcome would be unknown.
-		isHopeless := !tried.mayHaveEffect && time.Since(began) >= transferTimeout
+		isHopeless := !tried.MayHaveEffect() && time.Since(began) >= transferTimeout
 		if isHopeless || n.raft.backOff(ctx) != nil {
-			return tried.failure(fmt.Errorf("%s is still the leader: %w: %w", nameOf(previous), dict.ErrRetry, tried.reason))
+			return tried.Failure(fmt.Errorf("%s is still the leader: %w: %w", nameOf(previous), dict.ErrRetry, tried.Reason()))
 		}
 	}
 }
@@ -84,7 +85,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 		}
 	}
 	required := l.raft.CommitIndex()
-	var tried attempts
+	var tried attempt.History
 	for {
 		successor, err := l.chooseSuccessor(ctx, target, required)
 		switch {
@@ -92,16 +93,16 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 			server := l.raft.server(successor)
 			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(server.ID, server.Address))
 		case target != "" && errors.Is(err, errUnfitToLead):
-			return tried.failure(fmt.Errorf("%w: %v", ErrRefused, err))
+			return tried.Failure(fmt.Errorf("%w: %v", ErrRefused, err))
 		default:
 			err = fmt.Errorf("%w: %v", peer.ErrNotDone, err)
 		}
 		if err == nil || l.raft.leaderID() != l.id {
 			return nil
 		}
-		tried.record(ctx, err)
+		tried.Record(ctx, err)
 		if l.raft.backOff(ctx) != nil {
-			return tried.failure(tried.reason)
+			return tried.Failure(tried.Reason())
 		}
 	}
 }

@@ -1,0 +1,46 @@
+package attempt_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"postraft/cluster/internal/attempt"
+	"postraft/cluster/peer"
+	"postraft/dict"
+)
+
+// TestHistory_Failure ensures that a caller is told that nothing has happened only if no attempt can have had an effect.
+func TestHistory_Failure(t *testing.T) {
+	notDone := errors.New("nothing has happened")
+	for name, c := range map[string]struct {
+		results []error
+		want    error
+	}{
+		"no attempt":                    {nil, notDone},
+		"no leader, then refused":       {[]error{peer.ErrNotDone, peer.ErrRefused}, notDone},
+		"a lost answer, then refused":   {[]error{peer.ErrUnknown, peer.ErrRefused}, dict.ErrUnknownOutcome},
+		"accepted, and no result since": {[]error{nil}, dict.ErrUnknownOutcome},
+	} {
+		var history attempt.History
+		for _, err := range c.results {
+			history.Record(t.Context(), err)
+		}
+		if err := history.Failure(notDone); !errors.Is(err, c.want) || errors.Is(err, peer.ErrRefused) {
+			t.Errorf("%s: %v, want only %v", name, err, c.want)
+		}
+	}
+}
+
+// TestHistory_Reason ensures that the end of the context does not hide why the earlier attempts have failed.
+func TestHistory_Reason(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var history attempt.History
+	history.Record(ctx, peer.ErrNotDone)
+	history.Record(ctx, peer.ErrRefused)
+	cancel()
+	history.Record(ctx, ctx.Err())
+	if got := history.Reason(); !errors.Is(got, peer.ErrRefused) {
+		t.Errorf("reason %v, want %v", got, peer.ErrRefused)
+	}
+}
