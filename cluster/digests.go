@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/cluster/internal/membership"
 	"postraft/fsm"
 )
 
@@ -47,7 +48,7 @@ func findWrongTables(found map[string][]fsm.Checkpoint, voters []string) map[str
 }
 
 // replaceTables tells a server to discard its tables, which are wrong as of an index. The server then comes back as a new one,
-// which replaces the old one (clusterView.admit).
+// which replaces the old one (membership.View.Admit).
 //
 // The server is demoted first, so that the other voters are a quorum without it. A leader with wrong tables transfers its
 // leadership; the next leader does the rest.
@@ -63,7 +64,7 @@ func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
 	}
 	var err error
 	if l.raft.isVoter(id) {
-		err = l.reconfigure(ctx, change{kind: demote, id: id, why: "its tables have diverged"})
+		err = l.reconfigure(ctx, membership.Change{Kind: membership.Demote, ID: id, Reason: "its tables have diverged"})
 	}
 	if err == nil {
 		err = l.peers.ask(ctx, id, l.peers.address(id), askDiscard, []byte(reason), nil)

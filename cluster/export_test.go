@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/attempt"
+	"postraft/cluster/internal/membership"
 )
 
 // Diverge has this node know its tables to be wrong, as the leader's comparison would.
@@ -90,7 +91,7 @@ func (n *Node) Move(server *Node, address string) error {
 	if l == nil {
 		return errNotLeader
 	}
-	return l.makeChange(n.ctx, change{kind: move, id: server.id, address: address}, n.raft.servers())
+	return l.makeChange(n.ctx, membership.Change{Kind: membership.Move, ID: server.id, Address: address}, n.raft.servers())
 }
 
 // NoticeEnd has this node find that the process of a leader of this term has ended.
@@ -107,5 +108,5 @@ func (n *Node) AddressInRaft() string { return string(n.raft.server(n.id).Addres
 
 // AddDeadNonvoter has this leader add a server that does not exist, without the checks of an admission.
 func (n *Node) AddDeadNonvoter(id string) error {
-	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1"+vacatedMark+id), 0, 0).Error()
+	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1@"+id), 0, 0).Error()
 }

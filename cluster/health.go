@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
 )
 
@@ -32,6 +33,9 @@ func (s serverHealth) isHealthyFor(d time.Duration) bool {
 // isSteady reports whether the server has been healthy long enough for gossip to have found it.
 func (s serverHealth) isSteady() bool { return s.isHealthyFor(2 * gossipSettles) }
 
+// maxLag is how many committed entries a healthy server may lack.
+const maxLag = 256
+
 // silentAfter is how long a server must not answer to count as silent.
 const silentAfter = 2 * time.Second
 
@@ -46,6 +50,19 @@ func (s serverHealth) silentFor() time.Duration {
 		return 0
 	}
 	return time.Since(s.lastAnswer)
+}
+
+// summary returns what the rules of membership need to know. stableFor is Config.StableFor.
+func (s serverHealth) summary(stableFor time.Duration) membership.Health {
+	return membership.Health{
+		Reachable:      s.answersNow(),
+		UnreachableFor: s.silentFor(),
+		LastAnswer:     s.lastAnswer,
+		Stable:         s.isHealthyFor(stableFor),
+		Diverged:       s.wrongTables != "",
+		Leaving:        s.status.Leaving,
+		AppliedIndex:   s.status.AppliedIndex,
+	}
 }
 
 // isFit reports whether a server answers, has caught up with the commit index, and can write.

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/membership"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 	"postraft/fsm"
@@ -127,30 +128,36 @@ func (l *leader) isUnreachable() bool {
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
 func (l *leader) changeMembership(ctx context.Context, found map[string]string) {
-	v := &clusterView{
-		self: l.id, servers: l.raft.servers(), alive: l.peers.members.Alive(), zone: l.peers.zone,
-		voters: l.peers.votersToKeep(), deadAfter: l.cfg.DeadAfter, stableFor: l.cfg.StableFor, state: l.healthOf,
-		tableSize: l.raft.fsm.State().Size(), removeAfter: l.cfg.RemoveAfter,
+	v := &membership.View{
+		Leader:       l.id,
+		Servers:      l.raft.servers(),
+		Alive:        l.peers.members.Alive(),
+		Health:       func(id string) membership.Health { return l.healthOf(id).summary(l.cfg.StableFor) },
+		Zone:         l.peers.zone,
+		WantedVoters: l.peers.votersToKeep(),
+		DeadAfter:    l.cfg.DeadAfter,
+		RemoveAfter:  l.cfg.RemoveAfter,
+		TableSize:    l.raft.fsm.State().Size(),
 	}
-	switch c := v.plan(); {
-	case c.kind == none:
+	switch c := v.Plan(); {
+	case c.Kind == membership.None:
 		l.admitMembers(ctx, v, found)
-	case c.kind == demote && c.id == l.id: // the next leader does it
-		l.handOver(ctx, c.why)
+	case c.Kind == membership.Demote && c.ID == l.id: // the next leader does it
+		l.handOver(ctx, c.Reason)
 	default:
-		if err := l.makeChange(ctx, c, v.servers); err != nil {
-			found[c.id] = fmt.Sprintf("the membership of %s cannot be changed: %v", nameOf(c.id), err)
+		if err := l.makeChange(ctx, c, v.Servers); err != nil {
+			found[c.ID] = fmt.Sprintf("the membership of %s cannot be changed: %v", nameOf(c.ID), err)
 		}
 	}
 }
 
 // admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
-func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[string]string) {
-	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.alive)), l.raft.isServer)
+func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]string) {
+	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.Alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
 	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherCluster(ctx, true) })
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
-		a, m := answers[id], v.alive[id]
+		a, m := answers[id], v.Alive[id]
 		if a.err != nil {
 			found[id] = fmt.Sprintf("%s cannot join: %s", nameOf(id), l.peers.describeLink(m.Address, a.err))
 			continue
@@ -158,14 +165,15 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 		if a.value.Leaving || a.value.Excludes {
 			continue // every node warns of another cluster
 		}
-		v.servers = l.raft.servers() // with the members admitted so far: two may have the same name
-		c, err := v.admit(m, a.value, func(id string) bool { return l.peers.isAlive(ctx, id) })
+		v.Servers = l.raft.servers() // with the members admitted so far: two may have the same name
+		applicant := membership.Applicant{ID: m.ID, Address: m.Address, HasConfiguration: a.value.Formed}
+		c, err := v.Admit(applicant, func(id string) bool { return l.peers.isAlive(ctx, id) })
 		if err == nil && otherCluster() != "" {
 			err = fmt.Errorf("%w: %s belongs to another cluster: a new node can join once only one of the clusters has a leader", ErrRefused,
 				otherCluster())
 		}
 		if err == nil {
-			err = l.makeChange(ctx, c, v.servers)
+			err = l.makeChange(ctx, c, v.Servers)
 		}
 		if err != nil {
 			found[id] = fmt.Sprintf("%s cannot join: %v", nameOf(id), err)
@@ -177,7 +185,7 @@ func (l *leader) admitMembers(ctx context.Context, v *clusterView, found map[str
 
 // makeChange carries out a change, unless the servers are no longer those for which it was planned: a server that has left
 // meanwhile must not come back.
-func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Server) error {
+func (l *leader) makeChange(ctx context.Context, c membership.Change, plannedFor []raft.Server) error {
 	if l.raft.reconfiguring.Acquire(ctx) != nil {
 		return nil // The leadership has ended.
 	}
@@ -193,25 +201,25 @@ func (l *leader) makeChange(ctx context.Context, c change, plannedFor []raft.Ser
 }
 
 // reconfigure has raft commit a change, and logs it.
-func (l *leader) reconfigure(ctx context.Context, c change) (err error) {
-	switch id := raft.ServerID(c.id); c.kind {
-	case move, vacate:
-		err = l.raft.await(ctx, l.raft.transport.changeAddress(ctx, id, raft.ServerAddress(c.address)))
-	case addNonvoter:
-		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.address), 0, enqueueTimeout))
-	case promote:
-		err = l.raft.await(ctx, l.raft.AddVoter(id, l.raft.server(c.id).Address, 0, enqueueTimeout))
-	case demote:
+func (l *leader) reconfigure(ctx context.Context, c membership.Change) (err error) {
+	switch id := raft.ServerID(c.ID); c.Kind {
+	case membership.Move, membership.Vacate:
+		err = l.raft.await(ctx, l.raft.transport.changeAddress(ctx, id, raft.ServerAddress(c.Address)))
+	case membership.AddNonvoter:
+		err = l.raft.await(ctx, l.raft.AddNonvoter(id, raft.ServerAddress(c.Address), 0, enqueueTimeout))
+	case membership.Promote:
+		err = l.raft.await(ctx, l.raft.AddVoter(id, l.raft.server(c.ID).Address, 0, enqueueTimeout))
+	case membership.Demote:
 		err = l.raft.await(ctx, l.raft.DemoteVoter(id, 0, enqueueTimeout))
-	case remove:
+	case membership.Remove:
 		err = l.raft.await(ctx, l.raft.RemoveServer(id, 0, enqueueTimeout))
 	}
 	if err != nil {
 		return err
 	}
-	l.logger.Info(string(c.kind), "member", nameOf(c.id), "id", c.id, "reason", c.why)
-	if c.event != "" {
-		l.events.Add(c.event)
+	l.logger.Info(string(c.Kind), "member", nameOf(c.ID), "id", c.ID, "reason", c.Reason)
+	if c.Event != "" {
+		l.events.Add(c.Event)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cluster/internal/attempt"
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/membership"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 )
@@ -140,7 +141,7 @@ func (l *leader) serveRemove(ctx context.Context, id string) error {
 		}
 	}
 	if id != l.id {
-		return l.reconfigure(ctx, change{kind: remove, id: id, why: "requested by leave, leave_on_stop or remove"})
+		return l.reconfigure(ctx, membership.Change{Kind: membership.Remove, ID: id, Reason: "requested by leave, leave_on_stop or remove"})
 	}
 	if err := l.transferTo(ctx, ""); err != nil {
 		return fmt.Errorf("%w: the leadership must be transferred first: %v", peer.ErrNotDone, err)
@@ -178,7 +179,7 @@ func (l *leader) promoteReplacements(ctx context.Context, departing string, answ
 		if !healthy || l.raft.isVoter(id) || len(l.raft.voters()) > l.peers.votersToKeep() {
 			continue
 		}
-		if err := l.reconfigure(ctx, change{kind: promote, id: id, why: "it replaces " + nameOf(departing)}); err != nil {
+		if err := l.reconfigure(ctx, membership.Change{Kind: membership.Promote, ID: id, Reason: "it replaces " + nameOf(departing)}); err != nil {
 			return err
 		}
 	}

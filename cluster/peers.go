@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/attempt"
+	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
 )
 
@@ -39,7 +40,7 @@ func (p *peers) address(id string) string {
 	if m, alive := p.members.Member(id); alive || p.raft.Raft == nil { // raft may ask while it starts
 		return m.Address
 	}
-	return lastAddress(p.raft.server(id))
+	return membership.LastAddress(p.raft.server(id))
 }
 
 // ServerAddr implements raft.ServerAddressProvider.
@@ -98,6 +99,30 @@ func (p *peers) isAlive(ctx context.Context, id string) bool {
 	_, alive := p.members.Member(id)
 	err := p.ask(ctx, id, p.address(id), askStatus, nil, nil)
 	return err == nil || alive && !nodeIsGone(err)
+}
+
+// zone returns the zone that a member has named last.
+func (p *peers) zone(id string) string {
+	m, _ := p.members.Member(id)
+	return m.Zone
+}
+
+// mayVote returns the voters, and the servers that are alive and could be promoted.
+func (p *peers) mayVote() []string {
+	voters, size := p.raft.voters(), p.raft.fsm.State().Size()
+	return slices.DeleteFunc(p.raft.serverIDs(), func(id string) bool {
+		m, alive := p.members.Member(id)
+		return !slices.Contains(voters, id) && (!alive || m.Nonvoter || m.TooSmallFor(size))
+	})
+}
+
+// votersToKeep returns how many voters the cluster should have.
+func (p *peers) votersToKeep() int {
+	members := map[string]int{}
+	for _, id := range p.mayVote() {
+		members[p.zone(id)]++
+	}
+	return membership.VotersForZones(p.raft.cfg.Voters, members)
 }
 
 // An answer is what a node has answered, or why it has not.
