@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/attempt"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/membership"
 )
 
@@ -20,7 +21,7 @@ func (n *Node) Suspend(d time.Duration) {
 
 // TellLater has this node hear a proof for another run of it, as after a quick restart.
 func (n *Node) TellLater() {
-	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, proof{Clock: n.uptime()})
+	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, freshness.Proof{Clock: n.uptime()})
 }
 
 // Forget has this node make no statements any more, as version 1.0 does, so that no leader proves anything to it.

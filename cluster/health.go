@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
 )
@@ -21,8 +22,8 @@ type serverHealth struct {
 	// healthySince is since when it has answered every time, been caught up and been able to write; zero if it is not healthy.
 	healthySince time.Time
 	beingAsked   bool // a request is under way
-	proving
-	wrongTables string // how its tables differ from the majority's, empty if they do not; it must not vote with them
+	prover       freshness.Prover
+	wrongTables  string // how its tables differ from the majority's, empty if they do not; it must not vote with them
 }
 
 // isHealthyFor reports whether the server has been healthy for this time.

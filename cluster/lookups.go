@@ -8,21 +8,22 @@ import (
 	"time"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 )
 
-// A lookupGuard keeps the view of a node (read.go) up to date with the clock, with raft and with the leader's notices.
+// A lookupGuard keeps the view of a node (package freshness) up to date with the clock, with raft and with the leader's notices.
 type lookupGuard struct {
 	*nodeBase
 	raft     *raftNode
-	view     atomic.Pointer[view]
-	received chan struct{} // closed when the tables have become tablesReceived
+	view     atomic.Pointer[freshness.View]
+	received chan struct{} // closed when the tables have become freshness.Received
 
 	expectsLeader atomic.Bool // this node has started, and the others have a leader that has not reached it yet (moved.go)
 
 	mu        sync.Mutex         // guards the fields below, and is held while view is replaced
-	run       uint64             // random number of this run of the node; see statement
+	run       uint64             // random number of this run of the node; see freshness.Statement
 	provedBy  string             // server id of the present leader, once that leader has sent a proof; else empty
 	toCompare consensus.Position // the newest entry that was applied before raft started, or while provedBy was set
 	ahead     time.Duration      // the leader's wall clock minus this node's clock; 0 before the first notice
@@ -32,43 +33,43 @@ type lookupGuard struct {
 // newLookupGuard must be called before raft is started.
 func newLookupGuard(r *raftNode) *lookupGuard {
 	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied(), received: make(chan struct{})}
-	tables := tablesIncomplete
+	tables := freshness.Incomplete
 	if r.disk.dir.Has(store.ReadyMark) {
-		tables = tablesReceived
+		tables = freshness.Received
 		close(g.received)
 	}
-	g.view.Store(new(newView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
+	g.view.Store(new(freshness.NewView(tables, 3*time.Second+2*g.cfg.HeartbeatTimeout)))
 	return g
 }
 
 // now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader.
-func (g *lookupGuard) now() moment {
-	hearsLeader := g.raft.leaderID() != "" || g.expectsLeader.Load()
+func (g *lookupGuard) now() freshness.Moment {
+	hasLeader := g.raft.leaderID() != "" || g.expectsLeader.Load()
 	diskFails := g.raft.disk.err() != nil
-	return moment{
-		clock:       g.uptime(),
-		applied:     g.raft.fsm.State().Index,
-		hearsLeader: hearsLeader && !diskFails,
-		diskFails:   diskFails,
+	return freshness.Moment{
+		Clock:     g.uptime(),
+		Applied:   g.raft.fsm.State().Index,
+		HasLeader: hasLeader && !diskFails,
+		DiskFails: diskFails,
 	}
 }
 
 // isCurrent reports whether a leader has just proved that the tables are current.
 func (g *lookupGuard) isCurrent() bool {
-	return g.view.Load().isCurrent(g.now())
+	return g.view.Load().IsCurrent(g.now())
 }
 
 // isKnownBehind reports whether another node is known to have changes that the tables lack.
 func (g *lookupGuard) isKnownBehind() bool {
 	v := g.view.Load()
-	return v.missing != 0 && v.isKnownBehind(g.now()) // The first test keeps the usual case cheap.
+	return v.MayBeKnownBehind() && v.IsKnownBehind(g.now()) // The first test keeps the usual case cheap.
 }
 
-func (g *lookupGuard) tables() tablesState { return g.view.Load().tables }
+func (g *lookupGuard) tables() freshness.TablesState { return g.view.Load().Tables() }
 
 // tickUntilEnd calls tick until the node ends.
 func (g *lookupGuard) tickUntilEnd() {
-	for ; g.ctx.Err() == nil; wait.Sleep(g.ctx, tickInterval) {
+	for ; g.ctx.Err() == nil; wait.Sleep(g.ctx, freshness.TickInterval) {
 		g.tick()
 	}
 }
@@ -84,26 +85,26 @@ func (g *lookupGuard) tick() {
 	} else {
 		g.provedBy = ""
 	}
-	before := g.view.Swap(new(g.view.Load().afterTick(g.now())))
-	if before.tables == tablesIncomplete && g.tables() == tablesReceived {
+	before := g.view.Swap(new(g.view.Load().AfterTick(g.now())))
+	if before.Tables() == freshness.Incomplete && g.tables() == freshness.Received {
 		close(g.received)
 	}
 }
 
 // statement returns what a leader needs to make a proof for this node.
-func (g *lookupGuard) statement() statement {
+func (g *lookupGuard) statement() freshness.Statement {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	v, now := g.view.Load(), g.uptime()
-	return statement{g.run, now, g.toCompare, v.provedAt() == 0 || now-v.provedAt() >= v.maxProofAge}
+	now := g.uptime()
+	return freshness.Statement{Run: g.run, Clock: now, Applied: g.toCompare, Waits: g.view.Load().NeedsProof(now)}
 }
 
 // addProof adds the proof of a leader to the view, unless the proof is for another run of this node.
-func (g *lookupGuard) addProof(leader string, run uint64, p proof) {
+func (g *lookupGuard) addProof(leader string, run uint64, p freshness.Proof) {
 	g.mu.Lock()
 	if run == g.run {
 		g.provedBy = leader
-		g.view.Store(new(g.view.Load().afterProof(p)))
+		g.view.Store(new(g.view.Load().AfterProof(p)))
 	}
 	g.mu.Unlock()
 	g.tick()
@@ -116,7 +117,7 @@ func (g *lookupGuard) setLeaderTime(wall time.Time) {
 	defer g.mu.Unlock()
 	ahead := time.Duration(wall.UnixNano()) - g.uptime()
 	if g.ahead != 0 && ahead > g.ahead+time.Second {
-		g.view.Store(new(g.view.Load().afterStandstill(g.now())))
+		g.view.Store(new(g.view.Load().AfterPause(g.now())))
 	}
 	g.ahead = max(ahead, g.ahead-100*time.Millisecond) // it falls slowly, because a notice may just have been late
 }
@@ -125,9 +126,7 @@ func (g *lookupGuard) setLeaderTime(wall time.Time) {
 func (g *lookupGuard) setWrong() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	v := *g.view.Load()
-	v.tables = tablesWrong
-	g.view.Store(&v)
+	g.view.Store(new(g.view.Load().AfterDivergence()))
 }
 
 // discardAndRestart stops the node because its tables are wrong. When it is opened again, it gets them from the cluster.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
 )
 
@@ -31,7 +32,7 @@ func (n *Node) sendAddress() {
 		otherAt = time.Now()
 	} else {
 		// Usually the leader connects first, which spares the others a handshake. After this wait, there is still time to ask.
-		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(leaderWait-3*askTimeout))
+		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(freshness.LeaderWait-3*askTimeout))
 		n.raft.waitForLeader(soon)
 		cancel()
 	}

@@ -12,6 +12,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/event"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
@@ -150,7 +151,7 @@ func (n *Node) markReady() {
 		return
 	}
 	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
-	if n.lookups.tables() != tablesReceived {
+	if n.lookups.tables() != freshness.Received {
 		return
 	}
 	if err := n.disk.dir.SetReady(); err != nil {

@@ -3,43 +3,32 @@ package cluster
 import (
 	"encoding/json"
 	"time"
+
+	"postraft/cluster/internal/freshness"
 )
 
 // This file lets a node find out that it is behind although no leader reaches it, as behind a firewall or on a link that drops
 // large packets. Other nodes tell it their progress: in answers to status requests, in the leader's notices, and in gossip
-// messages, which are small enough to pass such a link. The view then decides what that means for lookups (read.go).
+// messages, which are small enough to pass such a link. The view then decides what that means for lookups (package freshness).
 //
 // Progress can only make a node defer lookups. So it does no harm that gossip messages are not authenticated per node.
 
 // progressQueryEvery is how often a node whose tables are not current asks others for their progress.
 const progressQueryEvery = time.Second
 
-// progress says how far the tables of a node are.
-type progress struct {
-	Cluster string `json:"cluster,omitempty"` // see disk.setCluster
-	Leader  string `json:"leader,omitempty"`  // server id of the leader that the node follows; empty if there is none
-
-	// Changed is the index of the newest change of a table. Caches are left out: they change all the time, and a missing entry in
-	// one bounces no mail.
-	Changed uint64 `json:"changed,omitempty"`
-
-	// CurrentAgo is how long ago the tables were last proved current. It is nil if they have not been since the node started.
-	CurrentAgo *time.Duration `json:"current_ago,omitempty"`
-}
-
 // A progressMessage is a gossip message: a query if ReplyTo is set, and otherwise the answer to one.
 type progressMessage struct {
-	ReplyTo  string   `json:"reply_to,omitempty"` // gossip address
-	Progress progress `json:"progress,omitzero"`
+	ReplyTo  string             `json:"reply_to,omitempty"` // gossip address
+	Progress freshness.Progress `json:"progress,omitzero"`
 }
 
 // progress returns the progress of this node. It is empty if the tables are known to be wrong.
-func (g *lookupGuard) progress() progress {
+func (g *lookupGuard) progress() freshness.Progress {
 	v := g.view.Load()
-	if v.tables == tablesWrong {
-		return progress{}
+	if v.Tables() == freshness.Diverged {
+		return freshness.Progress{}
 	}
-	p := progress{Cluster: g.raft.disk.clusterID()}
+	p := freshness.Progress{Cluster: g.raft.disk.clusterID()}
 	if g.raft.disk.err() == nil {
 		p.Leader = g.raft.leaderID()
 	}
@@ -49,15 +38,15 @@ func (g *lookupGuard) progress() progress {
 			p.Changed = max(p.Changed, table.Version)
 		}
 	}
-	if v.currentAt > 0 {
-		p.CurrentAgo = new(g.uptime() - v.currentAt)
+	if v.CurrentAt() > 0 {
+		p.CurrentAgo = new(g.uptime() - v.CurrentAt())
 	}
 	return p
 }
 
 // addProgress takes the progress of another node into account, unless that belongs to another cluster. A node that was stopped
 // right after it joined may not know the id of its own cluster. It believes every node, because that can only defer lookups.
-func (g *lookupGuard) addProgress(p progress) {
+func (g *lookupGuard) addProgress(p freshness.Progress) {
 	own := g.raft.disk.clusterID()
 	if p.Cluster == "" || own != "" && p.Cluster != own {
 		return
@@ -67,7 +56,7 @@ func (g *lookupGuard) addProgress(p progress) {
 	if p.Leader != "" && p.Leader != g.id {
 		g.hearsay = leaderHearsay{id: p.Leader, at: time.Now()}
 	}
-	g.view.Store(new(g.view.Load().afterProgress(g.now(), p)))
+	g.view.Store(new(g.view.Load().AfterProgress(g.now(), p)))
 }
 
 // A leaderHearsay is the leader that another node has named last.
@@ -83,7 +72,7 @@ func (g *lookupGuard) presumedLeader() string {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.hearsay.at) > leaderWait {
+	if time.Since(g.hearsay.at) > freshness.LeaderWait {
 		return ""
 	}
 	return g.hearsay.id

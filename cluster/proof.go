@@ -3,73 +3,33 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
 )
 
-// This file is how a leader makes proofs (read.go). So a node learns that its tables are current without reaching the leader.
+// This file carries the proofs of package freshness from the leader to the other nodes. There are two ways:
 //
-//  1. The leader asks each server for its status, repeatedly. The answer has a statement: a timestamp from the server's clock.
-//  2. A majority of the voters answers later requests in the leader's own term. So no newer leader had been elected at the time
-//     of the reading, and the leader knows all that was committed until then.
-//  3. With its next request, the leader tells the server the reading and its commit index.
-//
-// The leader treats itself like any other server. Only the order of these events counts, not how long they take.
-
-// A statement is what a server says about itself, so that the leader can make a proof for it.
-type statement struct {
-	Run     uint64             // random number of this run of the node, whose clock began at 0; 0 means no statement
-	Clock   time.Duration      // of the node
-	Applied consensus.Position // an entry in the node's tables, which the leader's log must have
-	Waits   bool               `json:",omitempty"` // the node has no proof that still counts
-}
+//   - The leader asks each server for its status, repeatedly, and sends a proof with each request (askServers).
+//   - A node asks the leader for a proof (askForProofs). It does so after a start, which is quicker than to wait. It keeps doing so
+//     if the leader, or at least half of the voters, have version 1.0, because the leader then sends no proofs unasked.
 
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
 	Cluster string    `json:"cluster,omitempty"` // see disk.setCluster
 	Now     time.Time // the leader's wall clock
 	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
-	Proof   proof
+	Proof   freshness.Proof
 
-	Progress progress `json:"progress,omitzero"` // of the leader
+	Progress freshness.Progress `json:"progress,omitzero"` // of the leader
 
 	CheckRoom bool `json:"check_room,omitempty"` // the server is to test whether its disk is full; see leader.examine
-}
-
-// A proving is how far the leader has come with the next proof for a server.
-type proving struct {
-	confirmed       time.Time // when the leader sent the latest request that the server has answered in the leader's term
-	toProve, latest heard     // toProve stays until it is proved; latest is next
-}
-
-// A heard is a statement, and when the leader received it.
-type heard struct {
-	statement
-	at time.Time
-}
-
-// addAnswer takes the answer to a request that was sent at asked. inTerm says that the server is in the leader's term.
-func (p *proving) addAnswer(asked time.Time, answer heard, inTerm bool) {
-	if inTerm {
-		p.confirmed = asked
-	}
-	if p.latest = answer; p.toProve.Run != answer.Run {
-		p.toProve = answer
-	}
-}
-
-// takeConfirmed returns toProve and moves on, if a majority of the voters has confirmed the leader since. Else it returns no
-// statement.
-func (p *proving) takeConfirmed(voters []proving) (s statement) {
-	if consensus.IsMajority(voters, func(v proving) bool { return v.confirmed.After(p.toProve.at) }) {
-		s, p.toProve = p.toProve.statement, p.latest
-	}
-	return s
 }
 
 // statusPause is the time between two requests for the status of a server. A server that waits for a proof defers mail, and the
@@ -117,7 +77,7 @@ func (l *leader) takeDueServers(all bool) map[string]*serverHealth {
 // urgentServers returns the ids of the servers that wait for a proof and can get one. If there are any, it adds the voters.
 func urgentServers(health map[string]*serverHealth, voters []string) (ids []string) {
 	for id, s := range health {
-		if s.latest.Waits && s.wrongTables == "" {
+		if s.prover.IsServerWaiting() && s.wrongTables == "" {
 			ids = append(ids, id)
 		}
 	}
@@ -141,18 +101,23 @@ func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	defer l.mu.Unlock()
 	s.beingAsked = false
 	s.update(a, commit)
-	s.addAnswer(asked, heard{a.value.Statement, time.Now()}, a.value.Term == l.term) // after an error, the proof starts over
+	s.prover.AddAnswer(freshness.Answer{
+		Statement: a.value.Statement,
+		InTerm:    a.value.Term == l.term,
+		Asked:     asked,
+		Received:  time.Now(),
+	})
 }
 
 // makeNotice returns the next notice for a server. If the tables of the server do not fit the leader's log, the server gets no
 // proof, and is told to discard them.
 func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) notice {
-	var voters []proving
+	var voters []freshness.Prover
 	for _, voter := range l.raft.voters() {
-		voters = append(voters, l.healthOf(voter).proving)
+		voters = append(voters, l.healthOf(voter).prover)
 	}
 	l.mu.Lock()
-	said := s.takeConfirmed(voters)
+	said := s.prover.TakeConfirmed(voters)
 	l.mu.Unlock()
 	if !l.raft.logHas(said.Applied) {
 		l.replaceTables(ctx, id, said.Applied.Index)
@@ -162,7 +127,7 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 		Cluster:  l.raft.disk.clusterID(),
 		Now:      time.Now(),
 		Run:      said.Run,
-		Proof:    proof{Clock: said.Clock, Commit: l.raft.CommitIndex()},
+		Proof:    freshness.Proof{Clock: said.Clock, Commit: l.raft.CommitIndex()},
 		Progress: l.lookups.progress(),
 	}
 }
@@ -178,4 +143,66 @@ func (r *raftNode) logHas(applied consensus.Position) bool {
 		return applied.Index <= r.fsm.State().Index // a snapshot may have replaced the entry
 	}
 	return stamp.Term == applied.Term && (len(applied.Checksum) == 0 || slices.Equal(applied.Checksum, stamp.Checksum[:]))
+}
+
+// askForProofAfter is how old the newest proof may become before a node asks the leader.
+const askForProofAfter = 2 * time.Second
+
+// askForProofs asks the leader for proofs while it sends none, until the node ends.
+func (n *Node) askForProofs() {
+	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
+		if at := n.lookups.view.Load().ProvedAt(); at > 0 && n.uptime() < at+askForProofAfter {
+			wait.Sleep(n.ctx, at+askForProofAfter-n.uptime())
+		} else if n.peers.count() >= largeCluster && !n.peers.hasOldVoter() { // a question costs two entries in every log
+			wait.Sleep(n.ctx, statusPause)
+		} else if err := n.askForProof(); err != nil {
+			n.logger.Debug("no proof from the leader", "err", err)
+		}
+	}
+}
+
+// hasOldVoter reports whether a voter may have version 1.0.
+func (p *peers) hasOldVoter() bool {
+	return slices.ContainsFunc(p.raft.voters(), func(id string) bool { m, _ := p.members.Member(id); return m.Level <= 1 })
+}
+
+// askForProof reads the clock, has the leader compare the tables with its log, and makes an empty write. Then the tables have
+// every entry that was committed before the reading.
+func (n *Node) askForProof() error {
+	leader, _, leadership := n.raft.leader()
+	ctx, cancel := context.WithTimeout(leadership, freshness.LeaderWait)
+	defer cancel()
+	said := n.lookups.statement()
+	payload, _ := json.Marshal(said.Applied) // cannot fail
+	wrong, err := n.peers.askLeader(ctx, askApplied, payload)
+	if err != nil {
+		return err
+	}
+	if len(wrong) > 0 { // only from a leader of version 1.0; later ones send askDiscard
+		return n.lookups.discardAndRestart(string(wrong))
+	}
+	if err = n.Barrier(ctx); err == nil {
+		n.lookups.addProof(leader, said.Run, freshness.Proof{Clock: said.Clock, Commit: n.fsm.State().Index})
+	}
+	return err
+}
+
+// serveApplied answers askApplied. It returns nil only if the tables of the asking node fit this leader's log.
+func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) error {
+	var applied consensus.Position
+	if err := json.Unmarshal(payload, &applied); err != nil {
+		return fmt.Errorf("%w: malformed position", ErrRefused)
+	}
+	if err := n.Barrier(ctx); err != nil { // without it, this node might only believe that it leads
+		return err
+	}
+	leader := n.leader.Load()
+	if leader == nil {
+		return errNotLeader
+	}
+	if !n.raft.logHas(applied) {
+		leader.replaceTables(ctx, from, applied.Index)
+		return freshness.ErrDiverged
+	}
+	return nil
 }

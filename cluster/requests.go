@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/peer"
 	"postraft/fsm"
 )
@@ -129,20 +130,20 @@ type peerStatus struct {
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
-	Cluster   string        `json:"cluster,omitempty"` // see disk.setCluster
-	Watched   []WatchedFile `json:"watched,omitempty"` // of the node
-	Uptime    time.Duration `json:"uptime,omitempty"`
-	Term      uint64        `json:"term,omitempty"`
-	Statement statement     `json:"statement,omitzero"`
-	report                  // only from a leader
+	Cluster   string              `json:"cluster,omitempty"` // see disk.setCluster
+	Watched   []WatchedFile       `json:"watched,omitempty"` // of the node
+	Uptime    time.Duration       `json:"uptime,omitempty"`
+	Term      uint64              `json:"term,omitempty"`
+	Statement freshness.Statement `json:"statement,omitzero"`
+	report                        // only from a leader
 
 	// Version 1.1 and earlier send none of the following.
-	Started     time.Time `json:"started,omitzero"`       // by the node's wall clock
-	Gossip      string    `json:"gossip,omitempty"`       // address
-	LastIndex   uint64    `json:"last_index,omitempty"`   // of the log
-	Received    uint64    `json:"received,omitempty"`     // grows while entries or a snapshot arrive
-	LeaderFault string    `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
-	Progress    progress  `json:"progress,omitzero"`
+	Started     time.Time          `json:"started,omitzero"`       // by the node's wall clock
+	Gossip      string             `json:"gossip,omitempty"`       // address
+	LastIndex   uint64             `json:"last_index,omitempty"`   // of the log
+	Received    uint64             `json:"received,omitempty"`     // grows while entries or a snapshot arrive
+	LeaderFault string             `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
+	Progress    freshness.Progress `json:"progress,omitzero"`
 }
 
 // storedIndex returns the index up to which the node is known to have entries on disk.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/freshness"
 )
 
 // TestGuard_Transfer ensures that a leadership transfer which refuses writes for too long makes the node start again, and that
@@ -65,14 +67,15 @@ func TestServerHealth_Summary(t *testing.T) {
 
 // TestUrgentServers ensures that the leader asks more often only while a server waits for a proof that it can get.
 func TestUrgentServers(t *testing.T) {
-	waits := proving{latest: heard{statement: statement{Waits: true}}}
+	var waits freshness.Prover
+	waits.AddAnswer(freshness.Answer{Statement: freshness.Statement{Waits: true}})
 	for name, c := range map[string]struct {
 		nonvoter serverHealth
 		want     []string
 	}{
 		"nobody waits":     {serverHealth{}, nil},
-		"a nonvoter waits": {serverHealth{proving: waits}, []string{"nonvoter", "voter"}},
-		"wrong tables":     {serverHealth{proving: waits, wrongTables: "they differ"}, nil},
+		"a nonvoter waits": {serverHealth{prover: waits}, []string{"nonvoter", "voter"}},
+		"wrong tables":     {serverHealth{prover: waits, wrongTables: "they differ"}, nil},
 	} {
 		health := map[string]*serverHealth{"voter": {}, "other": {}, "nonvoter": &c.nonvoter}
 		if got := urgentServers(health, []string{"voter"}); !slices.Equal(got, c.want) {

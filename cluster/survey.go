@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/cluster/internal/conflict"
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
 )
 
@@ -162,7 +163,7 @@ func (s *survey) ownClaim() conflict.OwnClaim {
 			Servers:   s.raft.serverIDs(),
 		},
 		Leaving:    s.leaving.Load(),
-		NeverReady: s.lookups.tables() == tablesIncomplete,
+		NeverReady: s.lookups.tables() == freshness.Incomplete,
 	}
 }
 
@@ -284,7 +285,7 @@ func (s *survey) logWarnings() {
 	for _, warning := range s.warnings() {
 		s.logger.Warn(warning)
 	}
-	if !s.raft.formed() || s.raft.leaderID() != "" || s.timeWithoutLeader() <= leaderWait {
+	if !s.raft.formed() || s.raft.leaderID() != "" || s.timeWithoutLeader() <= freshness.LeaderWait {
 		return
 	}
 	if leader := s.lookups.presumedLeader(); leader != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/freshness"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -26,7 +27,7 @@ var ErrStale = fmt.Errorf("node has had no contact with a leader for longer than
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
 // max-staleness of their own.
 func (n *Node) CheckServing(table string) error {
-	if err := n.lookups.view.Load().check(n.lookups.now()); err != nil {
+	if err := n.lookups.view.Load().Check(n.lookups.now()); err != nil {
 		return err
 	}
 	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
@@ -40,7 +41,7 @@ func (n *Node) CheckServing(table string) error {
 // they answer "not found" or list a table.
 func (n *Node) CheckComplete() error {
 	if n.lookups.isKnownBehind() {
-		return errBehind
+		return freshness.ErrBehind
 	}
 	return nil
 }
@@ -121,8 +122,8 @@ func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
 // checkWrite returns an error if the result of a write would come from wrong tables, or if the write would make the tables exceed
 // their limit. Any node can check the limit, because all nodes have the same tables.
 func (n *Node) checkWrite(w *write) error {
-	if n.lookups.tables() == tablesWrong {
-		return errWrongTables
+	if n.lookups.tables() == freshness.Diverged {
+		return freshness.ErrDiverged
 	}
 	var body fsm.Body = &fsm.Write{Ops: w.ops}
 	if w.command != nil {

@@ -1,4 +1,4 @@
-package cluster
+package freshness
 
 import (
 	"fmt"
@@ -8,24 +8,30 @@ import (
 )
 
 // The model plays three voters in steps of half a second. Raft is only sketched: a leader with a majority commits one entry in each
-// step, and a leader without one never notices that. The views and the provings are the program's own.
+// step, and a leader without one never notices that. The views and the provers are the program's own.
 const (
-	modelStep  = statusPause
+	modelStep  = 500 * time.Millisecond
 	modelBound = 4 * time.Second
 )
 
+// A modelNotice is a proof on its way from the leader to one run of a node.
+type modelNotice struct {
+	run   uint64
+	proof Proof
+}
+
 type modelNode struct {
-	view     view
-	run      uint64
-	openedAt time.Duration
-	term     uint64
-	commit   uint64
-	applied  uint64
-	leads    bool
-	provings [3]proving
-	late     []notice      // delayed on their way to this node
-	heardAt  time.Duration // when it last heard a leader, or led
-	wokeAt   time.Duration // when it last started, or went on after a stop
+	view      View
+	run       uint64
+	openedAt  time.Duration
+	term      uint64
+	commit    uint64
+	applied   uint64
+	leads     bool
+	provers   [3]Prover
+	late      []modelNotice // delayed on their way to this node
+	contactAt time.Duration // when it last had contact with a leader, or led
+	wokeAt    time.Duration // when it last started, or continued after a stop
 
 	stoppedUntil, cutUntil, slowUntil, lateUntil time.Duration
 }
@@ -39,8 +45,8 @@ type model struct {
 	calmSince   time.Duration   // end of the latest fault
 }
 
-func (m *model) moment(n *modelNode) moment {
-	return moment{clock: m.now - n.openedAt, applied: n.applied, hearsLeader: n.leads || n.heardAt == m.now}
+func (m *model) moment(n *modelNode) Moment {
+	return Moment{Clock: m.now - n.openedAt, Applied: n.applied, HasLeader: n.leads || n.contactAt == m.now}
 }
 
 func (m *model) runs(n *modelNode) bool { return m.now >= n.stoppedUntil }
@@ -50,7 +56,7 @@ func (m *model) reaches(a, b *modelNode) bool {
 }
 
 func (m *model) restart(n *modelNode) {
-	n.view, n.run, n.openedAt, n.leads, n.wokeAt = newView(tablesReceived, modelBound), n.run+1, m.now, false, max(n.wokeAt, m.now)
+	n.view, n.run, n.openedAt, n.leads, n.wokeAt = NewView(Received, modelBound), n.run+1, m.now, false, max(n.wokeAt, m.now)
 }
 
 // beginFault sometimes begins a fault, and often an election if no leader has committed in the last step.
@@ -80,7 +86,7 @@ func (m *model) beginFault() {
 
 func (m *model) elect(n, voter *modelNode) {
 	if n != voter && m.reaches(n, voter) && n.commit >= voter.commit {
-		n.term, n.leads, n.provings = max(n.term, voter.term)+1, true, [3]proving{}
+		n.term, n.leads, n.provers = max(n.term, voter.term)+1, true, [3]Prover{}
 		voter.term, voter.leads = n.term, false
 	}
 }
@@ -89,19 +95,24 @@ func (m *model) elect(n, voter *modelNode) {
 func (m *model) lead(l *modelNode) {
 	followers := make([]*modelNode, 0, 3)
 	for i := range m.nodes {
-		n, p := &m.nodes[i], &l.provings[i]
-		said := p.takeConfirmed(l.provings[:])
+		n, p := &m.nodes[i], &l.provers[i]
+		statement := p.TakeConfirmed(l.provers[:])
 		m.events = m.events.Add(2)
 		if !m.reaches(l, n) {
-			p.addAnswer(m.events, heard{}, false)
+			p.AddAnswer(Answer{Asked: m.events})
 			continue
 		}
 		if n.term <= l.term {
-			n.term, n.heardAt, n.leads = l.term, m.now, n == l
+			n.term, n.contactAt, n.leads = l.term, m.now, n == l
 			followers = append(followers, n)
 		}
-		n.late = append(n.late, notice{Run: said.Run, Proof: proof{said.Clock, l.commit}})
-		p.addAnswer(m.events, heard{statement{Run: n.run, Clock: m.moment(n).clock}, m.events.Add(1)}, n.term == l.term)
+		n.late = append(n.late, modelNotice{run: statement.Run, proof: Proof{Clock: statement.Clock, Commit: l.commit}})
+		p.AddAnswer(Answer{
+			Statement: Statement{Run: n.run, Clock: m.moment(n).Clock},
+			InTerm:    n.term == l.term,
+			Asked:     m.events,
+			Received:  m.events.Add(1),
+		})
 	}
 	if len(followers) >= 2 {
 		m.committedAt = append(m.committedAt, m.now)
@@ -117,23 +128,23 @@ func (m *model) follow(n *modelNode) error {
 		n.applied = n.commit
 	}
 	if m.now >= n.lateUntil {
-		for _, told := range n.late {
-			if told.Run == n.run {
-				n.view = n.view.afterProof(told.Proof)
+		for _, notice := range n.late {
+			if notice.run == n.run {
+				n.view = n.view.AfterProof(notice.proof)
 			}
 		}
 		n.late = n.late[:0]
 	}
 	now := m.moment(n)
-	before := n.view.check(now)
-	n.view = n.view.afterTick(now)
-	after := n.view.check(now)
+	before := n.view.Check(now)
+	n.view = n.view.AfterTick(now)
+	after := n.view.Check(now)
 	old := int(n.applied) < len(m.committedAt) && m.now-m.committedAt[n.applied] > modelBound
 	switch {
-	case old && now.hearsLeader && (before == nil || after == nil):
-		return fmt.Errorf("it hears a leader, and answers without the entry of %v", m.committedAt[n.applied])
-	case after != nil && m.now-max(n.heardAt, n.wokeAt) >= leaderWait:
-		return fmt.Errorf("it has heard nobody since %v, and does not answer", n.heardAt)
+	case old && now.HasLeader && (before == nil || after == nil):
+		return fmt.Errorf("it has a leader, and answers without the entry of %v", m.committedAt[n.applied])
+	case after != nil && m.now-max(n.contactAt, n.wokeAt) >= LeaderWait:
+		return fmt.Errorf("it has had no leader since %v, and does not answer", n.contactAt)
 	case after != nil && m.now-m.calmSince > 2*time.Second:
 		return fmt.Errorf("all has been well since %v, and it does not answer", m.calmSince)
 	}
@@ -142,7 +153,7 @@ func (m *model) follow(n *modelNode) error {
 
 // TestView_Histories plays random histories with stopped processes, cuts, elections, slow state machines, late notices and
 // restarts. A node that has a leader, or believes that it leads, never answers from tables older than the bound. A node that
-// hears nobody answers within five seconds. Two seconds after the last fault, all nodes answer.
+// has no leader answers within five seconds. Two seconds after the last fault, all nodes answer.
 func TestView_Histories(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3000) {
