@@ -20,7 +20,7 @@ func (n *Node) newMembers() *gossip.Members {
 		Bind:      n.cfg.Gossip,
 		Advertise: n.cfg.GossipIP,
 		Join:      n.cfg.Join,
-		KnownFile: n.disk.dir.Path(store.KnownMembers),
+		KnownFile: n.disk.Dir.Path(store.KnownMembers),
 		Self:      n.gossipMeta,
 		Servers:   func() []string { return n.raft.serverIDs() },
 		Led:       func() bool { return n.raft.leaderID() != "" },

@@ -55,7 +55,7 @@ func (n *Node) lead(ctx context.Context) {
 	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
 		health: map[string]*serverHealth{}, silentBefore: n.report.Load().Silent}
 	if l.commitFirst(ctx) == nil {
-		n.disk.setCluster(cmp.Or(n.disk.clusterID(), rand.Text()))
+		n.disk.SetClusterID(cmp.Or(n.disk.ClusterID(), rand.Text()))
 		n.leader.Store(l)
 		var work sync.WaitGroup
 		if n.cfg.Lead != nil {
@@ -108,7 +108,7 @@ func (l *leader) run(ctx context.Context) {
 			compared = time.Now()
 		}
 		// A new leader waits before it judges its disk. So the leadership does not go round all the time if all disks are slow.
-		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Disk.Health().Slowest > l.cfg.leaderLease() {
+		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Health().Slowest > l.cfg.leaderLease() {
 			l.events.Add(EventDiskSlow)
 			l.handOver(ctx, "disk writes take longer than the leader lease")
 		} else if l.isUnreachable() {

@@ -49,7 +49,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		n.survey.leaving.Store(false)
 		return err
 	}
-	n.disk.markLeft()
+	n.disk.MarkLeft()
 	n.stopAfterLeaving()
 	return nil
 }
@@ -65,8 +65,8 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 		n.survey.leaving.Store(false)
 		return err
 	}
-	if err := n.disk.dir.Discard(reason); err != nil {
-		n.disk.markLeft()
+	if err := n.disk.Dir.Discard(reason); err != nil {
+		n.disk.MarkLeft()
 	}
 	n.stopAfterLeaving()
 	return nil

@@ -34,7 +34,7 @@ type lookupGuard struct {
 func newLookupGuard(r *raftNode) *lookupGuard {
 	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied(), received: make(chan struct{})}
 	tables := freshness.Incomplete
-	if r.disk.dir.Has(store.ReadyMark) {
+	if r.disk.Dir.Has(store.ReadyMark) {
 		tables = freshness.Received
 		close(g.received)
 	}
@@ -45,7 +45,7 @@ func newLookupGuard(r *raftNode) *lookupGuard {
 // now returns the present moment. A node with a full disk cannot catch up. So it counts as a node without a leader.
 func (g *lookupGuard) now() freshness.Moment {
 	hasLeader := g.raft.leaderID() != "" || g.expectsLeader.Load()
-	diskFails := g.raft.disk.err() != nil
+	diskFails := g.raft.disk.Err() != nil
 	return freshness.Moment{
 		Clock:     g.uptime(),
 		Applied:   g.raft.fsm.State().Index,

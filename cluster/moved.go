@@ -76,7 +76,7 @@ func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAns
 // serveAddress answers askAddress. It takes the address, unless an agent with the same id answers at the address used so far.
 // So a copy of a data directory can take the place of an original that does not answer for a second, until one of the two stops.
 func (p *peers) serveAddress(ctx context.Context, from, address string) ([]byte, error) {
-	a := addressAnswer{Led: p.raft.leaderID() != "" && p.raft.disk.err() == nil}
+	a := addressAnswer{Led: p.raft.leaderID() != "" && p.raft.disk.Err() == nil}
 	switch known, _ := p.members.Member(from); {
 	case from == p.id || known.Address == "":
 	case known.Address != address && p.ask(ctx, from, known.Address, askStatus, nil, nil) == nil:

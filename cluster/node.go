@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
@@ -27,7 +28,7 @@ const maxWarnings = 2000
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk      *disk                  // data directory, with raft's log and snapshots
+	disk      *disk.Disk             // data directory, with raft's log and snapshots
 	identity  *trust.Identity        // secrets and certificates
 	fsm       *fsm.FSM               // the replicated tables
 	port      *peer.Port             // TCP port for the other nodes
@@ -81,7 +82,7 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		n.Close()
 		if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrBadSnapshot) {
-			err = repairAdvice(err)
+			err = disk.WithRepairAdvice(err)
 		}
 		return nil, fmt.Errorf("start node %s: %w", cfg.Name, err)
 	}
@@ -89,13 +90,22 @@ func Open(cfg Config) (*Node, error) {
 }
 
 func (n *Node) start() (err error) {
-	if n.disk, err = openDisk(n.nodeBase); err != nil {
+	n.disk, err = disk.Open(disk.Config{
+		Dir:         store.Dir(n.cfg.DataDir),
+		NodeName:    n.cfg.Name,
+		LeaderLease: n.cfg.leaderLease(),
+		LogFault:    n.cfg.LogFault,
+		Events:      n.events,
+		Logger:      n.logger,
+	})
+	if err != nil {
 		return err
 	}
+	n.id = n.disk.ServerID
 	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
 	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
-	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.raiseWatermark, Logger: n.logger})
-	if err := n.disk.replay(n.fsm); err != nil {
+	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.RaiseWatermark, Logger: n.logger})
+	if err := n.disk.Replay(n.fsm); err != nil {
 		return err
 	}
 	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.identity, Logger: n.logger,
@@ -113,9 +123,11 @@ func (n *Node) start() (err error) {
 	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
 	rand.Read(sender.batchID.Session[:])
 	for _, task := range []func(){
-		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch, n.disk.saveCluster,
+		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
 		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
+		func() { n.disk.Watch(n.ctx) },
+		func() { n.disk.SaveClusterID(n.ctx) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
 		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress, n.exchangeProgress,
@@ -139,7 +151,7 @@ func (n *Node) connectParts() {
 		raft:     n.raft,
 		peers:    n.peers,
 		members:  n.members,
-		dir:      n.disk.dir,
+		dir:      n.disk.Dir,
 		pledging: wait.NewLock(),
 	}
 	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
@@ -147,14 +159,14 @@ func (n *Node) connectParts() {
 
 // markReady waits until a new node has caught up. It notes that in the data directory, and tells the other nodes.
 func (n *Node) markReady() {
-	if n.disk.dir.Has(store.ReadyMark) {
+	if n.disk.Dir.Has(store.ReadyMark) {
 		return
 	}
 	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
 	if n.lookups.tables() != freshness.Received {
 		return
 	}
-	if err := n.disk.dir.SetReady(); err != nil {
+	if err := n.disk.Dir.SetReady(); err != nil {
 		n.logger.Error("cannot mark the data directory as ready", "err", err)
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)

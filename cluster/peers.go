@@ -53,7 +53,7 @@ func (p *peers) address(id string) string {
 // stay the leader and commit nothing (hashicorp/raft issue 503).
 func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	address := p.address(string(id))
-	if err := p.raft.disk.err(); err != nil {
+	if err := p.raft.disk.Err(); err != nil {
 		return "", fmt.Errorf("cannot send a message to %s: %w", id, err)
 	}
 	if address == "" {

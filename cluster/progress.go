@@ -28,8 +28,8 @@ func (g *lookupGuard) progress() freshness.Progress {
 	if v.Tables() == freshness.Diverged {
 		return freshness.Progress{}
 	}
-	p := freshness.Progress{Cluster: g.raft.disk.clusterID()}
-	if g.raft.disk.err() == nil {
+	p := freshness.Progress{Cluster: g.raft.disk.ClusterID()}
+	if g.raft.disk.Err() == nil {
 		p.Leader = g.raft.leaderID()
 	}
 	for _, table := range g.raft.fsm.State().Each() {
@@ -47,7 +47,7 @@ func (g *lookupGuard) progress() freshness.Progress {
 // addProgress takes the progress of another node into account, unless that belongs to another cluster. A node that was stopped
 // right after it joined may not know the id of its own cluster. It believes every node, because that can only defer lookups.
 func (g *lookupGuard) addProgress(p freshness.Progress) {
-	own := g.raft.disk.clusterID()
+	own := g.raft.disk.ClusterID()
 	if p.Cluster == "" || own != "" && p.Cluster != own {
 		return
 	}

@@ -22,7 +22,7 @@ import (
 
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
-	Cluster string    `json:"cluster,omitempty"` // see disk.setCluster
+	Cluster string    `json:"cluster,omitempty"` // see disk.Disk.ClusterID
 	Now     time.Time // the leader's wall clock
 	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
 	Proof   freshness.Proof
@@ -121,10 +121,10 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 	l.mu.Unlock()
 	if !l.raft.logHas(said.Applied) {
 		l.replaceTables(ctx, id, said.Applied.Index)
-		return notice{Cluster: l.raft.disk.clusterID(), Now: time.Now()}
+		return notice{Cluster: l.raft.disk.ClusterID(), Now: time.Now()}
 	}
 	return notice{
-		Cluster:  l.raft.disk.clusterID(),
+		Cluster:  l.raft.disk.ClusterID(),
 		Now:      time.Now(),
 		Run:      said.Run,
 		Proof:    freshness.Proof{Clock: said.Clock, Commit: l.raft.CommitIndex()},

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
@@ -32,7 +33,7 @@ type raftNode struct {
 	*raft.Raft
 	*nodeBase
 	fsm       *fsm.FSM
-	disk      *disk
+	disk      *disk.Disk
 	transport *transport
 	transfers transferTimer
 
@@ -56,10 +57,10 @@ func (r *raftNode) start() (err error) {
 	// Keep more entries than there are between two snapshots. If the newest snapshot is damaged, the older one and the log
 	// suffice.
 	c.TrailingLogs = 16384
-	c.NoSnapshotRestoreOnStart = true // replay has restored it
+	c.NoSnapshotRestoreOnStart = true // Disk.Replay has restored it
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
-	log := r.disk.Log.ForRaft(func(damage error) { r.fail(repairAdvice(damage)) })
+	log := r.disk.Log.ForRaft(func(damage error) { r.fail(disk.WithRepairAdvice(damage)) })
 	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.disk.Snapshots, r.transport); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}

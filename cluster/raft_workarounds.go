@@ -101,7 +101,7 @@ func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, arg
 // shouldResend reports whether to send a failed message again. Heartbeats are not sent again: raft sends the next one soon,
 // and uses errors to notice a lost follower.
 func (t *transport) shouldResend(id raft.ServerID, m *raft.AppendEntriesRequest) bool {
-	return !isHeartbeat(m) && t.raft.ctx.Err() == nil && t.raft.disk.err() == nil && t.raft.isServer(string(id)) &&
+	return !isHeartbeat(m) && t.raft.ctx.Err() == nil && t.raft.disk.Err() == nil && t.raft.isServer(string(id)) &&
 		t.raft.leads() && t.raft.CurrentTerm() == m.Term
 }
 

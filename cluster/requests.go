@@ -73,7 +73,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 		n.takeNotice(from, told)
 	}
 	status := n.peerStatus(from)
-	if told.CheckRoom && status.Disk == "" && n.disk.dir.IsFull() {
+	if told.CheckRoom && status.Disk == "" && n.disk.Dir.IsFull() {
 		status.Disk = fmt.Sprintf("disk is full on %s: no space left in %s: free some space; no restart is needed", n.cfg.Name, n.cfg.DataDir)
 	}
 	return json.Marshal(status)
@@ -81,7 +81,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 
 // takeNotice takes the notice in a leader's status request.
 func (n *Node) takeNotice(from string, told notice) {
-	n.disk.setCluster(told.Cluster)
+	n.disk.SetClusterID(told.Cluster)
 	n.lookups.setLeaderTime(told.Now)
 	if told.Run != 0 {
 		n.lookups.addProof(from, told.Run, told.Proof)
@@ -95,7 +95,7 @@ func (n *Node) servePropose(ctx context.Context, command []byte) ([]byte, error)
 	if err := fsm.CheckCommand(command); err != nil {
 		return nil, fmt.Errorf("%w: the leader %s does not support the command: %w", ErrRefused, n.cfg.Name, err)
 	}
-	if err := n.disk.err(); err != nil {
+	if err := n.disk.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
 	}
 	if level := n.cfg.LevelOf(command); level > 1 {
@@ -130,7 +130,7 @@ type peerStatus struct {
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
-	Cluster   string              `json:"cluster,omitempty"` // see disk.setCluster
+	Cluster   string              `json:"cluster,omitempty"` // see disk.Disk.ClusterID
 	Watched   []WatchedFile       `json:"watched,omitempty"` // of the node
 	Uptime    time.Duration       `json:"uptime,omitempty"`
 	Term      uint64              `json:"term,omitempty"`
@@ -165,7 +165,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Leader:       leader,
 		Releases:     n.bootstrap.releasesPledges(),
 		LeaderSilent: n.survey.isSilent(leader),
-		Cluster:      n.disk.clusterID(),
+		Cluster:      n.disk.ClusterID(),
 		Watched:      n.cfg.WatchedFiles,
 		Uptime:       n.uptime(),
 		Term:         n.raft.CurrentTerm(),
@@ -183,9 +183,9 @@ func (n *Node) peerStatus(from string) peerStatus {
 	if n.leader.Load() != nil {
 		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
-	diskErr := n.disk.err()
+	diskErr := n.disk.Err()
 	if diskErr == nil {
-		diskErr = n.disk.explain("snapshot failure", n.disk.Snapshots.Disk.Health())
+		diskErr = n.disk.SnapshotErr()
 	}
 	if diskErr != nil {
 		s.Disk = diskErr.Error()

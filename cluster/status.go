@@ -65,15 +65,15 @@ type Status struct {
 
 // Status returns the node's own state. It does not ask other nodes.
 func (n *Node) Status() Status {
-	state, disk := n.fsm.State(), n.disk.Disk.Health()
+	state, disk := n.fsm.State(), n.disk.Health()
 	s := Status{
 		Name: n.cfg.Name, ID: n.id, Version: n.cfg.Version, Address: n.port.Address(), Gossip: n.members.Address(),
 		State: strings.ToLower(n.raft.State().String()), Leader: nameOf(n.raft.leaderID()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
 		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
-		Disk: n.disk.err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
-		Started: n.openedAt, Discarded: n.disk.discarded, Rejoins: !n.raft.formed() && n.disk.dir.Has(store.RejoinMark),
+		Disk: n.disk.Err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
+		Started: n.openedAt, Discarded: n.disk.Discarded, Rejoins: !n.raft.formed() && n.disk.Dir.Has(store.RejoinMark),
 		Strangers: n.port.Strangers(), Events: n.events.Counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}

@@ -98,7 +98,7 @@ func (s *survey) shouldAsk(id string, members int) bool {
 		}
 	}
 	needsLeader := leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
-	searches := needsLeader || s.raft.disk.err() != nil
+	searches := needsLeader || s.raft.disk.Err() != nil
 	sampled := small || chosen && s.timeWithoutLeader() > silentAfter
 	return searches && (id == s.reporter || sampled)
 }
@@ -155,7 +155,7 @@ func (s *survey) ownClaim() conflict.OwnClaim {
 	return conflict.OwnClaim{
 		Claim: conflict.Claim{
 			ID:        s.id,
-			Cluster:   s.raft.disk.clusterID(),
+			Cluster:   s.raft.disk.ClusterID(),
 			Started:   s.openedAt.Round(0), // The other agent gets no monotonic reading either.
 			Uptime:    s.uptime(),
 			IsServer:  s.raft.formed(),
@@ -191,7 +191,7 @@ func (s *survey) stopNode(reason error) {
 		s.rejoin(conflict.ErrRemoved)
 		return
 	case errors.Is(reason, conflict.ErrRemoved):
-		s.raft.disk.markLeft()
+		s.raft.disk.MarkLeft()
 	case errors.Is(reason, conflict.ErrSameName):
 		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}

@@ -112,7 +112,7 @@ func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
 	w.deadline, _ = ctx.Deadline()
 	result, err := n.queue.do(ctx, n.ctx.Done(), w)
 	if errors.Is(err, ErrNoLeader) {
-		if disk := n.disk.err(); disk != nil { // the reason why this node does not lead
+		if disk := n.disk.Err(); disk != nil { // the reason why this node does not lead
 			err = fmt.Errorf("%w: %w", err, disk)
 		}
 	}

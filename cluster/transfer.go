@@ -138,7 +138,7 @@ func (l *leader) chooseSuccessor(ctx context.Context, target string, required ui
 // the cluster id, which a successor must know.
 func (l *leader) examine(ctx context.Context, ids []string) map[string]answer[peerStatus] {
 	payload, _ := json.Marshal(notice{ // A notice always encodes.
-		Cluster:   l.raft.disk.clusterID(),
+		Cluster:   l.raft.disk.ClusterID(),
 		Now:       time.Now(),
 		CheckRoom: true,
 	})

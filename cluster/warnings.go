@@ -24,7 +24,7 @@ func (n *Node) warnings() []string {
 }
 
 func (n *Node) lagWarnings() []string {
-	if !n.lookups.isKnownBehind() || n.raft.leaderID() != "" && n.disk.err() == nil {
+	if !n.lookups.isKnownBehind() || n.raft.leaderID() != "" && n.disk.Err() == nil {
 		return nil // A node that follows a leader catches up in a moment, or the leader reports why it does not.
 	}
 	return []string{"other members have newer tables than this node, so it defers lookups until it has caught up"}

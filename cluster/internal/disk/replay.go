@@ -1,4 +1,4 @@
-package cluster
+package disk
 
 import (
 	"fmt"
@@ -11,14 +11,15 @@ import (
 	"postraft/fsm"
 )
 
-const replayBytes = 4 << 20 // so many bytes of entries are applied at once
+// replayBytes is how many bytes of entries are applied at once.
+const replayBytes = 4 << 20
 
-// replay restores the tables that this node had when it stopped. Raft alone would restore only the last snapshot, and wait
+// Replay restores the tables that this node had when it stopped. Raft alone would restore only the last snapshot, and wait
 // for a leader to commit the entries after it.
 //
 // Entries up to the watermark were applied before, so they are committed. Later entries may or may not be committed. Until
 // that is known, the keys that they change cannot be looked up.
-func (d *disk) replay(tables *fsm.FSM) error {
+func (d *Disk) Replay(tables *fsm.FSM) error {
 	restored, damaged, err := d.restoreNewest(tables)
 	if err != nil {
 		return err
@@ -27,7 +28,7 @@ func (d *disk) replay(tables *fsm.FSM) error {
 	last, _ := d.Log.LastIndex()
 	if last > 0 && last < restored { // the node was killed after it had stored the leader's snapshot and before it deleted its log
 		if err := d.Log.DeleteRange(first, last); err != nil {
-			return fmt.Errorf("delete the log in %s, which ends before the snapshot: %w", d.dir, err)
+			return fmt.Errorf("delete the log in %s, which ends before the snapshot: %w", d.Dir, err)
 		}
 		last = 0
 	}
@@ -35,11 +36,11 @@ func (d *disk) replay(tables *fsm.FSM) error {
 	// knows.
 	applied := max(tables.State().Index, restored)
 	if mark := d.Watermark.Index(); mark > max(last, applied) {
-		return fmt.Errorf("log in %s is %w: it ends at entry %d, but entry %d was already applied", d.dir,
+		return fmt.Errorf("log in %s is %w: it ends at entry %d, but entry %d was already applied", d.Dir,
 			store.ErrDamaged, max(last, applied), mark)
 	}
 	if last > applied && first > applied+1 {
-		return fmt.Errorf("log in %s is %w: it begins at entry %d, but the newest readable snapshot ends at %d", d.dir,
+		return fmt.Errorf("log in %s is %w: it begins at entry %d, but the newest readable snapshot ends at %d", d.Dir,
 			store.ErrDamaged, first, applied)
 	}
 	// An older snapshot and the log contain the same entries. Delete the damaged snapshots, so that raft does not send them to
@@ -53,14 +54,14 @@ func (d *disk) replay(tables *fsm.FSM) error {
 }
 
 // applyLog applies the committed entries of the log after applied. All entries in a snapshot are committed.
-func (d *disk) applyLog(tables *fsm.FSM, applied, last uint64) error {
+func (d *Disk) applyLog(tables *fsm.FSM, applied, last uint64) error {
 	committed := max(applied, min(d.Watermark.Index(), last))
 	var batch []*raft.Log
 	size := 0
 	for index := applied + 1; index <= last; index++ {
 		log := new(raft.Log)
 		if err := d.Log.GetLog(index, log); err != nil {
-			return fmt.Errorf("read entry %d of the log in %s: %w", index, d.dir, err)
+			return fmt.Errorf("read entry %d of the log in %s: %w", index, d.Dir, err)
 		}
 		batch, size = append(batch, log), size+len(log.Data)
 		if index == committed || index < committed && size >= replayBytes {
@@ -72,13 +73,13 @@ func (d *disk) applyLog(tables *fsm.FSM, applied, last uint64) error {
 		}
 	}
 	tables.SetUncommittedTail(batch)
-	d.logger.Info("local log replayed", "index", tables.State().Index, "uncommitted", len(batch))
+	d.cfg.Logger.Info("local log replayed", "index", tables.State().Index, "uncommitted", len(batch))
 	return nil
 }
 
 // restoreNewest restores the newest snapshot that is not damaged. It returns the snapshot's index, 0 if there is none, and
 // the paths of the damaged ones.
-func (d *disk) restoreNewest(tables *fsm.FSM) (index uint64, damaged []string, err error) {
+func (d *Disk) restoreNewest(tables *fsm.FSM) (index uint64, damaged []string, err error) {
 	snapshots, err := d.Snapshots.List()
 	if err != nil {
 		return 0, nil, fmt.Errorf("list snapshots: %w", err)
@@ -91,10 +92,10 @@ func (d *disk) restoreNewest(tables *fsm.FSM) (index uint64, damaged []string, e
 		if err == nil {
 			return meta.Index, damaged, nil
 		}
-		path := filepath.Join(string(d.dir), "snapshots", meta.ID)
+		path := filepath.Join(string(d.Dir), "snapshots", meta.ID)
 		damaged = append(damaged, path)
 		err = fmt.Errorf("snapshot %s is %w: %w", path, store.ErrDamaged, err)
-		d.logger.Error("snapshot cannot be used", "err", err)
+		d.cfg.Logger.Error("snapshot cannot be used", "err", err)
 	}
 	if first, _ := d.Log.FirstIndex(); first == 1 { // the log has everything
 		err = nil

@@ -1,0 +1,75 @@
+package disk
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"postraft/cluster/internal/event"
+	"postraft/cluster/internal/wait"
+	"postraft/cluster/store"
+)
+
+const (
+	// stuckLeases is how many leader leases a write may take before the disk counts as stuck. A leader then stops sending, so
+	// that another node is elected.
+	stuckLeases = 4
+
+	// minStuckTime is how long a write may take in any case. A short lease says that the network is fast, not that the disk is.
+	minStuckTime = 1500 * time.Millisecond
+)
+
+// Health returns the state of the writes to raft's log and votes.
+func (d *Disk) Health() store.Health {
+	return d.Stores.Disk.Health()
+}
+
+// Err returns why this node cannot write, or nil if it can.
+func (d *Disk) Err() error {
+	return d.explain("disk failure", d.Health())
+}
+
+// SnapshotErr returns why this node cannot save snapshots, or nil if it can.
+func (d *Disk) SnapshotErr() error {
+	return d.explain("snapshot failure", d.Snapshots.Disk.Health())
+}
+
+// explain returns nil if h is good, and otherwise an error whose text begins with failure.
+func (d *Disk) explain(failure string, h store.Health) error {
+	switch {
+	case store.IsFull(h.Failing):
+		return fmt.Errorf("%s on %s: no space left in %s since %s: free some space; no restart is needed", failure, d.cfg.NodeName, d.Dir,
+			h.Since.Format(time.TimeOnly))
+	case h.Failing != nil:
+		return fmt.Errorf("%s on %s since %s: %w", failure, d.cfg.NodeName, h.Since.Format(time.TimeOnly), h.Failing)
+	case h.Busy > max(stuckLeases*d.cfg.LeaderLease, minStuckTime):
+		return fmt.Errorf("%s on %s: a write in %s has been blocked for %v", failure, d.cfg.NodeName, d.Dir,
+			h.Busy.Round(100*time.Millisecond))
+	}
+	return nil
+}
+
+// Watch counts and logs when writes begin to fail, and when they resume. It returns when ctx ends.
+func (d *Disk) Watch(ctx context.Context) {
+	wasFailing := false
+	for ctx.Err() == nil {
+		err := d.Err()
+		switch {
+		case err == nil && wasFailing:
+			d.cfg.Logger.Info("disk writes have resumed")
+		case err != nil && !wasFailing:
+			d.reportFailure(err)
+		}
+		wasFailing = err != nil
+		wait.Sleep(ctx, d.cfg.LeaderLease/4)
+	}
+}
+
+func (d *Disk) reportFailure(err error) {
+	if d.Health().Failing != nil {
+		d.cfg.Events.Add(event.DiskFailing) // Package store has logged the error.
+		return
+	}
+	d.cfg.Events.Add(event.DiskStuck)
+	d.cfg.Logger.Error("disk is unresponsive; this node will not lead or start elections until it recovers", "err", err)
+}
