@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/wait"
+	"postraft/cluster/internal/writequeue"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
@@ -35,7 +35,7 @@ type Node struct {
 	members   *gossip.Members        // the nodes that gossip knows
 	raft      *raftNode              // this node's server in the raft cluster
 	peers     *peers                 // sends requests to other nodes
-	queue     *writeQueue            // this node's writes, on their way to the leader
+	queue     *writequeue.Queue      // this node's writes, on their way to the leader
 	lookups   *lookupGuard           // decides whether lookups may be answered
 	survey    *survey                // finds conflicts with other agents
 	bootstrap *bootstrapper          // forms a new cluster
@@ -120,8 +120,7 @@ func (n *Node) start() (err error) {
 		return fmt.Errorf("start gossip on %s: %w", n.cfg.Gossip, err)
 	}
 	n.port.Serve(n.serveRequest) // last: a request may need any part
-	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
-	rand.Read(sender.batchID.Session[:])
+	sender := newSender(n)
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
 		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog,
@@ -142,7 +141,7 @@ func (n *Node) connectParts() {
 	n.members = n.newMembers()
 	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: wait.NewLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
-	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
+	n.queue = writequeue.New()
 	n.leaderIndex = &leaderIndex{peers: n.peers, asking: wait.NewLock()}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}

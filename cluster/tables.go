@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/freshness"
+	"postraft/cluster/internal/writequeue"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -81,7 +82,7 @@ func (n *Node) FSM() *fsm.FSM { return n.fsm }
 
 // Barrier makes an empty write. When it returns nil, this node has applied every write that any node answered before the call.
 func (n *Node) Barrier(ctx context.Context) error {
-	_, err := n.write(ctx, &write{})
+	_, err := n.write(ctx, &writequeue.Write{})
 	if errors.Is(err, dict.ErrUnknownOutcome) {
 		return fmt.Errorf("%w: the leader did not respond in time", ErrNoLeader)
 	}
@@ -92,15 +93,15 @@ func (n *Node) Barrier(ctx context.Context) error {
 // key and the value after Write has returned.
 func (n *Node) Write(ctx context.Context, op fsm.Op) (fsm.Result, error) {
 	op.Key, op.Value = bytes.Clone(op.Key), bytes.Clone(op.Value) // the batch may outlive a caller that gives up
-	return n.write(ctx, &write{ops: []fsm.Op{op}, bytes: len(op.Table) + len(op.Key) + len(op.Value) + opOverhead})
+	return n.write(ctx, &writequeue.Write{Ops: []fsm.Op{op}, Bytes: len(op.Table) + len(op.Key) + len(op.Value) + opOverhead})
 }
 
 // Apply sends a command to the leader. It returns the result once this node has applied the command.
 func (n *Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
-	return n.write(ctx, &write{command: c, bytes: c.Size()})
+	return n.write(ctx, &writequeue.Write{Command: c, Bytes: c.Size()})
 }
 
-func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
+func (n *Node) write(ctx context.Context, w *writequeue.Write) (fsm.Result, error) {
 	if err := n.checkWrite(w); err != nil {
 		return fsm.Result{}, err
 	}
@@ -109,8 +110,8 @@ func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
 		ctx, cancel = context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
 	}
-	w.deadline, _ = ctx.Deadline()
-	result, err := n.queue.do(ctx, n.ctx.Done(), w)
+	w.Deadline, _ = ctx.Deadline()
+	result, err := n.queueWrite(ctx, w)
 	if errors.Is(err, ErrNoLeader) {
 		if disk := n.disk.Err(); disk != nil { // the reason why this node does not lead
 			err = fmt.Errorf("%w: %w", err, disk)
@@ -121,15 +122,15 @@ func (n *Node) write(ctx context.Context, w *write) (fsm.Result, error) {
 
 // checkWrite returns an error if the result of a write would come from wrong tables, or if the write would make the tables exceed
 // their limit. Any node can check the limit, because all nodes have the same tables.
-func (n *Node) checkWrite(w *write) error {
+func (n *Node) checkWrite(w *writequeue.Write) error {
 	if n.lookups.tables() == freshness.Diverged {
 		return freshness.ErrDiverged
 	}
-	var body fsm.Body = &fsm.Write{Ops: w.ops}
-	if w.command != nil {
-		body = w.command.Body
+	var body fsm.Body = &fsm.Write{Ops: w.Ops}
+	if w.Command != nil {
+		body = w.Command.Body
 	}
-	queued, _ := n.queue.load()
+	queued, _ := n.queue.Load()
 	if m := n.TableMemory(); m.Limit > 0 && !n.fsm.Fits(body, int64(queued), m.Limit) {
 		return fmt.Errorf("%w: %v; nothing was changed; delete entries or drop a table, or raise --max-table-bytes on every "+
 			"node", dict.ErrFull, m)
@@ -141,7 +142,7 @@ func (n *Node) checkWrite(w *write) error {
 // write would be in vain. Some clients have a single thread and many writes, and wait for each. So while no write of this node
 // succeeds, they wait no longer than limit in all.
 func (n *Node) WriteWithin(limit time.Duration) time.Duration {
-	if _, stalledSince := n.queue.load(); !stalledSince.IsZero() {
+	if _, stalledSince := n.queue.Load(); !stalledSince.IsZero() {
 		return max(0, limit-time.Since(stalledSince))
 	}
 	return limit

@@ -1,132 +1,188 @@
 package cluster
 
+// This file takes the writes of this node to the leader.
+//
+// Invariant: a write is applied at most once, and its caller is told that nothing has happened only if the write is certainly in
+// no raft log. Whenever that is uncertain, the caller gets dict.ErrUnknownOutcome.
+//
+//  1. The caller adds its write to the node's queue, and waits (queueWrite).
+//  2. The node's one sender takes a batch of writes from the queue, as one command, and gives the command a new ID (sendBatch).
+//  3. The sender proposes the command to the leader, and waits until this node has applied it (propose).
+//  4. If the effect is unknown, the sender proposes the same command again, perhaps to a new leader (proposeUntilKnown). That is
+//     safe, because the state machine applies each ID only once.
+//  5. The queue passes the outcome to the callers, which translate it into an error (errorOf).
+
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/writequeue"
 	"postraft/cluster/peer"
 	"postraft/dict"
 	"postraft/fsm"
 )
 
-// This file decides what becomes of a write. Callers put their writes into the node's writeQueue. The node's one sender takes a
-// batch of them and proposes it to the leader, as one command. All writes of a batch share its state:
-//
-//	waiting ──> sent ──> done      this node has applied the batch
-//	            sent ──> refused   the leader has rejected it
-//	            sent ──> waiting   the proposal certainly had no effect
-//	            sent ──> sent      the effect is unknown: the sender proposes the same batch again
-//
-// Done and refused are final. A caller can also give up while its write is waiting or sent. The state then says whether the write
-// can still happen.
-
-// A writeState says how far a write has come.
-type writeState int
-
-const (
-	writeWaiting writeState = iota // the write is in no log; if its caller gives up, it is dropped and never happens
-	writeSent                      // a leader may have the write in its log; it may happen even if its caller gives up
-	writeRefused                   // the write is in no log, and the leader will not take it until an operator acts
-	writeDone                      // this node has applied the write
-)
-
-// stateAfter returns the state of a batch after a proposal that has ended with err. repeated says that an earlier proposal of the
-// same batch has ended in writeSent.
-func stateAfter(err error, repeated bool) writeState {
-	switch {
-	case err == nil:
-		return writeDone
-	case repeated: // whatever this leader says, the earlier proposal may be in a log
-		return writeSent
-	case errors.Is(err, peer.ErrNotDone): // certainly no effect: the node that was asked does not lead, or was not reached
-		return writeWaiting
-	case errors.Is(err, peer.ErrRefused): // for example, a server's version is too old for the command
-		return writeRefused
+// queueWrite queues a write and waits for its outcome. It gives the write up when ctx or the node ends.
+func (n *Node) queueWrite(ctx context.Context, w *writequeue.Write) (fsm.Result, error) {
+	err := n.queue.Add(w)
+	if errors.Is(err, writequeue.ErrNoTimeLeft) {
+		return fsm.Result{}, fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
-	return writeSent // the connection broke, the time ran out, or the leader was deposed
+	if err != nil {
+		return fsm.Result{}, err
+	}
+	select {
+	case <-w.Ended():
+	case <-ctx.Done():
+		n.queue.GiveUp(w, context.Cause(ctx))
+	case <-n.ctx.Done():
+		n.queue.GiveUp(w, ErrClosed)
+	}
+	outcome := w.Outcome()
+	return outcome.Result, errorOf(outcome)
 }
 
-// An outcome is where a write or a batch stands.
-type outcome struct {
-	state  writeState
-	result fsm.Result // only for writeDone
-	cause  error      // why the state is not writeDone
-}
-
-// err returns the error for the caller of a write that ends with this outcome.
-func (o outcome) err() error {
-	switch o.state {
-	case writeWaiting:
-		return fmt.Errorf("%w: %w", ErrNoLeader, o.cause)
-	case writeSent: // the cause is not wrapped: it must not make the caller believe that nothing has happened
-		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.cause)
-	case writeRefused: // ErrRetry makes Postfix defer the mail; %.0w hides its text "try again later", as an operator must act
-		return fmt.Errorf("%w%.0w", o.cause, dict.ErrRetry)
+// errorOf returns the error for the caller of a write. Every such error is a dict.ErrRetry, so that Postfix defers the message.
+func errorOf(o writequeue.Outcome) error {
+	switch o.State {
+	case writequeue.Waiting:
+		return fmt.Errorf("%w: %w", ErrNoLeader, o.Cause)
+	case writequeue.Sent:
+		// The cause is not wrapped. It could be an error that makes the caller believe that nothing has happened.
+		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.Cause)
+	case writequeue.Refused:
+		return refusedWriteError{cause: o.Cause}
 	}
 	return nil
+}
+
+// A refusedWriteError says that the leader has rejected a write. It matches dict.ErrRetry, but leaves out its text "try again
+// later", because trying again does not help until an operator has acted.
+type refusedWriteError struct {
+	cause error
+}
+
+func (e refusedWriteError) Error() string {
+	return e.cause.Error()
+}
+
+func (e refusedWriteError) Unwrap() []error {
+	return []error{e.cause, dict.ErrRetry}
 }
 
 // A sender sends the batches of a queue to the leader, one at a time.
 type sender struct {
 	nodeName string
-	queue    *writeQueue
+	queue    *writequeue.Queue
 	raft     *raftNode
 	peers    *peers
-	batchID  fsm.WriteID // of the latest batch: a random session for each start, and a number; each id is applied once
+	batchID  fsm.WriteID // of the current batch: the session of this sender, and the number of the batch
 }
 
-// run sends batches until ctx ends.
+// newSender returns the sender of a node. Its session is random, so that no ID from before a restart is used again.
+func newSender(n *Node) *sender {
+	s := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
+	rand.Read(s.batchID.Session[:])
+	return s
+}
+
+// run sends batches until ctx ends, which must be the context of the node.
 func (s *sender) run(ctx context.Context) {
-	for s.queue.waitForBatch(ctx) == nil && s.raft.waitForLeader(ctx) == nil {
-		command, deadline := s.queue.beginBatch() // its writes are writeSent from here on; an empty batch tests the leader
-		s.batchID.Seq++
-		command.ID, command.Origin.Node = s.batchID, s.nodeName
-		batchCtx, cancel := context.WithDeadline(ctx, deadline)
-		o := s.send(batchCtx, fsm.EncodeCommand(&command))
-		cancel()
-		if ctx.Err() != nil {
-			return // the node ends, and all callers give up
+	for {
+		if err := s.queue.WaitForBatch(ctx); err != nil {
+			return
 		}
-		s.queue.endBatch(o) // answers the callers; with writeWaiting, their writes stay in the queue
-		if o.state != writeDone {
+		// Without a leader the writes stay Waiting, so a caller that gives up meanwhile knows that nothing has happened.
+		if err := s.raft.waitForLeader(ctx); err != nil {
+			return
+		}
+		outcome := s.sendBatch(ctx)
+		if ctx.Err() != nil {
+			return // The node has ended, so all callers give up.
+		}
+		s.queue.EndBatch(outcome)
+		if outcome.State != writequeue.Done {
 			s.raft.backOff(ctx)
 		}
 	}
 }
 
-// send proposes a command. While the command may or may not be in a log, send proposes it again, perhaps to a new leader.
-func (s *sender) send(ctx context.Context, command []byte) outcome {
-	for repeated := false; ; repeated = true {
+// sendBatch begins the next batch, and tries to have it applied until its deadline.
+func (s *sender) sendBatch(ctx context.Context) writequeue.Outcome {
+	command, deadline := s.queue.BeginBatch()
+	s.batchID.Seq++
+	command.ID = s.batchID
+	command.Origin.Node = s.nodeName
+
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return s.proposeUntilKnown(ctx, fsm.EncodeCommand(&command))
+}
+
+// proposeUntilKnown proposes the command of the current batch until its effect is known. If it has to stop earlier, the state of
+// the outcome is Sent.
+func (s *sender) proposeUntilKnown(ctx context.Context, command []byte) writequeue.Outcome {
+	state := writequeue.Waiting
+	for {
 		result, err := s.propose(ctx, command)
-		o := outcome{stateAfter(err, repeated), result, err}
-		// A refused repetition stays writeSent. It ends all the same: more attempts would only block the next batch.
-		if o.state != writeSent || errors.Is(err, peer.ErrRefused) {
-			return o
+		state = stateAfter(state, err)
+		outcome := writequeue.Outcome{State: state, Result: result, Cause: err}
+		if state != writequeue.Sent {
+			return outcome
 		}
-		if s.raft.backOff(ctx) != nil { // the time has run out
-			return o
+		if errors.Is(err, peer.ErrRefused) {
+			return outcome // The leader would refuse further proposals too, and they would delay the next batch.
+		}
+		if err := s.raft.backOff(ctx); err != nil {
+			return outcome
 		}
 	}
 }
 
-// propose has the present leader commit the command of the latest batch, and waits until this node has applied it.
+// stateAfter returns the state of a batch after a proposal that has ended with err. previous is the state that its earlier
+// proposals have left, or Waiting if there were none.
+func stateAfter(previous writequeue.State, err error) writequeue.State {
+	switch {
+	case err == nil:
+		return writequeue.Done
+	case previous == writequeue.Sent: // Whatever this leader says, an earlier proposal may be in a log.
+		return writequeue.Sent
+	case errors.Is(err, peer.ErrNotDone): // The node that was asked is not the leader, or was not reached.
+		return writequeue.Waiting
+	case errors.Is(err, peer.ErrRefused): // For example, the version of a server is too old for the command.
+		return writequeue.Refused
+	default: // The connection broke, the time ran out, or the leader was deposed.
+		return writequeue.Sent
+	}
+}
+
+// propose makes one proposal of the current batch, and returns the result that this node's state machine has for it.
 func (s *sender) propose(ctx context.Context, command []byte) (fsm.Result, error) {
-	var entry consensus.Position
-	answer, err := s.peers.askLeader(ctx, askPropose, command)
-	if err == nil {
-		err = json.Unmarshal(answer, &entry)
-	}
-	if err == nil {
-		err = s.raft.waitApplied(ctx, entry) // fails only if ctx or the node ends
-	}
-	if result, applied := s.raft.fsm.Outcome(s.batchID); applied { // also after an error, such as a lost answer
+	entry, err := s.commitAndWait(ctx, command)
+
+	// The state machine is asked even after an error: the command may have been applied although the leader's answer was lost.
+	if result, applied := s.raft.fsm.Outcome(s.batchID); applied {
 		return result, nil
 	}
-	if err == nil {
-		err = fmt.Errorf("the state machine has no result for entry %d", entry.Index)
+	if err != nil {
+		return fsm.Result{}, err
 	}
-	return fsm.Result{}, err
+	return fsm.Result{}, fmt.Errorf("the state machine has no result for entry %d", entry.Index)
+}
+
+// commitAndWait has the leader commit a command, and waits until this node has applied the log entry that it returns.
+func (s *sender) commitAndWait(ctx context.Context, command []byte) (consensus.Position, error) {
+	answer, err := s.peers.askLeader(ctx, askPropose, command)
+	if err != nil {
+		return consensus.Position{}, err
+	}
+	var entry consensus.Position
+	if err := json.Unmarshal(answer, &entry); err != nil {
+		return consensus.Position{}, err
+	}
+	return entry, s.raft.waitApplied(ctx, entry)
 }
