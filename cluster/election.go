@@ -1,5 +1,21 @@
 package cluster
 
+// This file starts an election as soon as the leader's process has exited. Without it, the voters would wait for the heartbeat
+// timeout, which still applies when the leader's host is down or unreachable.
+//
+// Invariant: this node starts an early election only against a leader that has shown all three signs of an exit:
+//
+//  1. A connection that this node had to the leader has ended.
+//  2. The leader's port refuses a new connection.
+//  3. The leader's own connections to this node have ended too.
+//
+// A firewall can produce the second sign alone, or the first two. Such a leader must not be deposed: if this node won the election,
+// it could not send any entries to that server.
+//
+// All voters see an exit at the same moment. So that they do not split the vote, they take turns in the order of their ids.
+//
+// A mistake here can cost an unnecessary election, but no data: raft lets any server start an election at any time.
+
 import (
 	"context"
 	"errors"
@@ -13,75 +29,93 @@ import (
 	"postraft/cluster/peer"
 )
 
-// electionStep is how long each voter waits for the voter before it to win an election, so that votes are not split. An
-// election is shorter.
-const electionStep = 400 * time.Millisecond
+const (
+	// electionTurn is the time that each voter has to win its election, before the next voter starts one. An election takes less.
+	electionTurn = 400 * time.Millisecond
 
-// watchLeader calls an election as soon as the leader's process has ended. Without it, the voters would wait for the
-// heartbeat timeout.
-//
-// It keeps a connection to the leader open. The process has ended if that connection ends, the leader's port refuses a new one,
-// and the leader's own connections to this node end too. If the leader's host is down or cut off, no connection is refused, and
-// the heartbeat timeout applies.
-//
-// This is within raft's rules: any server may call an election at any time. The request that starts it is the one that raft
-// uses for a leadership transfer (raft dissertation, section 3.10).
+	// disconnectTimeout is how long the third sign may take to follow the second.
+	disconnectTimeout = 400 * time.Millisecond
+
+	// promotionCheckInterval is how often a nonvoter that watches no leader checks whether it has become a voter.
+	promotionCheckInterval = time.Second
+)
+
+// watchLeader keeps a connection to the current leader open, and starts an election when the leader's process has exited. It
+// returns when the node ends.
 func (r *raftNode) watchLeader(port *peer.Port) {
-	connected := "" // the leader to which there was a connection; a port that always refused may be behind a firewall
+	lastConnected := "" // the leader that has shown the first sign, if any
 	for r.ctx.Err() == nil {
-		term := r.CurrentTerm() // before leader: if the term changes in between, callElection calls no election
+		// The term is read before the leader. If an election comes in between, the term is too old rather than too new, so
+		// electSuccessor sees that a later term has a leader, and does nothing.
+		term := r.CurrentTerm()
 		leader, address, leadership := r.leader()
 		if leader == "" || leader == r.id {
 			<-leadership.Done()
 			continue
 		}
-		if len(r.servers()) >= largeCluster && !r.isVoter(r.id) { // only voters call elections
-			wait.Sleep(leadership, time.Second)
+		// Nonvoters start no elections, so in a large cluster they spare the leader their connections.
+		if len(r.servers()) >= largeCluster && !r.isVoter(r.id) {
+			wait.Sleep(leadership, promotionCheckInterval)
 			continue
 		}
+
+		// Hold fails if it cannot connect. Otherwise it blocks until the connection or the leadership ends.
 		err := port.Hold(leadership, address)
 		if err == nil {
-			connected = leader
+			lastConnected = leader
 			continue
 		}
-		if errors.Is(err, syscall.ECONNREFUSED) && connected == leader {
-			connected = ""
-			if r.hasDisconnected(port, leader) {
-				r.callElection(leader, term)
+		if leader == lastConnected && errors.Is(err, syscall.ECONNREFUSED) {
+			lastConnected = "" // Each ended connection justifies at most one election.
+			if r.awaitDisconnect(port, leader) {
+				r.electSuccessor(leader, term)
 			}
 		}
 		r.backOff(r.ctx)
 	}
 }
 
-// hasDisconnected tells a leader whose process has ended from one behind a firewall that rejects this node's connections. Such a
-// leader must not be deposed: if this node won the election, it could not send that server any entries.
-func (r *raftNode) hasDisconnected(port *peer.Port, leader string) bool {
-	ctx, cancel := context.WithTimeout(r.ctx, electionStep)
+// awaitDisconnect reports whether all of the leader's connections to this node end within disconnectTimeout.
+func (r *raftNode) awaitDisconnect(port *peer.Port, leader string) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, disconnectTimeout)
 	defer cancel()
 	return port.AwaitDisconnect(ctx, leader)
 }
 
-// callElection starts an election when it is this voter's turn. The voters take turns in the order of their ids. It returns as
-// soon as a later term has a leader: that one has to be watched, and may be the former leader after a quick restart.
-func (r *raftNode) callElection(leader string, leaderTerm uint64) {
-	turn := slices.Index(slices.DeleteFunc(r.voters(), func(id string) bool { return id == leader }), r.id)
-	if turn < 0 {
-		return // a nonvoter
+// electSuccessor waits for this voter's turn, and then starts an election, unless none is needed any more. exitedLeader is the
+// server id of the leader of exitedTerm.
+func (r *raftNode) electSuccessor(exitedLeader string, exitedTerm uint64) {
+	successors := slices.DeleteFunc(r.voters(), func(id string) bool { return id == exitedLeader })
+	votersAhead := slices.Index(successors, r.id)
+	if votersAhead < 0 {
+		return // This node is not a voter.
 	}
-	term, due := leaderTerm, time.Now().Add(time.Duration(turn)*electionStep)
+	startAt := time.Now().Add(time.Duration(votersAhead) * electionTurn)
+	awaitedTerm := exitedTerm // the newest term whose election has had its turn
+
 	for r.ctx.Err() == nil && r.State() == raft.Follower {
-		switch now := r.CurrentTerm(); {
-		case now != leaderTerm && r.leaderID() != "":
+		term := r.CurrentTerm()
+		switch {
+		case term != exitedTerm && r.leaderID() != "":
+			// A later term has a leader, which watchLeader must now watch. It may be the previous leader, after a quick restart.
 			return
-		case time.Now().Before(due):
+		case time.Now().Before(startAt):
 			r.backOff(r.ctx)
-		case now != term: // another voter has called an election: wait for its result
-			term, due = now, time.Now().Add(electionStep)
+		case term != awaitedTerm:
+			// Another voter has started an election, which gets one more turn to finish.
+			awaitedTerm = term
+			startAt = time.Now().Add(electionTurn)
 		default:
-			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(leader))
-			r.transport.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
+			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(exitedLeader))
+			r.startElection()
 			return
 		}
 	}
+}
+
+// startElection makes this node a candidate at once. It sends its own raft the request that a leader uses to transfer its
+// leadership (raft dissertation, section 3.10).
+func (r *raftNode) startElection() {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+	r.transport.sendToRaft(&raft.TimeoutNowRequest{RPCHeader: header})
 }
