@@ -46,6 +46,7 @@ RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(R
 # "make test" uses the race detector for the packages that share memory between goroutines, and for the tests of whole clusters of
 # agents. It would triple the time of the others, which compute, compare with other programs, or drive them. "make race" has all.
 WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/throttle \
+               cluster/internal/disk cluster/internal/wait cluster/internal/writequeue \
                ops/client ops/filewatch ops/keyring ops/sourcesync ops/internal/autosave ops/internal/mirror ops/internal/monitor \
                ops/internal/server ops/internal/server/gate ops/internal/service cmd/e2e/cluster
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.

@@ -4,7 +4,7 @@
 // # Reads
 //
 // Each node has all tables in memory (FSM), so lookups need no leader. There are three cases in which a node cannot know the
-// answer. It then returns dict.ErrRetry instead of "not found" (read.go):
+// answer. It then returns dict.ErrRetry instead of "not found" (package freshness):
 //
 //   - The node knows of a leader, and has not caught up yet.
 //   - Another node has reported a change that this node lacks (progress.go).
@@ -18,14 +18,15 @@
 // # Writes
 //
 // A node collects waiting writes into one command and sends it to the leader. Each node has one command under way at a time
-// (queue.go, write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader,
+// (package writequeue, write.go). The command has an ID. If the leader is lost, the node proposes the command again to the next leader,
 // and the state machine uses the ID to apply it only once. The node answers when it has applied the entry.
 //
 // # Members
 //
 // Gossip finds members and their addresses. New nodes that find no cluster form one (bootstrap.go). The leader connects to each
 // new member over mutual TLS to verify its id, and adds it as a nonvoter. It promotes a nonvoter that has caught up while the
-// cluster has fewer voters than Config.Voters. A voter that gossip calls dead keeps its vote until it is replaced (membership.go).
+// cluster has fewer voters than Config.Voters. A voter that gossip calls dead keeps its vote until it is replaced (package
+// membership).
 //
 // A raft server id belongs to a data directory. A host with a new disk is therefore a new server, and replaces the dead server
 // of the same name. An address is not an identity: a server that starts at another address tells the others (moved.go), and one
@@ -42,4 +43,18 @@
 // A node that has proved its identity is trusted fully, because raft has no partial trust. Secrets and certificates can change
 // while the node runs (Keys). New connections use the new ones at once. Open connections are closed if the
 // secret or certificate that they were opened with is removed.
+//
+// # Internal packages
+//
+// This package has the goroutines of a node, and its requests to other nodes. The parts that need no running node are in
+// cluster/internal, each with its own tests:
+//
+//	freshness   whether the node may answer a lookup
+//	membership  which change of the raft configuration is due
+//	conflict    whether the node must stop because of another agent
+//	attempt     whether a failed command, such as a removal, may still take effect
+//	writequeue  the waiting writes and their batches
+//	disk        the open data directory: ids, replay after a restart, and write failures
+//
+// The packages consensus, event, logbridge and wait are small helpers.
 package cluster

@@ -123,7 +123,10 @@ func (l *leader) run(ctx context.Context) {
 // isUnreachable reports whether a majority of the voters gets no answer from this leader, because of a firewall perhaps.
 // Raft does not notice that: it sends its messages from the leader to the others.
 func (l *leader) isUnreachable() bool {
-	return consensus.IsMajority(l.raft.voters(), func(id string) bool { s := l.healthOf(id); return s.err == nil && s.status.LeaderSilent })
+	return consensus.IsMajority(l.raft.voters(), func(id string) bool {
+		s := l.healthOf(id)
+		return s.err == nil && s.status.LeaderSilent
+	})
 }
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.

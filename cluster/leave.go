@@ -179,7 +179,8 @@ func (l *leader) promoteReplacements(ctx context.Context, departing string, answ
 		if !healthy || l.raft.isVoter(id) || len(l.raft.voters()) > l.peers.votersToKeep() {
 			continue
 		}
-		if err := l.reconfigure(ctx, membership.Change{Kind: membership.Promote, ID: id, Reason: "it replaces " + nameOf(departing)}); err != nil {
+		promotion := membership.Change{Kind: membership.Promote, ID: id, Reason: "it replaces " + nameOf(departing)}
+		if err := l.reconfigure(ctx, promotion); err != nil {
 			return err
 		}
 	}

@@ -110,8 +110,8 @@ func (d *Disk) RaiseWatermark(index uint64) {
 // MarkLeft makes Open refuse the directory, so that this node cannot start again with its old tables.
 func (d *Disk) MarkLeft() {
 	if err := d.Dir.Write(store.LeftMark, time.Now().UTC().Format(time.RFC3339)); err != nil {
-		d.cfg.Logger.Error("cannot mark the data directory as obsolete; this node is no longer a member, so do not restart it with its old data",
-			"err", err)
+		d.cfg.Logger.Error("cannot mark the data directory as obsolete; this node is no longer a member, "+
+			"so do not restart it with its old data", "err", err)
 	}
 }
 

@@ -78,7 +78,11 @@ func (v *View) wantedDemotion(voters []string) Change {
 		}
 	}
 	if tooMany {
-		return Change{Kind: Demote, ID: v.leastUseful(voters), Reason: fmt.Sprintf("the cluster is configured for %d voters", v.WantedVoters)}
+		return Change{
+			Kind:   Demote,
+			ID:     v.leastUseful(voters),
+			Reason: fmt.Sprintf("the cluster is configured for %d voters", v.WantedVoters),
+		}
 	}
 	return Change{}
 }
