@@ -4,6 +4,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/attempt"
+	"postraft/cluster/internal/freshness"
+	"postraft/cluster/internal/membership"
 )
 
 // Diverge has this node know its tables to be wrong, as the leader's comparison would.
@@ -17,7 +21,7 @@ func (n *Node) Suspend(d time.Duration) {
 
 // TellLater has this node hear a proof for another run of it, as after a quick restart.
 func (n *Node) TellLater() {
-	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, proof{Clock: n.uptime()})
+	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, freshness.Proof{Clock: n.uptime()})
 }
 
 // Forget has this node make no statements any more, as version 1.0 does, so that no leader proves anything to it.
@@ -39,7 +43,7 @@ func (n *Node) CallsLeaderSilent() bool { return n.peerStatus(n.raft.leaderID())
 // BeginLeave has the leader remove this node, as a Leave does whose answer is lost.
 func (n *Node) BeginLeave() error {
 	n.survey.leaving.Store(true)
-	return n.removeServer(n.ctx, n.id, &attempts{})
+	return n.removeServer(n.ctx, n.id, &attempt.History{})
 }
 
 // Receive has this node get a message of a leader, and reports whether raft has accepted it.
@@ -88,11 +92,11 @@ func (n *Node) Move(server *Node, address string) error {
 	if l == nil {
 		return errNotLeader
 	}
-	return l.makeChange(n.ctx, change{kind: move, id: server.id, address: address}, n.raft.servers())
+	return l.makeChange(n.ctx, membership.Change{Kind: membership.Move, ID: server.id, Address: address}, n.raft.servers())
 }
 
 // NoticeEnd has this node find that the process of a leader of this term has ended.
-func (n *Node) NoticeEnd(leader *Node, term uint64) { n.raft.callElection(leader.id, term) }
+func (n *Node) NoticeEnd(leader *Node, term uint64) { n.raft.electSuccessor(leader.id, term) }
 
 // GossipAddressOf returns where this node's gossip has heard another node.
 func (n *Node) GossipAddressOf(other *Node) string {
@@ -105,5 +109,5 @@ func (n *Node) AddressInRaft() string { return string(n.raft.server(n.id).Addres
 
 // AddDeadNonvoter has this leader add a server that does not exist, without the checks of an admission.
 func (n *Node) AddDeadNonvoter(id string) error {
-	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1"+vacatedMark+id), 0, 0).Error()
+	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1@"+id), 0, 0).Error()
 }

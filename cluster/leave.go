@@ -8,6 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/internal/attempt"
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/membership"
+	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 )
 
@@ -34,18 +38,18 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	if n.peers.isAlive(ctx, id) {
 		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
 	}
-	return n.removeServer(ctx, id, &attempts{})
+	return n.removeServer(ctx, id, &attempt.History{})
 }
 
 // Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first. After
 // dict.ErrUnknownOutcome the node keeps running, and stops if it finds that it was removed after all.
 func (n *Node) Leave(ctx context.Context) error {
 	n.survey.leaving.Store(true)
-	if err := n.removeServer(ctx, n.id, &attempts{}); err != nil {
+	if err := n.removeServer(ctx, n.id, &attempt.History{}); err != nil {
 		n.survey.leaving.Store(false)
 		return err
 	}
-	n.disk.markLeft()
+	n.disk.MarkLeft()
 	n.stopAfterLeaving()
 	return nil
 }
@@ -61,8 +65,8 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 		n.survey.leaving.Store(false)
 		return err
 	}
-	if err := n.disk.dir.Discard(reason); err != nil {
-		n.disk.markLeft()
+	if err := n.disk.Dir.Discard(reason); err != nil {
+		n.disk.MarkLeft()
 	}
 	n.stopAfterLeaving()
 	return nil
@@ -70,16 +74,16 @@ func (n *Node) LeaveUntilRestart(ctx context.Context, reason string) error {
 
 // removeSelfPatiently repeats the removal of this node while the leader refuses it.
 func (n *Node) removeSelfPatiently(ctx context.Context) error {
-	var tried attempts
+	var tried attempt.History
 	for {
 		if slices.Equal(n.raft.serverIDs(), []string{n.id}) && !n.hasNewcomer(ctx) {
 			return ErrLastMember
 		}
 		err := n.removeServer(ctx, n.id, &tried)
-		if err == nil || !errors.Is(tried.reason, ErrRefused) {
+		if err == nil || !errors.Is(tried.Reason(), ErrRefused) {
 			return err
 		}
-		sleep(ctx, refusedLeavePause)
+		wait.Sleep(ctx, refusedLeavePause)
 		if ctx.Err() != nil {
 			return err
 		}
@@ -106,30 +110,30 @@ func (n *Node) stopAfterLeaving() {
 
 // removeServer asks the leader to remove a server. It tries again until ctx ends, unless the leader refuses. The error is
 // dict.ErrUnknownOutcome if the server may have been removed, or may still be.
-func (n *Node) removeServer(ctx context.Context, id string, tried *attempts) error {
+func (n *Node) removeServer(ctx context.Context, id string, tried *attempt.History) error {
 	for {
-		err := tried.askLeader(ctx, n.peers, askRemove, []byte(id))
+		err := n.peers.tryLeader(ctx, tried, askRemove, []byte(id))
 		if err == nil {
 			return nil
 		}
 		if errors.Is(err, ErrRefused) {
-			return tried.failure(err)
+			return tried.Failure(err)
 		}
 		if id == n.id && n.survey.unlisted.Load() {
 			return nil // An earlier request has succeeded, and its answer was lost.
 		}
 		if n.raft.backOff(ctx) != nil {
-			return tried.failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.reason))
+			return tried.Failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.Reason()))
 		}
 	}
 }
 
 // serveRemove serves askRemove. A leader does not remove itself: it transfers its leadership, and the next leader is asked.
 func (l *leader) serveRemove(ctx context.Context, id string) error {
-	if err := l.raft.reconfiguring.acquire(ctx); err != nil {
+	if err := l.raft.reconfiguring.Acquire(ctx); err != nil {
 		return fmt.Errorf("%w: %w", peer.ErrNotDone, err)
 	}
-	defer l.raft.reconfiguring.release()
+	defer l.raft.reconfiguring.Release()
 
 	if l.raft.isVoter(id) {
 		if err := l.prepareVoterRemoval(ctx, id); err != nil {
@@ -137,7 +141,7 @@ func (l *leader) serveRemove(ctx context.Context, id string) error {
 		}
 	}
 	if id != l.id {
-		return l.reconfigure(ctx, change{kind: remove, id: id, why: "requested by leave, leave_on_stop or remove"})
+		return l.reconfigure(ctx, membership.Change{Kind: membership.Remove, ID: id, Reason: "requested by leave, leave_on_stop or remove"})
 	}
 	if err := l.transferTo(ctx, ""); err != nil {
 		return fmt.Errorf("%w: the leadership must be transferred first: %v", peer.ErrNotDone, err)
@@ -175,7 +179,8 @@ func (l *leader) promoteReplacements(ctx context.Context, departing string, answ
 		if !healthy || l.raft.isVoter(id) || len(l.raft.voters()) > l.peers.votersToKeep() {
 			continue
 		}
-		if err := l.reconfigure(ctx, change{kind: promote, id: id, why: "it replaces " + nameOf(departing)}); err != nil {
+		promotion := membership.Change{Kind: membership.Promote, ID: id, Reason: "it replaces " + nameOf(departing)}
+		if err := l.reconfigure(ctx, promotion); err != nil {
 			return err
 		}
 	}
@@ -196,9 +201,9 @@ func (l *leader) checkQuorum(departing string, remaining []string, answers map[s
 	switch {
 	case len(remaining) == 0:
 		return fmt.Errorf("%w: this is the only voter; to dissolve the cluster, stop the agent and delete its data directory", ErrRefused)
-	case isMajority(remaining, answered):
+	case consensus.IsMajority(remaining, answered):
 		return nil
-	case isMajority(remaining, running):
+	case consensus.IsMajority(remaining, running):
 		return fmt.Errorf("%w: too few of the other voters responded in time", peer.ErrNotDone)
 	}
 	return fmt.Errorf("%w: without %s the cluster would lose quorum; first start, repair or remove the voters that have failed",

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/freshness"
+	"postraft/cluster/internal/wait"
 )
 
 // A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has
@@ -30,11 +32,11 @@ func (n *Node) sendAddress() {
 		otherAt = time.Now()
 	} else {
 		// Usually the leader connects first, which spares the others a handshake. After this wait, there is still time to ask.
-		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(leaderWait-3*askTimeout))
+		soon, cancel := context.WithDeadline(n.ctx, n.openedAt.Add(freshness.LeaderWait-3*askTimeout))
 		n.raft.waitForLeader(soon)
 		cancel()
 	}
-	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); sleep(n.ctx, time.Second) {
+	for ; n.ctx.Err() == nil && n.raft.isServer(n.id); wait.Sleep(n.ctx, time.Second) {
 		ids := n.peers.memberIDs() // Servers may have joined while this node was down.
 		if leader := n.raft.leaderID(); leader != "" && otherAt.IsZero() {
 			ids = []string{leader} // its gossip may have an address from before the previous start
@@ -74,7 +76,7 @@ func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAns
 // serveAddress answers askAddress. It takes the address, unless an agent with the same id answers at the address used so far.
 // So a copy of a data directory can take the place of an original that does not answer for a second, until one of the two stops.
 func (p *peers) serveAddress(ctx context.Context, from, address string) ([]byte, error) {
-	a := addressAnswer{Led: p.raft.leaderID() != "" && p.raft.disk.err() == nil}
+	a := addressAnswer{Led: p.raft.leaderID() != "" && p.raft.disk.Err() == nil}
 	switch known, _ := p.members.Member(from); {
 	case from == p.id || known.Address == "":
 	case known.Address != address && p.ask(ctx, from, known.Address, askStatus, nil, nil) == nil:

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,11 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/disk"
+	"postraft/cluster/internal/event"
+	"postraft/cluster/internal/freshness"
+	"postraft/cluster/internal/wait"
+	"postraft/cluster/internal/writequeue"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
@@ -18,17 +22,20 @@ import (
 	"postraft/fsm"
 )
 
+// maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.
+const maxWarnings = 2000
+
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk      *disk                  // data directory, with raft's log and snapshots
+	disk      *disk.Disk             // data directory, with raft's log and snapshots
 	identity  *trust.Identity        // secrets and certificates
 	fsm       *fsm.FSM               // the replicated tables
 	port      *peer.Port             // TCP port for the other nodes
 	members   *gossip.Members        // the nodes that gossip knows
 	raft      *raftNode              // this node's server in the raft cluster
 	peers     *peers                 // sends requests to other nodes
-	queue     *writeQueue            // this node's writes, on their way to the leader
+	queue     *writequeue.Queue      // this node's writes, on their way to the leader
 	lookups   *lookupGuard           // decides whether lookups may be answered
 	survey    *survey                // finds conflicts with other agents
 	bootstrap *bootstrapper          // forms a new cluster
@@ -45,7 +52,7 @@ type nodeBase struct {
 	id       string // raft server id: NAME/RANDOM
 	openedAt time.Time
 	logger   *slog.Logger
-	events   events
+	events   *event.Counters
 	report   atomic.Pointer[report] // of the leader, about all members
 	ctx      context.Context        // ends with the node; its cause is the reason
 	cancel   context.CancelCauseFunc
@@ -66,7 +73,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	logger := throttle.New(maxWarnings).Logger(cfg.Logger, "member").With("node", cfg.Name)
-	p := &nodeBase{cfg: cfg, openedAt: time.Now(), logger: logger, events: newEvents()}
+	p := &nodeBase{cfg: cfg, openedAt: time.Now(), logger: logger, events: event.NewCounters()}
 	p.report.Store(&report{AllWatched: cfg.WatchedFiles})
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	n := &Node{nodeBase: p, done: make(chan struct{})}
@@ -75,7 +82,7 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		n.Close()
 		if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrBadSnapshot) {
-			err = repairAdvice(err)
+			err = disk.WithRepairAdvice(err)
 		}
 		return nil, fmt.Errorf("start node %s: %w", cfg.Name, err)
 	}
@@ -83,13 +90,22 @@ func Open(cfg Config) (*Node, error) {
 }
 
 func (n *Node) start() (err error) {
-	if n.disk, err = openDisk(n.nodeBase); err != nil {
+	n.disk, err = disk.Open(disk.Config{
+		Dir:         store.Dir(n.cfg.DataDir),
+		NodeName:    n.cfg.Name,
+		LeaderLease: n.cfg.leaderLease(),
+		LogFault:    n.cfg.LogFault,
+		Events:      n.events,
+		Logger:      n.logger,
+	})
+	if err != nil {
 		return err
 	}
+	n.id = n.disk.ServerID
 	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
 	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
-	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.raiseWatermark, Logger: n.logger})
-	if err := n.disk.replay(n.fsm); err != nil {
+	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.RaiseWatermark, Logger: n.logger})
+	if err := n.disk.Replay(n.fsm); err != nil {
 		return err
 	}
 	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.identity, Logger: n.logger,
@@ -104,12 +120,13 @@ func (n *Node) start() (err error) {
 		return fmt.Errorf("start gossip on %s: %w", n.cfg.Gossip, err)
 	}
 	n.port.Serve(n.serveRequest) // last: a request may need any part
-	sender := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
-	rand.Read(sender.batchID.Session[:])
+	sender := newSender(n)
 	for _, task := range []func(){
-		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run, n.disk.watch, n.disk.saveCluster,
+		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
 		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog,
 		func() { n.raft.watchLeader(n.port) },
+		func() { n.disk.Watch(n.ctx) },
+		func() { n.disk.SaveClusterID(n.ctx) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
 		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress, n.exchangeProgress,
@@ -122,10 +139,10 @@ func (n *Node) start() (err error) {
 // connectParts makes the parts of the node that use each other.
 func (n *Node) connectParts() {
 	n.members = n.newMembers()
-	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: newLock()}
+	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: wait.NewLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
-	n.queue = &writeQueue{wake: make(chan struct{}, 1)}
-	n.leaderIndex = &leaderIndex{peers: n.peers, asking: newLock()}
+	n.queue = writequeue.New()
+	n.leaderIndex = &leaderIndex{peers: n.peers, asking: wait.NewLock()}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
 	n.bootstrap = &bootstrapper{
@@ -133,27 +150,27 @@ func (n *Node) connectParts() {
 		raft:     n.raft,
 		peers:    n.peers,
 		members:  n.members,
-		dir:      n.disk.dir,
-		pledging: newLock(),
+		dir:      n.disk.Dir,
+		pledging: wait.NewLock(),
 	}
 	n.raft.transport, n.raft.leaderChanged = newTransport(n.raft, n.peers), n.lookups.tick
 }
 
 // markReady waits until a new node has caught up. It notes that in the data directory, and tells the other nodes.
 func (n *Node) markReady() {
-	if n.disk.dir.Has(store.ReadyMark) {
+	if n.disk.Dir.Has(store.ReadyMark) {
 		return
 	}
 	n.WaitReady(n.ctx) // it fails when the node ends, which may have answered lookups a moment before
-	if n.lookups.tables() != tablesReceived {
+	if n.lookups.tables() != freshness.Received {
 		return
 	}
-	if err := n.disk.dir.SetReady(); err != nil {
+	if err := n.disk.Dir.SetReady(); err != nil {
 		n.logger.Error("cannot mark the data directory as ready", "err", err)
 	}
 	n.logger.Info("ready", "index", n.fsm.State().Index)
 	if n.peers.count() >= largeCluster { // this gossip would slow down the admission of other new nodes
-		sleep(n.ctx, 15*time.Second)
+		wait.Sleep(n.ctx, 15*time.Second)
 	}
 	if n.ctx.Err() == nil {
 		n.members.Announce()

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/internal/freshness"
 	"postraft/cluster/peer"
 	"postraft/fsm"
 )
@@ -72,7 +73,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 		n.takeNotice(from, told)
 	}
 	status := n.peerStatus(from)
-	if told.CheckRoom && status.Disk == "" && n.disk.dir.IsFull() {
+	if told.CheckRoom && status.Disk == "" && n.disk.Dir.IsFull() {
 		status.Disk = fmt.Sprintf("disk is full on %s: no space left in %s: free some space; no restart is needed", n.cfg.Name, n.cfg.DataDir)
 	}
 	return json.Marshal(status)
@@ -80,7 +81,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 
 // takeNotice takes the notice in a leader's status request.
 func (n *Node) takeNotice(from string, told notice) {
-	n.disk.setCluster(told.Cluster)
+	n.disk.SetClusterID(told.Cluster)
 	n.lookups.setLeaderTime(told.Now)
 	if told.Run != 0 {
 		n.lookups.addProof(from, told.Run, told.Proof)
@@ -94,7 +95,7 @@ func (n *Node) servePropose(ctx context.Context, command []byte) ([]byte, error)
 	if err := fsm.CheckCommand(command); err != nil {
 		return nil, fmt.Errorf("%w: the leader %s does not support the command: %w", ErrRefused, n.cfg.Name, err)
 	}
-	if err := n.disk.err(); err != nil {
+	if err := n.disk.Err(); err != nil {
 		return nil, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
 	}
 	if level := n.cfg.LevelOf(command); level > 1 {
@@ -129,20 +130,20 @@ type peerStatus struct {
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
 
-	Cluster   string        `json:"cluster,omitempty"` // see disk.setCluster
-	Watched   []WatchedFile `json:"watched,omitempty"` // of the node
-	Uptime    time.Duration `json:"uptime,omitempty"`
-	Term      uint64        `json:"term,omitempty"`
-	Statement statement     `json:"statement,omitzero"`
-	report                  // only from a leader
+	Cluster   string              `json:"cluster,omitempty"` // see disk.Disk.ClusterID
+	Watched   []WatchedFile       `json:"watched,omitempty"` // of the node
+	Uptime    time.Duration       `json:"uptime,omitempty"`
+	Term      uint64              `json:"term,omitempty"`
+	Statement freshness.Statement `json:"statement,omitzero"`
+	report                        // only from a leader
 
 	// Version 1.1 and earlier send none of the following.
-	Started     time.Time `json:"started,omitzero"`       // by the node's wall clock
-	Gossip      string    `json:"gossip,omitempty"`       // address
-	LastIndex   uint64    `json:"last_index,omitempty"`   // of the log
-	Received    uint64    `json:"received,omitempty"`     // grows while entries or a snapshot arrive
-	LeaderFault string    `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
-	Progress    progress  `json:"progress,omitzero"`
+	Started     time.Time          `json:"started,omitzero"`       // by the node's wall clock
+	Gossip      string             `json:"gossip,omitempty"`       // address
+	LastIndex   uint64             `json:"last_index,omitempty"`   // of the log
+	Received    uint64             `json:"received,omitempty"`     // grows while entries or a snapshot arrive
+	LeaderFault string             `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
+	Progress    freshness.Progress `json:"progress,omitzero"`
 }
 
 // storedIndex returns the index up to which the node is known to have entries on disk.
@@ -164,7 +165,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Leader:       leader,
 		Releases:     n.bootstrap.releasesPledges(),
 		LeaderSilent: n.survey.isSilent(leader),
-		Cluster:      n.disk.clusterID(),
+		Cluster:      n.disk.ClusterID(),
 		Watched:      n.cfg.WatchedFiles,
 		Uptime:       n.uptime(),
 		Term:         n.raft.CurrentTerm(),
@@ -182,9 +183,9 @@ func (n *Node) peerStatus(from string) peerStatus {
 	if n.leader.Load() != nil {
 		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
-	diskErr := n.disk.err()
+	diskErr := n.disk.Err()
 	if diskErr == nil {
-		diskErr = n.disk.explain("snapshot failure", n.disk.Snapshots.Disk.Health())
+		diskErr = n.disk.SnapshotErr()
 	}
 	if diskErr != nil {
 		s.Disk = diskErr.Error()
