@@ -92,7 +92,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 // IsCatchingUp reports whether this node has received entries from other nodes' writes that it has not applied yet. It is a cheap
 // hint that a Barrier is worth its cost. It is false while this node's own writes are under way.
 func (n *Node) IsCatchingUp() bool {
-	queued, _ := n.queue.load()
+	queued, _ := n.queue.Load()
 	return queued == 0 && n.raft.LastIndex() > n.fsm.State().Index
 }
 
