@@ -1,0 +1,109 @@
+package check_test
+
+import (
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+)
+
+// checkHints ensures that each write causes one problem of a kind, whose hint has the given text. An empty text means that the
+// write must cause no problem.
+func checkHints(t *testing.T, s site, kind api.ProblemKind, hints map[string]string) {
+	t.Helper()
+	opened, tables := s.open(t)
+	for write, hint := range hints {
+		problems := opened.Review(t.Context(), changeOf(t, tables, write)).Problems
+		switch {
+		case hint == "" && len(problems) > 0:
+			t.Errorf("%s: false alarm: %v", write, problems)
+		case hint == "":
+		case len(problems) != 1 || problems[0].Kind != kind || !strings.Contains(problems[0].Hint, hint):
+			t.Errorf("%s: got %v, want %s with the hint %q", write, problems, kind, hint)
+		}
+	}
+}
+
+// TestReview_Keys ensures that a key is reported if Postfix never looks it up in such a table, with the key that would work.
+func TestReview_Keys(t *testing.T) {
+	checkHints(t, site{}, api.IneffectiveKey, map[string]string{
+		"recipients *@example.com OK":     "write @example.com",
+		"recipients ann@*.example.com OK": "list each domain",
+		"recipients ann@ OK":              "add the domain",
+		"recipients <zoe@example.com> OK": "write zoe@example.com",
+		"recipients Zoe@example.com OK":   "--no-fold",
+		"recipients a*b@example.com OK":   "",
+		"recipients @example.com OK":      "",
+
+		"domains ann@new.example OK": "write new.example",
+		"domains .new.example OK":    "write new.example",
+		"domains .example.com OK":    "",
+
+		"transport @far.test smtp:":  "write far.test",
+		"transport *.far.test smtp:": "write .far.test",
+		"transport .far.test smtp:":  "",
+		"transport * smtp:":          "",
+
+		"senders *.bad.test REJECT": "write bad.test",
+		"senders * REJECT":          "main.cf",
+		"senders <> REJECT":         "",
+		"senders ann@ REJECT":       "",
+
+		"hosts ann@bad.test REJECT":   "check_sender_access",
+		"hosts 203.0.113.0/24 REJECT": "cidr table",
+		"hosts 203.0.113 REJECT":      "",
+	})
+}
+
+// TestReview_Actions ensures that a value is reported if the daemon that reads it does not understand it.
+func TestReview_Actions(t *testing.T) {
+	checkHints(t, site{}, api.InvalidAction, map[string]string{
+		"senders bad.test reject Go away":             "",
+		"senders bad.test 550 5.7.1 Go away":          "",
+		"senders bad.test 1700000000":                 "",
+		"senders bad.test insiders":                   "",
+		"senders bad.test permit_mynetworks, reject":  "",
+		"senders bad.test permit, unread":             "",
+		"senders bad.test BCC ann@example.com":        "",
+		"senders bad.test FILTER smtp:[scanner]":      "",
+		"senders bad.test PREPEND X-Spam: yes":        "",
+		"senders bad.test REJCET":                     "did you mean REJECT?",
+		"senders bad.test Insiders":                   "did you mean insiders?",
+		"senders bad.test 250 Welcome":                "access(5)",
+		"senders bad.test check_helo_access hash:foo": "smtpd_restriction_classes",
+		"senders bad.test BCC ann":                    "write BCC user@domain",
+		"senders bad.test REDIRECT ann":               "write REDIRECT user@domain",
+		"senders bad.test FILTER smtp":                "write FILTER transport:nexthop",
+		"senders bad.test PREPEND spam":               "write PREPEND Name: text",
+
+		"networks 203.0.113.0/24 DISCRAD": "did you mean DISCARD?",
+
+		"headers /^X-Action: (.*)/ $1":      "",
+		"headers /^X-To: (.*)/ REDIRECT $1": "",
+		"headers /^X-Spam/ HOLD":            "",
+		"headers /^X-Spam/ DEFER":           "header_checks(5)",
+		"outbound /^X-Spam/ HOLD":           "header_checks(5)",
+	})
+}
+
+// TestReview_Transports ensures that a transport is reported if master.cf lacks it.
+func TestReview_Transports(t *testing.T) {
+	checkHints(t, site{}, api.UnknownTransport, map[string]string{
+		"transport away.test smtp:[relay]":       "",
+		"transport away.test :[relay]":           "",
+		"transport away.test smpt:[relay]":       "did you mean smtp?",
+		"transport away.test [relay.example]:25": "write transport:nexthop",
+		"senders bad.test FILTER amavis:[relay]": "add the service to master.cf",
+	})
+}
+
+// TestReview_Suggestions ensures that an unknown member comes with the address that was probably meant, if one is close.
+func TestReview_Suggestions(t *testing.T) {
+	checkHints(t, site{}, api.UnknownRecipient, map[string]string{
+		"aliases new@example.com carlo@example.com":   "did you mean carol@example.com?",
+		"aliases new@example.com dav+tag@example.com": "did you mean dave@example.com?",
+		"aliases new@example.com secret@example.com":  "did you mean secret@other.example?",
+		"aliases new@example.com zachary@example.com": "add the address",
+		"aliases new@example.com neww@example.com":    "add the address",
+	})
+}
