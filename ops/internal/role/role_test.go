@@ -1,0 +1,117 @@
+package role_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/role"
+)
+
+// TestFromUses ensures that each place in main.cf gives its role, and that the most specific of several places wins.
+func TestFromUses(t *testing.T) {
+	for places, want := range map[string]role.Role{
+		"virtual_alias_maps":        role.Aliases,
+		"alias_maps":                role.LocalAliases,
+		"smtpd_sender_restrictions": role.SenderAccess,
+		"smtpd_client_restrictions": role.Access,
+		"transport_maps":            role.Transport,
+		"sender_bcc_maps":           role.Rewriting,
+		"relay_recipient_maps":      role.Recipients,
+		"relay_domains":             role.Other,
+
+		"smtpd_recipient_restrictions check_sender_access": role.SenderAccess,
+		"smtpd_sender_restrictions check_client_access":    role.Access,
+		"relay_recipient_maps,virtual_alias_maps":          role.Aliases,
+		"relay_recipient_maps,virtual_mailbox_maps":        role.Other,
+	} {
+		var uses []postfix.Use
+		for place := range strings.SplitSeq(places, ",") {
+			parameter, keyword, _ := strings.Cut(place, " ")
+			uses = append(uses, postfix.Use{Parameter: parameter, Keyword: keyword})
+		}
+		if got := role.FromUses(uses); got != want {
+			t.Errorf("%s: got %v, want %v", places, got, want)
+		}
+	}
+}
+
+// TestGuessFrom ensures that a role is guessed only if more than half of the values fit it.
+func TestGuessFrom(t *testing.T) {
+	for values, want := range map[string]role.Role{
+		"":                                 role.Other,
+		"OK|ok":                            role.Recipients,
+		"OK|OK|REJECT":                     role.SenderAccess,
+		"smtp:[relay]|error:gone|text":     role.Transport,
+		"a@example.com, b@example.com":     role.Aliases,
+		"a@example.com|b@example.com|x|yz": role.Other,
+	} {
+		entries := func(yield func(key, value []byte) bool) {
+			for value := range strings.SplitSeq(values, "|") {
+				if !yield([]byte("key"), []byte(value)) {
+					return
+				}
+			}
+		}
+		if got := role.GuessFrom(entries); got != want {
+			t.Errorf("%s: got %v, want %v", values, got, want)
+		}
+	}
+}
+
+// TestValues ensures that each test of a value accepts what Postfix understands, and refuses the usual mistakes.
+func TestValues(t *testing.T) {
+	tests := map[string]struct {
+		accepts func(string) bool
+		valid   []string
+		invalid []string
+	}{
+		"IsDomain": {
+			accepts: role.IsDomain,
+			valid:   []string{"example.com", "bücher.example"},
+			invalid: []string{"root", "192.0.2", ".example.com", "a@example.com"},
+		},
+		"IsAddress": {
+			accepts: role.IsAddress,
+			valid:   []string{"ann@example.com", "@example.com", "root@localhost", "ann@[192.0.2.1]"},
+			invalid: []string{"ann", "ann@example", "a@example.com, b@example.com"},
+		},
+		"IsLocalRecipient": {
+			accepts: role.IsLocalRecipient,
+			valid:   []string{"root", `\ann`, `"|/bin/cat -u"`, "/dev/null", ":include:/etc/list", "ann@example.com"},
+			invalid: []string{"", "two words"},
+		},
+		"IsTransport": {
+			accepts: role.IsTransport,
+			valid:   []string{":", "smtp:[relay]:25", "smtp:a.example, b.example", "lmtp:unix:private/lmtp", "error:5.1.1 Gone!"},
+			invalid: []string{"smtp", "[relay]:25", "smtp:[relay"},
+		},
+		"IsAction": {
+			accepts: func(value string) bool { return role.IsAction(value, []string{"insiders"}) },
+			valid:   []string{"ok", "REJECT Go away", "550 No", "PREPEND X-A: b", "BCC a@example.com", "FILTER smtp:", "insiders"},
+			invalid: []string{"OKAY", "550", "250 Yes", "PREPEND text", "REDIRECT ann", "FILTER smtp", "outsiders"},
+		},
+	}
+	for name, test := range tests {
+		for _, value := range slices.Concat(test.valid, test.invalid) {
+			if got := test.accepts(value); got != slices.Contains(test.valid, value) {
+				t.Errorf("%s(%q) = %v", name, value, got)
+			}
+		}
+	}
+}
+
+// TestSplitRecipients ensures that a list is not split inside a name, a comment or a command.
+func TestSplitRecipients(t *testing.T) {
+	for list, want := range map[string][]string{
+		"a@x.test b@x.test;c@x.test":       {"a@x.test", "b@x.test", "c@x.test"},
+		`"Doe, Jo" <jo@x.test>,, b@x.test`: {`"Doe, Jo" <jo@x.test>`, "b@x.test"},
+		"a@x.test (one, two)\nroot":        {"a@x.test (one, two)", "root"},
+		"|/bin/cat -u, root":               {"|/bin/cat -u", "root"},
+	} {
+		if got := role.SplitRecipients(list); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", list, got, want)
+		}
+	}
+}
