@@ -1,0 +1,30 @@
+package sourcesync
+
+import (
+	"log/slog"
+	"testing"
+
+	"postraft/ops/internal/task"
+	"postraft/ops/tables"
+)
+
+// TestLossTracker_Threshold ensures that a sync is a loss if it removes more than a tenth of the entries that the table had.
+func TestLossTracker_Threshold(t *testing.T) {
+	tests := []struct {
+		result tables.ImportResult
+		want   bool
+	}{
+		{result: tables.ImportResult{Added: 100}},
+		{result: tables.ImportResult{Removed: 10, Unchanged: 90}},
+		{result: tables.ImportResult{Removed: 10, Changed: 90}},
+		{result: tables.ImportResult{Removed: 10, Unchanged: 89}, want: true},
+		{result: tables.ImportResult{Removed: 10, Unchanged: 89, Added: 100}, want: true},
+	}
+	for _, test := range tests {
+		tracker := &lossTracker{warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
+		tracker.record(test.result)
+		if got := len(tracker.warnings.List()) > 0; got != test.want {
+			t.Errorf("%+v: got %v", test.result, got)
+		}
+	}
+}
