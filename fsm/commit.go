@@ -24,6 +24,9 @@ const (
 	// ActionImport makes the staged entries the permanent ones; see Table.Reimported. It creates the table if necessary.
 	ActionImport Action = "import"
 
+	// ActionMerge is ActionImport that keeps the permanent entries which the stage lacks. The table must exist.
+	ActionMerge Action = "merge"
+
 	// ActionText replaces the text of a pattern table, and keeps all its single networks.
 	ActionText Action = "text"
 
@@ -34,7 +37,7 @@ const (
 // UnmarshalText implements encoding.TextUnmarshaler. An unknown action makes the command unreadable, because a newer node applies it.
 func (a *Action) UnmarshalText(text []byte) error {
 	*a = Action(text)
-	if !slices.Contains([]Action{ActionEdit, ActionImport, ActionText, ActionRestore}, *a) {
+	if !slices.Contains([]Action{ActionEdit, ActionImport, ActionMerge, ActionText, ActionRestore}, *a) {
 		return fmt.Errorf("unknown action %q", text)
 	}
 	return nil
@@ -204,9 +207,6 @@ func checkRemoval(table *Table, staged stagedTable, checkedVersion *uint64) Resu
 	return Result{}
 }
 
-// actionMerge is ActionImport that keeps the permanent entries which the stage lacks. Only a StageCommit has it.
-const actionMerge Action = "merge"
-
 // install gives a table the staged entries as a whole, and then the staged items, which may be nil.
 func (b *batch) install(action Action, staged stagedTable, items *packed.Table) {
 	previous := b.table(staged.name)
@@ -217,7 +217,7 @@ func (b *batch) install(action Action, staged stagedTable, items *packed.Table) 
 		next = newTable(entries, staged.typ, 0, staged.settings)
 	case action == ActionText:
 		next = previous.WithText(entries)
-	case action == actionMerge:
+	case action == ActionMerge:
 		next = previous.DraftMerge(entries)
 	default:
 		next = previous.Reimported(entries)

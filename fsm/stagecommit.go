@@ -94,7 +94,7 @@ func (c *StageCommit) installAll(b *batch, staged []stagedTable, items map[strin
 	if c.Restore {
 		action = ActionRestore
 	} else if c.Merge {
-		action = actionMerge
+		action = ActionMerge
 	}
 	dropped := map[string]*Table{}
 	if c.DropOthers {

@@ -158,6 +158,7 @@ func (p *Plan) versionsRead() map[string]uint64 {
 func (p *Plan) releaseEntries() {
 	for _, table := range p.Tables {
 		table.after = nil
+		table.merged = nil
 		table.changes = noChanges
 		table.stored = noChanges
 	}

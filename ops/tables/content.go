@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -20,8 +21,9 @@ type content struct {
 	// action installs after as a whole. The keys in items then still need their new items.
 	action fsm.Action
 	items  iter.Seq[fsm.Change]
+	merged *packed.Table // the entries for fsm.ActionMerge
 
-	// isAbsolute is true if after does not depend on the permanent values of before.
+	// isAbsolute is true if action does what the caller wants, whatever the permanent values of before are.
 	isAbsolute bool
 }
 
@@ -59,6 +61,7 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 		table = p.addWhole(c.table, c.action, c.after)
 		table.changes = changes
 		table.stored = c.items
+		table.merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
 		if !c.isAbsolute {
 			p.readReplaced(c)
@@ -99,7 +102,7 @@ func (p *Plan) prefersWhole(c content, changed counts) bool {
 	if p.attempt == afterConflict {
 		return true
 	}
-	return changed.bytes > c.after.Bytes()/2 && !hasAny(c.items)
+	return changed.bytes > cmp.Or(c.merged, c.after.Table).Bytes()/2 && !hasAny(c.items)
 }
 
 // readReplaced makes the replacement of a whole table depend on what it replaces.

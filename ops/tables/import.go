@@ -178,15 +178,22 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, er
 	}
 
 	after := editor.Table()
-	return content{
+	wanted := content{
 		table:      op.Table,
 		before:     before,
 		after:      after,
 		values:     values,
 		action:     fsm.ActionImport,
 		items:      fsm.DiffMetadata(imported, after),
-		isAbsolute: !op.Options.Merge && len(op.Options.Keep) == 0 && op.ReadAt == nil,
-	}, nil
+		isAbsolute: len(op.Options.Keep) == 0 && op.ReadAt == nil,
+	}
+	if op.Options.Merge && before == nil {
+		wanted.isAbsolute = false // It must not replace a table that somebody else has created meanwhile.
+	} else if op.Options.Merge {
+		wanted.action = fsm.ActionMerge
+		wanted.merged = op.loaded
+	}
+	return wanted, nil
 }
 
 // withEntries returns a table as the state machine leaves it after an import of the bare entries. before may be nil.

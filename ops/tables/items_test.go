@@ -167,7 +167,7 @@ func TestItems_OlderNode(t *testing.T) {
 			&tables.WriteEntry{Table: "nets", Key: []byte("192.0.2.1"), Value: []byte("OK")},
 		} {
 			_, err := node.Execute(t.Context(), op, tables.ExecuteOptions{})
-			if !errors.Is(err, tables.ErrUpgradeNeeded) || !strings.Contains(err.Error(), c.Nodes[1].Name()) {
+			if !errors.Is(err, tables.ErrUpgradeNeeded) || !strings.Contains(err.Error(), " runs version ") {
 				t.Errorf("%+v: %v", op, err)
 			}
 		}

@@ -57,7 +57,8 @@ func (p *Plan) wholeStage() *stage {
 	if len(p.Tables) == 1 {
 		table := p.Tables[0]
 		version, isRead := stage.versions[table.Name]
-		if table.action == fsm.ActionImport && !isRead {
+		if (table.action == fsm.ActionImport || table.action == fsm.ActionMerge) && !isRead {
+			commit.Merge = table.action == fsm.ActionMerge
 			commit.CheckedVersion = table.checkedVersion()
 			stage.parts = []part{table.importedPart()}
 			return stage
@@ -79,10 +80,13 @@ func (p *Plan) wholeStage() *stage {
 	return stage
 }
 
-// importedPart returns the part for fsm.ActionImport or fsm.ActionText, without items.
+// importedPart returns the part for fsm.ActionImport, fsm.ActionMerge or fsm.ActionText, without items.
 func (t *TableChange) importedPart() part {
 	entries := t.after.Table
-	if t.after.Type == dict.TypeHash {
+	switch {
+	case t.action == fsm.ActionMerge:
+		entries = t.merged
+	case t.after.Type == dict.TypeHash:
 		entries = t.after.Permanent()
 	}
 	return part{table: t.Name, typ: t.after.Type, settings: t.after.Settings, entries: entries}

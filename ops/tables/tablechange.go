@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 )
 
 // A TableChange is the part of a Plan that concerns one table.
@@ -29,6 +30,7 @@ type TableChange struct {
 	action fsm.Action
 	after  *fsm.Table
 	stored iter.Seq[fsm.Change]
+	merged *packed.Table // the entries for fsm.ActionMerge
 
 	// isBlind is true for the write of one bare value that does not depend on the key's item.
 	isBlind bool
@@ -55,7 +57,7 @@ func (t *TableChange) Changes() iter.Seq[fsm.Change] {
 	switch t.action {
 	case fsm.ActionEdit:
 		t.isBlind = false
-	case fsm.ActionImport:
+	case fsm.ActionImport, fsm.ActionMerge:
 		t.plan.readPermanent(t.Name)
 	case fsm.ActionText:
 		t.plan.readText(t.Name)

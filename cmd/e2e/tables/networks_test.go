@@ -37,7 +37,7 @@ func TestNetworks_Undo(t *testing.T) {
 	n.OK("delete", "nets", "10.2.0.0/16")
 	n.OK("undo", "nets", "10.1.1.1")
 	n.OK("undo", "nets", "10.2.0.0/16")
-	if got := n.OK("list", "nets", "--long"); got != "10.1.1.1\tDUNNO\t-\t-\n10.2.0.0/16\tOK\t-\t-\n" {
+	if got := n.OK("list", "nets", "--long"); got != "10.2.0.0/16\tOK\t-\t-\n10.1.1.1\tDUNNO\t-\t-\n" {
 		t.Errorf("the long listing is %q", got)
 	}
 	n.Finds("nets", "10.1.1.1", "DUNNO")

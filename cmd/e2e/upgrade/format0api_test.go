@@ -34,6 +34,10 @@ func includesJSON(got, want any, varying []string) bool {
 	switch want := want.(type) {
 	case map[string]any:
 		got, ok := got.(map[string]any)
+		if want["type"] == "cidr" && want["metadata_digest"] != nil {
+			// The rank of a single network is a raft index, and the digests cover it.
+			varying = append([]string{"digest", "metadata_digest"}, varying...)
+		}
 		for name, field := range want {
 			sameType := reflect.TypeOf(got[name]) == reflect.TypeOf(field)
 			ok = ok && (includesJSON(got[name], field, varying) || sameType && slices.Contains(varying, name))

@@ -71,7 +71,7 @@ func TestAPI_Batch(t *testing.T) {
 	} {
 		r.wants(c.status, c.text, "POST", "/v1/batch", batchOf(first, c.second))
 	}
-	r.wants(400, "dry_run", "POST", "/v1/batch?dry_run", batchOf(`"table":"u","key":"none","delete":true`))
+	r.wants(200, `"preview"`, "POST", "/v1/batch?dry_run", batchOf(`"table":"u","key":"none","delete":true`))
 	r.hasText("t", "a=1;b=2;ba=3;")
 	seen := r.wants(200, "", "GET", "/v1/tables/u/entries/kim", "").Get("ETag")
 	undo := r.step("POST", "/v1/batch", batchOf(first, fmt.Sprintf(`%s,"if_match":%q`, kim, seen),
@@ -132,7 +132,7 @@ func TestAPI_UndoRestore(t *testing.T) {
 		t.Error(err)
 	}
 	r.hasText("t", "a=1;b=2;ba=3;z=later;")
-	r.wants(409, "nothing to undo", "POST", r.step("POST", "/v1/batch", batchOf(`"table":"t","key":"a","value":"1"`)), "")
+	r.wants(200, `"index":0,"changed":false`, "POST", "/v1/batch", batchOf(`"table":"t","key":"a","value":"1"`))
 }
 
 // TestAPI_ReplaceForms ensures that replace finds an address with blanks, and tells of addresses with an extension.

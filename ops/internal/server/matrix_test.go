@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -292,7 +293,11 @@ func TestPermissions_InvalidTokens(t *testing.T) {
 				if strings.HasPrefix(row.target, "/v1/") {
 					header = []string{"Authorization", "Bearer " + secret}
 				}
-				status, _, _ := r.do(method, row.target, strings.ReplaceAll(row.body, "$SECRET", secret), header...)
+				// A node that is too busy to catch up within seconds asks the client to repeat the request.
+				status := http.StatusServiceUnavailable
+				for attempt := 0; status == http.StatusServiceUnavailable && attempt < 10; attempt++ {
+					status, _, _ = r.do(method, row.target, strings.ReplaceAll(row.body, "$SECRET", secret), header...)
+				}
 				if want := strings.Fields(row.statuses)[0]; strconv.Itoa(status) != want {
 					t.Errorf("%s with an invalid token: status %d, want %s", pattern, status, want)
 				}

@@ -71,10 +71,11 @@ func getEntry(r *gate.Request) (tables.Explanation, error) {
 		}
 		return tables.Explanation{}, entryNotFound(r)
 	}
-	// An explanation of a missing key has no entry to stand for, so its ETag is derived from its JSON.
-	if lookup.Found {
-		r.Writer.Header().Set("ETag", strconv.Quote(lookup.Tag))
+	etag := strconv.Quote(lookup.Tag)
+	if !lookup.Found {
+		etag = api.EntryETag([]byte{})
 	}
+	r.Writer.Header().Set("ETag", etag)
 	return lookup, nil
 }
 

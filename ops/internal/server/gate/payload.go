@@ -73,8 +73,8 @@ func DecodeJSON[T any](r *Request) (T, error) {
 		return value, api.Errorf(api.Usage, "read request: %s", describeJSONError(err))
 	}
 	var second json.RawMessage
-	if err := decoder.Decode(&second); err == nil {
-		return value, api.Errorf(api.Usage, "read request: the body has more than one JSON document")
+	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
+		return value, api.Errorf(api.Usage, "read request: the body continues after its JSON document")
 	}
 	return value, nil
 }
