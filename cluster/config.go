@@ -49,6 +49,9 @@ type Config struct {
 	MaxStaleness time.Duration // lookups return ErrRetry after this long without contact to a leader; 0: never
 	Version      string        // of the program, as Members reports it
 
+	// WallClock reads the clock of the host; nil is time.Now. Tests use it to simulate a wrong clock.
+	WallClock func() time.Time
+
 	// Network opens the sockets of the node; nil is peer.SystemNetwork. Tests use it to simulate a network.
 	Network peer.Network
 
@@ -107,6 +110,9 @@ func (c *Config) setDefaults() error {
 	c.StableFor = cmp.Or(c.StableFor, 5*time.Second)
 	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 500*time.Millisecond)
 	c.CommandLevel = cmp.Or(c.CommandLevel, fsm.Level)
+	if c.WallClock == nil {
+		c.WallClock = time.Now
+	}
 	if c.LevelOf == nil {
 		c.LevelOf = fsm.CommandLevel
 	}

@@ -23,7 +23,8 @@ type serverHealth struct {
 	healthySince time.Time
 	beingAsked   bool // a request is under way
 	prover       freshness.Prover
-	wrongTables  string // how its tables differ from the majority's, empty if they do not; it must not vote with them
+	clocks       clockReading // from its latest answer
+	wrongTables  string       // how its tables differ from the majority's, empty if they do not; it must not vote with them
 }
 
 // isHealthyFor reports whether the server has been healthy for this time.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/clock"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/internal/wait"
@@ -37,6 +38,7 @@ type leader struct {
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
+	time   clock.Epoch              // the agreed time; guarded by mu
 }
 
 // leadWhenElected does the work of a leader each time this node is elected, until the node ends.
@@ -52,8 +54,16 @@ func (n *Node) leadWhenElected() {
 
 // lead does the work of a leader. It returns when ctx has ended with the leadership.
 func (n *Node) lead(ctx context.Context) {
-	l := &leader{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, term: n.raft.CurrentTerm(),
-		health: map[string]*serverHealth{}, silentBefore: n.report.Load().Silent}
+	l := &leader{
+		nodeBase:     n.nodeBase,
+		raft:         n.raft,
+		peers:        n.peers,
+		lookups:      n.lookups,
+		term:         n.raft.CurrentTerm(),
+		health:       map[string]*serverHealth{},
+		silentBefore: n.report.Load().Silent,
+		time:         clock.Epoch(n.agreed.Load()),
+	}
 	if l.commitFirst(ctx) == nil {
 		n.disk.SetClusterID(cmp.Or(n.disk.ClusterID(), rand.Text()))
 		n.leader.Store(l)

@@ -26,7 +26,7 @@ type lookupGuard struct {
 	run       uint64             // random number of this run of the node; see freshness.Statement
 	provedBy  string             // server id of the present leader, once that leader has sent a proof; else empty
 	toCompare consensus.Position // the newest entry that was applied before raft started, or while provedBy was set
-	ahead     time.Duration      // the leader's wall clock minus this node's clock; 0 before the first notice
+	ahead     time.Duration      // the agreed time minus this node's clock; 0 before the first notice
 	hearsay   leaderHearsay      // see presumedLeader
 }
 
@@ -110,8 +110,8 @@ func (g *lookupGuard) addProof(leader string, run uint64, p freshness.Proof) {
 	g.tick()
 }
 
-// setLeaderTime finds out whether this machine was suspended. Its clock stands still then, so the leader's clock is further ahead
-// afterwards. A leader whose clock was set forward only makes the node wait for the next proof.
+// setLeaderTime finds out whether this machine was suspended. Its clock stands still then, so the agreed time is further ahead
+// afterwards. If most voters have set their clocks forward, the node only waits for the next proof.
 func (g *lookupGuard) setLeaderTime(wall time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -44,6 +44,7 @@ type Node struct {
 	done      chan struct{} // closed when the node has ended
 
 	leaderIndex *leaderIndex // for CatchUp
+	agreed      atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.

@@ -23,11 +23,12 @@ import (
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
 	Cluster string    `json:"cluster,omitempty"` // see disk.Disk.ClusterID
-	Now     time.Time // the leader's wall clock
+	Now     time.Time // the agreed time, or zero if there is none yet; from earlier releases, the leader's wall clock
 	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
 	Proof   freshness.Proof
 
 	Progress freshness.Progress `json:"progress,omitzero"` // of the leader
+	Time     agreedTime         `json:"time,omitzero"`
 
 	CheckRoom bool `json:"check_room,omitempty"` // the server is to test whether its disk is full; see leader.examine
 }
@@ -90,7 +91,9 @@ func urgentServers(health map[string]*serverHealth, voters []string) (ids []stri
 // askServer asks a server for its status, and sends it a proof if there is one.
 func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	commit := l.raft.CommitIndex()
-	payload, _ := json.Marshal(l.makeNotice(ctx, id, s)) // cannot fail
+	told := l.makeNotice(ctx, id, s)
+	l.addTime(&told, l.healthOf(id).clocks)
+	payload, _ := json.Marshal(told) // cannot fail
 	asked := time.Now()
 	var a answer[peerStatus]
 	a.err = l.peers.ask(ctx, id, l.peers.address(id), askStatus, payload, &a.value)
@@ -101,6 +104,7 @@ func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	defer l.mu.Unlock()
 	s.beingAsked = false
 	s.update(a, commit)
+	s.clocks = l.readClocks(a, asked.Sub(l.openedAt))
 	s.prover.AddAnswer(freshness.Answer{
 		Statement: a.value.Statement,
 		InTerm:    a.value.Term == l.term,
@@ -121,11 +125,10 @@ func (l *leader) makeNotice(ctx context.Context, id string, s *serverHealth) not
 	l.mu.Unlock()
 	if !l.raft.logHas(said.Applied) {
 		l.replaceTables(ctx, id, said.Applied.Index)
-		return notice{Cluster: l.raft.disk.ClusterID(), Now: time.Now()}
+		return notice{Cluster: l.raft.disk.ClusterID()}
 	}
 	return notice{
 		Cluster:  l.raft.disk.ClusterID(),
-		Now:      time.Now(),
 		Run:      said.Run,
 		Proof:    freshness.Proof{Clock: said.Clock, Commit: l.raft.CommitIndex()},
 		Progress: l.lookups.progress(),

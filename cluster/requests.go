@@ -82,7 +82,10 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 // takeNotice takes the notice in a leader's status request.
 func (n *Node) takeNotice(from string, told notice) {
 	n.disk.SetClusterID(told.Cluster)
-	n.lookups.setLeaderTime(told.Now)
+	n.takeAgreedTime(told.Time)
+	if !told.Now.IsZero() {
+		n.lookups.setLeaderTime(told.Now)
+	}
 	if told.Run != 0 {
 		n.lookups.addProof(from, told.Run, told.Proof)
 	}
@@ -144,6 +147,7 @@ type peerStatus struct {
 	Received    uint64             `json:"received,omitempty"`     // grows while entries or a snapshot arrive
 	LeaderFault string             `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
 	Progress    freshness.Progress `json:"progress,omitzero"`
+	Now         time.Time          `json:"now,omitzero"` // the node's wall clock
 }
 
 // storedIndex returns the index up to which the node is known to have entries on disk.
@@ -171,6 +175,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Term:         n.raft.CurrentTerm(),
 		Statement:    n.lookups.statement(),
 		Started:      n.openedAt,
+		Now:          n.cfg.WallClock(),
 		Gossip:       n.members.Address(),
 		LastIndex:    n.raft.LastIndex(),
 		Received:     n.raft.transport.received.Load(),

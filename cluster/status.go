@@ -51,6 +51,9 @@ type Status struct {
 	// LimitedRules are the pattern rules that have exceeded the work limit on this node.
 	LimitedRules []fsm.LimitedRule `json:"-"`
 
+	// ClockOffset is how far the clock of the host is ahead of the time on which the voters agree.
+	ClockOffset time.Duration `json:"-"`
+
 	Started   time.Time         `json:"-"`
 	Discarded string            `json:"-"` // why the node discarded its data at the start; empty if it did not
 	Rejoins   bool              `json:"-"` // the node has discarded its data, and waits for its old cluster
@@ -86,6 +89,7 @@ func (n *Node) Status() Status {
 		s.NotReady = err.Error()
 	}
 	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
+	s.ClockOffset = n.clockOffset()
 	n.addServers(&s)
 	return s
 }

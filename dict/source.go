@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"postraft/dict/budget"
@@ -34,6 +35,14 @@ type SourceOptions struct {
 
 	// Memory limits what the entries may take. Nil means no limit.
 	Memory *budget.Reservation
+
+	// Clock resolves the durations in a column of expiries. Nil is the clock of this host.
+	Clock Clock
+}
+
+// A Clock tells the time.
+type Clock interface {
+	Now() time.Time
 }
 
 // refusesCSV reports whether text that looks like CSV is an error.

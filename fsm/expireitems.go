@@ -15,7 +15,7 @@ import (
 // an item that has been renewed meanwhile is no longer due.
 type ExpireItems struct {
 	Table string
-	Now   int64 // Unix time on the leader, in seconds
+	Now   int64 // the time on which the voters agree, in Unix seconds
 }
 
 func (c *ExpireItems) apply(b *batch) Result {

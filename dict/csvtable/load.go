@@ -7,6 +7,7 @@ import (
 	"hash"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -18,7 +19,7 @@ func Load(r io.Reader, opts Options) (*dict.Source, Report, error) {
 	l := &loader{
 		builder:       dict.NewSourceBuilder(opts.Memory),
 		found:         &dict.Diagnostics{Lenient: opts.Lenient},
-		now:           time.Now(),
+		now:           sync.OnceValue(opts.now),
 		temporaryRows: map[string]temporaryRow{},
 	}
 	report, err := Read(opts.Memory.Reader(r, 0), opts, l.found, l.add)
@@ -55,7 +56,7 @@ func Load(r io.Reader, opts Options) (*dict.Source, Report, error) {
 type loader struct {
 	builder *dict.SourceBuilder
 	found   *dict.Diagnostics
-	now     time.Time // what durations count from
+	now     func() time.Time // what durations count from
 
 	temporaryRows map[string]temporaryRow // the first one of each key
 	temporaryHash hash.Hash               // see Report.TemporaryDigest
@@ -90,7 +91,7 @@ func (l *loader) addTemporary(row Row, note string) {
 	}
 	fmt.Fprintf(l.temporaryHash, "%q %q %q %q\n", row.Key, row.Value, note, row.Expires)
 
-	expires, err := dict.ParseExpiry(row.Expires, l.now)
+	expires, err := dict.ParseExpiry(row.Expires, l.now())
 	first, isRepeated := l.temporaryRows[string(row.Key)]
 	switch {
 	case errors.Is(err, dict.ErrExpired):

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/text/encoding/htmlindex"
 
@@ -36,6 +37,7 @@ type Options struct {
 	NoFold  bool
 	NoUTF8  bool
 	Memory  *budget.Reservation
+	Clock   dict.Clock
 }
 
 // OptionNames returns the names that Set accepts.
@@ -124,4 +126,11 @@ func formatError(line int, cause string, remedies ...dict.Remedy) error {
 
 func remedy(option, value, purpose string) dict.Remedy {
 	return dict.Remedy{Option: option, Value: value, Purpose: purpose}
+}
+
+func (o Options) now() time.Time {
+	if o.Clock == nil {
+		return time.Now()
+	}
+	return o.Clock.Now()
 }

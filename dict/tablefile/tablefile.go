@@ -29,7 +29,7 @@ const (
 type Options struct {
 	Format Format
 	Notes  bool             // in source text, the comment directly above an entry is its note
-	CSV    csvtable.Options // Load sets its fields Lenient, NoFold, NoUTF8 and Memory
+	CSV    csvtable.Options // Load sets its fields Lenient, NoFold, NoUTF8, Memory and Clock
 
 	flags []string // what Set was called with
 }
@@ -134,6 +134,7 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	csv.NoFold = text.NoFold
 	csv.NoUTF8 = text.NoUTF8
 	csv.Memory = text.Memory
+	csv.Clock = text.Clock
 	content, report, err := csvtable.Load(r, csv)
 	if err != nil {
 		return File{Problems: report.Warnings}, err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/private"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -34,11 +35,12 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 	}
 	format, _ := a.settings.watchFormat(file.table) // validated by Load
 	return &filewatch.Watcher{
-		Table:  file.table,
-		Path:   file.path,
-		Type:   file.typ,
-		Format: format,
-		Budget: a.budget,
+		Table:   file.table,
+		Path:    file.path,
+		Type:    file.typ,
+		Format:  format,
+		Options: dict.SourceOptions{Clock: a.node.Node},
+		Budget:  a.budget,
 		To: client.ChangeLimit{
 			Importer: a.service.Session(service.Job()),
 			Percent:  a.settings.watchMaxChange,

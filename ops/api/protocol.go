@@ -29,6 +29,9 @@ const (
 	// IndexHeader in a reply is a raft index that covers the change made by the request.
 	IndexHeader = "Postraft-Index"
 
+	// TimeHeader in a JSON reply is the time on which the voters agree, as in RFC 3339.
+	TimeHeader = "Postraft-Time"
+
 	// TimeoutHeader in a request is how long the agent may work on it, as a Go duration. The time
 	// spent receiving the body does not count. Zero asks for no limit.
 	TimeoutHeader = "Postraft-Timeout"

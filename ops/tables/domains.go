@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -164,7 +163,7 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 		Version:  table.Version,
 		Settings: table.Settings,
 	}
-	return withItemsOf(part, table, n.Owner(name), time.Now()), nil
+	return withItemsOf(part, table, n.Owner(name), n.Now()), nil
 }
 
 // PartEntries yields the own entries of a version of a table. Unlike Part, it does not copy them.

@@ -154,6 +154,9 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 		if err := e.node.Barrier(ctx); err != nil {
 			return Result{}, err
 		}
+		if err := e.node.WaitForTime(ctx); err != nil {
+			return Result{}, err
+		}
 		result, err := e.attempt(ctx, kind)
 		if !errors.Is(err, fsm.ErrConflict) {
 			return result, err

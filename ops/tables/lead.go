@@ -58,13 +58,17 @@ func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 	}
 }
 
-// expireTemporary ends temporary entries until ctx ends. Each expires at a whole second of the leader's wall clock.
+// expireTemporary ends temporary entries until ctx ends. Each expires at a whole second of the time on which the voters agree.
 func expireTemporary(ctx context.Context, node *cluster.Node) {
+	if node.WaitForTime(ctx) != nil {
+		return
+	}
 	for {
 		for endDueEntries(ctx, node) {
 		}
+		now := node.Now()
 		select {
-		case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
+		case <-time.After(now.Truncate(time.Second).Add(time.Second).Sub(now)):
 		case <-ctx.Done():
 			return
 		}
@@ -74,7 +78,7 @@ func expireTemporary(ctx context.Context, node *cluster.Node) {
 // endDueEntries commits one command for each table with due entries, and reports whether any has succeeded. A command ends a
 // limited number of entries, so other writes and other tables get their turns in between.
 func endDueEntries(ctx context.Context, node *cluster.Node) (progressed bool) {
-	now := time.Now()
+	now := node.Now()
 	for name, table := range node.FSM().State().Each() {
 		if !table.HasExpired(now) {
 			continue

@@ -56,7 +56,7 @@ func newPlan(node Node, attempt attemptKind) *Plan {
 	return &Plan{
 		node:    node,
 		state:   node.FSM().State(),
-		now:     time.Now(),
+		now:     node.Now(),
 		attempt: attempt,
 		reads:   map[string]*reads{},
 		way:     fsm.WayCommand,

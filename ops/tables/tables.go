@@ -202,7 +202,7 @@ func (n Node) DiffAnnotated(ctx context.Context, name string, entries iter.Seq2[
 	if err := op.validate(); err != nil {
 		return nil, err
 	}
-	wanted, err := op.contentFor(part, time.Now())
+	wanted, err := op.contentFor(part, n.Now())
 	if err != nil {
 		return nil, err
 	}

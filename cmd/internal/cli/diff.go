@@ -55,7 +55,7 @@ func (c *diffCommand) run(ctx context.Context, args []string) error {
 		return fmt.Errorf("%w: --type: table %s is of type %s", dict.ErrBadSource, table.Name, table.Type)
 	}
 	textOptions.NoUTF8 = textOptions.NoUTF8 || table.Settings.NoUTF8
-	content, err := c.loadFile(file, table.Type, textOptions, c.format)
+	content, err := c.loadFile(ctx, file, table.Type, textOptions, c.format)
 	if err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	c.adaptOptions(current)
-	content, err := c.loadFile(file, c.options.Type, c.textOptions, c.format)
+	content, err := c.loadFile(ctx, file, c.options.Type, c.textOptions, c.format)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -50,13 +51,14 @@ func describeInput(name string) string {
 }
 
 // loadFile parses the source text, rules or CSV in a file, and prints what the parser has to say.
-func (a *app) loadFile(name, tableType string, text dict.SourceOptions, format tablefile.Options) (tablefile.File, error) {
+func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.SourceOptions, format tablefile.Options) (tablefile.File, error) {
 	in, err := a.openInput(name)
 	if err != nil {
 		return tablefile.File{}, err
 	}
 	defer in.Close()
 
+	text.Clock = a.client().Clock(ctx)
 	bar := a.startProgress("reading "+describeInput(name), in.size, countBytes)
 	file, err := tablefile.Load(io.TeeReader(in, bar), name, tableType, text, format)
 	bar.finish()

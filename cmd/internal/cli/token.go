@@ -70,7 +70,7 @@ func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 		if err != nil || lifetime == 0 {
 			return api.Errorf(api.Usage, "--expires %s: want a duration such as 90d or 12h", c.lifetime)
 		}
-		token.Expires = time.Now().Add(lifetime).UTC().Truncate(time.Second)
+		token.Expires = c.client().Clock(ctx).Now().Add(lifetime).UTC().Truncate(time.Second)
 	}
 	secret, err := c.client().CreateToken(ctx, token)
 	if err != nil {

@@ -124,6 +124,7 @@ func (c *watchFileCommand) run(ctx context.Context, args []string) error {
 			c.warnOfProblems(review)
 		}
 	}
+	c.textOptions.Clock = agent.Clock(ctx)
 	watcher := &filewatch.Watcher{
 		Table:     table,
 		Path:      path,

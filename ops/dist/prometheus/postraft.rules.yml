@@ -108,6 +108,14 @@ groups:
           summary: '{{ $labels.instance }} is {{ $value }} entries behind'
           description: 'It serves lookups from tables that lack recent changes.'
 
+      - alert: PostraftClockWrong
+        expr: abs(postraft_clock_offset_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}'
+          description: 'Check its time synchronization. If most voters are wrong, temporary entries and tokens end at the wrong time.'
+
       - alert: PostraftElections
         expr: sum without (instance) (increase(postraft_events_total{event="election"}[1h])) > 5
         labels: {severity: warning}

@@ -34,6 +34,7 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 	const membersHelp = "Members of the cluster by state: alive or failed."
 	w.gauge("members", membersHelp, float64(len(status.Alive)), label{"state", "alive"})
 	w.gauge("members", membersHelp, float64(len(status.Failed)), label{"state", "failed"})
+	w.gauge("clock_offset_seconds", "How far the clock of this host is ahead of the time on which the voters agree.", status.ClockOffset.Seconds())
 	w.gauge("gossip_health_score", "Health score of this node's gossip: 0 is healthy.", float64(status.GossipHealth))
 
 	// Every node knows the faults, but only the leader reports them, so that they raise one alert.

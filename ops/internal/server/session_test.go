@@ -60,7 +60,7 @@ func TestSession_Rejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	token(t, local, api.Token{Name: "reused"})
-	expired, err := serverConfig(t, node, nil).Service.LogIn(t.Context(), secret, time.Now().Add(-time.Second))
+	expired, err := serverConfig(t, node, nil).Service.LogIn(t.Context(), secret, -time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
-	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -87,7 +86,7 @@ func (s *Service) verifyLocally(name string, proof tokenProof) (Caller, error) {
 	if !found || json.Unmarshal(stored, &token) != nil || !proof(token) {
 		return Caller{}, ErrWrongToken
 	}
-	if !token.Expires.IsZero() && time.Now().After(token.Expires) {
+	if !token.Expires.IsZero() && s.node.Now().After(token.Expires) {
 		return Caller{}, api.Errorf(api.NoToken, "the token %s expired at %s", token.Name, formatTime(token.Expires)).
 			Because(api.ReasonInvalidToken)
 	}

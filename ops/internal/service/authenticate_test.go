@@ -37,7 +37,7 @@ func TestAuthenticate_LaggingNode(t *testing.T) {
 		t.Errorf("a new token is rejected: %v", err)
 	}
 
-	credential, err := leader.LogIn(t.Context(), newToken("person"), time.Now().Add(time.Hour))
+	credential, err := leader.LogIn(t.Context(), newToken("person"), time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

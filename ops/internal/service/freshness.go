@@ -74,7 +74,7 @@ func (s *Session) catchUp(ctx context.Context) ([]api.Warning, error) {
 		}
 		err := s.barrierWithin(ctx, timeout)
 		if err == nil {
-			return nil, nil
+			return nil, s.node.WaitForTime(ctx)
 		}
 		if ctx.Err() != nil || !errors.Is(err, cluster.ErrNoLeader) {
 			return nil, err
@@ -96,7 +96,7 @@ func (s *Session) Barrier(ctx context.Context) error {
 	if err := s.reauthenticate(); api.HasKind(err, api.NoToken) {
 		return err
 	}
-	return nil
+	return s.node.WaitForTime(ctx)
 }
 
 func (s *Session) barrierWithin(ctx context.Context, timeout time.Duration) error {

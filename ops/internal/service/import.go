@@ -87,7 +87,7 @@ func (s *Session) DiffText(ctx context.Context, req ImportRequest, r io.Reader) 
 
 func (s *Session) parseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
 	// The table may just have been created on another node.
-	if err := s.node.Barrier(ctx); err != nil {
+	if err := s.Barrier(ctx); err != nil {
 		return Text{}, err
 	}
 
@@ -98,6 +98,7 @@ func (s *Session) parseText(ctx context.Context, req ImportRequest, r io.Reader)
 	format := dict.SourceOptions{
 		NoUTF8: req.Options.TakesBytes(s.node.SettingsOf(req.Table)),
 		Memory: s.Memory(),
+		Clock:  s,
 	}
 	requestedType, format := format.ForType(req.Options.Type)
 	typ := s.node.TypeOf(req.Table, requestedType)

@@ -27,15 +27,15 @@ const sessionKeyPurpose = "console session"
 
 var errSessionEnded = api.Errorf(api.NoToken, "the session has ended").Because(api.ReasonInvalidToken)
 
-// LogIn exchanges the secret of a token for a session credential that is valid until expires. The
+// LogIn exchanges the secret of a token for a session credential that is valid for lifetime. The
 // errors are those of Authenticate.
-func (s *Service) LogIn(ctx context.Context, secret string, expires time.Time) (credential string, err error) {
+func (s *Service) LogIn(ctx context.Context, secret string, lifetime time.Duration) (credential string, err error) {
 	caller, err := s.Authenticate(ctx, secret)
 	if err != nil {
 		return "", err
 	}
 	currentKey := s.sessionKeys()[0]
-	return signSession(currentKey, caller.token.Name, expires.Unix(), caller.hash), nil
+	return signSession(currentKey, caller.token.Name, s.node.Now().Add(lifetime).Unix(), caller.hash), nil
 }
 
 // AuthenticateSession returns the caller to whom LogIn has issued a credential, on any node. If the
@@ -44,7 +44,7 @@ func (s *Service) AuthenticateSession(ctx context.Context, credential string) (C
 	name, rest, _ := strings.Cut(credential, ":")
 	expiryText, _, _ := strings.Cut(rest, ":")
 	expiry, err := strconv.ParseInt(expiryText, 10, 64)
-	if err != nil || time.Now().Unix() >= expiry {
+	if err != nil || s.node.Now().Unix() >= expiry {
 		return Caller{}, errSessionEnded
 	}
 

@@ -163,3 +163,16 @@ func (s *Service) Session(caller Caller) *Session {
 func (s *Session) Caller() Caller {
 	return s.caller
 }
+
+// Now returns the time on which the voters agree. A node that has just started knows it only after Barrier or WaitForTime.
+func (s *Session) Now() time.Time {
+	return s.node.Now()
+}
+
+// WaitForTime returns once Now is the agreed time.
+func (s *Session) WaitForTime(ctx context.Context) error {
+	if err := s.Require(Authenticated, ""); err != nil {
+		return err
+	}
+	return s.node.WaitForTime(ctx)
+}

@@ -62,7 +62,7 @@ func (s *Session) CreateToken(ctx context.Context, token api.Token) (secret stri
 
 	secret = token.Name + "." + rand.Text()
 	token.Hash = hashSecret(token, secret)
-	token.Created = time.Now().UTC().Truncate(time.Second)
+	token.Created = s.Now().UTC().Truncate(time.Second)
 	token.By = s.caller.token.Name
 	if err := s.storeToken(ctx, token); err != nil {
 		return "", explainUnknown(err, api.ReasonTokensUnconfirmed)

@@ -41,10 +41,13 @@ func decodeBatch(r *gate.Request) ([]tables.Edit, error) {
 		return nil, api.Errorf(api.Usage, "changes: want 1 to %d, got %d", api.MaxBatchSize, len(batch.Changes))
 	}
 
+	if err := r.Session.WaitForTime(r.Context()); err != nil {
+		return nil, err
+	}
 	exact := r.Flag("exact")
 	edits := make([]tables.Edit, len(batch.Changes))
 	for i, change := range batch.Changes {
-		edit, err := parseChange(change)
+		edit, err := parseChange(change, r.Session.Now())
 		if err != nil {
 			return nil, api.Errorf(api.Usage, "changes[%d]: %v", i, err)
 		}
@@ -57,7 +60,7 @@ func decodeBatch(r *gate.Request) ([]tables.Edit, error) {
 }
 
 // parseChange validates one change of a batch and converts it to an edit.
-func parseChange(change api.BatchChange) (tables.Edit, error) {
+func parseChange(change api.BatchChange, now time.Time) (tables.Edit, error) {
 	condition, err := parseCondition(change)
 	if err != nil {
 		return tables.Edit{}, err
@@ -81,7 +84,7 @@ func parseChange(change api.BatchChange) (tables.Edit, error) {
 		edit.Value = fsm.ToBytes(change.Value, change.ValueBase64)
 	}
 
-	edit.Details, err = api.EntryDetails{Note: change.Note, Expires: change.Expires}.Parse(time.Now())
+	edit.Details, err = api.EntryDetails{Note: change.Note, Expires: change.Expires}.Parse(now)
 	if err != nil {
 		return tables.Edit{}, err
 	}

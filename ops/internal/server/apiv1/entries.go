@@ -3,7 +3,6 @@ package apiv1
 import (
 	"net/http"
 	"strconv"
-	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -111,7 +110,7 @@ func putEntry(r *gate.Request) error {
 	if !ok {
 		return api.Errorf(api.Usage, `want {"value": "..."}, or valid base64 in value_base64`)
 	}
-	details, err := api.EntryDetails{Note: body.Note, Expires: body.Expires}.Parse(time.Now())
+	details, err := parseDetails(r, api.EntryDetails{Note: body.Note, Expires: body.Expires})
 	if err != nil {
 		return err
 	}
@@ -124,6 +123,16 @@ func putEntry(r *gate.Request) error {
 	}
 	writeChangeReply(r, result)
 	return nil
+}
+
+// parseDetails resolves the expiry of an entry by the time on which the voters agree.
+func parseDetails(r *gate.Request, details api.EntryDetails) (tables.Details, error) {
+	if details.Expires != "" {
+		if err := r.Session.WaitForTime(r.Context()); err != nil {
+			return tables.Details{}, err
+		}
+	}
+	return details.Parse(r.Session.Now())
 }
 
 // deleteEntry deletes one entry, or only its temporary value. A missing entry is an error, unless a precondition has allowed for that.

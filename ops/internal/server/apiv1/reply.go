@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"time"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
@@ -46,6 +47,7 @@ func writeJSON[T any](r *gate.Request, result T) {
 	header := r.Writer.Header()
 	header.Set("Content-Type", "application/json")
 	header.Set(api.IndexHeader, strconv.FormatUint(r.Session.AppliedIndex(), 10))
+	header.Set(api.TimeHeader, r.Session.Now().UTC().Format(time.RFC3339Nano))
 	json.NewEncoder(r.Writer).Encode(result)
 }
 

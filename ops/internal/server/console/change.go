@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -88,7 +87,7 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 
 	// Only the first entries of a large change are compared. The undo itself checks them all.
 	if !v.Overtaken && v.Difference.More < previewSize {
-		revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), time.Now())
+		revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), r.Session.Now())
 		v.Overtaken = !canRevert || revert.IsEmpty() && !record.IsEmpty()
 	}
 }

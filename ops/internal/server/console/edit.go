@@ -108,7 +108,7 @@ func (f entryForm) details(r *request) (tables.Details, error) {
 	}
 	details.DropPermanent = f.Final
 	var err error
-	details.Expires, err = dict.ParseExpiry(f.Expires, time.Now())
+	details.Expires, err = dict.ParseExpiry(f.Expires, r.Session.Now())
 	if err != nil {
 		return tables.Details{}, wording.FormError(wording.Sentence(err.Error()))
 	}

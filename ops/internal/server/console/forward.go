@@ -38,7 +38,7 @@ func newForwardPage(r *request) (forwardPage, error) {
 		Until:        r.field("until"),
 		KeepCopy:     r.checked("keep_copy") || !r.isPost(),
 		Note:         r.field("note"),
-		Today:        time.Now().Format(time.DateOnly),
+		Today:        r.Session.Now().Format(time.DateOnly),
 		Replaces:     r.field("seen"),
 	}
 	if !page.Purpose.List {

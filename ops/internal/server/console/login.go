@@ -74,7 +74,7 @@ func logOut(w http.ResponseWriter, r *http.Request) {
 // startSession exchanges a token for a session credential, which authenticates this request and the browser's later
 // ones.
 func (c *console) startSession(r *request, secret string) error {
-	credential, err := c.gate.LogIn(r.Context(), strings.TrimSpace(secret), time.Now().Add(sessionLifetime))
+	credential, err := c.gate.LogIn(r.Context(), strings.TrimSpace(secret), sessionLifetime)
 	if err != nil {
 		c.logger.Warn("login refused", "from", r.RemoteAddr)
 		return err

@@ -29,7 +29,7 @@ func (peoplePage) title() string    { return "People and tokens" }
 // newPeoplePage returns the page for the current content of r.Form. If the tokens cannot be listed, it returns the
 // error together with a page that still has the form.
 func newPeoplePage(r *request) (peoplePage, error) {
-	page := peoplePage{Tables: map[string]bool{}, Now: time.Now()}
+	page := peoplePage{Tables: map[string]bool{}, Now: r.Session.Now()}
 	for _, table := range r.Session.TableNames() {
 		page.Tables[table] = false
 	}
@@ -108,7 +108,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 	if days < 1 || days > maxTokenDays {
 		return api.Token{}, wording.FormError(fmt.Sprintf("Enter a number of days from 1 to %d, or leave the field empty.", maxTokenDays))
 	}
-	token.Expires = time.Now().UTC().Truncate(time.Second).AddDate(0, 0, int(days))
+	token.Expires = r.Session.Now().UTC().Truncate(time.Second).AddDate(0, 0, int(days))
 	return token, nil
 }
 

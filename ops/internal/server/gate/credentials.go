@@ -37,9 +37,9 @@ func (g *Gate) identify(r *Request) (service.Caller, error) {
 }
 
 // LogIn exchanges a token for a value of Request.SessionCredential. It takes a second to reject a wrong token.
-func (g *Gate) LogIn(ctx context.Context, secret string, expires time.Time) (credential string, err error) {
+func (g *Gate) LogIn(ctx context.Context, secret string, lifetime time.Duration) (credential string, err error) {
 	start := time.Now()
-	credential, err = g.config.Service.LogIn(ctx, secret, expires)
+	credential, err = g.config.Service.LogIn(ctx, secret, lifetime)
 	delayRejection(start, err)
 	return credential, err
 }
