@@ -129,6 +129,9 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 	args ...string) (said string, err error) {
 	if configDir != "" {
 		args = append([]string{"-c", configDir}, args...)
+		if filepath.Base(command) == "postconf" {
+			awaitCoolDown(ctx, configDir)
+		}
 	}
 	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
 	cmd.WaitDelay = time.Second
