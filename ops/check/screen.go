@@ -243,6 +243,7 @@ func (s *screen) sourcesOf(parameter string) []source {
 		return sources
 	}
 	for _, name := range dict.Words(s.instance.config.Value(parameter)) {
+		name = conf.TrimDebug(name)
 		added := source{name: name}
 		raftTable := s.instance.RaftTable(name)
 		if raftTable != "" {

@@ -90,6 +90,9 @@ func (c *checker) checkRestrictions(e entry, u *use) {
 			why := fmt.Sprintf("has %q, which is neither an action nor a restriction, so Postfix defers mail", shorten(r.Spelling))
 			c.reportAction(e, why, hintForKeyword(r.Spelling, slices.Concat(accessActions, classes), "access(5)"))
 			return
+		case u.service.Replacement(r.Name) != "":
+			c.reportAction(e, "has "+r.Name+", which was removed in Postfix 3.9, so Postfix defers mail", "use "+u.service.Replacement(r.Name))
+			return
 		case r.LacksArgument() || strings.Contains(e.value, ":"):
 			c.reportAction(e, "names a table or a server, so Postfix defers mail", "use a class from smtpd_restriction_classes")
 			return

@@ -115,6 +115,13 @@ func (c *checker) evaluate(r rule) verdict {
 		return c.serverConfigError()
 	}
 
+	// Postfix ignores a restriction on the recipient before RCPT TO, even a removed one.
+	isIgnored := r.Kind == restriction.Recipient && !c.session.sawRcptTo
+	if c.service.Replacement(r.Name) != "" && !isIgnored {
+		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s was removed in Postfix 3.9.", r.Name)
+		return c.serverConfigError()
+	}
+
 	switch r.Kind {
 	case restriction.Generic:
 		return c.evaluateGeneric(r)

@@ -11,6 +11,9 @@ import (
 // commandFilter is the parameter with the table that rewrites SMTP commands.
 const commandFilter = "smtpd_command_filter"
 
+// rejectFilter is the parameter with the tables that replace 4xx and 5xx replies.
+const rejectFilter = "smtpd_reject_filter_maps"
+
 // helo receives the EHLO command.
 func (s *smtpServer) helo() *rejection {
 	s.session.sawHelo = true
@@ -153,14 +156,15 @@ func (s *smtpServer) checkSyntax(subj smtp.Subject, malformed *smtp.Reply) *reje
 	return s.checker.refusal(malformed)
 }
 
-// finish returns a rejection as a client of smtpd(8) or postscreen(8) receives it: with the footer and, under soft_bounce,
-// as a temporary one (smtpd_chat.c).
+// finish returns a rejection as a client of smtpd(8) or postscreen(8) receives it: filtered, with the footer and, under
+// soft_bounce, as a temporary one (smtpd_chat.c).
 func (s *services) finish(refusal *rejection, client smtpClient) *rejection {
 	if refusal.reply == nil {
 		return refusal
 	}
 	finished := *refusal
-	footer := s.footer(refusal.reply, client)
+	finished.reply = s.filterReply(refusal.reply)
+	footer := s.footer(finished.reply, client)
 	if footer != "" {
 		finished.reply = finished.reply.WithFooter(footer)
 	}
@@ -169,6 +173,31 @@ func (s *services) finish(refusal *rejection, client smtpClient) *rejection {
 		finished.reply = finished.reply.AsTemporary()
 	}
 	return &finished
+}
+
+// filterReply applies smtpd_reject_filter_maps. Postfix keeps the original reply if the lookup fails or its result is not
+// a rejection.
+func (s *services) filterReply(reply *smtp.Reply) *smtp.Reply {
+	if !s.config.isSet(rejectFilter) || !s.service.FiltersRejections() {
+		return reply
+	}
+	m, err := s.searcher.findVisible(search{
+		parameter:     rejectFilter,
+		tables:        s.config.words(rejectFilter),
+		keys:          []lookupKey{fullKey(reply.Line())},
+		conditionName: rejectFilter,
+		matchFormat:   "The reply is replaced by %[2]q.",
+	})
+	if err != nil || !m.found {
+		return reply
+	}
+
+	replaced, ok := smtp.ParseReply(m.value)
+	if !ok {
+		s.recorder.explain(rejectFilter, "Postfix ignores that, because it is not a valid 4xx or 5xx reply.")
+		return reply
+	}
+	return replaced
 }
 
 // footer returns the text that the daemon appends to a reply.

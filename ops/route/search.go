@@ -172,6 +172,7 @@ func (s *searcher) requireUsableTable(parameter, table string) error {
 
 // tableProblem returns the configuration problem that makes every lookup in a table fail, or nil.
 func (s *searcher) tableProblem(use conf.TableUse) *conf.Problem {
+	use.Table = s.service.Unwrap(use.Table)
 	problem, ok := s.tableProblems[use]
 	if ok {
 		return problem

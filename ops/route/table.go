@@ -9,8 +9,8 @@ import (
 
 // A Query is the lookup of one key in one table.
 type Query struct {
-	// Table is the type:name of the table, as written in main.cf. It is never a unionmap or pipemap, because Trace looks
-	// up their members itself.
+	// Table is the type:name of the table, as written in main.cf. It is never a unionmap, pipemap or debug table, because
+	// Trace looks up their members itself.
 	Table string
 
 	// Key is the lookup key. The table must fold its case if necessary.
@@ -114,6 +114,9 @@ func (t *tableReader) lookupCached(q Query) (Answer, error) {
 func (t *tableReader) lookupUncached(q Query) (Answer, error) {
 	tableType, _, _ := strings.Cut(q.Table, ":")
 	switch tableType {
+	case "debug":
+		q.Table = conf.TrimDebug(q.Table)
+		return t.lookupCached(q)
 	case "unionmap":
 		return t.lookupUnion(q, conf.Members(q.Table))
 	case "pipemap":

@@ -2,6 +2,7 @@ package postfix
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,13 +16,14 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // maxRecipientFile is the size in bytes of the largest :include: or .forward file that is read.
 const maxRecipientFile = 4 << 20
 
 // tableExists reports whether a table exists, or may exist. It has the semantics of conf.ExistsFunc.
-func (i *Instance) tableExists(table string, raftExists func(table string) bool) bool {
+func (i *Instance) tableExists(ctx context.Context, table string, raftExists func(table string) bool) bool {
 	raftTable := i.RaftTable(table)
 	if raftTable != "" {
 		return raftExists(raftTable)
@@ -29,11 +31,29 @@ func (i *Instance) tableExists(table string, raftExists func(table string) bool)
 
 	exists, known := i.exists[table]
 	if !known {
-		_, path := i.locate(dict.TrimProxy(table))
-		exists = path == "" || !isMissing(path) || (i.agentIsApart && isMissing(filepath.Dir(path)))
+		exists = i.hasFile(ctx, conf.TrimDebug(dict.TrimProxy(table)))
 		i.exists[table] = exists
 	}
 	return exists
+}
+
+// hasFile reports whether the file or socket that Postfix opens for a table exists, or may exist.
+func (i *Instance) hasFile(ctx context.Context, table string) bool {
+	typ, name, _ := strings.Cut(table, ":")
+	if !i.Config.Redirects(typ) {
+		return i.mayExist(table)
+	}
+	if i.Config.Reindexes() && i.mayExist(table) {
+		return true
+	}
+	newType, err := i.commands.DatabaseType(ctx, dict.Name{Type: typ, Map: name})
+	return err != nil || i.mayExist(newType+":"+name)
+}
+
+// mayExist is like hasFile, for a table that Postfix does not redirect to another type.
+func (i *Instance) mayExist(table string) bool {
+	_, path := i.locate(table)
+	return path == "" || !isMissing(path) || (i.agentIsApart && isMissing(filepath.Dir(path)))
 }
 
 // locate returns a table under a name that does not depend on the working directory, and the file or socket that it

@@ -26,9 +26,10 @@ type Instance struct {
 	// neither the files nor the processes of Postfix.
 	agentIsApart bool
 
-	postmap *postmapReader
-	exists  map[string]bool   // by table
-	files   map[string][]byte // by path
+	commands proxy.Postfix
+	postmap  *postmapReader
+	exists   map[string]bool   // by table
+	files    map[string][]byte // by path
 }
 
 // newInstance returns an Instance. front is nil if no front end of that instance has connected.
@@ -38,6 +39,7 @@ func newInstance(config *conf.Config, settings Settings, front *master.FrontEnd)
 		aliases:      settings.Aliases,
 		version:      config.Value("mail_version"),
 		agentIsApart: config.UsesOwnSockets(),
+		commands:     proxy.Commands(config.Dir()),
 		postmap:      newPostmapReader(config.Dir()),
 		exists:       make(map[string]bool),
 		files:        make(map[string][]byte),
@@ -67,6 +69,7 @@ func (i *Instance) Close() {
 // RaftTable returns the name of the raft table that answers for a table as main.cf names it, either
 // directly or through an alias. It returns "" if no raft table does.
 func (i *Instance) RaftTable(table string) string {
+	table = conf.TrimDebug(table)
 	bare := dict.TrimProxy(table)
 	if bare == table {
 		return "" // without "proxy:", Postfix opens the table itself

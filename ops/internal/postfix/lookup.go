@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 	"postraft/proxy"
 )
 
@@ -47,7 +48,7 @@ func (i *Instance) Tracer(ctx context.Context, raft RaftTables) route.Tracer {
 			}
 			return answer, err
 		},
-		Exists:         func(table string) bool { return i.tableExists(table, raft.Exists) },
+		Exists:         func(table string) bool { return i.tableExists(ctx, table, raft.Exists) },
 		ReadFile:       i.readFile,
 		ReadRecipients: ReadRecipients,
 	}
@@ -105,7 +106,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft Raf
 	}
 
 	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, flags)
-	if strings.HasPrefix(bare, "unix:") {
+	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {
 		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.
 		fields := strings.Split(answer.Value, ":")
 		answer.Value = fields[0]
@@ -127,7 +128,8 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 		// The service is unreachable after "postfix reload", until mail starts a new front end.
 	}
 
-	table, _ = i.locate(table)
+	// Behind "proxy:", the name may still have the prefix "debug:", which would hide its file.
+	table, _ = i.locate(conf.TrimDebug(table))
 	value, found, err := i.postmap.lookup(ctx, table, key)
 	if err != nil {
 		err = redactQuotedLine(err)

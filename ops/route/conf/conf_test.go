@@ -33,7 +33,7 @@ func load(t *testing.T, mainCF, masterCF string) *conf.Config {
 	config, err := conf.Load(conf.Source{
 		Parameters: parameters,
 		MasterCF:   internalServices + masterCF,
-		TableTypes: []string{"hash", "socketmap"},
+		TableTypes: []string{"hash", "lmdb", "socketmap"},
 		Interfaces: []netip.Addr{netip.MustParseAddr("192.0.2.25")},
 	})
 	if err != nil {
@@ -45,6 +45,8 @@ func load(t *testing.T, mainCF, masterCF string) *conf.Config {
 // TestConfig_Check ensures that each fault is reported once, with its kind, and that working sites get no report.
 func TestConfig_Check(t *testing.T) {
 	const virtualInUse = "virtual_transport=virtual\nvirtual_mailbox_domains=box.test\n"
+	const postfix311 = "mail_version=3.11.0\n"
+	const redirected = postfix311 + "non_bdb_migration_level=enable-redirect\ntransport_maps=btree:/a\n"
 	cases := []struct {
 		mainCF   string
 		masterCF string
@@ -83,6 +85,23 @@ func TestConfig_Check(t *testing.T) {
 		{"smtpd_helo_restrictions=reject_unknown_helo", "", "invalid-config smtpd_helo_restrictions"},
 		{"cleanup_service_name=other", "", "invalid-config cleanup_service_name fatal"},
 		{"", "broken inet n - n smtpd", "invalid-config  fatal"},
+
+		{"smtpd_client_restrictions=reject_maps_rbl\nmail_version=3.8.6", "", ""},
+		{"smtpd_client_restrictions=reject_maps_rbl\nmail_version=3.9.0", "", "invalid-config smtpd_client_restrictions"},
+		{"transport_maps=debug:hash:/a", "", "unusable-table transport_maps"},
+		{"", "587 inet n - n - - smtpd -o smtpd_reject_filter_maps=proxy:raft:other", ""},
+		{postfix311 + "transport_maps=debug:hash:/a debug:proxy:raft:approved", "", ""},
+		{postfix311 + "transport_maps=debug:proxy:raft:missing", "", "missing-table transport_maps"},
+		{postfix311 + "smtpd_reject_filter_maps=proxy:raft:missing", "", "missing-table smtpd_reject_filter_maps"},
+		{postfix311 + "transport_maps=proxy:raft:other", "", "unapproved-table transport_maps"},
+		{postfix311 + "transport_maps=proxy:raft:other\ndaemon_table_open_error_is_fatal=yes", "", "unapproved-table transport_maps fatal"},
+		{postfix311 + "transport_maps=proxy:hash:/approved", "proxymap unix - - n - 1 postraft_proxymap", "unusable-table transport_maps"},
+		{postfix311 + "transport_maps=proxy:raft:approved\nproxymap_service_name=other", "", "unusable-table transport_maps fatal"},
+		{postfix311 + "transport_maps=btree:/a", "", "unusable-table transport_maps"},
+		{redirected + "default_cache_db_type=lmdb", "", ""},
+		{redirected + "default_cache_db_type=cdb", "", "unusable-table transport_maps"},
+		{redirected + "default_cache_db_type=hash", "", "unusable-table transport_maps"},
+		{redirected + "default_cache_db_type=hash\nnon_bdb_custom_mapping=static:lmdb", "", ""},
 	}
 	exists := func(table string) bool {
 		return table != "proxy:raft:missing" && table != "socketmap:unix:run/srs:x"

@@ -12,7 +12,7 @@ type ProblemKind string
 // The kinds of problems.
 const (
 	MissingTable    ProblemKind = "missing-table"    // the table does not exist, so every lookup in it fails
-	UnapprovedTable ProblemKind = "unapproved-table" // the proxymap service refuses the table, so the daemon exits
+	UnapprovedTable ProblemKind = "unapproved-table" // the proxymap service refuses the table; fatal before Postfix 3.11
 	UnusableTable   ProblemKind = "unusable-table"   // the daemon cannot use a table of this type
 	InvalidConfig   ProblemKind = "invalid-config"   // any other fault of main.cf or master.cf
 )
@@ -28,6 +28,14 @@ type Problem struct {
 
 	// Fatal is true if the service cannot start. Other problems affect only the mail that reaches the faulty setting.
 	Fatal bool `json:"fatal"`
+}
+
+// IsSerious reports whether a problem matters even if it concerns no raft table: a daemon cannot start, a restriction
+// defers all mail that reaches it, or the proxy service cannot open a table. Many working sites have one of the other
+// problems, such as a NIS table in the default of alias_maps.
+func (p Problem) IsSerious() bool {
+	isProxied := strings.HasPrefix(p.Table, "proxy:")
+	return p.Fatal || p.Kind == InvalidConfig || (isProxied && p.Kind != MissingTable)
 }
 
 // ExistsFunc reports whether a table exists. It receives the table as the daemon opens it, with or without "proxy:", and

@@ -73,7 +73,8 @@ type Service struct {
 
 	overrides map[string]string // the parameters whose value differs from main.cf
 	tables    []TableUse
-	problems  []Problem // those that do not depend on whether a table exists
+	problems  []Problem          // those that do not depend on whether a table exists
+	refusals  map[string]refusal // by table; only those that let the daemon start
 
 	rewrite *Service
 	cleanup *Service
@@ -82,10 +83,11 @@ type Service struct {
 
 func (c *Config) newService(name, typ, command string) *Service {
 	return &Service{
-		config:  c,
-		name:    name,
-		typ:     typ,
-		command: command,
+		config:   c,
+		name:     name,
+		typ:      typ,
+		command:  command,
+		refusals: make(map[string]refusal),
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/restriction"
-	"postraft/proxy"
 )
 
 //go:embed syntax.txt
@@ -220,6 +219,9 @@ func (s *Service) checkRestriction(list restriction.List, r restriction.Restrict
 	case r.LacksArgument():
 		problem.Message = fmt.Sprintf("%s in %s is not followed by type:name", r.Name, list.Parameter)
 		problem.Hint = "add the table or server"
+	case s.Replacement(r.Name) != "":
+		problem.Message = fmt.Sprintf("%s in %s was removed in Postfix 3.9", r.Name, list.Parameter)
+		problem.Hint = "use " + s.Replacement(r.Name)
 	case r.Kind == restriction.NotBuiltIn && !slices.Contains(classes, r.Spelling) && !s.MayHaveRestriction(r.Name):
 		problem.Message = fmt.Sprintf("%q in %s is neither a restriction nor a restriction class", r.Spelling, list.Parameter)
 		problem.Hint = "correct the name, or list it in smtpd_restriction_classes"
@@ -234,7 +236,7 @@ func (s *Service) checkRestriction(list restriction.List, r restriction.Restrict
 func (s *Service) MayHaveRestriction(name string) bool {
 	prefix, _, _ := strings.Cut(name, "_")
 	looksBuiltIn := prefix == "check" || prefix == "permit" || prefix == "reject"
-	return looksBuiltIn && proxy.AtLeast(s.Value("mail_version"), 3, 12)
+	return looksBuiltIn && s.atLeast(3, 12)
 }
 
 // restrictsRelaying reports whether the restriction list or class in a parameter contains a restriction that can refuse

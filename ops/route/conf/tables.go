@@ -13,7 +13,7 @@ import (
 // A TableUse is one table that a daemon opens. The members of a unionmap or pipemap count as separate tables.
 type TableUse struct {
 	Parameter string
-	Table     string // as written in main.cf
+	Table     string // as written in main.cf; see Service.Unwrap for the exception
 	Write     bool   // the daemon updates the table, and creates it if necessary
 
 	Restriction string // such as check_sender_access, for an access table
@@ -65,7 +65,7 @@ func (s *Service) OpensDirectly(parameter string) bool {
 	}
 }
 
-// Members returns the members of a unionmap or pipemap, or nil for any other table.
+// Members returns the members of a unionmap or pipemap, or nil for any other table. It does not look behind "debug:".
 func Members(table string) []string {
 	typ, name, _ := strings.Cut(table, ":")
 	if typ != "unionmap" && typ != "pipemap" {
@@ -76,7 +76,11 @@ func Members(table string) []string {
 
 // findTables records the tables that the daemon opens.
 func (s *Service) findTables() {
-	for _, parameter := range strings.Fields(forDaemon(tableParameters, s.command)) {
+	parameters := strings.Fields(forDaemon(tableParameters, s.command))
+	if s.FiltersRejections() {
+		parameters = append(parameters, "smtpd_reject_filter_maps")
+	}
+	for _, parameter := range parameters {
 		client, isPasswords := strings.CutSuffix(parameter, "_sasl_password_maps")
 		if isPasswords && !s.enabled(client+"_sasl_auth_enable") {
 			continue
@@ -136,6 +140,7 @@ func (s *Service) restrictionLists() []restriction.List {
 // addTable records one word of a parameter that must be a table. use describes where the word stands.
 func (s *Service) addTable(use TableUse, table string) {
 	parameter := use.Parameter
+	table = s.Unwrap(table)
 	typ, name, _ := strings.Cut(table, ":")
 	if typ == "" || name == "" {
 		message := fmt.Sprintf("%q in %s is not of the form type:name", table, parameter)
@@ -168,14 +173,22 @@ func (s *Service) CheckTable(use TableUse, exists ExistsFunc) *Problem {
 		opened = "socketmap:unix:" + socket
 	}
 
-	kind := UnusableTable
-	fault, hint := s.whyUnusable(use.Parameter, opened)
-	if fault == "" {
-		if use.Write || exists == nil || exists(opened) {
-			return nil
-		}
-		kind, fault, hint = MissingTable, "does not exist", hintForMissing(opened)
+	refused, isRefused := s.refusals[opened]
+	if isRefused {
+		return s.tableProblem(use, refused.kind, refused.fault, refused.hint)
 	}
+	fault, hint := s.whyUnusable(use.Parameter, opened)
+	if fault != "" {
+		return s.tableProblem(use, UnusableTable, fault, hint)
+	}
+	if use.Write || exists == nil || exists(opened) {
+		return nil
+	}
+	return s.tableProblem(use, MissingTable, "does not exist", hintForMissing(opened))
+}
+
+// tableProblem returns the problem of a table that the daemon fails to open. fault completes a sentence about the table.
+func (s *Service) tableProblem(use TableUse, kind ProblemKind, fault, hint string) *Problem {
 	return &Problem{
 		Kind:      kind,
 		Service:   s.String(),
@@ -203,7 +216,11 @@ func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
 	case isRaft && s.config.stockProxymap:
 		return "is not available, because master.cf runs Postfix's own proxymap(8)",
 			"put postraft_proxymap into master.cf; see postraft-proxymap(8)"
-	case !isRaft && s.config.aliases[bare] == "" && s.config.tableTypes != nil && !slices.Contains(s.config.tableTypes, typ):
+	case isRaft || s.config.aliases[bare] != "":
+		return "", ""
+	case s.config.Redirects(typ):
+		return s.config.whyNotRedirected(typ)
+	case !s.config.supports(typ):
 		return "has a type that this Postfix does not support", `install the package for the type; "postconf -m" lists the types`
 	default:
 		return "", ""
@@ -278,7 +295,7 @@ func (s *Service) approval(parameter string) *proxy.Approval {
 		return nil
 	}
 	lists := []string{list}
-	if parameter == "proxy_read_maps" && proxy.AtLeast(s.Value("mail_version"), 3, 11) {
+	if parameter == "proxy_read_maps" && s.atLeast(3, 11) {
 		for _, class := range dict.Words(s.Value("smtpd_restriction_classes")) {
 			lists = append(lists, s.Value(class))
 		}
@@ -286,7 +303,14 @@ func (s *Service) approval(parameter string) *proxy.Approval {
 	return proxy.ParseApproval(lists...)
 }
 
-// checkApproval records a fatal problem if the daemon cannot open a table through the proxy service.
+// A refusal says why a proxy service does not open a table.
+type refusal struct {
+	kind  ProblemKind
+	fault string // completes a sentence about the table
+	hint  string
+}
+
+// checkApproval records it if the daemon cannot open a table through the proxy service.
 func (s *Service) checkApproval(use TableUse, p proxyService) {
 	bare := dict.TrimProxy(use.Table)
 	if bare == use.Table || s.OpensDirectly(use.Parameter) {
@@ -297,26 +321,29 @@ func (s *Service) checkApproval(use TableUse, p proxyService) {
 	isApproved := p.approval == nil || p.approval.Allows(bare) ||
 		(p.byAgent && alias != "" && p.approval.Allows(dict.RaftType+":"+alias))
 
-	problem := Problem{
-		Kind:      UnusableTable,
-		Parameter: use.Parameter,
-		Table:     use.Table,
-		Message:   use.Table + " in " + use.Parameter,
-		Fatal:     true,
-	}
+	refused := refusal{kind: UnusableTable}
 	switch {
 	case p.missing:
-		problem.Message += " needs the service " + p.name + ", which master.cf lacks"
-		problem.Hint = "add the service; see postraft-proxymap(8)"
+		refused.fault = "needs the service " + p.name + ", which master.cf lacks"
+		refused.hint = "add the service; see postraft-proxymap(8)"
 	case !isApproved:
-		problem.Kind = UnapprovedTable
-		problem.Message += " is not approved by " + p.parameter
-		problem.Hint = "add " + use.Table + " to " + p.parameter
+		refused.kind = UnapprovedTable
+		refused.fault = "is not approved by " + p.parameter
+		refused.hint = "add " + use.Table + " to " + p.parameter
 	case p.raftOnly && !isRaft:
-		problem.Message += " is not a raft table, and the service " + p.name + " serves no others"
-		problem.Hint = "give postraft_proxymap the option --passthrough; see postraft-proxymap(8)"
+		refused.fault = "is not a raft table, and the service " + p.name + " serves no others"
+		refused.hint = "give postraft_proxymap the option --passthrough; see postraft-proxymap(8)"
 	default:
 		return
 	}
-	s.add(problem)
+
+	// Since Postfix 3.11, a refused table fails only its own lookups (dict_proxy_open). Before, the daemon exits. In every
+	// version, it waits for a missing service forever.
+	if s.atLeast(3, 11) && !p.missing {
+		s.refusals[use.Table] = refused
+		return
+	}
+	problem := s.tableProblem(use, refused.kind, refused.fault, refused.hint)
+	problem.Fatal = true
+	s.add(*problem)
 }

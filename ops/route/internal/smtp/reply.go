@@ -4,6 +4,7 @@ package smtp
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -63,8 +64,11 @@ const (
 	StatusUnverifiedClient    Status = "4.7.25"
 )
 
-// withClass returns the status with another class digit.
+// withClass returns the status with another class digit. An empty status stays empty.
 func (s Status) withClass(class int) Status {
+	if s == "" {
+		return ""
+	}
 	return Status(fmt.Sprintf("%d%s", class, s[1:]))
 }
 
@@ -88,7 +92,7 @@ func SplitStatus(text string, fallback Status) (status Status, rest string) {
 // A Reply is a 4xx or 5xx SMTP reply. It is immutable.
 type Reply struct {
 	code   int
-	status Status
+	status Status // empty only in a result of ParseReply
 	text   string
 	footer []string // the text of further lines
 }
@@ -104,6 +108,30 @@ func NewReply(code int, status Status, text string) *Reply {
 		status: status.withClass(code / 100),
 		text:   text,
 	}
+}
+
+// replyPattern matches a 4xx or 5xx reply, and captures its code and the rest.
+var replyPattern = regexp.MustCompile(`(?s)^([45]\d\d)[ -](.*)$`)
+
+// ParseReply parses a result of smtpd_reject_filter_maps. ok is false for one that Postfix ignores (vsmtpd_chat_reply).
+func ParseReply(line string) (reply *Reply, ok bool) {
+	groups := replyPattern.FindStringSubmatch(line)
+	if groups == nil {
+		return nil, false
+	}
+	code, _ := strconv.Atoi(groups[1]) // The pattern allows only digits.
+	rest := groups[2]
+
+	// The status is optional, but Postfix takes any digit in its place for a class, which must be that of the code.
+	hasClass := rest != "" && '0' <= rest[0] && rest[0] <= '9'
+	if !hasClass {
+		return NewReply(code, "", rest), true
+	}
+	if rest[0] != line[0] {
+		return nil, false
+	}
+	status, text := SplitStatus(rest, "")
+	return NewReply(code, status, text), true
 }
 
 // IsPermanent reports whether the reply code is 5xx.
@@ -133,6 +161,9 @@ func (r *Reply) WithFooter(footer string) *Reply {
 
 // String returns the complete reply.
 func (r *Reply) String() string {
+	if r.status == "" {
+		return fmt.Sprintf("%d %s", r.code, r.text)
+	}
 	return fmt.Sprintf("%d %s %s", r.code, r.status, r.text)
 }
 

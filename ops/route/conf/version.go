@@ -1,0 +1,91 @@
+package conf
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/proxy"
+)
+
+// atLeast reports whether the daemon belongs to Postfix major.minor or a later version.
+func (s *Service) atLeast(major, minor int) bool {
+	return proxy.AtLeast(s.Value("mail_version"), major, minor)
+}
+
+// replacements lists the restrictions that Postfix 3.9 has removed, each with the one that it recommends instead.
+var replacements = map[string]string{
+	"check_relay_domains":     "reject_unauth_destination",
+	"permit_naked_ip_address": "permit_mynetworks",
+	"reject_maps_rbl":         "reject_rbl_client",
+}
+
+// Replacement returns the restriction to use instead of a lower-case one that this version of Postfix has removed, or ""
+// for any other name. smtpd(8) starts with a removed restriction, but defers all mail that reaches it.
+func (s *Service) Replacement(name string) string {
+	replacement := replacements[name]
+	if replacement == "" || !s.atLeast(3, 9) {
+		return ""
+	}
+	return replacement
+}
+
+// FiltersRejections reports whether the daemon passes its 4xx and 5xx replies through smtpd_reject_filter_maps.
+func (s *Service) FiltersRejections() bool {
+	return s.command == "smtpd" && s.atLeast(3, 11)
+}
+
+// TrimDebug removes "debug:" from the beginning of a table, as often as it occurs there. Since Postfix 3.11, that prefix
+// logs the lookups in the table that follows, and changes no answer.
+func TrimDebug(table string) string {
+	for strings.HasPrefix(table, "debug:") {
+		table = table[len("debug:"):]
+	}
+	return table
+}
+
+// Unwrap returns the table that answers the daemon's lookups in a table of main.cf. That is the result of TrimDebug,
+// unless this version of Postfix takes "debug" for an unknown type.
+func (s *Service) Unwrap(table string) string {
+	inner := TrimDebug(table)
+	if inner == table || !s.atLeast(3, 11) {
+		return table
+	}
+	return inner
+}
+
+// redirectParameters gives, for each type of Berkeley DB, the parameter with the type that replaces it by default.
+var redirectParameters = map[string]string{
+	"hash":  "default_database_type",
+	"btree": "default_cache_db_type",
+}
+
+// Redirects reports whether Postfix opens the tables of a type as another type, which has other files. Postfix 3.11 can
+// do that for hash and btree; see NON_BERKELEYDB_README.
+func (c *Config) Redirects(typ string) bool {
+	level := c.Value("non_bdb_migration_level")
+	return redirectParameters[typ] != "" && (strings.EqualFold(level, "enable-redirect") || c.Reindexes())
+}
+
+// Reindexes reports whether Postfix builds the missing file of a redirected table, if the Berkeley DB file exists.
+func (c *Config) Reindexes() bool {
+	return strings.EqualFold(c.Value("non_bdb_migration_level"), "enable-reindex")
+}
+
+// whyNotRedirected says why the redirection of a type fails (nbdb_map_leg_type). fault is empty if it may work.
+func (c *Config) whyNotRedirected(typ string) (fault, hint string) {
+	if c.Value("non_bdb_custom_mapping") != "" {
+		return "", "" // Only a lookup can tell the new type.
+	}
+	parameter := redirectParameters[typ]
+	target := c.Value(parameter)
+	if redirectParameters[target] == "" && c.supports(target) {
+		return "", ""
+	}
+	return fmt.Sprintf("cannot be redirected to the type %q", target), "set " + parameter + " to lmdb or cdb, and install that type"
+}
+
+// supports reports whether Postfix has, or may have, a type of tables.
+func (c *Config) supports(typ string) bool {
+	return c.tableTypes == nil || slices.Contains(c.tableTypes, typ)
+}
