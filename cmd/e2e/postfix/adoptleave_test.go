@@ -2,6 +2,7 @@ package postfix
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -41,6 +42,15 @@ func TestAdopt_Leave(t *testing.T) {
 			t.Fatalf("%s %q: exit status %d\n%s", name, args, status, out)
 		}
 		return out
+	}
+	// query ignores standard error, where Debian's Postfix 3.11 warns about every hash table.
+	query := func(key, table string) string {
+		t.Helper()
+		out, err := exec.CommandContext(t.Context(), installed().command("postmap"), "-c", p.config(), "-q", key, table).Output()
+		if err != nil {
+			t.Fatalf("postmap -q %s %s: %v\n%s", key, table, err, tool("postmap", "-q", key, table))
+		}
+		return string(out)
 	}
 	for table, text := range files {
 		typ, file, _ := strings.Cut(table, ":")
@@ -92,8 +102,10 @@ func TestAdopt_Leave(t *testing.T) {
 	}
 	for i, line := range leave {
 		p.shell(line)
+		// Shortly after a change, the postconf of Postfix 3.10 and 3.11 expands $config_directory to the default directory.
+		aged(t, filepath.Join(p.config(), "main.cf"))
 		table := strings.TrimSpace(tool("postconf", "-hx", "virtual_alias_maps"))
-		if got := tool("postmap", "-q", "new@alias.test", table); got != "box2@relay.test\n" {
+		if got := query("new@alias.test", table); got != "box2@relay.test\n" {
 			t.Fatalf("after line %d, %s: %s answers %q", i, line, table, got)
 		}
 	}
@@ -115,7 +127,7 @@ func TestAdopt_Leave(t *testing.T) {
 	if err != nil || len(kept) != 1 {
 		t.Fatalf("former files: %q, %v", kept, err)
 	}
-	if got := tool("postmap", "-q", "one@alias.test", "hash:"+kept[0]); got != "box1@relay.test\n" {
+	if got := query("one@alias.test", "hash:"+kept[0]); got != "box1@relay.test\n" {
 		t.Errorf("%s answers %q", kept[0], got)
 	}
 	p.quiet("panic:", "throttling", "fatal:")

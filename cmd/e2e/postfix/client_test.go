@@ -5,22 +5,38 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
+	"testing"
 	"time"
+
+	"postraft/dict"
 )
 
-// A client speaks the protocol of Postfix 3.6 to 3.10 as Postfix's own clients do: it looks whether the
-// connection is still good before each request, and repeats a request whose connection broke.
+// A client speaks the proxymap protocol, by default that of Postfix 3.6 to 3.10, as Postfix's own clients do: it looks
+// whether the connection is still good before each request, and repeats a request whose connection broke.
 type client struct {
 	path    string
 	pause   time.Duration // after a connection that broke; Postfix waits 1 s
 	patient time.Duration // for a reply
 	silent  bool          // Postfix before 3.6: the server does not announce itself
 	conn    net.Conn
+
+	// instanceFlags selects the protocol of Postfix 3.11, which has a second set of flags in requests, and flags in all replies.
+	instanceFlags bool
 }
 
 func newClient(path string) *client {
 	return &client{path: path, pause: time.Second, patient: 10 * time.Second}
+}
+
+// newInstalledClient returns a client with the protocol of the installed Postfix. Only that reaches the stock proxymap(8).
+func newInstalledClient(t *testing.T, path string) *client {
+	t.Helper()
+	c := newClient(path)
+	c.silent = installed().before(t, 3, 6)
+	c.instanceFlags = !installed().before(t, 3, 11)
+	return c
 }
 
 func (c *client) close() {
@@ -134,11 +150,32 @@ func parseList(list []byte) (values []string, whole bool) {
 }
 
 func (c *client) open(table string) ([]string, error) {
+	if c.instanceFlags {
+		return c.ask("request", "open", "table", table, "instance_flags", "0")
+	}
 	return c.ask("request", "open", "table", table, "flags", "0")
 }
 
+// request is ask for any request but an open. The result has no flags, whatever the protocol.
+func (c *client) request(name, table string, flags dict.Flags, pairs ...string) ([]string, error) {
+	head := []string{"request", name, "table", table}
+	if c.instanceFlags {
+		head = append(head, "instance_flags", fmt.Sprint(uint32(flags)))
+		// The flags of a request replace those of the table. A genuine client has learned these two from its open.
+		flags |= dict.Try0Null | dict.Try1Null
+	}
+	reply, err := c.ask(slices.Concat(head, []string{"flags", fmt.Sprint(uint32(flags))}, pairs)...)
+	if err != nil || !c.instanceFlags {
+		return reply, err
+	}
+	if len(reply) < 2 {
+		return nil, fmt.Errorf("the reply %q has no flags", reply)
+	}
+	return slices.Delete(reply, 1, 2), nil
+}
+
 func (c *client) lookup(table, key string) (status, value string, err error) {
-	reply, err := c.ask("request", "lookup", "table", table, "flags", "540736", "key", key)
+	reply, err := c.request("lookup", table, 540736, "key", key)
 	if err != nil || len(reply) != 2 {
 		return "", "", fmt.Errorf("lookup: %q, %w", reply, err)
 	}
@@ -146,12 +183,12 @@ func (c *client) lookup(table, key string) (status, value string, err error) {
 }
 
 func (c *client) update(table, key, value string) (status string, err error) {
-	reply, err := c.ask("request", "update", "table", table, "flags", "590208", "key", key, "value", value)
+	reply, err := c.request("update", table, 590208, "key", key, "value", value)
 	return strings.Join(reply, " "), err
 }
 
 func (c *client) remove(table, key string) (status string, err error) {
-	reply, err := c.ask("request", "delete", "table", table, "flags", "590208", "key", key)
+	reply, err := c.request("delete", table, 590208, "key", key)
 	return strings.Join(reply, " "), err
 }
 
@@ -161,7 +198,7 @@ func (c *client) scan(table string, next bool) (status, key, value string, err e
 	if next {
 		function = "1"
 	}
-	reply, err := c.ask("request", "sequence", "table", table, "flags", "590208", "function", function)
+	reply, err := c.request("sequence", table, 590208, "function", function)
 	if err != nil || len(reply) != 3 {
 		return "", "", "", fmt.Errorf("sequence: %q, %w", reply, err)
 	}

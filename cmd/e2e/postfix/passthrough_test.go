@@ -186,7 +186,7 @@ func TestPassthrough(t *testing.T) {
 	n.ready(1)
 	n.must("a one\nk two\nstray nothing\n", "table", "import", "virtual", "-")
 
-	direct, front := newClient(n.socket("proxymap")), p.client("proxymap")
+	direct, front := newInstalledClient(t, n.socket("proxymap")), p.client("proxymap")
 	defer direct.close()
 	defer front.close()
 	patience := 5 * time.Second

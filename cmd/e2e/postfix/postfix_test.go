@@ -214,7 +214,7 @@ func newPostfix(t *testing.T, runDir string, sink int) *postfix {
 		"smtpd_client_connection_rate_limit":  "0",
 		"smtpd_client_connection_count_limit": "0",
 		"smtpd_peername_lookup":               "no",
-		"disable_dns_lookups":                 "yes",
+		"smtp_dns_support_level":              "disabled",
 		"smtpd_delay_open_until_valid_rcpt":   "no",
 		"minimal_backoff_time":                "2s",
 		"maximal_backoff_time":                "2s",
@@ -365,9 +365,7 @@ func (p *postfix) postmap(flag, key, table string) (string, int) {
 // client returns a client of one of the instance's private services.
 func (p *postfix) client(service string) *client {
 	p.t.Helper()
-	c := newClient(filepath.Join(p.dir, "q/private", service))
-	c.silent = installed().before(p.t, 3, 6)
-	return c
+	return newInstalledClient(p.t, filepath.Join(p.dir, "q/private", service))
 }
 
 func tail(text string, lines int) string {
