@@ -72,6 +72,13 @@ var versionCases = []versionCase{
 		replies: map[string]string{"sales": "250", "typo": "550"},
 	},
 	{
+		name:    "key that the stock proxymap folds",
+		since:   11,
+		mainCF:  "virtual_alias_maps = proxy:hash:{dir}/etc/table\ncanonical_maps = inline:{dan@corp.test=JÖRG@corp.test}\n",
+		hash:    "jörg@corp.test cy@corp.test\nsales@corp.test BOB@corp.test\nbob@corp.test ann@corp.test\n",
+		replies: map[string]string{"dan": "250", "Sales": "250"},
+	},
+	{
 		name:    "debug table that is not approved",
 		since:   11,
 		mainCF:  "virtual_alias_maps = debug:proxy:raft:aliases\n",
