@@ -91,7 +91,8 @@ func (c *checker) checkRestrictions(e entry, u *use) {
 			c.reportAction(e, why, hintForKeyword(r.Spelling, slices.Concat(accessActions, classes), "access(5)"))
 			return
 		case u.service.Replacement(r.Name) != "":
-			c.reportAction(e, "has "+r.Name+", which was removed in Postfix 3.9, so Postfix defers mail", "use "+u.service.Replacement(r.Name))
+			why := "has " + r.Name + ", which was removed in Postfix 3.9, so Postfix defers mail"
+			c.reportAction(e, why, "use "+u.service.Replacement(r.Name))
 			return
 		case r.LacksArgument() || strings.Contains(e.value, ":"):
 			c.reportAction(e, "names a table or a server, so Postfix defers mail", "use a class from smtpd_restriction_classes")
