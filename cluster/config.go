@@ -72,6 +72,7 @@ type Config struct {
 	Lead func(ctx context.Context, n *Node)
 
 	Answerers map[Topic]Answerer // for the questions of AskLeader and AskMembers
+	Handlers  map[Topic]Handler  // for the questions of Ask
 
 	// CheckEvery is how often the leader compares the table digests of all nodes; 0 is one minute.
 	CheckEvery time.Duration

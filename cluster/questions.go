@@ -17,10 +17,48 @@ const (
 	TopicKeyring Topic = 16
 	TopicLeader  Topic = 17 // only a leader answers
 	TopicUses    Topic = 18
+	TopicBoard   Topic = 19
+	TopicRelay   Topic = 20
 )
 
 // An Answerer returns the answer of the node n to a question, in JSON. from is the name of the node that asks.
 type Answerer func(n *Node, from string, question []byte) []byte
+
+// A Handler is like an Answerer, but may fail, and may take until ctx ends. from is the server id of the node that asks.
+type Handler func(ctx context.Context, from string, question []byte) ([]byte, error)
+
+// Ask returns what the Handler of one member, which may be this node, answers. The error is ErrRefused if the member runs a release that
+// does not know the topic. A question and an answer may have up to 4 MB each, and take up to ten seconds.
+func (n *Node) Ask(ctx context.Context, id string, topic Topic, question []byte) ([]byte, error) {
+	if id == n.id {
+		return n.serveRequest(ctx, id, byte(topic), question)
+	}
+	return n.port.Ask(ctx, n.peers.address(id)+"#"+id, byte(topic), question)
+}
+
+// A Server is a member of the raft configuration.
+type Server struct {
+	ID       string
+	Name     string
+	IsAlive  bool // according to gossip
+	IsLeader bool
+}
+
+// Servers returns the servers of the cluster, sorted by name. Unlike Members, it asks nobody.
+func (n *Node) Servers() []Server {
+	leader := n.raft.leaderID()
+	var servers []Server
+	for _, id := range n.raft.serverIDs() {
+		_, isAlive := n.members.Member(id)
+		servers = append(servers, Server{ID: id, Name: nameOf(id), IsAlive: isAlive || id == n.id, IsLeader: id == leader})
+	}
+	return servers
+}
+
+// ID returns the server id of the node.
+func (n *Node) ID() string {
+	return n.id
+}
 
 // AskLeader returns what the leader, which may be this node, answers to a question of TopicLeader.
 func (n *Node) AskLeader(ctx context.Context, question []byte) ([]byte, error) {

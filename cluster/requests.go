@@ -57,6 +57,9 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		}
 		return nil, n.lookups.discardAndRestart(string(payload))
 	}
+	if handle := n.cfg.Handlers[Topic(kind)]; handle != nil {
+		return handle(ctx, from, payload)
+	}
 	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
 		return answer(n, nameOf(from), payload), nil
 	}

@@ -24,6 +24,7 @@ import (
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/monitor"
 	"postraft/ops/internal/postfix"
@@ -75,6 +76,7 @@ type agent struct {
 	node          tables.Node
 	address       nodeAddress
 	adopted       *adopted.Tracker
+	board         *board.Board
 	service       *service.Service
 	apiServer     *server.Server
 	certificate   apicert.Certificate // of the HTTPS API

@@ -145,10 +145,25 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 		cluster.TopicLeader:  a.sources.Answer,
 		cluster.TopicUses:    a.answerTableUses,
 	}
+	config.Handlers = map[cluster.Topic]cluster.Handler{
+		cluster.TopicBoard: a.onceOpen(func() cluster.Handler { return a.board.Answer }),
+	}
 	for _, file := range a.settings.watchFiles {
 		config.WatchedFiles = append(config.WatchedFiles, cluster.WatchedFile{Node: config.Name, Table: file.table, Path: file.path})
 	}
 	return config
+}
+
+// onceOpen returns a handler that waits until the agent has the real one. Other nodes may ask before cluster.Open has returned.
+func (a *agent) onceOpen(handler func() cluster.Handler) cluster.Handler {
+	return func(ctx context.Context, from string, question []byte) ([]byte, error) {
+		select {
+		case <-a.serviceReadyCh:
+			return handler()(ctx, from, question)
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
 // explainOpenError classifies a permanent error of cluster.Open. It returns nil for nil.

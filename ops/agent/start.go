@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/server"
@@ -27,6 +28,9 @@ const (
 
 	// handoffSocket is the socket in the run directory to which the front ends connect.
 	handoffSocket = "handoff.sock"
+
+	// boardFile in the data directory has what the nodes have published about themselves.
+	boardFile = "board.json"
 )
 
 // open starts the node and opens the sockets in the run directory. It accepts no connections yet.
@@ -49,6 +53,7 @@ func (a *agent) open(ctx context.Context) error {
 		return err
 	}
 	a.adopted = a.openAdoptedFiles()
+	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,
@@ -74,7 +79,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
-	a.jobs = append(a.jobs, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.board.Run, a.checkAdoptedFiles)
 	for _, setting := range a.settings.mirrors {
 		m := &mirror.Mirror{
 			Table:     setting.table,
