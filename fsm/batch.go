@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 )
 
 // maxSessions is how many sessions are remembered. All nodes must use the same number.
@@ -194,7 +195,7 @@ func (e *editor) record(c Change, source Way) {
 		Index:    e.b.index,
 		Time:     e.b.time,
 		Origin:   Origin{Node: e.b.origin.Node, Way: source, Token: e.b.origin.Token},
-		Change:   c.clone(),
+		Change:   diff.Clone(c),
 		Together: e.b.together,
 	})
 }

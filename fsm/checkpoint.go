@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
 
@@ -39,6 +40,6 @@ func (f *FSM) checkpoint(s *State) Checkpoint {
 		head.Sessions[i].Result = Result{}
 	}
 	c := Checkpoint{Index: s.Index}
-	c.Digest.AddHash(toJSON(head))
+	c.Digest.AddHash(wire.JSON(head))
 	return c
 }

@@ -1,23 +1,17 @@
 package fsm
 
 import (
-	"bytes"
 	"encoding/binary"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 )
 
 // entryVersion is the first byte of every log entry.
 const entryVersion = 1
-
-// ErrUnreadable says that a log entry is damaged, or written by a newer version of the program.
-var ErrUnreadable = errors.New("unreadable log entry")
 
 // An ID identifies a session or a stage. It is random.
 type ID [16]byte
@@ -135,7 +129,7 @@ type compactBody interface {
 	Body
 	size() int // estimated length when encoded, in bytes
 	encode(dst []byte) []byte
-	decode(d *decoder)
+	decode(d *wire.Decoder)
 }
 
 // Size estimates the length of the encoded command in bytes.
@@ -153,105 +147,42 @@ func EncodeCommand(c *Command) []byte {
 	dst := append(make([]byte, 0, c.Size()), entryVersion, byte(number))
 	dst = binary.AppendUvarint(append(dst, c.ID.Session[:]...), c.ID.Seq)
 	node := strings.TrimSuffix(c.Origin.Node+"/"+c.Origin.Token, "/")
-	dst = append(appendBytes(dst, node), byte(c.Origin.Way))
+	dst = append(wire.AppendBytes(dst, node), byte(c.Origin.Way))
 	if body, ok := c.Body.(compactBody); ok {
 		return body.encode(dst)
 	}
-	return append(dst, toJSON(c.Body)...)
+	return append(dst, wire.JSON(c.Body)...)
 }
 
 // DecodeCommand decodes a log entry. Keys and values share memory with it. Any error is an ErrUnreadable.
 func DecodeCommand(entry []byte) (c Command, err error) {
-	d := &decoder{rest: entry}
-	if version := d.byte(); version != entryVersion {
-		d.fail("format version %d, but this program reads version %d", version, entryVersion)
+	d := wire.NewDecoder(entry)
+	if version := d.Byte(); version != entryVersion {
+		d.Fail("format version %d, but this program reads version %d", version, entryVersion)
 	}
-	number := int(d.byte())
+	number := int(d.Byte())
 	if number >= len(bodies) {
-		d.fail("command %d is unknown: written by a newer version?", number)
+		d.Fail("command %d is unknown: written by a newer version?", number)
 		number = 0
 	}
-	copy(c.ID.Session[:], d.take(uint64(len(c.ID.Session))))
-	c.ID.Seq = d.uint()
-	c.Origin.Node, c.Origin.Token, _ = strings.Cut(string(d.bytes()), "/")
-	c.Origin.Way = Way(d.byte())
+	copy(c.ID.Session[:], d.Take(uint64(len(c.ID.Session))))
+	c.ID.Seq = d.Uint()
+	c.Origin.Node, c.Origin.Token, _ = strings.Cut(string(d.Bytes()), "/")
+	c.Origin.Way = Way(d.Byte())
 	c.Body = reflect.New(reflect.TypeOf(bodies[number]).Elem()).Interface().(Body)
 	if body, ok := c.Body.(compactBody); ok {
 		body.decode(d)
 	} else {
-		d.json(d.take(uint64(len(d.rest))), c.Body)
+		d.JSON(d.Take(uint64(d.Len())), c.Body)
 	}
-	if len(d.rest) > 0 {
-		d.fail("%d trailing bytes: written by a newer version?", len(d.rest))
+	if d.Len() > 0 {
+		d.Fail("%d trailing bytes: written by a newer version?", d.Len())
 	}
-	return c, d.err
+	return c, d.Err()
 }
 
 // CheckCommand returns an ErrUnreadable if this program cannot decode the command.
 func CheckCommand(command []byte) error {
 	_, err := DecodeCommand(command)
 	return err
-}
-
-// appendBytes appends the length of b and then b.
-func appendBytes[T []byte | string](dst []byte, b T) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
-}
-
-func toJSON(v any) []byte {
-	encoded, _ := json.Marshal(v) // it cannot fail for the types of this package
-	return encoded
-}
-
-// A decoder takes one part after the other from a log entry. After an error, all parts are empty.
-type decoder struct {
-	rest []byte
-	err  error // the first error
-}
-
-func (d *decoder) fail(format string, args ...any) {
-	if d.err == nil {
-		d.err = fmt.Errorf("%w: %s", ErrUnreadable, fmt.Sprintf(format, args...))
-	}
-	d.rest = nil
-}
-
-func (d *decoder) take(n uint64) []byte {
-	if n > uint64(len(d.rest)) {
-		d.fail("it is truncated")
-		return nil
-	}
-	part := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return part
-}
-
-func (d *decoder) byte() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *decoder) uint() uint64 {
-	v, n := binary.Uvarint(d.rest)
-	if n <= 0 {
-		d.fail("it is truncated")
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return v
-}
-
-func (d *decoder) bytes() []byte { return d.take(d.uint()) }
-
-// json decodes JSON into a value. It fails if there is a field that the value does not have.
-func (d *decoder) json(encoded []byte, into any) {
-	in := json.NewDecoder(bytes.NewReader(encoded))
-	in.DisallowUnknownFields()
-	if err := in.Decode(into); err != nil {
-		d.fail("%v: written by a newer version?", err)
-	} else if in.InputOffset() != int64(len(encoded)) {
-		d.fail("trailing data after the JSON")
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -156,7 +157,7 @@ func (r *reader0) table() (name string, t *Table, err error) {
 		return "", nil, r.bad("order of the entries of table %s: %v", head.Name, err)
 	}
 	t.cache = &cache{byNumber, byKey, head.cacheMeta}
-	for entry := range join(t.Table, byKey) {
+	for entry := range diff.Join(t.Table, byKey) {
 		if entry.Old == nil || len(entry.New) != 8 || binary.BigEndian.Uint64(entry.New) > head.Last {
 			return "", nil, r.bad("the entries of table %s are out of order", head.Name)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 )
 
 // WriteFormat0 is WriteSnapshot for a program that reads only format 0. Such a program ignores the newer settings.
@@ -21,11 +22,11 @@ func WriteFormat0(out io.Writer, s *State, header SnapshotHeader) error {
 	w.WriteString(snapshotMagic)
 	w.WriteByte(snapshotVersion)
 	header.Index, header.Term = s.Index, s.Term
-	frame(header0, toJSON(header))
+	frame(header0, wire.JSON(header))
 	for _, info := range s.Tables() {
 		t := s.tables[info.Name]
 		digest := t.Digest()
-		frame(table0, toJSON(struct {
+		frame(table0, wire.JSON(struct {
 			Name    string `json:"name"`
 			Type    string `json:"type"`
 			Version uint64 `json:"version"`
@@ -37,9 +38,9 @@ func WriteFormat0(out io.Writer, s *State, header SnapshotHeader) error {
 			frame(block0, block)
 		}
 		if t.Settings != (dict.Settings{}) {
-			frame(settings0, toJSON(t.Settings))
+			frame(settings0, wire.JSON(t.Settings))
 		}
 	}
-	frame(end0, toJSON(map[string]int{"tables": len(s.tables), "frames": frames}))
+	frame(end0, wire.JSON(map[string]int{"tables": len(s.tables), "frames": frames}))
 	return w.Flush()
 }

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/fsm/packed"
+	"postraft/fsm/internal/packedtest"
 )
 
 // machine drives an FSM as raft would.
@@ -149,23 +147,8 @@ func TestFSM_Once(t *testing.T) {
 	}
 }
 
-func blocksOf(t testing.TB, entries map[string]string) [][]byte {
-	t.Helper()
-	table, err := packed.Build(func(yield func(k, v []byte) bool) {
-		for _, k := range slices.Sorted(maps.Keys(entries)) {
-			if !yield([]byte(k), []byte(entries[k])) {
-				return
-			}
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var blocks [][]byte
-	for b := range table.Blocks() {
-		blocks = append(blocks, bytes.Clone(b))
-	}
-	return blocks
+func blocksOf(_ testing.TB, entries map[string]string) [][]byte {
+	return packedtest.Blocks(entries)
 }
 
 // load makes a stage with one table, a chunk for each of the maps of entries.
@@ -468,25 +451,6 @@ func mustWrite(t testing.TB, s *State) []byte {
 		t.Error(err)
 	}
 	return buf.Bytes()
-}
-
-// TestDiff ensures that Diff names exactly what differs.
-func TestDiff(t *testing.T) {
-	build := func(entries map[string]string) *packed.Table {
-		e := new(packed.Table).Edit()
-		for k, v := range entries {
-			e.Put([]byte(k), []byte(v))
-		}
-		return e.Table()
-	}
-	var got string
-	for c := range Diff(build(map[string]string{"a": "1", "b": "2", "c": "3"}),
-		build(map[string]string{"b": "2", "c": "4", "d": "5"})) {
-		got += fmt.Sprintf("%s:%s>%s ", c.Key, c.Old, c.New)
-	}
-	if got != "a:1> c:3>4 d:>5 " {
-		t.Fatal(got)
-	}
 }
 
 func FuzzDecodeCommand(f *testing.F) {

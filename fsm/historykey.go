@@ -48,6 +48,3 @@ func (h *History) Key(s *State, table string, key []byte) KeyHistory {
 	slices.Reverse(found.Events)
 	return found
 }
-
-// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
-func sameValue(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -294,3 +295,6 @@ func TestHistory_Random(t *testing.T) {
 		t.Errorf("a case did not occur: %d versions known in gaps, %d unknown, %d keys superseded", knownInGaps, unknown, superseded)
 	}
 }
+
+// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
+func sameValue(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"postraft/fsm/internal/wire"
 )
 
 // restoreWithHistory replaces the FSM by one that has read a snapshot with the same tables and the given encoded history.
@@ -17,7 +19,7 @@ func (m *machine) restoreWithHistory(history []byte) {
 	w := bufio.NewWriter(&file)
 	w.WriteString(snapshotMagic)
 	w.WriteByte(snapshotVersion)
-	writeFrame(w, append(toJSON(s.head), history...))
+	writeFrame(w, append(wire.JSON(s.head), history...))
 	for _, table := range s.blocks {
 		for block := range table.Blocks() {
 			writeFrame(w, block)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
 
@@ -80,7 +81,7 @@ func (t tableHistory) hasItems() bool {
 }
 
 func (t *tableHistory) encode(emit func([]byte), withItems bool) {
-	part := appendBytes(nil, t.name)
+	part := wire.AppendBytes(nil, t.name)
 	part = binary.AppendUvarint(part, t.completeSince)
 	part = binary.AppendUvarint(part, uint64(len(t.records)))
 	emit(part)
@@ -91,25 +92,25 @@ func (t *tableHistory) encode(emit func([]byte), withItems bool) {
 		if r.isVersion() {
 			for _, content := range []*packed.Table{r.Before.Table, r.Before.storedItems()} {
 				for block := range content.Blocks() {
-					part = appendBytes(part[:0], block)
+					part = wire.AppendBytes(part[:0], block)
 					emit(part)
 				}
 			}
 		}
 		if withItems {
-			part = r.Items.encode(part[:0])
+			part = appendItems(part[:0], r.Items)
 			emit(part)
 		}
 	}
 }
 
-// encode appends both items. c may be nil.
-func (c *ItemChange) encode(dst []byte) []byte {
+// appendItems appends both items. c may be nil.
+func appendItems(dst []byte, c *ItemChange) []byte {
 	if c == nil {
 		return append(dst, 0, 0)
 	}
-	dst = appendBytes(dst, c.Old.Encode())
-	return appendBytes(dst, c.New.Encode())
+	dst = wire.AppendBytes(dst, c.Old.Encode())
+	return wire.AppendBytes(dst, c.New.Encode())
 }
 
 // encode appends the record without its blocks.
@@ -119,11 +120,11 @@ func (r *Record) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(r.Time.Unix()))
 	dst = binary.AppendUvarint(dst, uint64(r.Time.Nanosecond()))
 	dst = binary.AppendUvarint(dst, uint64(r.Way))
-	dst = appendBytes(dst, r.Node)
-	dst = appendBytes(dst, r.Token)
+	dst = wire.AppendBytes(dst, r.Node)
+	dst = wire.AppendBytes(dst, r.Token)
 	for _, text := range [][]byte{r.Key, r.Old, r.New} {
 		if text != nil {
-			dst = appendBytes(dst, text)
+			dst = wire.AppendBytes(dst, text)
 		}
 	}
 	if r.Before == nil {
@@ -138,7 +139,7 @@ func (r *Record) encode(dst []byte) []byte {
 	if r.Before.meta != nil {
 		head.Metadata = &blocksHead{Count: r.Before.meta.items.Len(), Digest: r.Before.meta.items.Digest()}
 	}
-	return appendBytes(dst, toJSON(head))
+	return wire.AppendBytes(dst, wire.JSON(head))
 }
 
 func (r *Record) flags() uint64 {

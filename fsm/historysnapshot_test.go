@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict/testkit"
+	"postraft/fsm/internal/wire"
 )
 
 // restarted returns an FSM with the limits of f that has only a raft snapshot of f.
@@ -40,7 +41,7 @@ func restarted(t *testing.T, f *FSM) *FSM {
 // historyText returns all that f knows of the past of a table.
 func historyText(f *FSM, table string) string {
 	records, begin := f.History().Records(f.State(), table)
-	text := fmt.Sprintf("%d changes after %d: %s", len(records), begin, toJSON(records))
+	text := fmt.Sprintf("%d changes after %d: %s", len(records), begin, wire.JSON(records))
 	for _, r := range records {
 		if t := r.Before; t != nil {
 			text += fmt.Sprint(t.Digest(), t.Type, t.Version, t.Settings, r.Together)

@@ -5,70 +5,9 @@ import (
 	"iter"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm/packed"
 )
-
-// An ItemChange is the difference between two items of one key.
-type ItemChange struct {
-	Old, New dict.Item
-}
-
-// NewChange returns the Change between two items. It shares their memory.
-func NewChange(key []byte, before, after dict.Item) Change {
-	change := Change{Key: key, Old: before.Current().Value, New: after.Current().Value}
-	if !before.IsPlain() || !after.IsPlain() {
-		change.Items = &ItemChange{Old: before, New: after}
-	}
-	return change
-}
-
-// OldItem returns the item before the change.
-func (c Change) OldItem() dict.Item {
-	if c.Items == nil {
-		return dict.PlainItem(c.Old)
-	}
-	return c.Items.Old
-}
-
-// NewItem returns the item after the change.
-func (c Change) NewItem() dict.Item {
-	if c.Items == nil {
-		return dict.PlainItem(c.New)
-	}
-	return c.Items.New
-}
-
-// IsEmpty reports whether the change leaves the item as it is.
-func (c Change) IsEmpty() bool {
-	if c.Items == nil {
-		return sameValue(c.Old, c.New)
-	}
-	return c.Items.Old.Equal(c.Items.New)
-}
-
-// ByLayer splits each change into that of the permanent value and that of the temporary one, and yields those that are not empty.
-// A change without Items is yielded as it is.
-func ByLayer(changes iter.Seq[Change]) iter.Seq[Change] {
-	return func(yield func(Change) bool) {
-		for change := range changes {
-			if change.Items == nil {
-				if !yield(change) {
-					return
-				}
-				continue
-			}
-			before, after := change.Items.Old, change.Items.New
-			permanent := NewChange(change.Key, before.WithoutTemporary(), after.WithoutTemporary())
-			if !permanent.IsEmpty() && !yield(permanent) {
-				return
-			}
-			temporary := NewChange(change.Key, before.WithPermanent(nil), after.WithPermanent(nil))
-			if !temporary.IsEmpty() && !yield(temporary) {
-				return
-			}
-		}
-	}
-}
 
 // DiffItems is Diff for whole tables, so it also yields the changes of notes, expiries and hidden values. A table may be nil.
 func DiffItems(from, to *Table) iter.Seq[Change] {
@@ -118,4 +57,20 @@ func entriesOf(t *Table) *packed.Table {
 		return nil
 	}
 	return t.Table
+}
+
+// CountRemoved returns how many permanent entries of t are missing in next, and how many t has. Lines of a pattern table have no
+// fixed keys. There it returns how many rules next has less than t, and how many rules t has.
+func (t *Table) CountRemoved(next *packed.Table) (removed, entries int) {
+	permanent := t.Permanent()
+	if dict.IsPattern(t.Type) {
+		entries = pattern.Count(permanent.All())
+		return max(0, entries-pattern.Count(next.All())), entries
+	}
+	for c := range Diff(permanent, next) {
+		if c.New == nil {
+			removed++
+		}
+	}
+	return removed, permanent.Len()
 }

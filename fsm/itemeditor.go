@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -144,7 +145,7 @@ func (t *Table) rebuiltWith(items *packed.Table) *Table {
 func overlay(base, items *packed.Table, valueOf func(dict.Item) []byte) *packed.Table {
 	// Build cannot fail, because the keys ascend.
 	result, _ := packed.Build(func(yield func(key, value []byte) bool) {
-		for c := range join(base, items) {
+		for c := range diff.Join(base, items) {
 			value := c.Old
 			if c.New != nil {
 				value = valueOf(decodeStored(c.New))

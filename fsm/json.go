@@ -2,63 +2,13 @@ package fsm
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/fsm/internal/entryjson"
 )
-
-// An Entry is an entry in JSON. Text that is not UTF-8 is there in base64 too.
-type Entry struct {
-	Key         string `json:"key"`
-	Value       string `json:"value"`
-	KeyBase64   string `json:"key_base64,omitempty"`
-	ValueBase64 string `json:"value_base64,omitempty"`
-
-	Note      string    `json:"note,omitempty"`
-	Expires   time.Time `json:"expires,omitzero"`    // of a temporary value
-	Permanent string    `json:"permanent,omitempty"` // the value that returns then; empty if the entry will be deleted
-}
-
-// NewItemEntry returns the entry for an item.
-func NewItemEntry(key []byte, item dict.Item) Entry {
-	entry := NewEntry(key, item.Current().Value)
-	entry.Note = item.Current().Note
-	if item.IsTemporary() {
-		entry.Expires = item.Expires
-		entry.Permanent = string(item.Permanent.Value)
-	}
-	return entry
-}
-
-// NewEntry returns an entry for JSON.
-func NewEntry(key, value []byte) Entry {
-	return Entry{
-		Key:         string(key),
-		Value:       string(value),
-		KeyBase64:   Base64IfBinary(key),
-		ValueBase64: Base64IfBinary(value),
-	}
-}
-
-// Base64IfBinary returns the base64 of text that is not UTF-8, else an empty string.
-func Base64IfBinary(b []byte) string {
-	if utf8.Valid(b) {
-		return ""
-	}
-	return base64.StdEncoding.EncodeToString(b)
-}
-
-// ToBytes returns the bytes of text that Base64IfBinary has encoded if it is not UTF-8.
-func ToBytes(text, inBase64 string) []byte {
-	if b, err := base64.StdEncoding.DecodeString(inBase64); err == nil && len(b) > 0 {
-		return b
-	}
-	return []byte(text)
-}
 
 // recordJSON is the JSON of a Record. Old and Value are missing if there was no such entry.
 type recordJSON struct {
@@ -78,7 +28,7 @@ type recordJSON struct {
 	OldBase64   string `json:"old_base64,omitempty"`
 	ValueBase64 string `json:"value_base64,omitempty"`
 
-	// These have the meaning that they have in an Entry.
+	// These have the meaning that they have in an entryjson.Entry.
 	OldNote      string    `json:"old_note,omitempty"`
 	OldExpires   time.Time `json:"old_expires,omitzero"`
 	OldPermanent string    `json:"old_permanent,omitempty"`
@@ -87,7 +37,7 @@ type recordJSON struct {
 	Permanent    string    `json:"permanent,omitempty"`
 }
 
-// itemFromJSON is the inverse of NewItemEntry, except for the note of a hidden permanent value.
+// itemFromJSON is the inverse of entryjson.FromItem, except for the note of a hidden permanent value.
 func itemFromJSON(value []byte, note string, expires time.Time, permanent string) dict.Item {
 	item := dict.PlainItem(value)
 	if !expires.IsZero() {
@@ -120,8 +70,8 @@ func (r Record) marshal(table, op string) ([]byte, error) {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false) // the outer encoder decides
-	before := NewItemEntry(r.Key, r.OldItem())
-	after := NewItemEntry(r.Key, r.NewItem())
+	before := entryjson.FromItem(r.Key, r.OldItem())
+	after := entryjson.FromItem(r.Key, r.NewItem())
 	err := encoder.Encode(recordJSON{
 		Table:        table,
 		Index:        r.Index,
@@ -151,13 +101,13 @@ func (r Record) marshal(table, op string) ([]byte, error) {
 func (r *Record) UnmarshalJSON(text []byte) error {
 	var j recordJSON
 	err := json.Unmarshal(text, &j)
-	*r = Record{Index: j.Index, Time: j.Time, Whole: j.Whole, Change: Change{Key: ToBytes(j.Key, j.KeyBase64)},
+	*r = Record{Index: j.Index, Time: j.Time, Whole: j.Whole, Change: Change{Key: entryjson.ToBytes(j.Key, j.KeyBase64)},
 		Origin: Origin{Node: j.Node, Token: j.Token, Way: Way(max(0, slices.Index(wayNames[:], j.Way)))}}
 	if j.Old != nil {
-		r.Old = ToBytes(*j.Old, j.OldBase64)
+		r.Old = entryjson.ToBytes(*j.Old, j.OldBase64)
 	}
 	if j.Value != nil {
-		r.New = ToBytes(*j.Value, j.ValueBase64)
+		r.New = entryjson.ToBytes(*j.Value, j.ValueBase64)
 	}
 	before := itemFromJSON(r.Old, j.OldNote, j.OldExpires, j.OldPermanent)
 	after := itemFromJSON(r.New, j.Note, j.Expires, j.Permanent)

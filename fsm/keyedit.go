@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -79,7 +80,7 @@ func (e keyEdit) changes(itemOf func(key []byte) dict.Item) iter.Seq[Change] {
 func (e keyEdit) recordBytes(table *Table) int64 {
 	var size int64
 	for change := range e.changes(table.Item) {
-		size += change.size()
+		size += recordSize(change)
 	}
 	return size
 }
@@ -88,7 +89,7 @@ func (e keyEdit) recordBytes(table *Table) int64 {
 func (e keyEdit) appliedTo(table *Table) *Table {
 	// Merging sorted tables is several times faster than editing, but it only changes the permanent values of a hash table.
 	if table.Type == dict.TypeHash && (e.scope == permanentOnly || !table.HasMetadata()) {
-		permanent := merge(table.Permanent(), e.written).Edit()
+		permanent := diff.Merge(table.Permanent(), e.written).Edit()
 		for key := range e.removed.All() {
 			permanent.Delete(key)
 		}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
 	"sort"
 	"time"
@@ -76,7 +75,7 @@ func (r *Record) isRefresh() bool {
 // size estimates the memory of the record in bytes. A previous version of a table counts in full, though it may share
 // memory with later versions.
 func (r *Record) size() int64 {
-	size := r.Change.size()
+	size := recordSize(r.Change)
 	if r.isVersion() {
 		size += r.Before.size()
 	}
@@ -113,24 +112,8 @@ func Undo(records []Record, now *Table) *Table {
 	return e.Table().withVersion(records[0].Index - 1)
 }
 
-// clone returns a copy of the change that keeps no other memory alive.
-func (c Change) clone() Change {
-	if c.Items != nil {
-		return NewChange(bytes.Clone(c.Key), decodeStored(c.Items.Old.Encode()), decodeStored(c.Items.New.Encode()))
-	}
-	memory := make([]byte, 0, len(c.Key)+len(c.Old)+len(c.New))
-	for _, part := range []*[]byte{&c.Key, &c.Old, &c.New} {
-		if *part != nil {
-			from := len(memory)
-			memory = append(memory, *part...)
-			*part = memory[from:len(memory):len(memory)]
-		}
-	}
-	return c
-}
-
-// size estimates the memory of a Record with this change, in bytes.
-func (c Change) size() int64 {
+// recordSize estimates the memory of a Record with this change, in bytes.
+func recordSize(c Change) int64 {
 	if c.Items == nil {
 		return int64(recordOverhead + len(c.Key) + len(c.Old) + len(c.New))
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -217,7 +218,7 @@ func (r *snapshotReader) table(head tableHead) (*Table, error) {
 		return nil, err
 	}
 	c := &cache{byKey: numbers.Table(), cacheMeta: head.Order.cacheMeta}
-	for entry := range join(t.Table, c.byKey) {
+	for entry := range diff.Join(t.Table, c.byKey) {
 		if entry.Old == nil || len(entry.New) != 8 || binary.BigEndian.Uint64(entry.New) > c.Last {
 			return nil, r.bad("the entries of table %s are out of order", head.Name)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -47,7 +48,7 @@ func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Tabl
 
 // DraftMerge returns the table after an import that adds the entries of over to the permanent ones of t.
 func (t *Table) DraftMerge(over *packed.Table) *Table {
-	return t.Reimported(merge(t.Permanent(), over))
+	return t.Reimported(diff.Merge(t.Permanent(), over))
 }
 
 // WithText returns a pattern table with other lines. It keeps its single networks.

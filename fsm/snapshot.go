@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
 
@@ -164,7 +165,7 @@ func (s *snapshot) write(out io.Writer) error {
 
 // writeHead writes the first frame. It encodes the history twice, first for its length, and so needs little memory.
 func (s *snapshot) writeHead(w *bufio.Writer) {
-	head := toJSON(s.head)
+	head := wire.JSON(s.head)
 	length, sum := len(head), uint32(0)
 	s.history.encode(func(part []byte) { length += len(part) })
 	write := func(part []byte) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
 
@@ -88,35 +89,35 @@ func (c *StageChunk) size() int {
 func (c *StageChunk) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, c.ID[:]...), c.Number)
 	for _, p := range c.Parts {
-		dst = appendBytes(dst, p.Table)
+		dst = wire.AppendBytes(dst, p.Table)
 		if p.Table != "" {
-			dst = appendBytes(appendBytes(dst, p.Type), toJSON(p.Settings))
+			dst = wire.AppendBytes(wire.AppendBytes(dst, p.Type), wire.JSON(p.Settings))
 		}
 		dst = binary.AppendUvarint(dst, uint64(len(p.Blocks)))
 		for _, b := range p.Blocks {
-			dst = appendBytes(dst, b)
+			dst = wire.AppendBytes(dst, b)
 		}
 	}
 	return dst
 }
 
-func (c *StageChunk) decode(d *decoder) {
-	copy(c.ID[:], d.take(uint64(len(c.ID))))
-	c.Number = d.uint()
-	for len(d.rest) > 0 {
-		p := StagePart{Table: string(d.bytes())}
+func (c *StageChunk) decode(d *wire.Decoder) {
+	copy(c.ID[:], d.Take(uint64(len(c.ID))))
+	c.Number = d.Uint()
+	for d.Len() > 0 {
+		p := StagePart{Table: string(d.Bytes())}
 		if p.Table != "" {
-			p.Type = string(d.bytes())
+			p.Type = string(d.Bytes())
 			if err := dict.CheckTableType(p.Type); err != nil && p.Type != TypeItems { // see TableType
-				d.fail("%v", err)
+				d.Fail("%v", err)
 			}
-			d.json(d.bytes(), &p.Settings)
+			d.JSON(d.Bytes(), &p.Settings)
 		}
-		for range d.uint() {
-			if d.err != nil {
+		for range d.Uint() {
+			if d.Err() != nil {
 				return
 			}
-			p.Blocks = append(p.Blocks, d.bytes())
+			p.Blocks = append(p.Blocks, d.Bytes())
 		}
 		c.Parts = append(c.Parts, p)
 	}

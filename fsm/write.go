@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 )
 
 // A Write is a list of updates and deletes, applied in order. A new leader proposes an empty one: once it is applied, all
@@ -55,31 +56,31 @@ func (w *Write) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(w.Ops)))
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		dst = appendBytes(append(dst, byte(op.Kind), byte(op.Way)), op.Table)
-		dst = appendBytes(appendBytes(dst, op.Key), op.Value)
+		dst = wire.AppendBytes(append(dst, byte(op.Kind), byte(op.Way)), op.Table)
+		dst = wire.AppendBytes(wire.AppendBytes(dst, op.Key), op.Value)
 	}
 	return dst
 }
 
-func (w *Write) decode(d *decoder) {
-	count := d.uint()
-	if count > uint64(len(d.rest)/5) { // an Op has at least 5 bytes
-		d.fail("it is truncated")
+func (w *Write) decode(d *wire.Decoder) {
+	count := d.Uint()
+	if count > uint64(d.Len()/5) { // an Op has at least 5 bytes
+		d.Fail("it is truncated")
 		return
 	}
 	w.Ops = make([]Op, count)
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		op.Kind, op.Way = OpKind(d.byte()), Way(d.byte())
+		op.Kind, op.Way = OpKind(d.Byte()), Way(d.Byte())
 		if op.Kind > OpDeleteIf {
-			d.fail("change of kind %d: written by a newer version?", op.Kind)
+			d.Fail("change of kind %d: written by a newer version?", op.Kind)
 		}
-		if table := d.bytes(); i > 0 && string(table) == w.Ops[i-1].Table {
+		if table := d.Bytes(); i > 0 && string(table) == w.Ops[i-1].Table {
 			op.Table = w.Ops[i-1].Table // saves memory
 		} else {
 			op.Table = string(table)
 		}
-		op.Key, op.Value = d.bytes(), d.bytes()
+		op.Key, op.Value = d.Bytes(), d.Bytes()
 	}
 }
 
