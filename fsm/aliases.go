@@ -7,6 +7,11 @@ import (
 	"postraft/dict"
 	"postraft/fsm/internal/diff"
 	"postraft/fsm/internal/entryjson"
+	"postraft/fsm/internal/format0"
+	"postraft/fsm/internal/history"
+	"postraft/fsm/internal/snapshot"
+	"postraft/fsm/internal/state"
+	"postraft/fsm/internal/table"
 	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
@@ -64,3 +69,87 @@ func Base64IfBinary(b []byte) string { return entryjson.Base64IfBinary(b) }
 
 // ToBytes returns the bytes of text that Base64IfBinary has encoded if it is not UTF-8.
 func ToBytes(text, inBase64 string) []byte { return entryjson.ToBytes(text, inBase64) }
+
+type (
+	// A State holds all tables as they were after one log entry. It is immutable, so a reader may keep it for any time.
+	State = state.State
+
+	// A Table is one version of a raft table. It is immutable.
+	Table = table.Table
+
+	// TableInfo describes a table.
+	TableInfo = table.Info
+
+	// TableSettings are the settings of a table, with a JSON for operators.
+	TableSettings = table.Settings
+
+	// An ItemEditor makes the next version of a table by changing single items.
+	ItemEditor = table.ItemEditor
+
+	// A LimitedRule is a rule of a pattern table at which lookups on this node have exceeded the work limit.
+	LimitedRule = table.LimitedRule
+)
+
+// DraftTable returns a version of a table that no state holds, such as the result of a change that is not committed yet.
+func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Table {
+	return table.New(entries, typ, 0, settings)
+}
+
+// SizeOf returns what a table with this type and these entries adds to State.Size, unless it is a cache.
+func SizeOf(typ string, entries *packed.Table) int64 { return table.SizeOf(typ, entries) }
+
+// DiffItems is Diff for whole tables, so it also yields the changes of notes, expiries and hidden values. A table may be nil.
+func DiffItems(from, to *Table) iter.Seq[Change] { return table.DiffItems(from, to) }
+
+// DiffMetadata yields the changes of those keys whose note, temporary value or rank differs, sorted by key. A table may be nil.
+func DiffMetadata(from, to *Table) iter.Seq[Change] { return table.DiffMetadata(from, to) }
+
+// ErrBadSnapshot says that a snapshot is damaged or incomplete, or written by a newer version of the program.
+var ErrBadSnapshot = snapshot.ErrInvalid
+
+// A SnapshotHeader says who wrote a snapshot, and when.
+type SnapshotHeader = snapshot.Header
+
+// WriteFormat0 is WriteSnapshot for a program that reads only format 0. Such a program ignores the newer settings.
+func WriteFormat0(out io.Writer, s *State, header SnapshotHeader) error {
+	return format0.Write(out, s, header)
+}
+
+type (
+	// A History holds the recent changes of each table. Its methods may be called from any goroutine.
+	History = history.History
+
+	// A Record is one change of a raft table: of one entry, or of the table as a whole. It must not be modified.
+	Record = history.Record
+
+	// A TableRecord is a Record in a list of the changes of several tables.
+	TableRecord = history.TableRecord
+
+	// A KeyHistory is what a History knows about one key of a table.
+	KeyHistory = history.KeyHistory
+
+	// A HistoryLoss says that this node has discarded history other than by ordinary eviction.
+	HistoryLoss = history.Loss
+
+	// An Origin says where a change was made, for the history. It has no influence on the tables.
+	Origin = history.Origin
+
+	// A Way says who or what made a change.
+	Way = history.Way
+)
+
+// The ways.
+const (
+	WayUnknown    = history.WayUnknown
+	WayProxywrite = history.WayProxywrite
+	WayCommand    = history.WayCommand
+	WayImport     = history.WayImport
+	WayRestore    = history.WayRestore
+	WayWatchFile  = history.WayWatchFile
+	WayExpiry     = history.WayExpiry
+	WayRename     = history.WayRename
+	WayServer     = history.WayServer
+)
+
+// Undo returns a table as it was before the changes in records. now is the table after them.
+func Undo(records []Record, now *Table) *Table { return history.Undo(records, now) }

@@ -1,11 +1,11 @@
 package fsm
 
 import (
-	"maps"
 	"time"
 
-	"postraft/dict"
 	"postraft/fsm/internal/diff"
+	"postraft/fsm/internal/state"
+	"postraft/fsm/internal/table"
 )
 
 // maxSessions is how many sessions are remembered. All nodes must use the same number.
@@ -21,25 +21,29 @@ type session struct {
 // A batch applies a number of log entries and publishes one State for all of them. Readers see none of its changes
 // before that. f.mu is held while it exists.
 //
-// Commands change whole tables with table, store and replace, and single entries with edit.
+// Commands change whole tables with table and replace, and single entries with edit.
 type batch struct {
 	f            *FSM
 	index, term  uint64
-	tables       map[string]*Table  // without the changes of editors: use table
-	tablesCopied bool               // readers of the current State use the original
+	tables       state.Editor       // without the changes of editors: use table
 	editors      map[string]*editor // tables whose entries are being changed
-	tail         *uncommittedTail
-	time         time.Time // when the leader appended the entry, by its clock; only for the history
-	origin       Origin    // of the command being applied
-	together     uint32    // see Record.Together
-	unrecorded   bool      // the history gets no records of single entries, see editKeys
-	removalsLeft int       // how many entries removeDue may still remove for this command
+	time         time.Time          // when the leader appended the entry, by its clock; only for the history
+	origin       Origin             // of the command being applied
+	together     uint32             // see Record.Together
+	unrecorded   bool               // the history gets no records of single entries, see editKeys
+	removalsLeft int                // how many entries removeDue may still remove for this command
 }
 
 // newBatch starts to apply entries on top of the current State. The caller holds f.mu until the result is published.
 func (f *FSM) newBatch() *batch {
 	s := f.State()
-	return &batch{f: f, index: s.Index, term: s.Term, tables: s.tables, editors: map[string]*editor{}, tail: s.tail}
+	return &batch{
+		f:       f,
+		index:   s.Index,
+		term:    s.Term,
+		tables:  state.Edit(s),
+		editors: map[string]*editor{},
+	}
 }
 
 // finish returns the State after all entries of the batch.
@@ -47,11 +51,7 @@ func (b *batch) finish() *State {
 	for name := range b.editors {
 		b.table(name)
 	}
-	s := &State{Index: b.index, Term: b.term, tables: b.tables, tail: b.tail.afterEntry(b.index, b.term)}
-	for _, t := range s.tables {
-		s.size += t.Size()
-	}
-	return s
+	return b.tables.State(b.index, b.term)
 }
 
 // applyOnce applies c, unless it or a later command of its session was already applied.
@@ -65,10 +65,12 @@ func (b *batch) applyOnce(c *Command) Result {
 	case !known && len(b.f.sessions) >= maxSessions:
 		b.forgetSession()
 	}
-	b.origin, b.together, b.removalsLeft = c.Origin, 0, maxRemovals
+	b.origin = c.Origin
+	b.together = 0
+	b.removalsLeft = maxRemovals
 	r := c.Body.apply(b)
 	r.Index = b.index
-	b.f.sessions[c.ID.Session] = session{c.ID.Seq, b.index, r}
+	b.f.sessions[c.ID.Session] = session{seq: c.ID.Seq, index: b.index, result: r}
 	return r
 }
 
@@ -87,114 +89,75 @@ func (b *batch) forgetSession() {
 func (b *batch) table(name string) *Table {
 	if e := b.editors[name]; e != nil {
 		delete(b.editors, name)
-		next := e.Table()
-		next.cache = e.order.finish()
-		b.store(name, next)
+		b.tables.Store(name, e.Table(e.version))
 	}
-	return b.tables[name]
+	return b.tables.Table(name)
 }
 
-// store puts a new version of a table in place, or removes the table if t is nil. The history does not learn of it.
-func (b *batch) store(name string, t *Table) {
-	if !b.tablesCopied {
-		b.tables, b.tablesCopied = maps.Clone(b.tables), true
+// replace changes a table as a whole. previous is nil for a new table, and next is nil to remove it.
+func (b *batch) replace(name string, previous, next *Table) {
+	b.recordWhole(name, Record{Before: previous, Dropped: next == nil})
+	if next != nil {
+		table.ContinueOrder(next, previous)
 	}
-	if b.tables[name] = t; t == nil {
-		delete(b.tables, name)
-	}
-}
-
-// replace is store for a table whose entries change as a whole. former is nil for a new table.
-func (b *batch) replace(name string, former, t *Table) {
-	b.recordWhole(name, former, t == nil)
-	if t != nil {
-		t.continueOrder(former)
-	}
-	b.store(name, t)
+	b.tables.Store(name, next)
 	b.removeDue(name)
 }
 
-// recordWhole adds a change of a whole table to the history. The history keeps the previous version, which is nil for a new
-// table, without its compiled rules: they take many times the memory of the entries.
-func (b *batch) recordWhole(name string, previous *Table, dropped bool) {
-	r := Record{
-		Index:    b.index,
-		Time:     b.time,
-		Origin:   b.origin,
-		Together: b.together,
-		Whole:    true,
-		Dropped:  dropped,
-	}
+// recordWhole completes the record of a change of a whole table, and adds it to the history. The history keeps the previous version
+// without its compiled rules, because they take many times the memory of the entries.
+func (b *batch) recordWhole(name string, r Record) {
+	r.Index = b.index
+	r.Time = b.time
+	r.Origin = b.origin
+	r.Together = b.together
+	r.Whole = true
 	version := uint64(0)
-	if previous != nil {
-		r.Before = previous.withVersion(previous.Version)
-		version = previous.Version
+	if r.Before != nil {
+		version = r.Before.Version
+		r.Before = table.WithVersion(r.Before, version)
 	}
-	b.f.history.add(name, version, r)
+	b.f.history.Add(name, version, r)
 }
 
-// An editor makes the next version of a table by changing single entries.
+// An editor makes the next version of a table by changing single items. Each change must be passed to record.
 type editor struct {
-	*ItemEditor
-	b     *batch
-	name  string
-	order *cacheEditor
+	*table.Editor
+	b       *batch
+	name    string
+	version uint64 // of the table with the recorded changes
 }
 
 // edit returns the editor of a table, nil if the table does not exist.
 func (b *batch) edit(name string) *editor {
-	e := b.editors[name]
-	if t := b.tables[name]; e == nil && t != nil {
-		e = &editor{ItemEditor: t.EditItems(), b: b, name: name, order: t.cache.edit()}
-		b.editors[name] = e
+	if e := b.editors[name]; e != nil {
+		return e
 	}
+	t := b.tables.Table(name)
+	if t == nil {
+		return nil
+	}
+	e := &editor{
+		Editor:  table.NewEditor(t),
+		b:       b,
+		name:    name,
+		version: t.Version,
+	}
+	b.editors[name] = e
 	return e
 }
 
-// put adds an entry, or replaces its value. It ends a temporary value, and keeps the note.
-func (e *editor) put(key, value []byte, source Way) {
-	if _, isAnnotated := e.stored(key); isAnnotated {
-		e.set(key, e.Item(key).Put(value), source)
-		return
-	}
-	old, _ := e.entries.Put(key, value)
-	e.order.recordWrite(key)
-	e.record(Change{Key: key, Old: old, New: value}, source)
-}
-
-// delete removes the whole item of a key, which must exist.
-func (e *editor) delete(key []byte, source Way) {
-	e.set(key, dict.Item{}, source)
-}
-
-// set replaces the item of a key.
-func (e *editor) set(key []byte, item dict.Item, source Way) {
-	previous := e.Item(key)
-	e.Set(key, item)
-	e.recordSet(NewChange(key, previous, item), source)
-}
-
-// recordSet adds the change of an item to the history, and to the order of a cache.
-func (e *editor) recordSet(change Change, source Way) {
-	if change.New == nil {
-		e.order.recordDelete(change.Key)
-	} else {
-		e.order.recordWrite(change.Key)
-	}
-	e.record(change, source)
-}
-
-// record adds a change to the history, with copies of key and values.
-func (e *editor) record(c Change, source Way) {
-	previous := e.next.Version
-	e.next.Version = e.b.index
+// record gives the table a new version, and adds a change to the history, with copies of key and values.
+func (e *editor) record(c Change, way Way) {
+	previous := e.version
+	e.version = e.b.index
 	if e.b.unrecorded {
 		return
 	}
-	e.b.f.history.add(e.name, previous, Record{
+	e.b.f.history.Add(e.name, previous, Record{
 		Index:    e.b.index,
 		Time:     e.b.time,
-		Origin:   Origin{Node: e.b.origin.Node, Way: source, Token: e.b.origin.Token},
+		Origin:   Origin{Node: e.b.origin.Node, Way: way, Token: e.b.origin.Token},
 		Change:   diff.Clone(c),
 		Together: e.b.together,
 	})

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -16,31 +15,36 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/testkit"
-	"postraft/fsm/packed"
+	"postraft/fsm/internal/packedtest"
+	"postraft/fsm/internal/table"
+	"postraft/fsm/internal/writeorder"
 )
 
-// sound checks that the order of a table's entries is one of its entries, and that both ways through it agree.
+// sound checks that exactly the caches have an order, and that a snapshot could be read back with it.
 func sound(t testing.TB, s *State) {
 	t.Helper()
-	for name, table := range s.Each() {
-		if (table.cache != nil) != table.Settings.IsCache() {
-			t.Fatalf("%s has the settings %+v and the order %v", name, table.Settings, table.cache)
+	for name, current := range s.Each() {
+		order := table.Order(current)
+		if (order != nil) != current.Settings.IsCache() {
+			t.Fatalf("%s has the settings %+v and the order %v", name, current.Settings, order)
 		}
-		c := table.cache
-		if c == nil {
+		if order == nil {
 			continue
 		}
-		if c.byNumber.Len() != table.Len() || c.byKey.Len() != table.Len() {
-			t.Fatalf("%s has %d entries, its order %d and %d", name, table.Len(), c.byNumber.Len(), c.byKey.Len())
+		loaded, err := writeorder.Load(current.Table, order.Numbers(), order.Counters)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
 		}
-		for n, key := range c.byNumber.All() {
-			back, ok := c.byKey.Get(key)
-			_, there := table.Get(key)
-			if !ok || !there || !bytes.Equal(back, n) || binary.BigEndian.Uint64(n) > c.Last {
-				t.Fatalf("%s: entry %q has number %x, and %x by its key; there: %v", name, key, n, back, there)
-			}
+		if !slices.EqualFunc(order.Keys(), loaded.Keys(), bytes.Equal) {
+			t.Fatalf("%s has the order %q, but its numbers say %q", name, order.Keys(), loaded.Keys())
 		}
 	}
+}
+
+// tableOf returns a current table of f, nil if it does not exist.
+func tableOf(f *FSM, name string) *Table {
+	t, _ := f.State().Table(name)
+	return t
 }
 
 // cached makes a table with settings.
@@ -74,7 +78,7 @@ func (m *machine) keys(name string) string {
 	for k := range t.All() {
 		keys = append(keys, string(k))
 	}
-	i := t.info(name)
+	i := table.Describe(name, t)
 	return fmt.Sprintf("%s, %d expired, %d evicted", strings.Join(keys, " "), i.Expired, i.Evicted)
 }
 
@@ -102,15 +106,15 @@ func TestFSM_Expiry(t *testing.T) {
 	m.wantKeys("c", "a c, 1 expired, 0 evicted")
 	m.remove("c", "c")
 	m.put("c", "d", "1")
-	if c := m.f.State(); c.tables["c"].Overdue() {
+	if tableOf(m.f, "c").Overdue() {
 		t.Fatal("something is overdue behind its expiry")
 	}
 	m.pass("c", time.Hour) // a was written before the mark at 30 s + 60 s at the latest, d before this one
 	m.wantKeys("c", "d, 2 expired, 0 evicted")
 	m.pass("c", time.Minute)
 	m.wantKeys("c", ", 3 expired, 0 evicted")
-	if table, _ := m.f.State().Table("c"); len(table.cache.Marks) != 0 {
-		t.Fatalf("marks of an empty table: %v", table.cache.Marks)
+	if marks := table.Order(tableOf(m.f, "c")).Marks; len(marks) != 0 {
+		t.Fatalf("marks of an empty table: %v", marks)
 	}
 	m.put("c", "e", "1") // time that passed while there was nothing does not count
 	m.pass("c", 1000*time.Hour)
@@ -331,13 +335,13 @@ func TestFSM_CachesEqual(t *testing.T) {
 			t.Errorf("%s: %v, %+v; want %v, %+v", name, got, f.State().Tables(), want, m.f.State().Tables())
 		}
 	}
-	if c, d := m.f.State().tables["c"].info("c"), m.f.State().tables["d"].info("d"); c.Evicted == 0 || d.Expired == 0 {
+	if c, d := table.Describe("c", tableOf(m.f, "c")), table.Describe("d", tableOf(m.f, "d")); c.Evicted == 0 || d.Expired == 0 {
 		t.Errorf("the log lets nothing go: %+v %+v", c, d)
 	}
 	// The order is part of what is compared.
 	x := New(Options{})
 	x.ApplyBatch(m.logs)
-	x.State().tables["d"].cache.Last++
+	table.Order(tableOf(x, "d")).Last++
 	if got := x.Checkpoints(); got[len(got)-1] == want[len(want)-1] {
 		t.Error("a node that counts differently has an equal checkpoint")
 	}
@@ -365,36 +369,6 @@ func TestSnapshot_Settings(t *testing.T) {
 	if b := mustWrite(t, m.f.State()); bytes.Contains(b, []byte("expire_after")) {
 		t.Error("a table without settings brings some")
 	}
-	for name, change := range map[string]func(*snapshot, *tableHead){
-		"limit":       func(_ *snapshot, h *tableHead) { h.Settings.MaxEntries = -1 },
-		"order":       func(_ *snapshot, h *tableHead) { h.Order.Last = 0 },
-		"no order":    func(_ *snapshot, h *tableHead) { h.Order = nil },
-		"not bounded": func(_ *snapshot, h *tableHead) { h.Settings = dict.Settings{MaxStaleness: time.Hour} },
-		"other order": func(s *snapshot, h *tableHead) {
-			s.blocks = s.blocks[:1]
-			h.Order.Numbers = s.add(newCache(blockTable(t, "x")).byKey)
-		},
-	} {
-		m := newMachine(t)
-		m.cached("c", dict.Settings{MaxEntries: 10})
-		m.put("c", "b", "1")
-		s := m.f.snapshot(m.f.State())
-		change(s, &s.head.Tables[0])
-		var file bytes.Buffer
-		if err := s.write(&file); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := ReadSnapshot(&file); !errors.Is(err, ErrBadSnapshot) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func blockTable(t testing.TB, key string) *packed.Table {
-	t.Helper()
-	e := new(packed.Table).Edit()
-	e.Put([]byte(key), nil)
-	return e.Table()
 }
 
 // BenchmarkApply_Cache is BenchmarkApply for a table with both limits, beside one without.
@@ -426,7 +400,7 @@ func TestFSM_DeltaInFullCache(t *testing.T) {
 		m.put("c", key, "1")
 	}
 	m.load(ID{1}, "c", map[string]string{"x": "1", "y": "1"})
-	m.chunk(ID{1}, 2, StagePart{Table: "c", Type: dict.TypeHash, Blocks: blocksOf(t, map[string]string{"c": "", "d": ""})})
+	m.chunk(ID{1}, 2, StagePart{Table: "c", Type: dict.TypeHash, Blocks: packedtest.Blocks(map[string]string{"c": "", "d": ""})})
 	table, _ := m.f.State().Table("c")
 	r := m.do(Command{Body: &StageCommit{ID: ID{1}, IfVersion: table.Version}})
 	if r.Status != Applied {

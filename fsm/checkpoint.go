@@ -35,7 +35,7 @@ func (f *FSM) keepCheckpoint(s *State) {
 // checkpoint returns the digest of the head of a snapshot, which has the digests of all tables. The results of sessions
 // are left out, because they contain messages, which can differ between versions of the program.
 func (f *FSM) checkpoint(s *State) Checkpoint {
-	head := f.snapshot(s).head
+	head := f.snapshotLocked(s).head
 	for i := range head.Sessions {
 		head.Sessions[i].Result = Result{}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm/internal/packedtest"
 )
 
 // An example is a Body with its encoding.
@@ -27,9 +28,9 @@ func examples(t *testing.T) []example {
 	)
 	settings := dict.Settings{MaxEntries: 3, ExpireAfter: time.Minute, WriteDeadline: time.Second, MaxStaleness: 2 * time.Second,
 		MaxRemoval: 70}
-	block := blocksOf(t, map[string]string{"k": "new"})
+	block := packedtest.Blocks(map[string]string{"k": "new"})
 	const banned = "\x02\x09\x00\x01n\x02no" // until the Unix time 9, with the note "n" and the value "no"
-	items := blocksOf(t, map[string]string{"k": banned})
+	items := packedtest.Blocks(map[string]string{"k": banned})
 	return []example{
 		{&Create{"t", dict.TypeHash, true, settings}, `{"Table":"t","Type":"hash","MustNotExist":true,"Settings":` + inJSON + `}`},
 		{&Write{[]Op{{OpUpdate, WayCommand, "t", []byte("k"), []byte("v")}}}, "\x01\x00\x02\x01t\x01k\x01v"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/table"
 	"postraft/fsm/packed"
 )
 
@@ -73,9 +74,10 @@ func (c *StageEdit) apply(b *batch) Result {
 // A tableUpdate is a TableCommit with its part of the stage.
 type tableUpdate struct {
 	TableCommit
+	name       string
 	staged     stagedTable // the part with the entries
 	conditions *packed.Table
-	edit       keyEdit
+	edit       table.KeyEdit
 }
 
 func (c *Commit) apply(b *batch) Result {
@@ -94,18 +96,18 @@ func (c *Commit) applyStage(b *batch) Result {
 	}
 
 	var effective []tableUpdate
-	var recordBytes int64
+	var historyBytes int64
 	for _, update := range updates {
-		table := b.table(update.staged.name)
-		if result := update.check(table); result.Status != Applied {
+		t := b.table(update.staged.name)
+		if result := update.check(t); result.Status != Applied {
 			return result
 		}
 		if update.Action == ActionEdit {
-			size := update.edit.recordBytes(table)
+			size := recordBytes(update.edit, t)
 			if size == 0 {
 				continue
 			}
-			recordBytes += size
+			historyBytes += size
 		}
 		effective = append(effective, update)
 	}
@@ -115,11 +117,11 @@ func (c *Commit) applyStage(b *batch) Result {
 	for _, update := range effective {
 		switch {
 		case update.Action != ActionEdit:
-			b.install(update.Action, update.staged, update.edit.items)
-		case recordBytes > maxEditHistory:
-			b.editAsWhole(update.edit)
+			b.install(update.Action, update.staged, update.edit.Items)
+		case historyBytes > maxEditHistory:
+			b.editAsWhole(update.name, update.edit)
 		default:
-			b.editKeys(update.edit)
+			b.editKeys(update.name, update.edit)
 		}
 	}
 	return Result{}
@@ -137,14 +139,14 @@ func (c *Commit) updatesIn(stage *stage) ([]tableUpdate, error) {
 		name := part[0].name
 		updates = append(updates, tableUpdate{
 			TableCommit: c.Tables[name],
+			name:        name,
 			staged:      part[2],
 			conditions:  part[0].blocks.Table(),
-			edit: keyEdit{
-				table:   name,
-				removed: part[1].blocks.Table(),
-				written: part[2].blocks.Table(),
-				items:   items[name],
-				scope:   wholeItem,
+			edit: table.KeyEdit{
+				Removed: part[1].blocks.Table(),
+				Written: part[2].blocks.Table(),
+				Items:   items[name],
+				Scope:   table.WholeItem,
 			},
 		})
 	}
@@ -152,16 +154,16 @@ func (c *Commit) updatesIn(stage *stage) ([]tableUpdate, error) {
 }
 
 // check returns why a table, which is nil if it does not exist, cannot be updated. The status is Applied if it can.
-func (u tableUpdate) check(table *Table) Result {
-	name := u.edit.table
-	if u.IfPermanent != "" && u.IfPermanent != table.PermanentSignature() || u.IfText != "" && u.IfText != table.TextSignature() {
+func (u tableUpdate) check(t *Table) Result {
+	name := u.name
+	if u.IfPermanent != "" && u.IfPermanent != t.PermanentSignature() || u.IfText != "" && u.IfText != t.TextSignature() {
 		return Result{Status: Conflict, Text: "table " + name}
 	}
-	if result := u.checkAction(table); result.Status != Applied {
+	if result := u.checkAction(t); result.Status != Applied {
 		return result
 	}
 	for key, condition := range u.conditions.All() {
-		if !Condition(condition).Holds(table.Item(key)) {
+		if !Condition(condition).Holds(t.Item(key)) {
 			return Result{Status: Conflict, Text: fmt.Sprintf("table %s, key %q", name, key)}
 		}
 	}
@@ -169,35 +171,35 @@ func (u tableUpdate) check(table *Table) Result {
 }
 
 // checkAction returns why the action and the staged items do not suit a table. The status is Applied if they do.
-func (u tableUpdate) checkAction(table *Table) Result {
-	name := u.edit.table
+func (u tableUpdate) checkAction(t *Table) Result {
+	name := u.name
 	typ := u.staged.typ
 	switch {
-	case u.Action == ActionRestore, u.Action == ActionImport && table == nil:
+	case u.Action == ActionRestore, u.Action == ActionImport && t == nil:
 		// The stage decides the type.
-	case table == nil:
+	case t == nil:
 		return noTable(name)
 	case u.Action == ActionEdit:
-		typ = table.Type
-		editsOnlyItems := u.edit.items != nil && u.edit.items.Len() == u.edit.len()
+		typ = t.Type
+		editsOnlyItems := u.edit.Items != nil && u.edit.Items.Len() == u.edit.Len()
 		if typ != dict.TypeHash && !(typ == dict.TypeCIDR && editsOnlyItems) {
 			return refused(fmt.Errorf("table %s holds rules, which only an import changes", name))
 		}
-	case table.Type != typ, u.Action == ActionText && !dict.IsPattern(typ):
-		return exists(name, table)
+	case t.Type != typ, u.Action == ActionText && !dict.IsPattern(typ):
+		return exists(name, t)
 	}
-	if err := checkItems(typ, u.edit.items); err != nil {
+	if err := table.CheckItems(typ, u.edit.Items); err != nil {
 		return refused(err)
 	}
-	return checkRemoval(table, u.staged, u.CheckedVersion)
+	return checkRemoval(t, u.staged, u.CheckedVersion)
 }
 
 // checkRemoval applies max-removal to an import, unless its sender has checked this version of the table or asks for no check.
-func checkRemoval(table *Table, staged stagedTable, checkedVersion *uint64) Result {
-	if table == nil || checkedVersion == nil || table.Version == *checkedVersion {
+func checkRemoval(t *Table, staged stagedTable, checkedVersion *uint64) Result {
+	if t == nil || checkedVersion == nil || t.Version == *checkedVersion {
 		return Result{}
 	}
-	excess := table.Settings.TooMuchRemoved(table.CountRemoved(staged.blocks.Table()))
+	excess := t.Settings.TooMuchRemoved(t.CountRemoved(staged.blocks.Table()))
 	if excess != "" {
 		return Result{Status: TooMuch, Text: excess}
 	}
@@ -214,7 +216,7 @@ func (b *batch) install(action Action, staged stagedTable, items *packed.Table) 
 	var next *Table
 	switch {
 	case previous == nil || action == ActionRestore:
-		next = newTable(entries, staged.typ, 0, staged.settings)
+		next = table.New(entries, staged.typ, 0, staged.settings)
 	case action == ActionText:
 		next = previous.WithText(entries)
 	case action == actionMerge:
@@ -222,7 +224,7 @@ func (b *batch) install(action Action, staged stagedTable, items *packed.Table) 
 	default:
 		next = previous.Reimported(entries)
 	}
-	next = next.withItems(items)
+	next = table.ReplaceItems(next, items)
 	next.Version = b.index
 	b.replace(staged.name, previous, next)
 }

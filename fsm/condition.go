@@ -3,11 +3,9 @@ package fsm
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"strings"
 
 	"postraft/dict"
-	"postraft/fsm/packed"
 )
 
 // A Condition says what an entry must be. The empty Condition always holds.
@@ -75,34 +73,4 @@ func (c Condition) Holds(item dict.Item) bool {
 	default:
 		return c == IfValue(value)
 	}
-}
-
-// PermanentSignature returns a text that changes whenever a permanent value, the type or the key folding of the table does. In a cidr
-// table it also covers the notes and the order of the networks. It is empty if t is nil.
-func (t *Table) PermanentSignature() string {
-	if t == nil {
-		return ""
-	}
-	if t.Type != dict.TypeCIDR {
-		return t.signature(t.Permanent().Digest())
-	}
-	digest := t.Digest()
-	for network, item := range t.AnnotatedItems() {
-		if item.Permanent.Value != nil {
-			digest.AddHash(append(item.WithoutTemporary().Encode(), network...))
-		}
-	}
-	return t.signature(digest)
-}
-
-// TextSignature returns a text that changes whenever the type or the text of a pattern table does. It is empty if t is nil.
-func (t *Table) TextSignature() string {
-	if t == nil {
-		return ""
-	}
-	return t.signature(t.Digest())
-}
-
-func (t *Table) signature(digest packed.Digest) string {
-	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, digest)
 }

@@ -1,9 +1,8 @@
 package fsm
 
 import (
-	"cmp"
-
 	"postraft/dict"
+	"postraft/fsm/internal/table"
 	"postraft/fsm/packed"
 )
 
@@ -33,9 +32,9 @@ func (c *Create) apply(b *batch) Result {
 		return Result{}
 	}
 	typ := string(c.Type)
-	if err := cmp.Or(dict.CheckTableName(c.Table), dict.CheckTableType(typ), c.Settings.Check(typ)); err != nil {
+	if err := table.Check(c.Table, typ, c.Settings); err != nil {
 		return refused(err)
 	}
-	b.replace(c.Table, nil, newTable(&packed.Table{}, typ, b.index, c.Settings))
+	b.replace(c.Table, nil, table.New(&packed.Table{}, typ, b.index, c.Settings))
 	return Result{}
 }

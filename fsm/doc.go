@@ -11,6 +11,21 @@
 // The History records recent changes, for undo, restore and watch. It follows from the log too, but no command depends on it,
 // and it is not part of a Checkpoint. So releases may differ in what they record and evict.
 //
+// # Internal packages
+//
+// This package has the commands, the sessions and the stages. The rest is below internal, and aliases.go exports what other packages
+// need of it. Each package imports only later ones of this list:
+//
+//	history     records of recent changes, their eviction and their encoding
+//	format0     snapshots of versions before 1.0
+//	snapshot    the frames and the tables of a snapshot
+//	state       all tables as of one log entry, and lookups
+//	table       one version of a table, with its metadata, rules and editors
+//	writeorder  which entries a cache removes
+//	diff        changes between packed tables, and their stream
+//	entryjson   an entry in JSON
+//	wire        lengths, varints and strict JSON
+//
 // # Notes and temporary values
 //
 // What a table holds for one key is a dict.Item. The entries of a Table have only the current values, and its sparse metadata has

@@ -1,8 +1,9 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"time"
+
+	"postraft/fsm/internal/table"
 )
 
 // maxRemovals is how many entries one command may remove because of expire-after or max-entries, besides one for each
@@ -22,13 +23,13 @@ func (c *Expire) apply(b *batch) Result {
 	switch {
 	case e == nil:
 		return noTable(c.Table)
-	case e.order == nil || c.To < c.From:
+	case e.Order() == nil || c.To < c.From:
 		return Result{}
-	case e.order.Clock != c.From:
+	case e.Order().Clock() != c.From:
 		return Result{Status: Conflict}
 	}
-	if expireAfter := e.next.Settings.ExpireAfter; expireAfter > 0 {
-		e.order.advanceClock(c.To, expireAfter)
+	if expireAfter := e.Settings().ExpireAfter; expireAfter > 0 {
+		e.Order().AdvanceClock(c.To, expireAfter)
 	}
 	b.removeDue(c.Table)
 	return Result{}
@@ -36,65 +37,13 @@ func (c *Expire) apply(b *batch) Result {
 
 // removeDue removes the entries of a table that are too old or too many, oldest write first. It stops when the command
 // may not remove more.
-func (b *batch) removeDue(table string) {
-	if t := b.tables[table]; t == nil || t.cache == nil {
+func (b *batch) removeDue(name string) {
+	if t := b.tables.Table(name); t == nil || table.Order(t) == nil {
 		return
 	}
-	e := b.edit(table)
-	order, maxEntries := e.order, e.next.Settings.MaxEntries
-	due, oldest := order.lastExpired(e.next.Settings.ExpireAfter), uint64(0)
-	for ; b.removalsLeft > 0; b.removalsLeft-- {
-		tooMany := maxEntries > 0 && int64(e.entries.Len()) > maxEntries
-		if due == 0 && !tooMany {
-			break
-		}
-		number, key, ok := order.newByNumber.First()
-		if !ok {
-			oldest = order.Last + 1
-			break
-		}
-		oldest = binary.BigEndian.Uint64(number)
-		if oldest > due && !tooMany {
-			break
-		}
-		e.delete(key, WayExpiry)
-		if oldest <= due {
-			order.Expired++
-		} else {
-			order.Evicted++
-		}
-	}
-	for len(order.Marks) > 0 && order.Marks[0].Number < oldest { // no entry is as old as the mark
-		order.Marks = order.Marks[1:]
-	}
-}
-
-// Overdue reports whether the table has entries to remove now, according to its clock.
-func (t *Table) Overdue() bool {
-	if t.cache == nil {
-		return false
-	}
-	if t.Settings.MaxEntries > 0 && int64(t.Len()) > t.Settings.MaxEntries {
-		return true
-	}
-	first, _, ok := t.cache.byNumber.Next(nil)
-	return ok && binary.BigEndian.Uint64(first) <= t.cache.lastExpired(t.Settings.ExpireAfter)
-}
-
-// Clock returns how much time has passed since expire-after was set, as far as Expire commands have told.
-func (t *Table) Clock() time.Duration {
-	if t.cache == nil {
-		return 0
-	}
-	return t.cache.Clock
-}
-
-// Aged reports whether an entry would stay longer if it was written again with the same value. It is false for a table without
-// expire-after, and for an entry that is as good as new.
-func (t *Table) Aged(key []byte) bool {
-	if t.cache == nil || len(t.cache.Marks) == 0 {
-		return false
-	}
-	n, ok := t.cache.byKey.Get(key)
-	return ok && binary.BigEndian.Uint64(n) <= t.cache.Marks[len(t.cache.Marks)-1].Number
+	e := b.edit(name)
+	removed := e.Order().RemoveDue(e.Settings(), b.removalsLeft, func(key []byte) {
+		e.record(e.Delete(key), WayExpiry)
+	})
+	b.removalsLeft -= removed
 }

@@ -8,6 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/fsm/internal/history"
+	"postraft/fsm/internal/state"
 )
 
 // Options for New. The functions are called by the goroutines that apply entries and restore snapshots, so they must
@@ -38,7 +41,7 @@ type FSM struct {
 
 	checkpoints []Checkpoint // ascending
 
-	history History
+	history history.Recorder
 
 	itemsUsedCh   chan struct{} // see ItemsUsed
 	noteItemsUsed func()        // closes itemsUsedCh; it may be called repeatedly
@@ -52,20 +55,16 @@ var (
 
 // New returns an FSM without tables, at index 0.
 func New(opts Options) *FSM {
-	f := &FSM{opts: opts, sessions: map[ID]session{}, stages: map[ID]*stage{}, changed: make(chan struct{})}
-	f.itemsUsedCh = make(chan struct{})
+	f := &FSM{
+		opts:        opts,
+		sessions:    map[ID]session{},
+		stages:      map[ID]*stage{},
+		changed:     make(chan struct{}),
+		history:     history.NewRecorder(opts.MaxTableBytes, opts.Logger),
+		itemsUsedCh: make(chan struct{}),
+	}
 	f.noteItemsUsed = sync.OnceFunc(func() { close(f.itemsUsedCh) })
-	f.state.Store(&State{tables: map[string]*Table{}})
-	f.history = History{
-		historyLimits: historyLimits{maxChanges: defaultMaxChanges, maxOlder: defaultMaxOlder, maxAll: opts.MaxTableBytes},
-		logger:        opts.Logger,
-		tables:        map[string]*tableHistory{},
-		lastRefresh:   map[string]Record{},
-		protected:     map[uint64]*protectedChange{},
-	}
-	if opts.Logger == nil {
-		f.history.logger = slog.New(slog.DiscardHandler)
-	}
+	f.state.Store(state.New(0, 0, map[string]*Table{}))
 	return f
 }
 
@@ -73,7 +72,7 @@ func New(opts Options) *FSM {
 func (f *FSM) State() *State { return f.state.Load() }
 
 // History returns the recent changes of all tables.
-func (f *FSM) History() *History { return &f.history }
+func (f *FSM) History() *History { return f.history.History }
 
 // ItemsUsed returns a channel that is closed once the log or a snapshot has had a note, a temporary value or a single network.
 // Earlier releases cannot read such data.
@@ -158,7 +157,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 			}
 			b.index, b.time = log.Index, log.AppendedAt
 			responses[i] = b.applyOnce(&command)
-			f.history.finishEntry(b.index, b.time)
+			f.history.FinishEntry(b.index, b.time)
 		}
 		b.index, b.term = log.Index, log.Term
 		if b.index%checkpointEvery == 0 {
@@ -179,7 +178,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 
 // publish makes s the current State. The caller holds f.mu.
 func (f *FSM) publish(s *State) {
-	f.history.fitBeside(s.size)
+	f.history.FitBeside(s.Size())
 	f.state.Store(s)
 	close(f.changed)
 	f.changed = make(chan struct{})

@@ -147,16 +147,12 @@ func TestFSM_Once(t *testing.T) {
 	}
 }
 
-func blocksOf(_ testing.TB, entries map[string]string) [][]byte {
-	return packedtest.Blocks(entries)
-}
-
 // load makes a stage with one table, a chunk for each of the maps of entries.
 func (m *machine) load(id ID, table string, chunks ...map[string]string) {
 	m.t.Helper()
-	m.chunk(id, 1, StagePart{Table: table, Type: dict.TypeHash, Blocks: blocksOf(m.t, chunks[0])})
+	m.chunk(id, 1, StagePart{Table: table, Type: dict.TypeHash, Blocks: packedtest.Blocks(chunks[0])})
 	for i, entries := range chunks[1:] {
-		m.chunk(id, uint64(i+2), StagePart{Blocks: blocksOf(m.t, entries)})
+		m.chunk(id, uint64(i+2), StagePart{Blocks: packedtest.Blocks(entries)})
 	}
 }
 
@@ -181,12 +177,12 @@ func TestFSM_Stages(t *testing.T) {
 	}{
 		{StageChunk{ID{1}, 2, nil}, NoStage}, // it has come
 		{StageChunk{ID{7}, 2, nil}, NoStage},
-		{StageChunk{ID{7}, 1, []StagePart{{Blocks: blocksOf(t, map[string]string{"k": "v"})}}}, Refused},  // of no table
-		{StageChunk{ID{1}, 3, []StagePart{{Blocks: blocksOf(t, map[string]string{"k0": "v"})}}}, Refused}, // out of order
-		{StageChunk{ID{1}, 3, []StagePart{{Blocks: blocksOf(t, map[string]string{"k3": "a\x00b"})}}}, Refused},
+		{StageChunk{ID{7}, 1, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k": "v"})}}}, Refused},  // of no table
+		{StageChunk{ID{1}, 3, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k0": "v"})}}}, Refused}, // out of order
+		{StageChunk{ID{1}, 3, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k3": "a\x00b"})}}}, Refused},
 		{StageChunk{ID{1}, 3, []StagePart{
-			{Blocks: blocksOf(t, map[string]string{"k3": "v3"})},
-			{Table: "b", Type: dict.TypeHash, Blocks: blocksOf(t, map[string]string{"x": "y"})},
+			{Blocks: packedtest.Blocks(map[string]string{"k3": "v3"})},
+			{Table: "b", Type: dict.TypeHash, Blocks: packedtest.Blocks(map[string]string{"x": "y"})},
 		}}, Applied},
 	} {
 		if r := m.do(Command{Body: &c.chunk}); r.Status != c.want {
@@ -349,7 +345,7 @@ func TestFSM_Snapshot(t *testing.T) {
 	}
 	m2.index, m2.seq = m.index, m.seq
 	for _, x := range []*machine{m, m2} {
-		x.chunk(ID{6}, 2, StagePart{Blocks: blocksOf(t, map[string]string{"k2": "v2"})})
+		x.chunk(ID{6}, 2, StagePart{Blocks: packedtest.Blocks(map[string]string{"k2": "v2"})})
 		x.do(Command{Body: &StageCommit{ID: ID{6}}})
 		x.want("staged", "k2", "v2")
 		if r := x.apply(Command{ID: WriteID{ID{5}, 4}, Body: &Write{}}); len(r.Ops) != 1 {

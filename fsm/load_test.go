@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/fsm/internal/packedtest"
 )
 
 // TestFSM_LoadRemovesTooMuch ensures that a load whose sender has checked another version of the table is refused where it would
@@ -35,7 +36,7 @@ func TestFSM_LoadRemovesTooMuch(t *testing.T) {
 		m.set(c.table, dict.SettingsChange{MaxRemoval: &c.most})
 		before, _ := m.f.State().Table(c.table)
 		id := ID{2, byte(i)}
-		m.chunk(id, 1, StagePart{Table: c.table, Type: c.typ, Blocks: blocksOf(t, c.next)})
+		m.chunk(id, 1, StagePart{Table: c.table, Type: c.typ, Blocks: packedtest.Blocks(c.next)})
 		old := before.Version - 1
 		r := m.do(Command{Body: &StageCommit{ID: id, CheckedVersion: &old}})
 		after, _ := m.f.State().Table(c.table)

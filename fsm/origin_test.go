@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/fsm/internal/packedtest"
 )
 
 // origins returns node and source of each change of a table.
@@ -94,7 +95,7 @@ func TestFSM_StageDelta(t *testing.T) {
 		}
 		stage := ID{41}
 		m.load(stage, "t", changed)
-		m.chunk(stage, 2, StagePart{Table: "t", Type: dict.TypeHash, Blocks: blocksOf(t, gone)})
+		m.chunk(stage, 2, StagePart{Table: "t", Type: dict.TypeHash, Blocks: packedtest.Blocks(gone)})
 		delta := func(version uint64) Result {
 			return m.do(Command{Origin: Origin{Node: "mx1", Way: WayImport}, Body: &StageCommit{ID: stage, IfVersion: version}})
 		}

@@ -17,7 +17,7 @@ func (c *Rename) apply(b *batch) Result {
 		return refused(err)
 	}
 	b.origin.Way = WayRename
-	b.f.history.rename(c.Table, c.To, t.Version, b.index)
+	b.f.history.Rename(c.Table, c.To, t.Version, b.index)
 	b.replace(c.Table, nil, nil)
 	next := *t
 	next.Version = b.index

@@ -57,27 +57,3 @@ func TestRename(t *testing.T) {
 	m.rename("nets", "old")
 	m.want("old", "10.0.0.1", "x")
 }
-
-// TestRename_DroppedName ensures that a table that was dropped can be brought back after another one got its name.
-func TestRename_DroppedName(t *testing.T) {
-	m := newMachine(t)
-	m.create("next")
-	m.put("next", "k", "early")
-	m.create("live")
-	m.put("live", "k", "right")
-	right := m.index
-	m.do(Command{Body: &Drop{"live"}})
-	m.put("next", "k", "late")
-	late := m.index
-	m.put("next", "k", "wrong")
-	m.rename("next", "live")
-	for index, want := range map[uint64]string{right: "right", late: "late", m.index: "wrong"} {
-		was, ok := m.f.History().At(m.f.State(), "live", index)
-		if !ok || was == nil {
-			t.Fatalf("the table at %d was forgotten", index)
-		}
-		if v, _ := was.Get([]byte("k")); string(v) != want {
-			t.Errorf("the table at %d had %q, want %q", index, v, want)
-		}
-	}
-}

@@ -1,22 +1,16 @@
 package fsm
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 
-	"postraft/dict"
-	"postraft/fsm/internal/diff"
-	"postraft/fsm/packed"
+	"postraft/fsm/internal/format0"
+	"postraft/fsm/internal/history"
+	"postraft/fsm/internal/snapshot"
+	"postraft/fsm/internal/state"
+	"postraft/fsm/internal/table"
 )
-
-// ErrBadSnapshot says that a snapshot is damaged or incomplete, or written by a newer version of the program.
-var ErrBadSnapshot = errors.New("invalid snapshot")
 
 // A Snapshot is the content of a snapshot whose checksums and digests were right.
 type Snapshot struct {
@@ -24,7 +18,7 @@ type Snapshot struct {
 	State    *State
 	sessions map[ID]session
 	stages   map[ID]*stage
-	history  decodedHistory // empty unless it was asked for
+	history  history.Decoded // empty unless it was asked for
 }
 
 // Restore implements raft.FSM. It replaces the whole state by the snapshot. If the snapshot is damaged, it changes
@@ -38,10 +32,11 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	}
 	f.mu.Lock()
 	if s.Index >= f.State().Index {
-		s.State.tail = f.State().tail.afterEntry(s.Index, s.Term)
-		f.sessions, f.stages, f.checkpoints = s.sessions, s.stages, nil
-		f.history.restore(s.history, s.State)
-		f.publish(s.State)
+		f.sessions = s.sessions
+		f.stages = s.stages
+		f.checkpoints = nil
+		f.history.Restore(s.history, s.State)
+		f.publish(state.InheritTail(s.State, f.State()))
 		if s.hasItems() {
 			f.noteItemsUsed()
 		}
@@ -55,8 +50,8 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 
 // hasItems reports whether a table or a stage of the snapshot has notes or temporary values.
 func (s *Snapshot) hasItems() bool {
-	for _, t := range s.State.tables {
-		if t.meta != nil {
+	for _, t := range s.State.Each() {
+		if t.HasMetadata() {
 			return true
 		}
 	}
@@ -76,156 +71,67 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 
 // readSnapshot is ReadSnapshot, and also decodes the history if wantHistory returns true for the index of the snapshot.
 func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, error) {
-	in := &snapshotReader{r: bufio.NewReaderSize(r, 64<<10)}
-	magic, err := in.next(int64(len(snapshotMagic)) + 1)
+	in, err := snapshot.NewReader(r)
 	if err != nil {
 		return nil, err
 	}
-	if version, ok := bytes.CutPrefix(magic, []byte(snapshotMagic)); !ok {
-		return nil, in.bad("not a postraft snapshot")
-	} else if version[0] != snapshotVersion {
-		return nil, in.bad("format version %d, but this program reads version %d", version[0], snapshotVersion)
-	}
-	if in.nextKind() == header0 {
-		return readFormat0(in)
-	}
-	head, history, err := in.head(wantHistory)
-	if err != nil {
-		return nil, err
-	}
-	s := &Snapshot{
-		SnapshotHeader: head.SnapshotHeader,
-		State:          &State{Index: head.Index, Term: head.Term, tables: map[string]*Table{}},
-		sessions:       map[ID]session{},
-		stages:         map[ID]*stage{},
-		history:        history,
-	}
-	for _, h := range head.Tables {
-		t, err := in.table(h)
+	s := &Snapshot{sessions: map[ID]session{}, stages: map[ID]*stage{}}
+	if format0.Detect(in) {
+		s.SnapshotHeader, s.State, err = format0.Read(in)
 		if err != nil {
 			return nil, err
 		}
-		if s.State.tables[h.Name] != nil {
-			return nil, in.bad("table %s occurs twice", h.Name)
-		}
-		s.State.tables[h.Name] = t
-		s.State.size += t.Size()
+		return s, nil
 	}
+
+	var head snapshotHead
+	err = in.Head(&head, func(appendix io.Reader) {
+		if wantHistory(head.Index) {
+			s.history = history.Decode(appendix, head.Index)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	tables, err := in.Tables(head.Tables)
+	if err != nil {
+		return nil, err
+	}
+	s.SnapshotHeader = head.SnapshotHeader
+	s.State = state.New(head.Index, head.Term, tables)
 	for _, h := range head.Sessions {
-		s.sessions[h.ID] = session{h.Seq, h.Index, h.Result}
+		s.sessions[h.ID] = session{seq: h.Seq, index: h.Index, result: h.Result}
 	}
 	for _, h := range head.Stages {
-		stage := &stage{chunks: h.Chunks, index: h.Index}
-		for _, t := range h.Tables {
-			entries, err := in.blocks(t.Entries)
-			if err != nil {
-				return nil, err
-			}
-			stage.tables = append(stage.tables, stagedTable{t.Name, t.Type, t.Settings, entries})
+		s.stages[h.ID], err = readStage(in, h)
+		if err != nil {
+			return nil, err
 		}
-		s.stages[h.ID] = stage
 	}
-	if _, err := in.r.ReadByte(); err != io.EOF {
-		return nil, in.bad("trailing data")
+	if err := in.End(); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
 
-// A snapshotReader reads the parts of a snapshot.
-type snapshotReader struct {
-	r   *bufio.Reader
-	at  int64 // position, for error messages
-	buf bytes.Buffer
-}
-
-func (r *snapshotReader) bad(format string, args ...any) error {
-	return fmt.Errorf("%w: at byte %d: %s", ErrBadSnapshot, r.at, fmt.Sprintf(format, args...))
-}
-
-// next returns the next n bytes. They are valid until the next call.
-func (r *snapshotReader) next(n int64) ([]byte, error) {
-	r.buf.Reset()
-	read, err := io.CopyN(&r.buf, r.r, n)
-	r.at += read
-	if err == io.EOF {
-		err = r.bad("truncated")
-	}
-	return r.buf.Bytes(), err
-}
-
-// frame returns the payload of the next frame. It is valid until the next call.
-func (r *snapshotReader) frame() ([]byte, error) {
-	length, err := r.next(4)
-	if err != nil {
-		return nil, err
-	}
-	length = bytes.Clone(length)
-	n := int64(binary.LittleEndian.Uint32(length))
-	frame, err := r.next(n + 4)
-	if err != nil {
-		return nil, err
-	}
-	if frameSum(length, frame[:n]) != binary.LittleEndian.Uint32(frame[n:]) {
-		return nil, r.bad("checksum mismatch")
-	}
-	return frame[:n], nil
-}
-
-// blocks reads the entries of a table.
-func (r *snapshotReader) blocks(head blocksHead) (*packed.Assembler, error) {
-	entries := &packed.Assembler{}
-	for entries.Len() < head.Count {
-		block, err := r.frame()
+func readStage(in *snapshot.Reader, head stageHead) (*stage, error) {
+	s := &stage{chunks: head.Chunks, index: head.Index}
+	for _, t := range head.Tables {
+		blocks, err := in.Blocks(t.Entries)
 		if err != nil {
 			return nil, err
 		}
-		if err := entries.Append(block); err != nil {
-			return nil, r.bad("%v", err)
-		}
+		s.tables = append(s.tables, stagedTable{name: t.Name, typ: t.Type, settings: t.Settings, blocks: blocks})
 	}
-	if entries.Len() != head.Count || entries.Digest() != head.Digest {
-		return nil, r.bad("the entries do not match their digest")
-	}
-	return entries, nil
+	return s, nil
 }
 
-// table reads a table.
-func (r *snapshotReader) table(head tableHead) (*Table, error) {
-	if err := cmp.Or(dict.CheckTableName(head.Name), dict.CheckTableType(head.Type), head.Settings.Check(head.Type)); err != nil {
-		return nil, r.bad("%v", err)
+// WriteOrder returns the keys of a cache, the one with the oldest write first. It returns nil for other tables, and if the
+// snapshot has no order. Only raft's own snapshots have one, and only these lack the time of their creation.
+func (s *Snapshot) WriteOrder(name string) (keys [][]byte) {
+	t, ok := s.State.Table(name)
+	if !ok || table.Order(t) == nil || s.Created != "" {
+		return nil
 	}
-	entries, err := r.blocks(head.Entries)
-	if err != nil {
-		return nil, err
-	}
-	t := newTable(entries.Table(), head.Type, head.Version, head.Settings)
-	if head.Metadata != nil {
-		items, err := r.blocks(*head.Metadata)
-		if err != nil {
-			return nil, err
-		}
-		t.meta, err = newMetadata(t, items.Table())
-		if err != nil {
-			return nil, r.bad("table %s: %v", head.Name, err)
-		}
-	}
-	if head.Order == nil || !t.Settings.IsCache() {
-		t.continueOrder(nil)
-		return t, nil
-	}
-	numbers, err := r.blocks(head.Order.Numbers)
-	if err != nil {
-		return nil, err
-	}
-	c := &cache{byKey: numbers.Table(), cacheMeta: head.Order.cacheMeta}
-	for entry := range diff.Join(t.Table, c.byKey) {
-		if entry.Old == nil || len(entry.New) != 8 || binary.BigEndian.Uint64(entry.New) > c.Last {
-			return nil, r.bad("the entries of table %s are out of order", head.Name)
-		}
-	}
-	if c.byNumber, err = inverse(c.byKey); err != nil {
-		return nil, r.bad("order of the entries of table %s: %v", head.Name, err)
-	}
-	t.cache = c
-	return t, nil
+	return table.Order(t).Keys()
 }

@@ -5,20 +5,19 @@ import (
 	"errors"
 	"io"
 	"runtime"
-	"strings"
 	"testing"
 	"weak"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
+	"postraft/fsm/internal/packedtest"
 )
 
 // loadRules puts the lines of a text in place as a table of this type.
 func (m *machine) loadRules(id ID, table, typ string, lines map[string]string) {
 	m.t.Helper()
-	m.chunk(id, 1, StagePart{Table: table, Type: typ, Blocks: blocksOf(m.t, lines)})
+	m.chunk(id, 1, StagePart{Table: table, Type: typ, Blocks: packedtest.Blocks(lines)})
 	if r := m.do(Command{Body: &StageCommit{ID: id}}); r.Status != Applied {
 		m.t.Fatalf("load %s: %+v", table, r)
 	}
@@ -118,27 +117,5 @@ func TestFSM_RulesForgotten(t *testing.T) {
 	}
 	if match, err := was.Match([]byte("10.0.0.1"), 0); err != nil || string(match.Value) != "old" {
 		t.Errorf("the former version answers %+v, %v", match, err)
-	}
-}
-
-// TestState_LookupWithin ensures that a lookup with a budget neither compiles rules nor takes an expensive key for a miss.
-func TestState_LookupWithin(t *testing.T) {
-	m := newMachine(t)
-	m.loadRules(ID{1}, "headers", dict.TypePCRE, map[string]string{"00000001": "/spam/ REJECT"})
-	state := m.f.State()
-	lookup := func(key string) (string, error) {
-		value, _, err := state.LookupWithin("headers", []byte(key), 0, pattern.InlineBudget)
-		return string(value), err
-	}
-	if _, err := lookup("spam"); !errors.Is(err, pattern.ErrOverBudget) {
-		t.Errorf("before the rules are compiled: %v", err)
-	}
-	long := strings.Repeat("x", pattern.InlineBudget) + "spam"
-	m.want("headers", long, "REJECT")
-	if value, err := lookup("spam"); err != nil || value != "REJECT" {
-		t.Errorf("a short key: %q, %v", value, err)
-	}
-	if _, err := lookup(long); !errors.Is(err, pattern.ErrOverBudget) {
-		t.Errorf("a long key: %v", err)
 	}
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "postraft/dict"
+import (
+	"postraft/dict"
+	"postraft/fsm/internal/table"
+)
 
 // Set changes the settings of a table.
 type Set struct {
@@ -21,9 +24,10 @@ func (c *Set) apply(b *batch) Result {
 		return Result{}
 	}
 	next := *t
-	next.Version, next.Settings = b.index, settings
-	next.continueOrder(t)
-	b.store(c.Table, &next)
+	next.Version = b.index
+	next.Settings = settings
+	table.ContinueOrder(&next, t)
+	b.tables.Store(c.Table, &next)
 	b.removeDue(c.Table)
 	return Result{}
 }

@@ -46,19 +46,6 @@ func (s *stage) split() (tables []stagedTable, items map[string]*packed.Table) {
 	return tables, items
 }
 
-// checkItems returns an error unless a table of the given type can hold staged items, which may be nil.
-func checkItems(typ string, items *packed.Table) error {
-	if items == nil {
-		return nil
-	}
-	for key, encoded := range items.After(nil) {
-		if _, err := decodeItemFor(typ, key, encoded); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // A StageChunk adds tables and entries to a stage. The first chunk has the number 1 and creates the stage. A chunk is
 // refused unless its number is the next one.
 type StageChunk struct {
@@ -131,7 +118,7 @@ func (c *StageChunk) apply(b *batch) Result {
 	if c.Number != s.chunks+1 {
 		return Result{Status: NoStage}
 	}
-	next := &stage{slices.Clone(s.tables), c.Number, b.index}
+	next := &stage{tables: slices.Clone(s.tables), chunks: c.Number, index: b.index}
 	for _, p := range c.Parts {
 		if p.Type == TypeItems {
 			b.f.noteItemsUsed()
@@ -151,7 +138,7 @@ func (s *stage) add(p StagePart) error {
 		if err := cmp.Or(dict.CheckTableName(p.Table), p.Settings.Check(p.Type)); err != nil {
 			return err
 		}
-		s.tables = append(s.tables, stagedTable{p.Table, p.Type, p.Settings, &packed.Assembler{}})
+		s.tables = append(s.tables, stagedTable{name: p.Table, typ: p.Type, settings: p.Settings, blocks: &packed.Assembler{}})
 	case len(s.tables) == 0:
 		return errors.New("the import begins in the middle of a table")
 	}
@@ -159,7 +146,7 @@ func (s *stage) add(p StagePart) error {
 	t.blocks = t.blocks.Clone()
 	check := dict.CheckEntry
 	if t.holdsItems() {
-		check = nil // The command that ends the stage knows the type of the table; see checkItems.
+		check = nil // The command that ends the stage knows the type of the table; see table.CheckItems.
 	}
 	for _, b := range p.Blocks {
 		if err := t.blocks.AppendChecked(b, check); err != nil {

@@ -1,10 +1,10 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/table"
 	"postraft/fsm/packed"
 )
 
@@ -67,19 +67,19 @@ func (c *StageCommit) apply(b *batch) Result {
 }
 
 // check returns why a part of the stage cannot be applied to its table, which may be nil. The status is Applied if it can.
-func (c *StageCommit) check(table *Table, part stagedTable, items *packed.Table) Result {
-	if err := checkItems(part.typ, items); err != nil {
+func (c *StageCommit) check(t *Table, part stagedTable, items *packed.Table) Result {
+	if err := table.CheckItems(part.typ, items); err != nil {
 		return refused(err)
 	}
 	switch {
-	case c.MustNotExist && table != nil:
+	case c.MustNotExist && t != nil:
 		return Result{Status: Conflict}
-	case c.IfVersion != 0 && (table == nil || table.Version != c.IfVersion):
+	case c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion):
 		return Result{Status: Conflict}
-	case table != nil && table.Type != part.typ && !c.Restore:
-		return exists(part.name, table)
+	case t != nil && t.Type != part.typ && !c.Restore:
+		return exists(part.name, t)
 	}
-	return checkRemoval(table, part, c.CheckedVersion)
+	return checkRemoval(t, part, c.CheckedVersion)
 }
 
 // isDifference reports whether the stage holds the entries to add and the keys to remove, instead of whole tables.
@@ -96,9 +96,11 @@ func (c *StageCommit) installAll(b *batch, staged []stagedTable, items map[strin
 	} else if c.Merge {
 		action = actionMerge
 	}
-	dropped := map[string]*Table{}
+	dropped := map[string]bool{}
 	if c.DropOthers {
-		dropped = maps.Clone(b.tables)
+		for name := range b.tables.Names() {
+			dropped[name] = true
+		}
 	}
 	for _, part := range staged {
 		delete(dropped, part.name)
@@ -115,19 +117,18 @@ func (c *StageCommit) installAll(b *batch, staged []stagedTable, items map[strin
 
 // importDifference applies a stage for which isDifference holds. items may be nil.
 func (b *batch) importDifference(staged []stagedTable, items *packed.Table) {
-	edit := keyEdit{
-		table:   staged[0].name,
-		written: staged[0].blocks.Table(),
-		removed: &packed.Table{},
-		items:   items,
-		scope:   permanentOnly,
+	edit := table.KeyEdit{
+		Written: staged[0].blocks.Table(),
+		Removed: &packed.Table{},
+		Items:   items,
+		Scope:   table.PermanentOnly,
 	}
 	if len(staged) > 1 {
-		edit.removed = staged[1].blocks.Table()
+		edit.Removed = staged[1].blocks.Table()
 	}
-	if edit.len() > maxDifference {
-		b.editAsWhole(edit)
+	if edit.Len() > maxDifference {
+		b.editAsWhole(staged[0].name, edit)
 	} else {
-		b.editKeys(edit)
+		b.editKeys(staged[0].name, edit)
 	}
 }

@@ -71,7 +71,8 @@ func (w *Write) decode(d *wire.Decoder) {
 	w.Ops = make([]Op, count)
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		op.Kind, op.Way = OpKind(d.Byte()), Way(d.Byte())
+		op.Kind = OpKind(d.Byte())
+		op.Way = Way(d.Byte())
 		if op.Kind > OpDeleteIf {
 			d.Fail("change of kind %d: written by a newer version?", op.Kind)
 		}
@@ -80,7 +81,8 @@ func (w *Write) decode(d *wire.Decoder) {
 		} else {
 			op.Table = string(table)
 		}
-		op.Key, op.Value = d.Bytes(), d.Bytes()
+		op.Key = d.Bytes()
+		op.Value = d.Bytes()
 	}
 }
 
@@ -97,19 +99,19 @@ func (b *batch) applyOp(op *Op) OpStatus {
 	switch {
 	case e == nil:
 		return OpNoTable
-	case e.next.Type != dict.TypeHash || dict.CheckEntry(op.Key, op.Value) != nil:
+	case e.Type() != dict.TypeHash || dict.CheckEntry(op.Key, op.Value) != nil:
 		return OpRefused
 	case op.Kind == OpUpdate:
-		e.put(op.Key, op.Value, op.Way)
+		e.record(e.Put(op.Key, op.Value), op.Way)
 	default:
-		value, found := e.entries.Get(op.Key)
+		value, found := e.Get(op.Key)
 		if !found {
 			return OpAbsent
 		}
 		if op.Kind == OpDeleteIf && !bytes.Equal(value, op.Value) {
 			return OpChanged
 		}
-		e.delete(op.Key, op.Way)
+		e.record(e.Delete(op.Key), op.Way)
 	}
 	e.evictSurplus()
 	return OpDone
@@ -117,7 +119,7 @@ func (b *batch) applyOp(op *Op) OpStatus {
 
 // evictSurplus follows each write of an entry, so that a table within max-entries stays so, however many writes a command has.
 func (e *editor) evictSurplus() {
-	if e.next.Settings.MaxEntries > 0 {
+	if e.Settings().MaxEntries > 0 {
 		e.b.removalsLeft++
 		e.b.removeDue(e.name)
 	}

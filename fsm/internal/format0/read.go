@@ -1,0 +1,150 @@
+// Package format0 reads and writes the snapshots of versions before 1.0. They have the magic, the version byte and the blocks of
+// format 1, which package snapshot describes. But each frame has a kind, and no head lists the content:
+//
+//	length uint32 (of the payload)  kind byte  payload  CRC-32C uint32 (of length, kind and payload)
+package format0
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"postraft/dict"
+	"postraft/fsm/internal/snapshot"
+	"postraft/fsm/internal/state"
+	"postraft/fsm/internal/table"
+	"postraft/fsm/internal/writeorder"
+	"postraft/fsm/packed"
+)
+
+// The kinds of frames, in the order in which they come. Each payload but that of a block is JSON.
+const (
+	kindHeader   = 'H'
+	kindTable    = 'T' // the blocks of the entries follow
+	kindBlock    = 'B'
+	kindSettings = 'C' // of the table before; in raft's own snapshots the blocks of its keys by write number follow
+	kindEnd      = 'E' // in raft's own snapshots, sessions and unfinished imports come before this frame
+)
+
+// Detect reports whether a snapshot, of which no frame has been read yet, has format 0.
+func Detect(in *snapshot.Reader) bool { return in.NextKind() == kindHeader }
+
+// Read reads all frames. It leaves out sessions and unfinished imports, which no restore uses.
+func Read(in *snapshot.Reader) (snapshot.Header, *state.State, error) {
+	r := &reader{Reader: in}
+	var header snapshot.Header
+	if err := r.decode(&header); err != nil {
+		return snapshot.Header{}, nil, err
+	}
+	tables := map[string]*table.Table{}
+	for r.NextKind() == kindTable {
+		name, t, err := r.table()
+		if err != nil {
+			return snapshot.Header{}, nil, err
+		}
+		tables[name] = t
+	}
+	if err := r.end(len(tables)); err != nil {
+		return snapshot.Header{}, nil, err
+	}
+	return header, state.New(header.Index, header.Term, tables), nil
+}
+
+// A reader counts the frames, because only the last frame reveals that one is missing.
+type reader struct {
+	*snapshot.Reader
+	frames int // read so far
+}
+
+// frame returns the payload of the next frame. It is valid until the next call.
+func (r *reader) frame() ([]byte, error) {
+	r.frames++
+	return r.FrameWithKind()
+}
+
+// decode reads a frame of JSON.
+func (r *reader) decode(into any) error {
+	payload, err := r.frame()
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(payload, into); err != nil {
+		return r.Invalid("%v", err)
+	}
+	return nil
+}
+
+// section reads a frame of JSON into head, and returns the entries of the blocks after that frame.
+func (r *reader) section(head any) (*packed.Table, error) {
+	if err := r.decode(head); err != nil {
+		return nil, err
+	}
+	var entries packed.Assembler
+	for r.NextKind() == kindBlock || r.NextKind() == 0 { // For 0, frame says what is wrong.
+		block, err := r.frame()
+		if err != nil {
+			return nil, err
+		}
+		if err := entries.Append(block); err != nil {
+			return nil, r.Invalid("%v", err)
+		}
+	}
+	return entries.Table(), nil
+}
+
+// table reads a table with its settings and the order of its entries.
+func (r *reader) table() (name string, t *table.Table, err error) {
+	var head struct {
+		Name, Type string
+		Version    uint64
+		Digest     []byte
+
+		// These fields are in the frame of kindSettings.
+		dict.Settings
+		writeorder.Counters
+		Ordered bool
+	}
+	byNumber := &packed.Table{}
+	entries, err := r.section(&head)
+	if err == nil && r.NextKind() == kindSettings {
+		byNumber, err = r.section(&head)
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	if err := table.Check(head.Name, head.Type, head.Settings); err != nil {
+		return "", nil, r.Invalid("%v", err)
+	}
+	if digest := entries.Digest(); !bytes.Equal(digest[:], head.Digest) {
+		return "", nil, r.Invalid("the entries do not match their digest")
+	}
+	t = table.New(entries, head.Type, head.Version, head.Settings)
+	if !head.Ordered || !t.Settings.IsCache() {
+		table.ContinueOrder(t, nil)
+		return head.Name, t, nil
+	}
+	numbers, err := writeorder.Invert(byNumber)
+	if err != nil {
+		return "", nil, r.Invalid("table %s: order of the entries: %v", head.Name, err)
+	}
+	if err := table.LoadOrder(t, numbers, head.Counters); err != nil {
+		return "", nil, r.Invalid("table %s: %v", head.Name, err)
+	}
+	return head.Name, t, nil
+}
+
+// end skips to the last frame, and compares its counts with what has been read.
+func (r *reader) end(tables int) error {
+	for r.NextKind() != kindEnd {
+		if _, err := r.frame(); err != nil {
+			return err
+		}
+	}
+	var written struct{ Tables, Frames int }
+	if err := r.decode(&written); err != nil {
+		return err
+	}
+	if written.Tables != tables || written.Frames != r.frames-1 {
+		return r.Invalid("expected %d tables in %d frames", written.Tables, written.Frames)
+	}
+	return r.End()
+}

@@ -1,0 +1,158 @@
+package history
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm/internal/diff"
+	"postraft/fsm/internal/entryjson"
+)
+
+// recordJSON is the JSON of a Record. Old and Value are missing if there was no such entry.
+type recordJSON struct {
+	Table string    `json:"table,omitempty"` // of a TableRecord
+	Index uint64    `json:"index"`
+	Time  time.Time `json:"time,omitzero"`
+	Op    string    `json:"op"` // see Record.Op and TableRecord.Op
+	Node  string    `json:"node,omitempty"`
+	Token string    `json:"token,omitempty"`
+	Way   string    `json:"way,omitempty"` // in words
+	Whole bool      `json:"whole,omitempty"`
+	Key   string    `json:"key"`
+	Old   *string   `json:"old,omitempty"`
+	Value *string   `json:"value,omitempty"`
+
+	KeyBase64   string `json:"key_base64,omitempty"`
+	OldBase64   string `json:"old_base64,omitempty"`
+	ValueBase64 string `json:"value_base64,omitempty"`
+
+	// These have the meaning that they have in an entryjson.Entry.
+	OldNote      string    `json:"old_note,omitempty"`
+	OldExpires   time.Time `json:"old_expires,omitzero"`
+	OldPermanent string    `json:"old_permanent,omitempty"`
+	Note         string    `json:"note,omitempty"`
+	Expires      time.Time `json:"expires,omitzero"`
+	Permanent    string    `json:"permanent,omitempty"`
+}
+
+// itemFromJSON is the inverse of entryjson.FromItem, except for the note of a hidden permanent value.
+func itemFromJSON(value []byte, note string, expires time.Time, permanent string) dict.Item {
+	item := dict.PlainItem(value)
+	if !expires.IsZero() {
+		item = dict.Item{}.PutTemporary(value, expires)
+	}
+	if permanent != "" {
+		item = item.WithPermanent([]byte(permanent))
+	}
+	return item.WithNote(note)
+}
+
+// Op returns "put" or "delete".
+func (r Record) Op() string {
+	if r.New == nil {
+		return "delete"
+	}
+	return "put"
+}
+
+// MarshalJSON implements json.Marshaler. It leaves out the previous version of the table.
+func (r Record) MarshalJSON() ([]byte, error) { return r.marshal("", r.Op()) }
+
+func (r Record) marshal(name, op string) ([]byte, error) {
+	text := func(b []byte) *string {
+		if b == nil {
+			return nil
+		}
+		return new(string(b))
+	}
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false) // the outer encoder decides
+	before := entryjson.FromItem(r.Key, r.OldItem())
+	after := entryjson.FromItem(r.Key, r.NewItem())
+	err := encoder.Encode(recordJSON{
+		Table:        name,
+		Index:        r.Index,
+		Time:         r.Time,
+		Op:           op,
+		Node:         r.Node,
+		Token:        r.Token,
+		Way:          r.Way.String(),
+		Whole:        r.Whole,
+		Key:          after.Key,
+		Old:          text(r.Old),
+		Value:        text(r.New),
+		KeyBase64:    after.KeyBase64,
+		OldBase64:    before.ValueBase64,
+		ValueBase64:  after.ValueBase64,
+		OldNote:      before.Note,
+		OldExpires:   before.Expires,
+		OldPermanent: before.Permanent,
+		Note:         after.Note,
+		Expires:      after.Expires,
+		Permanent:    after.Permanent,
+	})
+	return out.Bytes(), err
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *Record) UnmarshalJSON(text []byte) error {
+	var j recordJSON
+	err := json.Unmarshal(text, &j)
+	*r = Record{
+		Index:  j.Index,
+		Time:   j.Time,
+		Origin: Origin{Node: j.Node, Token: j.Token, Way: Way(max(0, slices.Index(wayNames[:], j.Way)))},
+		Change: diff.Change{Key: entryjson.ToBytes(j.Key, j.KeyBase64)},
+		Whole:  j.Whole,
+	}
+	if j.Old != nil {
+		r.Old = entryjson.ToBytes(*j.Old, j.OldBase64)
+	}
+	if j.Value != nil {
+		r.New = entryjson.ToBytes(*j.Value, j.ValueBase64)
+	}
+	before := itemFromJSON(r.Old, j.OldNote, j.OldExpires, j.OldPermanent)
+	after := itemFromJSON(r.New, j.Note, j.Expires, j.Permanent)
+	r.Change = diff.NewChange(r.Key, before, after)
+	return err
+}
+
+// A TableRecord is a Record in a list of the changes of several tables.
+type TableRecord struct {
+	Table string
+	Op    string // put or delete; with Whole: create, replace, drop or rename
+	*Record
+}
+
+// In returns r as a change of a table.
+func (r *Record) In(name string) TableRecord {
+	op := "replace"
+	switch {
+	case !r.Whole:
+		op = r.Op()
+	case r.Way == WayRename:
+		op = "rename"
+	case r.Dropped:
+		op = "drop"
+	case r.Before == nil:
+		op = "create"
+	}
+	return TableRecord{Table: name, Op: op, Record: r}
+}
+
+// MarshalJSON implements json.Marshaler.
+func (r TableRecord) MarshalJSON() ([]byte, error) { return r.marshal(r.Table, r.Op) }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *TableRecord) UnmarshalJSON(text []byte) error {
+	var j recordJSON
+	if err := json.Unmarshal(text, &j); err != nil {
+		return err
+	}
+	*r = TableRecord{Table: j.Table, Op: j.Op, Record: &Record{}}
+	return r.Record.UnmarshalJSON(text)
+}

@@ -1,0 +1,41 @@
+package history
+
+import "strconv"
+
+// A Way says who or what made a change. The numbers are written to the log. An unknown number comes from a newer
+// version and is kept as it is.
+type Way uint8
+
+// The ways. Their numbers are never reused.
+const (
+	WayUnknown    Way = 0
+	WayProxywrite Way = 1 // a Postfix process
+	WayCommand    Way = 2 // an operator's command that changes one entry or the table itself
+	WayImport     Way = 3
+	WayRestore    Way = 4 // from a snapshot file, or of an earlier version of the table
+	WayWatchFile  Way = 5 // an import that started because a watched file had changed
+	WayExpiry     Way = 6 // a temporary value has ended, or expire-after or max-entries has removed the entry
+	WayRename     Way = 7 // the table got another name
+	WayServer     Way = 8 // read from the SQL or LDAP server or command that the table follows
+)
+
+// imports are the ways that change many entries at once.
+var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer}
+
+var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source"}
+
+// String returns the name that the history shows. It is empty for WayUnknown.
+func (w Way) String() string {
+	if int(w) < len(wayNames) {
+		return wayNames[w]
+	}
+	return "way " + strconv.Itoa(int(w))
+}
+
+// An Origin says where a change was made, for the history. It has no influence on the tables. Each Op of a Write has its
+// own Way.
+type Origin struct {
+	Node  string // name of the node that accepted the change; empty if it is not known
+	Way   Way
+	Token string // name of the token that allowed it, if the request came from another host
+}

@@ -1,0 +1,130 @@
+// Package state holds all tables as of one log entry, and answers lookups from them. A State is immutable, so lookups take no lock.
+//
+// State is public as an alias in package fsm. What only the state machine may do is therefore a function, or a method of Editor.
+package state
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm/internal/table"
+)
+
+// A State holds all tables as they were after one log entry. It is immutable, so a reader may keep it for any time.
+type State struct {
+	Index  uint64 // of the last entry applied
+	Term   uint64 // of that entry
+	tables map[string]*table.Table
+	size   int64 // see Size
+	tail   *Tail // nil if all entries of the log are known to be committed
+}
+
+// New returns a State without an uncommitted tail. tables must not be nil, and the caller must not change it afterwards.
+func New(index, term uint64, tables map[string]*table.Table) *State {
+	s := &State{Index: index, Term: term, tables: tables}
+	for _, t := range tables {
+		s.size += t.Size()
+	}
+	return s
+}
+
+// Size estimates how many bytes of memory the tables take, with their compiled rules.
+func (s *State) Size() int64 { return s.size }
+
+// Table returns a table by name.
+func (s *State) Table(name string) (*table.Table, bool) {
+	t, ok := s.tables[name]
+	return t, ok
+}
+
+// Tables describes all tables, sorted by name.
+func (s *State) Tables() []table.Info {
+	infos := make([]table.Info, 0, len(s.tables))
+	for name, t := range Sorted(s) {
+		infos = append(infos, table.Describe(name, t))
+	}
+	return infos
+}
+
+// Lookup returns the value of key in a table. The error is dict.ErrNoTable if the table does not exist. It is a
+// dict.ErrRetry if an entry of the uncommitted tail may change the key. In a table of fixed keys Lookup allocates no
+// memory unless it fails.
+func (s *State) Lookup(name string, key []byte) (value []byte, found bool, err error) {
+	return s.LookupFlags(name, key, 0)
+}
+
+// LookupFlags is Lookup with the flags of a proxymap request. Only dict.NoRegSub has an effect, and only on pattern
+// tables.
+func (s *State) LookupFlags(name string, key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	t, err := s.tableForLookup(name, key)
+	if err != nil {
+		return nil, false, err
+	}
+	if table.HasRules(t) {
+		m, err := t.Match(key, flags)
+		return m.Value, m.Found, err
+	}
+	value, found = t.Get(key)
+	return value, found, nil
+}
+
+// LookupWithin is LookupFlags with the budget of Table.MatchWithin.
+func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
+	t, err := s.tableForLookup(name, key)
+	if err != nil {
+		return nil, false, err
+	}
+	m, err := t.MatchWithin(key, flags, budget)
+	return m.Value, m.Found, err
+}
+
+// tableForLookup returns a table if it can answer for key.
+func (s *State) tableForLookup(name string, key []byte) (*table.Table, error) {
+	if s.tail != nil && s.tail.mayChangeKey(name, key) {
+		return nil, errUncommittedTail
+	}
+	t, ok := s.tables[name]
+	if !ok {
+		return nil, dict.ErrNoTable
+	}
+	return t, nil
+}
+
+// Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as
+// Lookup does.
+func (s *State) Next(name string, after []byte) (key, value []byte, found bool, err error) {
+	if s.tail != nil && s.tail.mayChangeTable(name) {
+		return nil, nil, false, errUncommittedTail
+	}
+	t, ok := s.tables[name]
+	if !ok {
+		return nil, nil, false, dict.ErrNoTable
+	}
+	key, value, found = t.Next(after)
+	return key, value, found, nil
+}
+
+// Each yields all tables and their names, in no particular order.
+func (s *State) Each() iter.Seq2[string, *table.Table] { return maps.All(s.tables) }
+
+// Sorted yields all tables of s and their names, sorted by name.
+func Sorted(s *State) iter.Seq2[string, *table.Table] {
+	return func(yield func(string, *table.Table) bool) {
+		for _, name := range slices.Sorted(maps.Keys(s.tables)) {
+			if !yield(name, s.tables[name]) {
+				return
+			}
+		}
+	}
+}
+
+// LimitedRules returns the rules of the current tables that have exceeded the work limit, sorted by table and line.
+func (s *State) LimitedRules() []table.LimitedRule {
+	var rules []table.LimitedRule
+	for name, t := range Sorted(s) {
+		rules = append(rules, table.LimitedRules(name, t)...)
+	}
+	return rules
+}

@@ -1,0 +1,84 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+)
+
+// compiled holds the rules of one version of a pattern table. The first lookup compiles them, not the goroutine that
+// applies log entries. Different versions of the program may differ in what they can compile and how long it takes, and
+// this must not influence the replicated state.
+type compiled struct {
+	once  sync.Once
+	ready atomic.Bool // rules and err are set
+	rules *pattern.Rules
+	err   error
+
+	limited limitedRules
+}
+
+// HasRules reports whether t is a pattern table. It is cheaper than comparing the type, because each lookup asks.
+func HasRules(t *Table) bool { return t.compiled != nil }
+
+// Rules returns the rules of a pattern table. The first call for a version compiles them. Texts are compiled before
+// they are imported, so an error means that another version of the program has accepted the text.
+func (t *Table) Rules() (*pattern.Rules, error) {
+	c := t.compiled
+	c.once.Do(func() {
+		c.rules, _, c.err = pattern.CompileLenient(t.Type, pattern.Text(t.All()))
+		if c.err != nil {
+			c.err = fmt.Errorf("rules of the %s table do not compile: %v: %w", t.Type, c.err, dict.ErrRetry)
+		}
+		c.ready.Store(true)
+	})
+	return c.rules, c.err
+}
+
+// Match looks up a key. For a table of fixed keys the Line of the Match is 0.
+func (t *Table) Match(key []byte, flags dict.Flags) (pattern.Match, error) {
+	if t.compiled == nil {
+		value, found := t.Get(key)
+		return pattern.Match{Found: found, Value: value}, nil
+	}
+	return t.matchRules(key, flags, math.MaxInt)
+}
+
+// MatchWithin is Match for a caller that must not be delayed. It returns pattern.ErrOverBudget if the lookup needs more than
+// budget steps, or if the rules are not compiled yet. The caller then repeats the lookup with Match.
+func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
+	if t.compiled == nil {
+		return t.Match(key, flags)
+	}
+	if !t.compiled.ready.Load() {
+		return pattern.Match{}, pattern.ErrOverBudget
+	}
+	return t.matchRules(key, flags, budget)
+}
+
+// matchRules looks up a key in a pattern table, and records a rule that exceeds the work limit.
+func (t *Table) matchRules(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
+	networks := t.networkRules()
+	if networks > 0 {
+		if m := t.matchNetwork(key); m.Found {
+			return m, nil
+		}
+	}
+	rules, err := t.Rules()
+	if err != nil {
+		return pattern.Match{}, err
+	}
+	m, err := rules.MatchWithin(key, flags, budget)
+	if limit, ok := errors.AsType[*pattern.LimitError](err); ok {
+		t.compiled.limited.record(limit.Line)
+	}
+	if m.Found {
+		m.Line += networks // The single networks come first in the Listing.
+	}
+	return m, err
+}
