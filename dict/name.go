@@ -11,6 +11,11 @@ const RaftType = "raft"
 // TokenTable is the raft table with the tokens of the API. Only operators may use it.
 const TokenTable = "postraft.tokens"
 
+// IsReserved reports whether a raft table belongs to postraft itself. Postfix and the holders of tokens never see such a table.
+func IsReserved(table string) bool {
+	return table == TokenTable
+}
+
 // Types of raft tables. The keys of TypeHash are fixed strings, those of the others are patterns (see package pattern).
 const (
 	TypeHash   = "hash"

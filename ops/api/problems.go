@@ -23,7 +23,24 @@ const (
 	UnapprovedTable     ProblemKind = "unapproved-table"      // proxy_read_maps or proxy_write_maps lacks the table
 	UnusableTable       ProblemKind = "unusable-table"        // a daemon cannot use the table where main.cf names it
 	InvalidConfig       ProblemKind = "invalid-config"        // any other fault of postraft.cf, main.cf or master.cf
+
+	MailLost        ProblemKind = "mail-lost"         // mail for existing addresses is rejected, bounced, deferred or discarded
+	MailDiverted    ProblemKind = "mail-diverted"     // mail for existing addresses no longer reaches their mailboxes
+	InvalidNextHop  ProblemKind = "invalid-next-hop"  // a next hop is malformed, or is this host
+	InvalidValue    ProblemKind = "invalid-value"     // a value is malformed for its role, or means something else than it seems
+	DomainNotHosted ProblemKind = "domain-not-hosted" // no relay accepts mail for the domain of an entry
+	ShadowedRule    ProblemKind = "shadowed-rule"     // an earlier rule matches everything that this one does
+	Unchecked       ProblemKind = "unchecked"         // something could not be checked; no policy refuses a change for that
 )
+
+// ProblemKinds returns all kinds of problems.
+func ProblemKinds() []ProblemKind {
+	return []ProblemKind{
+		UnknownRecipient, AliasLoop, InvalidAddress, InvalidAction, IneffectiveKey, UnknownTransport, DomainClassConflict, MissingTable,
+		UnapprovedTable, UnusableTable, InvalidConfig, MailLost, MailDiverted, InvalidNextHop, InvalidValue, DomainNotHosted, ShadowedRule,
+		Unchecked,
+	}
+}
 
 // A Problem is a fault in the tables or the configuration that makes mail bounce, wait or escape a rule.
 type Problem struct {
@@ -33,7 +50,8 @@ type Problem struct {
 	// is its pattern. Either is empty if the problem is not about one.
 	Table string `json:"table"`
 	Key   string `json:"key"`
-	Line  int    `json:"line,omitempty"` // of a rule
+	File  string `json:"file,omitempty"` // that has the entry, unless it is only in a raft table
+	Line  int    `json:"line,omitempty"` // of a rule, or in File
 
 	Message string `json:"message"` // a clause that says what is wrong
 	Hint    string `json:"hint"`    // a clause that says what to do
@@ -42,12 +60,51 @@ type Problem struct {
 	// be empty.
 	Mistake    string `json:"mistake,omitempty"`
 	Suggestion string `json:"suggestion,omitempty"`
+
+	// Count is the number of addresses or entries that one cause affects, or 0 if it affects only this entry.
+	Count int `json:"count,omitempty"`
+
+	// Scope has the fields that are lists. It is a pointer so that problems remain comparable, and may be nil.
+	*Scope
+}
+
+// A Scope says where a Problem occurs.
+type Scope struct {
+	Nodes    []string `json:"nodes,omitempty"`    // the relays, sorted
+	Examples []string `json:"examples,omitempty"` // a few of the addresses or keys that Problem.Count counts
+}
+
+// NodeNames returns the relays on which the problem occurs.
+func (p Problem) NodeNames() []string {
+	if p.Scope == nil {
+		return nil
+	}
+	return p.Nodes
+}
+
+// OnNodes returns the problem as it also occurs on further relays.
+func (p Problem) OnNodes(nodes ...string) Problem {
+	if len(nodes) == 0 {
+		return p
+	}
+	var scope Scope
+	if p.Scope != nil {
+		scope = *p.Scope
+	}
+	scope.Nodes = slices.Compact(slices.Sorted(slices.Values(slices.Concat(scope.Nodes, nodes))))
+	p.Scope = &scope
+	return p
 }
 
 // String renders the problem for an operator. It quotes entries, so it must not be logged.
 func (p Problem) String() string {
 	place := p.Table
-	if p.Line > 0 {
+	switch {
+	case p.File != "" && p.Line > 0:
+		place = fmt.Sprintf("%s:%d", p.File, p.Line)
+	case p.File != "":
+		place = p.File
+	case p.Line > 0:
 		place += fmt.Sprintf(", line %d", p.Line)
 	}
 	if place != "" {
@@ -62,6 +119,11 @@ type Problems []Problem
 // MarshalJSON implements json.Marshaler.
 func (p Problems) MarshalJSON() ([]byte, error) {
 	return json.Marshal(append([]Problem{}, p...))
+}
+
+// Faults returns the problems without those that only say what was not checked.
+func (p Problems) Faults() Problems {
+	return slices.DeleteFunc(slices.Clone(p), func(problem Problem) bool { return problem.Kind == Unchecked })
 }
 
 // Summary returns a phrase such as "2 problems (alias-loop)". It names no entry, so it may be logged.

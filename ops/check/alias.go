@@ -14,8 +14,8 @@ const (
 	// batchSize is how many candidates are examined together, so that one run of postmap(1) serves them all.
 	batchSize = 4096
 
-	// maxExactTraces is how many aliases of a change are traced although the screen has passed them. The screen ignores
-	// transports, whose entries are checked by themselves, so only a change of ordinary size is worth that effort.
+	// maxExactTraces is how many aliases of a change are traced although the screen has passed them. The screen knows only
+	// the transports that refuse mail, so only a change of ordinary size is worth that effort.
 	maxExactTraces = 100
 
 	// maxNamedAddresses is how many undeliverable addresses a message names.
@@ -46,11 +46,12 @@ type candidate struct {
 
 // A verdict is the result of tracing a candidate.
 type verdict struct {
-	address   string  // that was traced
-	faults    []fault // those that the change introduces
-	copies    int     // that arrive
-	undecided string  // why the mail could not be followed; empty if it could
-	isPrivate bool    // the mail passes through an entry that the caller may not see
+	address   string   // that was traced
+	faults    []fault  // those that the change introduces
+	copies    int      // that arrive
+	undecided string   // why the mail could not be followed; empty if it could
+	loop      []string // the aliases that form a loop, if it is known
+	isPrivate bool     // the mail passes through an entry that the caller may not see
 }
 
 // asAlias returns the candidate for an entry that redirects mail. isAlias is false for any other entry.
@@ -60,8 +61,15 @@ func asAlias(e entry, uses []use) (alias candidate, isAlias bool) {
 	case hasRole(uses, roleLocalAliases):
 		alias.kind = localAlias
 		return alias, !e.isRule() && !dict.IsAliasMarker([]byte(e.key))
+	case hasRole(uses, roleBCC):
+		alias.kind = recipientList
+		return alias, !dependsOnKey(e, e.value) && strings.Index(e.value, "@") > 0
+	case hasRole(uses, roleCanonical) && e.origin == unchanged:
+		// Many of these entries are only meant for senders, so a target may always have been missing.
 	case !hasRole(uses, roleAliases):
 		return alias, false
+	}
+	switch {
 	case e.isRule():
 		alias.kind = recipientList
 		return alias, !dependsOnKey(e, e.value) && strings.Index(e.value, "@") > 0
@@ -89,6 +97,9 @@ func (c *checker) flush() {
 		return
 	}
 
+	if c.before == nil || len(batch) > maxExactTraces-c.exactTraces {
+		c.screen.learnRefusals()
+	}
 	c.Batch(func() {
 		c.screen.forget()
 		for i := range batch {
@@ -162,6 +173,14 @@ func (c *checker) trace(cand *candidate) verdict {
 	if cand.weight == suspect && cand.kind != newDomain && cand.kind != domainRoute {
 		result.undecided = after.undecided
 	}
+	if cand.origin != unchanged {
+		// An alias may be meant to lead to a sink.
+		after.faults = slices.DeleteFunc(after.faults, func(f fault) bool { return f.mayBeIntended })
+		result.faults = after.faults
+	}
+	if slices.ContainsFunc(after.faults, func(f fault) bool { return f.kind == api.AliasLoop }) {
+		result.loop = c.screen.findLoop(cand.key, cand.members)
+	}
 	if len(after.faults) == 0 || cand.origin == added {
 		return result
 	}
@@ -183,14 +202,11 @@ func (c *checker) conclude(cand *candidate) {
 		c.reportConflict(cand.entry, cand.classes)
 	}
 	result := cand.verdict
-	if result.undecided != "" && c.found.site.canSee(cand.table, cand.key) {
-		c.found.report.Undecided++
-		if c.found.report.Why == "" && c.found.site.sees == nil {
-			c.found.report.Why = result.undecided
-		}
+	if result.undecided != "" {
+		c.noteUndecided(cand.entry, result.undecided)
 	}
 
-	for _, kind := range []api.ProblemKind{api.AliasLoop, api.UnknownRecipient, api.InvalidAddress, api.UnknownTransport} {
+	for _, kind := range []api.ProblemKind{api.AliasLoop, api.UnknownRecipient, api.InvalidAddress, api.UnknownTransport, api.MailLost} {
 		// An audit reports a bad transport where it is named, and not again for each alias that leads there.
 		if kind == api.UnknownTransport && c.before == nil && cand.kind != newDomain {
 			continue
@@ -204,7 +220,12 @@ func (c *checker) conclude(cand *candidate) {
 		if len(faults) > 0 {
 			corrections := c.corrections(cand, faults)
 			message, hint := describe(cand, faults, corrections)
-			c.reportWithCorrection(cand.entry, kind, message, hint, firstOfMember(corrections, cand.members))
+			if cand.isCovered {
+				message = "once its temporary value expires, " + message
+			}
+			fix := firstOfMember(corrections, cand.members)
+			problem := api.Problem{Kind: kind, Message: message, Hint: hint, Mistake: fix.mistake, Suggestion: fix.suggestion}
+			c.reportCaused(cand.entry, problem, faults[0].cause())
 			c.found.noteAddress(&c.found.troubled, cand.entry, result.address)
 		}
 	}
@@ -221,6 +242,12 @@ func describe(cand *candidate, faults []fault, corrections []correction) (messag
 	switch {
 	case cand.verdict.isPrivate && first.kind != api.AliasLoop && slices.ContainsFunc(faults, isIndirect):
 		return "mail for " + subject + " fails at an entry that the token may not see", "ask an operator to check it"
+	case first.kind == api.AliasLoop && len(cand.verdict.loop) > 0 && !cand.verdict.isPrivate:
+		return "mail for " + subject + " fails, because its aliases form a loop: " + describeLoop(cand.verdict.loop),
+			"remove the member that leads back"
+	case first.kind == api.MailLost:
+		return subject + " leads to " + joinAddresses(faults) + ", whose mail does not arrive: " + publicReason(cand, first, "it is refused"),
+			"replace or remove the member"
 	case first.kind == api.AliasLoop:
 		return "mail for " + subject + " fails: " + publicReason(cand, first, "its aliases form a loop or exceed a limit"),
 			"remove the member that leads back, or shorten the list"
@@ -238,6 +265,15 @@ func describe(cand *candidate, faults []fault, corrections []correction) (messag
 		verb = "do"
 	}
 	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), hintForUnknown(corrections)
+}
+
+// describeLoop joins the addresses of a loop with arrows, and leaves out the middle of a long one.
+func describeLoop(loop []string) string {
+	const shownAtEachEnd = 4
+	if len(loop) > 2*shownAtEachEnd {
+		loop = slices.Concat(loop[:shownAtEachEnd], []string{"…"}, loop[len(loop)-shownAtEachEnd:])
+	}
+	return strings.Join(loop, " -> ")
 }
 
 // publicReason returns the reason of a fault, or a general one if the reason could quote a hidden entry.

@@ -5,18 +5,22 @@
 //
 // # Method
 //
-// The role of a table follows from the parameters that name it (role.go). Keys and values are checked against that role
-// one by one (key.go, value.go). An alias also depends on other entries, so package route traces it before and after the
-// change, and only a fault that is new counts (alias.go). Two devices keep that fast in large tables:
+// The role of a table follows from the parameters that name it (role.go). The judge is a trace of package route: mail for an existing
+// address is traced before and after the change, and what got worse without being asked for is a problem.
 //
-//   - A screen proves with a few lookups that an ordinary alias is sound. Only the others are traced (screen.go).
-//   - Besides the changed aliases, only those are examined that name an address which may have become undeliverable. They
-//     are found by scanning the values, one level of nesting at a time (dependents.go, wanted.go).
+//   - An alias is traced if it has changed, or names an address that has (alias.go). In a large table, a screen first proves with a few
+//     lookups that an ordinary alias is sound (screen.go), and a scan of the values finds the others (dependents.go, wanted.go).
+//   - An entry for a whole domain, or for all, has the existing addresses of that domain traced (effect.go, addresses.go). An audit treats
+//     such an entry as if it had just been added.
+//
+// Only what no trace can show has a rule: the syntax of a value in its role (value.go, nexthop.go), and keys or rules that never match
+// (key.go, hosted.go, rules.go).
 //
 // # Certainty
 //
 // A false alarm is worse than a miss, because it teaches people to ignore the reports. A problem is claimed only where
-// this host is authoritative, and only if every table that the answer depends on could be read.
+// this host is authoritative, and only if every table that the answer depends on could be read. What
+// remains undecided is reported too, with the kind api.Unchecked.
 package check
 
 import (
@@ -41,11 +45,22 @@ const (
 // Tables returns a raft table by name, or nil if it does not exist.
 type Tables func(name string) *fsm.Table
 
-// A Site consists of the Postfix instances of a host, as one caller sees them. It is not safe for concurrent use.
+// with returns the tables with some of them replaced.
+func (tables Tables) with(replaced map[string]*fsm.Table) Tables {
+	return func(name string) *fsm.Table {
+		if table, isReplaced := replaced[name]; isReplaced {
+			return table
+		}
+		return tables(name)
+	}
+}
+
+// A Site consists of Postfix instances, as one caller sees them. It is not safe for concurrent use.
 type Site struct {
 	instances []*instance
 	uses      map[string][]use // of all instances, by raft table
 	sees      func(table, key string) bool
+	sources   map[string]*file // of the raft tables, if they have been loaded from files
 }
 
 // NewSite returns a Site. sees reports whether the caller may see an entry of a raft table; nil means that it may see
@@ -85,6 +100,9 @@ type Report struct {
 	Undecided int
 	Why       string
 
+	// Sampled counts the addresses that were not traced, because others of their domain stood for them.
+	Sampled int
+
 	// Affected lists a few addresses whose mail the change concerns, those with problems first.
 	Affected []string
 }
@@ -108,105 +126,47 @@ func (s *Site) Review(ctx context.Context, change Change) Report {
 		c := newChecker(ctx, inst, found, change.Before, change.After)
 		c.review(change)
 	}
+	found.group()
 	return found.finish()
 }
 
-// Audit returns all problems of the named tables, or of the whole site if there are no names. When ctx ends, it counts the
-// remaining entries as unchecked.
+// Audit returns all problems of the named raft tables. Without names it covers the whole site, with the configurations and the
+// files of the instances. When ctx ends, it counts the remaining entries as unchecked.
 func (s *Site) Audit(ctx context.Context, tables Tables, names []string) Report {
-	found := newFindings(s, maxAuditProblems)
-	isWanted := func(table string) bool {
-		return len(names) == 0 || slices.Contains(names, table)
+	return s.audit(ctx, tables, func(table string) bool { return len(names) == 0 || slices.Contains(names, table) })
+}
+
+// AuditFiles is Audit for the configurations and the tables outside postraft.
+func (s *Site) AuditFiles(ctx context.Context, tables Tables) Report {
+	return s.audit(ctx, tables, func(table string) bool { return table == "" || isFileTable(table) })
+}
+
+// audit checks the wanted tables. The empty name stands for the configuration and the tables outside postraft.
+func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table string) bool) Report {
+	files := newFiles()
+	withFiles := s
+	if s.sees == nil && isWanted("") {
+		withFiles = s.loadFiles(files)
 	}
-	for _, inst := range s.instances {
-		c := newChecker(ctx, inst, found, nil, tables)
-		if s.sees == nil {
-			c.auditConfiguration(isWanted)
+
+	found := newFindings(withFiles, maxAuditProblems)
+	if s.sees == nil {
+		for _, inst := range s.instances {
+			newChecker(ctx, inst, found, nil, tables).auditConfiguration(isWanted)
 		}
-		for _, table := range inst.tableNames() {
-			if isWanted(table) {
-				c.auditTable(table)
-			}
-		}
+	}
+	for _, skipped := range files.skipped {
+		found.add(skipped)
+	}
+	for _, inst := range withFiles.instances {
+		c := newChecker(ctx, inst, found, nil, files.besides(tables))
+		c.files = files
+		c.audit(isWanted)
 	}
 	return found.finish()
 }
 
 // canSee reports whether the caller may see an entry.
 func (s *Site) canSee(table, key string) bool {
-	return table != dict.TokenTable && (s.sees == nil || s.sees(table, key))
-}
-
-// A problemID identifies problems that would tell the reader the same thing.
-type problemID struct {
-	kind    api.ProblemKind
-	table   string
-	key     string
-	line    int
-	message string // only for a problem that is not about an entry
-}
-
-// findings collects the problems of all instances.
-type findings struct {
-	site   *Site
-	limit  int
-	report Report
-	seen   map[problemID]bool
-
-	troubled []string // addresses with a problem
-	changed  []string // other addresses that the change concerns
-}
-
-func newFindings(site *Site, limit int) *findings {
-	return &findings{
-		site:  site,
-		limit: limit,
-		seen:  map[problemID]bool{},
-	}
-}
-
-// add records a problem, unless it is known already.
-func (f *findings) add(problem api.Problem) {
-	id := problemID{
-		kind:  problem.Kind,
-		table: problem.Table,
-		key:   problem.Key,
-		line:  problem.Line,
-	}
-	if problem.Key == "" {
-		id.message = problem.Message
-	}
-	if f.seen[id] {
-		return
-	}
-	f.seen[id] = true
-
-	if f.site.canSee(problem.Table, problem.Key) {
-		f.report.Problems = append(f.report.Problems, problem)
-	} else {
-		f.report.Hidden++
-	}
-}
-
-// isFull reports whether the search should end.
-func (f *findings) isFull() bool {
-	return len(f.seen) >= f.limit
-}
-
-// noteAddress appends the address for an entry to a list of affected addresses, if that has room and the caller may see it.
-func (f *findings) noteAddress(list *[]string, e entry, address string) {
-	if len(*list) < maxAffected && f.site.canSee(e.table, e.key) && !slices.Contains(*list, address) {
-		*list = append(*list, address)
-	}
-}
-
-func (f *findings) finish() Report {
-	// The changed addresses explain the others, so one of them is always shown.
-	troubled := f.troubled[:min(len(f.troubled), maxAffected-1)]
-	for _, address := range slices.Concat(troubled, f.changed) {
-		if len(f.report.Affected) < maxAffected && !slices.Contains(f.report.Affected, address) {
-			f.report.Affected = append(f.report.Affected, address)
-		}
-	}
-	return f.report
+	return !dict.IsReserved(table) && (s.sees == nil || s.sees(table, key))
 }

@@ -118,11 +118,11 @@ func TestSite_MissingTable(t *testing.T) {
 	}
 }
 
-// TestReview_Uncertainty ensures that what could not be checked is counted, and is neither a problem nor a success.
+// TestReview_Uncertainty ensures that what could not be checked is reported, and is neither a fault nor a success.
 func TestReview_Uncertainty(t *testing.T) {
 	const write = "aliases new@example.com nobody@example.com"
 	report := site{params: params{"virtual_alias_maps": "proxy:raft:aliases " + unreadableTable}}.review(t, write)
-	if len(report.Problems) > 0 || report.Undecided == 0 || report.Why == "" {
+	if summarize(report) != "unchecked aliases" || report.Undecided == 0 || report.Why == "" {
 		t.Errorf("with an unreadable table: %+v", report)
 	}
 

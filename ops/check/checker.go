@@ -32,6 +32,9 @@ type entry struct {
 	value  string
 	line   int // of a rule; 0 for a fixed key
 	origin origin
+
+	isCovered bool // the value is a permanent one that a temporary value hides
+	isNetwork bool // the rule has been put into a cidr table on its own
 }
 
 func (e entry) isRule() bool {
@@ -53,6 +56,13 @@ type checker struct {
 	exactTraces int         // see maxExactTraces
 	suggestions int         // see maxSuggestions
 	seeds       *seeds      // nil in an audit
+
+	causes      []cause               // the entries that concern whole domains
+	lostDomains map[string]bool       // those for which a cause has been reported
+	domains     map[string]*domainUse // of the added addresses; see checkHosted
+	undecided   map[string]undecided  // by table
+	listings    map[string]*fsm.Table // see listingOf
+	files       *files                // nil unless this is an audit
 }
 
 func newChecker(ctx context.Context, inst *instance, found *findings, before, after Tables) *checker {
@@ -63,6 +73,11 @@ func newChecker(ctx context.Context, inst *instance, found *findings, before, af
 		before:   before,
 		after:    after,
 		tracer:   inst.TracerAt(after),
+
+		domains:     map[string]*domainUse{},
+		undecided:   map[string]undecided{},
+		lostDomains: map[string]bool{},
+		listings:    map[string]*fsm.Table{},
 	}
 	c.tracer.Hidden = nil // See checker.probe for what a restricted caller learns.
 	c.screen = newScreen(inst, c.tracer, after)
@@ -92,7 +107,22 @@ func (c *checker) review(change Change) {
 		}
 	}
 	c.flush()
+	c.checkEffects(change.Before, slices.Collect(maps.Keys(change.Entries)))
 	c.checkDependents()
+	c.checkHosted()
+	c.reportUndecided()
+}
+
+// audit checks the entries of the wanted tables.
+func (c *checker) audit(isWanted func(table string) bool) {
+	for _, table := range c.tableNames() {
+		if isWanted(table) {
+			c.auditTable(table)
+		}
+	}
+	c.checkEffects(c.withoutCauses(), nil)
+	c.checkHosted()
+	c.reportUndecided()
 }
 
 // reviewEntries checks the changes of a table with fixed keys.
@@ -114,8 +144,10 @@ func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
 		c.noteChange(e, uses)
 
 		if change.New == nil {
+			c.noteRemovedCause(e, uses)
 			c.reviewRemoval(e, uses)
 		} else {
+			c.noteWrittenCause(e, uses)
 			c.checkEntry(e, uses)
 			c.seedWrite(e, uses)
 		}
@@ -132,7 +164,9 @@ func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
 	for change := range changes {
 		if change.New != nil && !c.mustStop() {
 			// A new network is the first line of the table.
-			c.checkEntry(entry{table: table, key: string(change.Key), value: string(change.New), line: 1}, c.uses[table])
+			e := entry{table: table, key: string(change.Key), value: string(change.New), line: 1, isNetwork: true}
+			c.checkEntry(e, c.uses[table])
+			c.noteRuleCause(e, c.uses[table])
 		}
 	}
 }
@@ -155,12 +189,15 @@ func (c *checker) reviewRules(table string, before, after *fsm.Table) {
 			c.found.report.Unchecked++
 		default:
 			c.checkEntry(e, uses)
+			c.noteRuleCause(e, uses)
 		}
 	}
+	c.checkRules(table, before)
 
 	// Nobody can tell which addresses a rule concerns.
-	if hasRole(uses, roleAliases) || hasRole(uses, roleRecipients) || hasRole(uses, roleDomains) {
+	if hasRole(uses, roleAliases, roleCanonical, roleRecipients, roleDomains, roleRelocated, roleTransport) {
 		c.seeds.addEverything()
+		c.causes = append(c.causes, cause{entry: entry{table: table}})
 	}
 }
 
@@ -180,6 +217,9 @@ func (c *checker) checkEntry(e entry, uses []use) {
 		return
 	}
 	c.checkValue(e, uses)
+	if e.origin == added && !e.isRule() {
+		c.noteDomain(e, uses)
+	}
 
 	if isNewDomain(e, uses) {
 		c.enqueue(candidate{entry: e, kind: newDomain})
@@ -205,10 +245,8 @@ func (c *checker) noteChange(e entry, uses []use) {
 	if len(c.found.changed) == maxAffected {
 		return
 	}
-	isAboutRecipients := slices.ContainsFunc(uses, func(u use) bool {
-		return u.role == roleAliases || u.role == roleRecipients || u.role == roleDomains || u.role == roleTransport ||
-			u.Restriction == "check_recipient_access"
-	})
+	isAboutRecipients := hasRole(uses, roleAliases, roleCanonical, roleRecipients, roleRelocated, roleDomains, roleTransport) ||
+		hasRestriction(uses, recipientAccess)
 	if isAboutRecipients && !strings.HasSuffix(e.key, "@") && strings.ContainsAny(e.key, "@.") {
 		c.found.noteAddress(&c.found.changed, e, sampleAddress(e.key))
 	}
@@ -220,12 +258,13 @@ func (c *checker) checkDropped(table string) {
 	if parameter == "" {
 		return
 	}
-	c.found.add(api.Problem{
+	problem := api.Problem{
 		Kind:    api.MissingTable,
 		Table:   table,
 		Message: fmt.Sprintf("%s in %s/main.cf needs the table, so Postfix defers mail without it", parameter, c.config.Dir()),
 		Hint:    "change main.cf on every relay first",
-	})
+	}
+	c.found.add(problem.OnNodes(c.nodes()...))
 }
 
 // auditTable checks all entries of a table that the caller may see.
@@ -241,7 +280,16 @@ func (c *checker) auditTable(table string) {
 			c.found.report.Unchecked++
 		default:
 			c.checkEntry(e, uses)
+			c.noteExistingCause(e, uses)
 		}
+	}
+	for e := range coveredEntries(table, c.after(table)) {
+		if alias, isAlias := asAlias(e, uses); isAlias && c.found.site.canSee(table, e.key) {
+			c.enqueue(alias)
+		}
+	}
+	if dict.IsPattern(c.after(table).Type) {
+		c.checkRules(table, nil)
 	}
 	c.flush()
 }
@@ -272,39 +320,29 @@ func (c *checker) auditConfiguration(isWanted func(table string) bool) {
 func (c *checker) addConfigProblem(table string, problem conf.Problem) {
 	kind := api.ProblemKind(problem.Kind)
 	prefix := c.config.Dir() + ": "
-	isKnown := slices.ContainsFunc(c.found.report.Problems, func(p api.Problem) bool {
+	reported := api.Problem{Kind: kind, Table: table, Message: prefix + problem.Message, Hint: problem.Hint}
+	position := slices.IndexFunc(c.found.report.Problems, func(p api.Problem) bool {
 		return table != "" && p.Table == table && p.Kind == kind && strings.HasPrefix(p.Message, prefix)
 	})
-	if !isKnown {
-		c.found.add(api.Problem{
-			Kind:    kind,
-			Table:   table,
-			Message: prefix + problem.Message,
-			Hint:    problem.Hint,
-		})
+	if position >= 0 {
+		reported = c.found.report.Problems[position]
 	}
+	c.found.add(reported.OnNodes(c.nodes()...))
 }
 
-// report records a problem of an entry.
-func (c *checker) report(e entry, kind api.ProblemKind, message, hint string) {
-	c.reportWithCorrection(e, kind, message, hint, correction{})
-}
-
-// reportWithCorrection is report for a problem that a correction may solve.
-func (c *checker) reportWithCorrection(e entry, kind api.ProblemKind, message, hint string, fix correction) {
-	if len(c.found.site.instances) > 1 && c.found.site.sees == nil {
-		message += " (" + c.config.Dir() + ")"
+// coveredEntries yields the permanent values of a table with fixed keys that return when temporary ones expire.
+func coveredEntries(name string, table *fsm.Table) iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		if table.TemporaryLen() == 0 || dict.IsPattern(table.Type) {
+			return
+		}
+		for key, item := range table.AnnotatedItems() {
+			isCovered := item.IsTemporary() && item.Permanent.Value != nil
+			if isCovered && !yield(entry{table: name, key: string(key), value: string(item.Permanent.Value), isCovered: true}) {
+				return
+			}
+		}
 	}
-	c.found.add(api.Problem{
-		Kind:       kind,
-		Table:      e.table,
-		Key:        e.key,
-		Line:       e.line,
-		Message:    message,
-		Hint:       hint,
-		Mistake:    fix.mistake,
-		Suggestion: fix.suggestion,
-	})
 }
 
 // entriesOf yields the entries or the rules of a table.

@@ -2,9 +2,11 @@ package check
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route"
 )
 
 const (
@@ -46,7 +48,7 @@ func (c *checker) newSeeds() *seeds {
 func (c *checker) aliasTables() []string {
 	var names []string
 	for _, name := range c.tableNames() {
-		if (hasRole(c.uses[name], roleAliases) || hasRole(c.uses[name], roleLocalAliases)) && c.after(name) != nil {
+		if hasRole(c.uses[name], roleAliases, roleLocalAliases, roleCanonical, roleBCC) && c.after(name) != nil {
 			names = append(names, name)
 		}
 	}
@@ -107,8 +109,11 @@ func (c *checker) seedRemoval(e entry, uses []use) {
 
 // seedWrite follows up on a written entry that is not an alias. A new recipient harms nobody.
 func (c *checker) seedWrite(e entry, uses []use) {
-	if isNewDomain(e, uses) || (c.seeds.isSmallSite && hasRole(uses, roleTransport)) {
+	if isNewDomain(e, uses) || hasRole(uses, roleTransport) && (c.seeds.isSmallSite || c.refusesMail(e.value)) {
 		c.seedRoute(e.key)
+	}
+	if hasRole(uses, roleRelocated, roleCanonical) {
+		c.seed(e.key)
 	}
 }
 
@@ -143,6 +148,9 @@ func (c *checker) checkDependents() {
 				return
 			}
 		}
+		if archive := c.config.Value("always_bcc"); archive != "" && sought.isNamedIn([]byte(archive)) {
+			c.enqueue(candidate{entry: entry{key: "always_bcc", origin: unchanged}, kind: recipientList, members: archive})
+		}
 		c.flush()
 	}
 }
@@ -166,6 +174,11 @@ func (c *checker) scan(name string, sought *wanted) bool {
 		return true // All its entries are new.
 	}
 
+	for e := range coveredEntries(name, after) {
+		if sought.isNamedIn([]byte(e.value)) {
+			c.enqueueDependent(e)
+		}
+	}
 	visited := 0
 	for key, value := range sought.likelyEntries(after) {
 		visited++
@@ -189,9 +202,17 @@ func (c *checker) scan(name string, sought *wanted) bool {
 func (c *checker) enqueueDependent(e entry) {
 	e.origin = unchanged
 	alias, isAlias := asAlias(e, c.uses[e.table])
-	if isAlias {
+	if isAlias && !c.leadsToLostDomain(alias.members) {
 		c.enqueue(alias)
 	}
+}
+
+// leadsToLostDomain reports whether a member is in a domain that is reported as broken. That report stands for the aliases too.
+func (c *checker) leadsToLostDomain(members string) bool {
+	return len(c.lostDomains) > 0 && slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
+		_, domain := splitAddress(member)
+		return c.lostDomains[domain]
+	})
 }
 
 // aliasDomainsOf returns the domains with an entry "@alias @target", which gives each address in the target domain a second

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// An Instance is one Postfix instance. All fields are required.
+// An Instance is one Postfix instance, or the equal ones of several relays. The first four fields are required.
 type Instance struct {
 	// Tracer reads the configuration, the files, and the tables that are not raft tables. Its Foreign function limits
 	// what the caller learns about other domains.
@@ -26,6 +26,30 @@ type Instance struct {
 
 	// Batch calls work until all its lookups have had real answers. Only the results of the last call count.
 	Batch func(work func())
+
+	// Relays lists the nodes that have this configuration.
+	Relays []Relay
+
+	// Addresses returns some keys of a table outside postraft that are addresses in the given domains. No domains means any.
+	Addresses func(table string, domains []string) ([]string, error)
+
+	// ReadSource returns the source text of a table outside postraft, which is a file. With it, an audit covers those tables too.
+	ReadSource func(table string) (Source, error)
+}
+
+// A Relay is a node with an Instance.
+type Relay struct {
+	Name   string
+	Config *conf.Config // equal to that of the Instance, except for the name and the addresses of the host
+}
+
+// nodes returns the names of the relays.
+func (i Instance) nodes() []string {
+	var names []string
+	for _, relay := range i.Relays {
+		names = append(names, relay.Name)
+	}
+	return names
 }
 
 // TracerAt returns the tracer of the instance for the given versions of the raft tables.
@@ -36,7 +60,7 @@ func (i Instance) TracerAt(tables Tables) route.Tracer {
 		if name == "" {
 			return i.lookupOther(query)
 		}
-		if name == dict.TokenTable {
+		if dict.IsReserved(name) {
 			return route.Answer{}, errors.New("the table of tokens is not for Postfix")
 		}
 		return lookupRaft(tables(name), query)
@@ -53,6 +77,9 @@ func (i Instance) TracerAt(tables Tables) route.Tracer {
 
 // lookupOther answers a query from a table that is not a raft table.
 func (i Instance) lookupOther(query route.Query) (route.Answer, error) {
+	if answer, isBuiltIn := lookupBuiltIn(query); isBuiltIn {
+		return answer, nil
+	}
 	answer, err := i.Tracer.Lookup(query)
 	isAccount := strings.HasPrefix(dict.TrimProxy(query.Table), "unix:")
 	if err == nil && !answer.Found && isAccount && i.Tracer.Config.UsesOwnSockets() {
@@ -98,7 +125,7 @@ func newInstance(described Instance) *instance {
 	for _, service := range inst.config.Services() {
 		for _, table := range service.Tables() {
 			name := inst.RaftTable(table.Table)
-			if name != "" && name != dict.TokenTable {
+			if name != "" && !dict.IsReserved(name) {
 				inst.addUse(name, use{TableUse: table, role: roleOf(table), service: service})
 			}
 		}

@@ -60,9 +60,15 @@ func takesAddresses(uses []use) bool {
 
 // keyFlaw returns why a key cannot match in one use of its table.
 func (c *checker) keyFlaw(e entry, u use) flaw {
-	var found flaw
+	found := syntaxFlaw(e.key)
+	switch {
+	case u.role == roleOther || u.role == roleLocalAliases || u.role == roleContent || u.role == roleOutboundContent:
+		return flaw{}
+	case found.why != "":
+		return found
+	}
 	switch u.role {
-	case roleAliases, roleRecipients:
+	case roleAliases, roleRecipients, roleCanonical, roleRelocated, roleBCC:
 		found = addressKeyFlaw(e.key, u)
 	case roleDomains:
 		found = c.domainKeyFlaw(e, u)
@@ -81,6 +87,25 @@ func (c *checker) keyFlaw(e entry, u use) flaw {
 		return flaw{why: "Postfix looks up keys in lower case", hint: "store it without --no-fold"}
 	}
 	return found
+}
+
+// syntaxFlaw checks for a key in the syntax of another kind of table.
+func syntaxFlaw(key string) flaw {
+	stem, hasPunctuation := strings.CutSuffix(key, ":")
+	if !hasPunctuation {
+		stem, hasPunctuation = strings.CutSuffix(key, ",")
+	}
+	isExpression := strings.HasPrefix(key, "/") && strings.LastIndexByte(key, '/') > 0 || strings.HasPrefix(key, "^") || strings.Contains(key, `\.`)
+	switch {
+	case isExpression:
+		return flaw{why: "only a regexp or pcre table understands a regular expression", hint: "put it into such a table"}
+	case hasPunctuation && !strings.Contains(stem, ":"):
+		return flaw{why: "the punctuation at its end is part of the key", hint: "write " + shorten(stem)}
+	case strings.HasSuffix(key, ".") && len(key) > 1:
+		return flaw{why: "Postfix looks up names and networks without a dot at the end", hint: "write " + shorten(strings.TrimRight(key, "."))}
+	default:
+		return flaw{}
+	}
 }
 
 // addressKeyFlaw checks a key of virtual(5), or of a table with the same keys.
@@ -176,10 +201,11 @@ func (c *checker) patternKeyFlaw(e entry, u use, feature string) flaw {
 
 // networkKeyFlaw checks a key that stands for a client.
 func networkKeyFlaw(key string) flaw {
-	if !strings.Contains(key, "/") {
-		return flaw{}
+	bare := strings.NewReplacer("[", "", "]", "").Replace(key)
+	if _, err := netip.ParseAddr(bare); err == nil && bare != key {
+		return flaw{why: "Postfix looks up the address of a client without brackets", hint: "write " + bare}
 	}
-	_, err := netip.ParsePrefix(key)
+	_, err := netip.ParsePrefix(bare)
 	if err != nil {
 		return flaw{}
 	}

@@ -1,10 +1,12 @@
 package check
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -17,6 +19,17 @@ type fault struct {
 	kind    api.ProblemKind
 	address string
 	reason  string
+
+	// mayBeIntended is true for a copy that is discarded, or that is refused in a domain which is not hosted.
+	mayBeIntended bool
+}
+
+// cause returns what other aliases with the same fault have in common.
+func (f fault) cause() string {
+	if f.kind == api.UnknownTransport || f.kind == api.AliasLoop {
+		return f.reason
+	}
+	return strings.ToLower(f.address)
 }
 
 func (f fault) isSameAs(other fault) bool {
@@ -50,7 +63,17 @@ func (o outcome) isWorseThan(before outcome) bool {
 // For a caller that is restricted to domains, the trace of its own entries does not enter other domains. It could
 // otherwise find out which addresses exist there.
 func (c *checker) probe(cand *candidate, tables Tables) outcome {
-	return c.probeWith(cand, c.TracerAt(tables))
+	return c.probeWith(cand, c.TracerAt(cand.uncovering(tables)))
+}
+
+// uncovering returns the tables as they will be once the permanent value of a covered entry has returned.
+func (e entry) uncovering(tables Tables) Tables {
+	if !e.isCovered {
+		return tables
+	}
+	editor := tables(e.table).EditItems()
+	editor.Set([]byte(e.key), editor.Item([]byte(e.key)).WithoutTemporary())
+	return tables.with(map[string]*fsm.Table{e.table: editor.Table()})
 }
 
 // mayHaveFault reports whether an alias that has passed the screen is worth a probe. It takes the tables outside postraft
@@ -58,7 +81,7 @@ func (c *checker) probe(cand *candidate, tables Tables) outcome {
 func (c *checker) mayHaveFault(cand *candidate) bool {
 	raftOnly := c.Instance
 	raftOnly.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
-	return slices.ContainsFunc(c.probeWith(cand, raftOnly.TracerAt(c.after)).faults, func(f fault) bool {
+	return slices.ContainsFunc(c.probeWith(cand, raftOnly.TracerAt(cand.uncovering(c.after))).faults, func(f fault) bool {
 		return f.kind != api.UnknownRecipient // The screen has found the recipients.
 	})
 }
@@ -76,6 +99,10 @@ func (c *checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		table := c.RaftTable(query.Table)
 		answer, err := lookup(query)
+		if err != nil && c.listsRecipients(query.Table) {
+			// The trace carries on, because Postfix itself does not look up the members of an alias there.
+			result.undecided = fmt.Sprintf("%s: %v", query.Table, err)
+		}
 		if answer.Found {
 			usesEntry = usesEntry || (table == cand.table && isSameKey(query.Key, cand.key))
 			result.isPrivate = result.isPrivate || (site.sees != nil && (table == "" || !site.sees(table, query.Key)))
@@ -96,6 +123,11 @@ func (c *checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 		result.faults = nil
 	}
 	return result
+}
+
+// listsRecipients reports whether a table, as main.cf names it, has the recipients of mailbox or relay domains.
+func (c *checker) listsRecipients(table string) bool {
+	return strings.Contains(c.config.Value("virtual_mailbox_maps"), table) || strings.Contains(c.config.Value("relay_recipient_maps"), table)
 }
 
 func isSameKey(looked, stored string) bool {
@@ -152,6 +184,11 @@ func (c *checker) addDestination(result *outcome, cand *candidate, dest route.De
 		}
 	case kind != "":
 		result.addFault(fault{kind: kind, address: dest.Address, reason: dest.Reason})
+	case isRefused(dest) && !isAboutDomain && !isSameKey(dest.Address, cand.key) && localPart != anyLocalPart:
+		_, domain := splitAddress(dest.Address)
+		class, _ := c.tracer.Classify(domain)
+		mayBeIntended := dest.Cause == route.CauseDiscarded || class.Class == ""
+		result.addFault(fault{kind: api.MailLost, address: dest.Address, reason: dest.Reason, mayBeIntended: mayBeIntended})
 	case dest.Status == route.StatusDelivered:
 		result.delivered[strings.ToLower(dest.Address)] = true
 	case dest.Cause == route.CauseLookupFailure && !isAboutDomain && len(route.ParseAddresses(cand.members)) == 0:
@@ -159,6 +196,11 @@ func (c *checker) addDestination(result *outcome, cand *candidate, dest route.De
 	case dest.Cause == route.CauseLookupFailure, dest.Status == route.StatusUnknown && !c.isForeign(dest.Address):
 		result.undecided = dest.Reason
 	}
+}
+
+// isRefused reports whether an entry has asked for the end of a copy: in relocated(5), or with the error or discard transport.
+func isRefused(dest route.Destination) bool {
+	return dest.Cause == route.CauseDiscarded || dest.Cause == "" && (dest.Status == route.StatusBounced || dest.Status == route.StatusDeferred)
 }
 
 func (o *outcome) addFault(added fault) {

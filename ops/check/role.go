@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/ops/route/conf"
@@ -22,6 +23,11 @@ const (
 	roleContent                     // header_checks(5) in cleanup(8)
 	roleOutboundContent             // header_checks(5) in smtp(8) and lmtp(8)
 	roleNetworks                    // mynetworks
+	roleCanonical                   // canonical(5) for senders too, so a target need not be a recipient
+	roleRelocated                   // relocated(5)
+	roleBCC                         // addresses, and the recipient of a copy
+	roleRelayhost                   // senders, and their next hops
+	roleTLSPolicy                   // smtp_tls_policy_maps
 )
 
 // The parameters that this package treats specially.
@@ -70,6 +76,16 @@ func roleOf(table conf.TableUse) role {
 		return rolePostscreen
 	case "mynetworks":
 		return roleNetworks
+	case "canonical_maps":
+		return roleCanonical
+	case "relocated_maps":
+		return roleRelocated
+	case "sender_bcc_maps", "recipient_bcc_maps":
+		return roleBCC
+	case "sender_dependent_relayhost_maps":
+		return roleRelayhost
+	case "smtp_tls_policy_maps", "lmtp_tls_policy_maps":
+		return roleTLSPolicy
 	}
 
 	switch {
@@ -82,12 +98,22 @@ func roleOf(table conf.TableUse) role {
 	}
 }
 
-// hasRole reports whether one of the uses has a role.
-func hasRole(uses []use, wanted role) bool {
+// hasRole reports whether one of the uses has one of some roles.
+func hasRole(uses []use, wanted ...role) bool {
 	for i := range uses {
-		if uses[i].role == wanted {
+		if slices.Contains(wanted, uses[i].role) {
 			return true
 		}
 	}
 	return false
+}
+
+// hasRestriction reports whether one of the uses is that of an access table in one of some restrictions.
+func hasRestriction(uses []use, names ...string) bool {
+	return slices.ContainsFunc(uses, func(u use) bool { return slices.Contains(names, u.Restriction) })
+}
+
+// hasParameter reports whether one of the uses is that of a parameter.
+func hasParameter(uses []use, parameter string) bool {
+	return slices.ContainsFunc(uses, func(u use) bool { return u.Parameter == parameter })
 }

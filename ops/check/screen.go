@@ -2,6 +2,7 @@ package check
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,6 +33,8 @@ type screen struct {
 	sources map[string][]source    // by parameter
 	domains map[string]*domainInfo // nil for a domain whose class is not known
 	weights map[string]int         // of the aliases that are members of others
+
+	refusals map[string]bool // see learnRefusals
 
 	key    []byte // a buffer for lookups
 	failed bool   // a lookup for the current alias has failed
@@ -77,6 +80,56 @@ func newScreen(inst *instance, tracer route.Tracer, tables Tables) *screen {
 func (s *screen) forget() {
 	clear(s.domains)
 	clear(s.weights)
+}
+
+// learnRefusals makes the screen suspect the members that have moved, or whose transport refuses mail. That takes a scan of those
+// tables, which only a change of many aliases is worth.
+func (s *screen) learnRefusals() {
+	if s.refusals != nil {
+		return
+	}
+	s.refusals = map[string]bool{}
+	for name, uses := range s.instance.uses {
+		table := s.tables(name)
+		if table == nil || dict.IsPattern(table.Type) || !hasRole(uses, roleRelocated, roleTransport) {
+			continue
+		}
+		for key, value := range table.After(nil) {
+			if hasRole(uses, roleRelocated) || s.instance.refusesMail(string(value)) {
+				s.refusals[string(key)] = true
+			}
+		}
+	}
+}
+
+// findLoop returns a path of virtual aliases that starts at one with the given members, and ends where it has been before. It returns nil
+// if it finds none, as when the expansion is merely too large.
+func (s *screen) findLoop(alias, members string) []string {
+	path := []string{alias}
+	isDone := map[string]bool{}
+	var search func(members string) bool
+	search = func(members string) bool {
+		for _, member := range route.ParseAddresses(strings.ToLower(members)) {
+			if !strings.Contains(member, "@") {
+				member += s.origin
+			}
+			if member == path[len(path)-1] || isDone[member] || len(isDone)+len(path) > s.limit {
+				continue
+			}
+			isLoop := slices.Contains(path, member)
+			path = append(path, member)
+			if isLoop || search(s.lookup(s.sourcesOf(virtualAliasMaps), member, false)) {
+				return true
+			}
+			path = path[:len(path)-1]
+			isDone[member] = true
+		}
+		return false
+	}
+	if !search(members) {
+		return nil
+	}
+	return path
 }
 
 // weigh returns the weight of the alias with the given key and members, or suspect.
@@ -133,6 +186,9 @@ func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 		}
 	}
 
+	if len(s.refusals) > 0 && (s.refusals[address] || s.refusals[name] || s.refusals["@"+name] || s.refusals[localPart]) {
+		return suspect
+	}
 	if domain.acceptsAll {
 		return 1
 	}

@@ -47,8 +47,8 @@ func baseParams() params {
 		"insiders":                  "permit_mynetworks, reject",
 		"header_checks":             "proxy:raft:headers",
 		"smtp_header_checks":        "proxy:raft:outbound",
-		"proxy_read_maps":           "proxy:raft:" + strings.Join(slices.Sorted(maps.Keys(baseTexts())), " proxy:raft:"),
 
+		"access_map_reject_code":             "554",
 		"append_at_myorigin":                 "yes",
 		"default_transport":                  "smtp",
 		"local_transport":                    "local",
@@ -74,6 +74,8 @@ proxymap unix - - n - 1 postraft_proxymap
 smtp     unix - - n - - smtp
 relay    unix - - n - - smtp
 local    unix - n n - - local
+lmtp     unix - - n - - lmtp
+discard  unix - - n - - discard
 error    unix - - n - - error
 retry    unix - - n - - error
 mailman  unix - n n - - pipe user=nobody argv=/bin/true
@@ -144,7 +146,9 @@ type site struct {
 // open returns the site and its tables.
 func (s site) open(t *testing.T) (*check.Site, version) {
 	t.Helper()
+	names := slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(baseTexts())), maps.Keys(s.more)))))
 	parameters := baseParams()
+	parameters["proxy_read_maps"] = "proxy:raft:" + strings.Join(names, " proxy:raft:")
 	maps.Copy(parameters, s.params)
 	config, err := conf.Load(conf.Source{Dir: "/etc/postfix", Parameters: parameters, MasterCF: masterCF})
 	if err != nil {
@@ -162,8 +166,8 @@ func (s site) open(t *testing.T) (*check.Site, version) {
 	}
 
 	tables := version{}
-	for name, text := range baseTexts() {
-		tables[name] = parseTable(t, name, text+"\n"+s.more[name])
+	for _, name := range names {
+		tables[name] = parseTable(t, name, baseTexts()[name]+"\n"+s.more[name])
 	}
 	return check.NewSite([]check.Instance{instance}, s.sees), tables
 }

@@ -24,6 +24,9 @@ var (
 	// replyAction matches the values of access(5) that start with a digit: an SMTP reply, or a number, which means OK.
 	replyAction = regexp.MustCompile(`^([45]\d\d[ \t]+[^ \t]|\d+$)`)
 
+	// bareReplyCode matches a number that is meant as a refusal.
+	bareReplyCode = regexp.MustCompile(`^[45]\d\d$`)
+
 	// headerLine matches the start of a message header.
 	headerLine = regexp.MustCompile(`^[!-9;-~]+[ \t]*:`)
 )
@@ -48,6 +51,12 @@ func (c *checker) checkValue(e entry, uses []use) {
 			if !strings.EqualFold(e.value, "DUNNO") {
 				c.checkTransport(e, e.value)
 			}
+		case roleRelayhost:
+			if !strings.EqualFold(e.value, "DUNNO") {
+				c.checkNextHop(e, "smtp", e.value)
+			}
+		case roleTLSPolicy:
+			c.checkTLSPolicy(e)
 		}
 	}
 }
@@ -72,6 +81,9 @@ func (c *checker) checkAccessAction(e entry, u *use) {
 	switch {
 	case slices.Contains(accessActions, strings.ToUpper(keyword)):
 		c.checkArgument(e, keyword, argument, true)
+	case bareReplyCode.MatchString(e.value):
+		message := fmt.Sprintf("the value for %s is only the number %s, which Postfix takes for OK", shorten(e.key), e.value)
+		c.report(e, api.InvalidValue, message, "add a text after the code, or write REJECT")
 	case replyAction.MatchString(e.value) || dependsOnKey(e, keyword):
 	case e.value == "":
 		c.reportAction(e, "is empty, so Postfix defers mail", "give it an action of access(5)")
@@ -151,8 +163,17 @@ func (c *checker) checkArgument(e entry, keyword, argument string, prependsHeade
 
 // checkTransport checks a value of the form transport:nexthop.
 func (c *checker) checkTransport(e entry, value string) {
-	transport, _, hasColon := strings.Cut(value, ":")
-	if transport == "" || dependsOnKey(e, transport) || c.config.Transport(transport) != nil {
+	transport, nexthop, hasColon := strings.Cut(value, ":")
+	if transport == "" && !strings.HasPrefix(nexthop, "unix:") && !strings.HasPrefix(nexthop, "inet:") {
+		c.checkNextHop(e, "smtp", nexthop)
+	}
+	if transport == "" || dependsOnKey(e, transport) {
+		return
+	}
+	if service := c.config.Transport(transport); service != nil {
+		if service.Command() == "smtp" || service.Command() == "lmtp" {
+			c.checkNextHop(e, service.Command(), nexthop)
+		}
 		return
 	}
 
@@ -172,7 +193,7 @@ func (c *checker) checkTransport(e entry, value string) {
 		hint = "write transport:nexthop, such as smtp:[mail.example.com]"
 	}
 	message := fmt.Sprintf("%s names the transport %q, which master.cf lacks, so mail stays in the queue", shorten(e.key), shorten(transport))
-	c.report(e, api.UnknownTransport, message, hint)
+	c.reportCaused(e, api.Problem{Kind: api.UnknownTransport, Message: message, Hint: hint}, transport)
 }
 
 // reportAction reports an invalid action. why completes the sentence "The value for KEY ...".

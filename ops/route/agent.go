@@ -206,6 +206,10 @@ func (a *agent) commandReinjection(transport string) conf.Reinjection {
 func (a *agent) deliverSMTP(batch []delivery) []Destination {
 	first := batch[0]
 	protocol := a.service.Command()
+	if err := CheckNextHop(protocol, first.nexthop); err != nil {
+		why := a.recorder.explainCause(CauseInvalidNextHop, first.parameter, "The next hop %s stops %s(8), because %v.", first.nexthop, protocol, err)
+		return sameFate(batch, StatusDeferred, why)
+	}
 	way := a.smtpReinjection(first)
 	if protocol == "smtp" && a.instance.LoopsBack(first.nexthop) {
 		return a.bounceLoop(batch)
@@ -278,11 +282,11 @@ func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, m
 
 // handOver returns the destination of a copy that leaves Postfix. It warns of a recipient that is missing from the tables
 // of its virtual mailbox or relay domain, as when an alias names a deleted mailbox: the SMTP server has validated only the
-// address that the client sent.
+// address that the client sent. An address with its own transport goes to a server that those tables know nothing about.
 func (a *agent) handOver(d delivery, reason string) Destination {
 	dest := delivered(d, reason)
 	parameter := d.class.recipientsParameter
-	if d.class == localClass || a.config.peek(parameter) == "" {
+	if d.class == localClass || d.hasOwnTransport || a.config.peek(parameter) == "" {
 		return dest
 	}
 

@@ -83,6 +83,14 @@ func (tracer Tracer) Destinations(address string) []Destination {
 	return destinations
 }
 
+// TraceTables is Trace for a caller that is concerned only with the content of the tables. It is brief, and assumes that every daemon
+// starts.
+func (tracer Tracer) TraceTables(m Mail) (Result, error) {
+	tracer.Brief = true
+	tracer.ignoreFaults = true
+	return tracer.Trace(m)
+}
+
 // newTableTrace returns a trace that is concerned only with the content of the tables.
 func newTableTrace(tracer Tracer) *trace {
 	tracer.Brief = true

@@ -98,6 +98,8 @@ type destination struct {
 	parameter string // the main.cf parameter that chose the transport
 	hidden    bool   // transport and nexthop come from an entry that the caller may not see
 	malformed bool   // the address has bad syntax, so transport and nexthop must not be used
+
+	hasOwnTransport bool // transport_maps has an entry for this address, and not only for its domain
 }
 
 // isUnknownAlias reports whether the address is in a virtual alias domain, and has not moved.
@@ -300,6 +302,7 @@ func (r *resolver) applyTransportMaps(dest *destination, address string) error {
 	}
 	dest.parameter = parameter
 	dest.hidden = m.hidden
+	dest.hasOwnTransport = strings.Contains(m.key, "@") && m.value != ":"
 	return nil
 }
 

@@ -42,6 +42,7 @@ const (
 	CauseUnknownRecipient Cause = "unknown-recipient" // no table of the recipient's address class lists it
 	CauseAliasLoop        Cause = "alias-loop"        // or an expansion that exceeds a limit
 	CauseUnknownTransport Cause = "unknown-transport" // master.cf lacks the transport
+	CauseInvalidNextHop   Cause = "invalid-next-hop"  // smtp(8) or lmtp(8) cannot parse it
 	CauseInvalidAction    Cause = "invalid-action"    // an access table has a value that Postfix does not understand
 	CauseInvalidAddress   Cause = "invalid-address"
 	CauseLookupFailure    Cause = "lookup-failure" // a lookup fails, or finds a value that Postfix cannot use

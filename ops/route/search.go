@@ -52,6 +52,7 @@ type search struct {
 // A match is the result of a search. The zero value means that no key was found.
 type match struct {
 	found      bool
+	key        string
 	value      string
 	extension  string // the address extension that the matching key lacks; see lookupKey
 	home       string // see Answer.Home
@@ -90,6 +91,7 @@ func (s *searcher) find(req search) (match, error) {
 				s.recordMatch(req, query, answer)
 				return match{
 					found:     true,
+					key:       query.Key,
 					value:     answer.Value,
 					extension: key.extension,
 					home:      answer.Home,

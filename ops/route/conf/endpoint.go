@@ -153,6 +153,9 @@ func (c *Config) LoopsBack(nexthop string) bool {
 	if target.port == "" && c.Value("smtp_tcp_port") != "" && parseListener(c.Value("smtp_tcp_port")).port != portSMTP {
 		return false
 	}
+	if strings.HasPrefix(nexthop, "[") && strings.EqualFold(target.host, c.Value("myhostname")) {
+		return true
+	}
 	return slices.ContainsFunc(hostAddresses(target.host), func(addr netip.Addr) bool {
 		return !addr.IsUnspecified() && c.IsOwnAddress(addr)
 	})

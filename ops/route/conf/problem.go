@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"postraft/dict"
 )
 
 // A ProblemKind classifies a Problem.
@@ -30,28 +32,29 @@ type Problem struct {
 	Fatal bool `json:"fatal"`
 }
 
-// IsSerious reports whether a problem matters even if it concerns no raft table: a daemon cannot start, a restriction
-// defers all mail that reaches it, or the proxy service cannot open a table. Many working sites have one of the other
-// problems, such as a NIS table in the default of alias_maps.
+// IsSerious reports whether a problem matters even if it concerns no raft table. Many working sites have the NIS table from the default of
+// alias_maps, and a server that is missing may only be restarting.
 func (p Problem) IsSerious() bool {
-	isProxied := strings.HasPrefix(p.Table, "proxy:")
-	return p.Fatal || p.Kind == InvalidConfig || (isProxied && p.Kind != MissingTable)
+	typ, _, _ := strings.Cut(dict.TrimProxy(p.Table), ":")
+	return p.Fatal || typ != "nis" && (typ != "socketmap" || p.Kind != MissingTable)
 }
 
 // ExistsFunc reports whether a table exists. It receives the table as the daemon opens it, with or without "proxy:", and
 // never a unionmap or pipemap. It must return true when it cannot tell. A nil ExistsFunc means that all tables exist.
 type ExistsFunc func(table string) bool
 
-// Check returns the problems of all services that can handle mail, without duplicates.
+// UsedServices returns the services that can handle mail.
 //
 // It leaves out a local(8) or virtual(8) service that no parameter routes mail to. The stock master.cf has both, and many
 // sites that work would not satisfy them.
+func (c *Config) UsedServices() []*Service {
+	return slices.DeleteFunc(c.Services(), func(service *Service) bool { return service.disabled || !c.isUsed(service) })
+}
+
+// Check returns the problems of UsedServices, without duplicates.
 func (c *Config) Check(exists ExistsFunc) []Problem {
 	problems := c.master.Check(exists)
-	for _, service := range c.services {
-		if service.disabled || !c.isUsed(service) {
-			continue
-		}
+	for _, service := range c.UsedServices() {
 		for _, s := range append([]*Service{service}, service.dependencies()...) {
 			problems = AddProblems(problems, s.Check(exists))
 		}
