@@ -99,7 +99,7 @@ func (a *Approval) addFile(path string, depth int) {
 
 // Allows reports whether a table is approved. The table is a maptype:mapname without "proxy:".
 func (a *Approval) Allows(table string) bool {
-	if a == nil || table == dict.RaftType+":"+dict.TokenTable {
+	if raft, isRaft := strings.CutPrefix(table, dict.RaftType+":"); a == nil || isRaft && dict.IsReserved(raft) {
 		return false
 	}
 	if _, ok := a.tables[table]; ok {

@@ -68,7 +68,7 @@ func (c *conn) fillTable(t *table) {
 		t.raftName, t.handle = raft, c.s.cfg.Tables.Table(raft)
 	}
 	approved := c.approved.Allows(t.name) || isRaft && c.approved.allowsAllRaft()
-	served := isRaft && raft != dict.TokenTable || !isRaft && c.svc.Passthrough != nil
+	served := isRaft && !dict.IsReserved(raft) || !isRaft && c.svc.Passthrough != nil
 	t.denied = !approved || !served
 }
 

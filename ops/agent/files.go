@@ -16,7 +16,7 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/task"
 )
 
@@ -42,7 +42,7 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 		Options: dict.SourceOptions{Clock: a.node.Node},
 		Budget:  a.budget,
 		To: client.ChangeLimit{
-			Importer: a.service.Session(service.Job()),
+			Importer: a.service.Session(auth.Job()),
 			Percent:  a.settings.watchMaxChange,
 		},
 		Poll:     a.options.WatchPoll,

@@ -147,6 +147,7 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 	}
 	config.Handlers = map[cluster.Topic]cluster.Handler{
 		cluster.TopicBoard: a.onceOpen(func() cluster.Handler { return a.board.Answer }),
+		cluster.TopicRelay: a.onceOpen(func() cluster.Handler { return a.service.RelayHandler() }),
 	}
 	for _, file := range a.settings.watchFiles {
 		config.WatchedFiles = append(config.WatchedFiles, cluster.WatchedFile{Node: config.Name, Table: file.table, Path: file.path})

@@ -63,7 +63,8 @@ func (a *agent) open(ctx context.Context) error {
 		Adopted: a.adopted,
 		Budget:  a.budget,
 
-		Mirrors:       a.settings.mirroredTables(),
+		Mirrors:       a.settings.mirroredTables,
+		Board:         a.board,
 		CheckSettings: a.settings.fileChecker(),
 	})
 	close(a.serviceReadyCh)
@@ -79,7 +80,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
-	a.jobs = append(a.jobs, a.board.Run, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.board.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	for _, setting := range a.settings.mirrors {
 		m := &mirror.Mirror{
 			Table:     setting.table,

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
@@ -34,7 +35,7 @@ func newSites(t *testing.T) func(t *testing.T, fileName string) *site {
 		return &site{t: t, node: node, Watcher: &Watcher{
 			Table:    strings.NewReplacer("/", ".", "#", ".").Replace(t.Name()),
 			Path:     filepath.Join(t.TempDir(), fileName),
-			To:       svc.Session(service.Job()),
+			To:       svc.Session(auth.Job()),
 			Logger:   logger,
 			Warnings: &task.Warnings{Logger: logger},
 		}}

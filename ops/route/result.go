@@ -90,6 +90,9 @@ type Result struct {
 	// Remarks are sentences about the state of the host, which change nothing else in the Result. A Tracer adds none.
 	Remarks []string `json:"remarks,omitempty"`
 
+	// Node is the relay that the trace is about. A Tracer leaves it empty.
+	Node string `json:"node,omitempty"`
+
 	// Service is the name/type of the service that receives the message. It is empty if there is none.
 	Service string `json:"service"`
 

@@ -44,6 +44,9 @@ type Mail struct {
 	// is port 25, or the submission service for a Login that port 25 does not allow.
 	Service string
 
+	// Node tells an agent which relay to trace the message on. A Tracer ignores it.
+	Node string
+
 	// ConfigDir tells an agent which of its Postfix instances to ask. A Tracer has only one, and ignores it.
 	ConfigDir string
 }

@@ -13,6 +13,7 @@ import (
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
@@ -193,7 +194,7 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 	request.Options.Way = fsm.WayServer
 	request.OverrideSource = true
 	request.If = tables.IfNoChangeSince(request.Table, s.version, concernsCopy)
-	result, err := copier.service.Session(service.Job()).ApplyStep(ctx, request, step)
+	result, err := copier.service.Session(auth.Job()).ApplyStep(ctx, request, step)
 	if err == nil {
 		s.version = result.Import.Version
 		copier.lastIndex = step.Index

@@ -8,6 +8,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -29,7 +30,7 @@ func TestSteps_ForcedEntries(t *testing.T) {
 			return err
 		}
 		request := service.ImportRequest{Table: name, Options: tables.ImportOptions{Way: fsm.WayServer}}
-		_, err = svc.Session(service.Job()).ApplyStep(t.Context(), request, step)
+		_, err = svc.Session(auth.Job()).ApplyStep(t.Context(), request, step)
 		return explainImportError(name, err)
 	}
 	changes := n.NewStepper("t", "", 0)

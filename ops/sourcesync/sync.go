@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
@@ -113,7 +114,7 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 	request.OverrideSource = true
 	request.ReadAt = state
 	request.If = tables.IfNoChangeSince(table.Table, state.Index, isSync)
-	result, err := svc.Session(service.Job()).ImportEntries(ctx, request, entries)
+	result, err := svc.Session(auth.Job()).ImportEntries(ctx, request, entries)
 	if err == nil && !opts.DryRun && !opts.Force {
 		s.losses.record(result.Import)
 	}

@@ -20,6 +20,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/filewatch"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
@@ -96,7 +97,7 @@ func TestExpiry_Followed(t *testing.T) {
 	}
 	path := filepath.Join(opstest.ShortDir(t), "file")
 	sources, svc := newSyncer(n, Table{Table: "source", Source: from, Every: 10 * time.Millisecond})
-	file := &filewatch.Watcher{Table: "file", Path: path, To: svc.Session(service.Job()), Logger: slog.New(slog.DiscardHandler),
+	file := &filewatch.Watcher{Table: "file", Path: path, To: svc.Session(auth.Job()), Logger: slog.New(slog.DiscardHandler),
 		Poll: 5 * time.Millisecond, SaveDigest: func(string) error { return nil }}
 	for _, name := range []string{"source", "file"} {
 		settings := dict.Settings{ExpireAfter: time.Hour}

@@ -24,7 +24,7 @@ type Scope struct {
 func (scope Scope) names(state *fsm.State) ([]string, error) {
 	var names []string
 	for name := range state.Each() {
-		if name == dict.TokenTable {
+		if dict.IsReserved(name) {
 			continue
 		}
 		if len(scope.Tables) == 0 || slices.Contains(scope.Tables, name) {

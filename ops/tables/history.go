@@ -175,7 +175,7 @@ func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.
 			continue
 		}
 		change := record.In(table)
-		if table == dict.TokenTable {
+		if dict.IsReserved(table) {
 			// The values contain the hashes of tokens.
 			redacted := *record
 			redacted.Old = nil

@@ -65,8 +65,8 @@ type Board struct {
 	changedCh chan struct{} // closed and replaced when records changes
 }
 
-// Open returns a board with the records in a file, which need not exist. An empty path keeps them only in memory. The board does not
-// talk to others until Run is called.
+// Open returns a board with the records in a file, which need not exist. The board does not talk to others until Run
+// is called. With an empty path, it is for a node on its own, and needs no Run.
 func Open(node *cluster.Node, path string, logger *slog.Logger) *Board {
 	b := &Board{
 		node:      node,
@@ -77,6 +77,11 @@ func Open(node *cluster.Node, path string, logger *slog.Logger) *Board {
 		changedCh: make(chan struct{}),
 	}
 	b.markCurrent = sync.OnceFunc(func() { close(b.currentCh) })
+
+	if path == "" {
+		b.markCurrent()
+		return b
+	}
 
 	var saved []record
 	text, err := os.ReadFile(path)
@@ -141,7 +146,10 @@ func (b *Board) Changed() <-chan struct{} {
 }
 
 func (b *Board) servers() []cluster.Server {
-	servers := b.node.Servers()
+	var servers []cluster.Server
+	if b.path != "" {
+		servers = b.node.Servers()
+	}
 	if !slices.ContainsFunc(servers, b.isSelf) {
 		servers = append(servers, cluster.Server{ID: b.node.ID(), Name: b.node.Name(), IsAlive: true})
 	}
@@ -196,9 +204,6 @@ func (b *Board) current() []record {
 
 // save writes the records to the file. After a failure, they are still known until a restart, and the next change saves them again.
 func (b *Board) save() {
-	if b.path == "" {
-		return
-	}
 	text, err := json.Marshal(b.current())
 	if err == nil {
 		err = private.WriteFile(b.path, text)

@@ -23,12 +23,7 @@ import (
 const maxRecipientFile = 4 << 20
 
 // tableExists reports whether a table exists, or may exist. It has the semantics of conf.ExistsFunc.
-func (i *Instance) tableExists(ctx context.Context, table string, raftExists func(table string) bool) bool {
-	raftTable := i.RaftTable(table)
-	if raftTable != "" {
-		return raftExists(raftTable)
-	}
-
+func (i *Instance) tableExists(ctx context.Context, table string) bool {
 	exists, known := i.exists[table]
 	if !known {
 		exists = i.hasFile(ctx, conf.TrimDebug(dict.TrimProxy(table)))
@@ -54,6 +49,25 @@ func (i *Instance) hasFile(ctx context.Context, table string) bool {
 func (i *Instance) mayExist(table string) bool {
 	_, path := i.locate(table)
 	return path == "" || !isMissing(path) || (i.agentIsApart && isMissing(filepath.Dir(path)))
+}
+
+// ReadSource returns the source text of a table that is a file, or is compiled from one. It fails if Postfix reads something older.
+func (i *Instance) ReadSource(table string) (path string, text []byte, err error) {
+	absolute, opened := i.locate(conf.TrimDebug(dict.TrimProxy(table)))
+	_, path, _ = strings.Cut(absolute, ":")
+	if opened == "" {
+		return "", nil, errors.New("the table is not a file")
+	}
+	text, err = os.ReadFile(path)
+	if err != nil {
+		return "", nil, asSeenByPostfix(path, err)
+	}
+	source, sourceErr := os.Stat(path)
+	compiled, compiledErr := os.Stat(opened)
+	if sourceErr == nil && compiledErr == nil && source.ModTime().Unix() > compiled.ModTime().Unix() {
+		return "", nil, fmt.Errorf("%s has changed since it was compiled", path)
+	}
+	return path, text, nil
 }
 
 // locate returns a table under a name that does not depend on the working directory, and the file or socket that it

@@ -51,7 +51,7 @@ type Host struct {
 
 	configs configCache
 
-	// lacksDefault keeps each change of a table from running postconf(1) on a host without a default instance.
+	// lacksDefault keeps each change of a table from running postconf(1) on a host without Postfix, until the next Configure.
 	lacksDefault atomic.Bool
 }
 

@@ -11,7 +11,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
-	"postraft/proxy"
 )
 
 var (
@@ -35,20 +34,20 @@ type RaftTables struct {
 	Exists func(table string) bool
 }
 
-// Tracer returns a tracer that reads the tables and files of the instance with the privileges of the agent. Like the
-// Instance, it is not safe for concurrent use. Use it within Batch if a trace may need many keys.
-func (i *Instance) Tracer(ctx context.Context, raft RaftTables) route.Tracer {
+// Tracer returns a tracer that reads the tables and files of the instance with the privileges of the agent. It knows no raft tables; see
+// Setup.WithRaftTables. Like the Instance, it is not safe for concurrent use. Use it within Batch if a trace may need many keys.
+func (i *Instance) Tracer(ctx context.Context) route.Tracer {
 	return route.Tracer{
 		Config: i.Config,
 		Lookup: func(query route.Query) (route.Answer, error) {
-			answer, err := i.lookup(ctx, query, raft.Lookup)
+			answer, err := i.lookup(ctx, query)
 			if ctx.Err() != nil {
 				// The trace continues with an unknown answer. Its steps tell more than a timeout would.
 				return route.Answer{}, errors.New("the lookup timed out")
 			}
 			return answer, err
 		},
-		Exists:         func(table string) bool { return i.tableExists(ctx, table, raft.Exists) },
+		Exists:         func(table string) bool { return i.tableExists(ctx, table) },
 		ReadFile:       i.readFile,
 		ReadRecipients: ReadRecipients,
 	}
@@ -60,6 +59,7 @@ func (i *Instance) Tracer(ctx context.Context, raft RaftTables) route.Tracer {
 // been asked often therefore pretends not to have a new key. Batch then looks up all such keys in one run, and calls work
 // again. Only the results of the last call count.
 func (i *Instance) Batch(ctx context.Context, work func()) {
+	i.postmap.trim()
 	i.postmap.batching = true
 	defer func() { i.postmap.batching = false }()
 	for {
@@ -70,31 +70,14 @@ func (i *Instance) Batch(ctx context.Context, work func()) {
 	}
 }
 
-// lookup answers a query as the instance's daemons would see it. It has the error semantics of
-// route.Tracer.Lookup. Queries for raft tables are passed to lookupRaft.
-func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft RaftLookup) (route.Answer, error) {
+// lookup answers a query as the instance's daemons would see it. It has the error semantics of route.Tracer.Lookup.
+func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return route.Answer{}, err
 	}
 	bare := dict.TrimProxy(query.Table)
 	proxied := bare != query.Table
-	var raftTable string
-	if !query.Direct {
-		raftTable = i.RaftTable(query.Table)
-	}
-	if raftTable == dict.TokenTable {
-		return route.Answer{}, errors.New("proxy_read_maps does not approve the table")
-	}
-
-	// Before Postfix 3.11, the proxymap protocol dropped this flag.
-	var flags dict.Flags
-	if query.NoRegSub && (!proxied || query.Direct || proxy.AtLeast(i.version, 3, 11)) {
-		flags = dict.NoRegSub
-	}
-
 	switch {
-	case raftTable != "":
-		return lookupRaft(raftTable, query, flags)
 	case query.Partial && patternTable.MatchString(bare):
 		return route.Answer{Skipped: true}, nil
 	case strings.HasPrefix(bare, "fail:"):
@@ -105,7 +88,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft Raf
 		return route.Answer{}, errors.New("the key contains a NUL byte")
 	}
 
-	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, flags)
+	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, i.flagsOf(query))
 	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {
 		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.
 		fields := strings.Split(answer.Value, ":")
@@ -121,7 +104,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query, lookupRaft Raf
 // which has Postfix's permissions, and falls back to postmap(1).
 func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, key string, flags dict.Flags) (route.Answer, error) {
 	if proxied && i.stock.Dial != nil && !i.postmap.hasRead(table) {
-		value, found, err := i.stock.Lookup(ctx, i.version, table, key, flags)
+		value, found, err := i.stock.Lookup(ctx, i.Version, table, key, flags)
 		if err == nil || errors.Is(err, dict.ErrRetry) {
 			return route.Answer{Found: found, Value: value}, err
 		}

@@ -119,3 +119,16 @@ func (r *postmapReader) query(ctx context.Context, table string, keys []string) 
 	}
 	return values, nil
 }
+
+// maxRememberedAnswers is how many answers of one table are kept from one Batch to the next.
+const maxRememberedAnswers = 100_000
+
+// trim forgets the answers of the tables that have been asked very often. It bounds the memory of a caller that uses one Instance for a
+// million addresses.
+func (r *postmapReader) trim() {
+	for _, table := range r.tables {
+		if len(table.answers) > maxRememberedAnswers {
+			clear(table.answers)
+		}
+	}
+}

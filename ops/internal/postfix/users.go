@@ -11,35 +11,40 @@ import (
 	"postraft/dict"
 )
 
-// maxRememberedAnswers is how many answers of one table an Instance keeps from one Batch to the next.
-const maxRememberedAnswers = 100_000
+// A Scope selects the instances of a host.
+type Scope int
 
-// OpenRaftUsers returns the instances of this agent whose configuration may refer to raft tables. The caller must
-// close them. The error, which may accompany some instances, says why the configuration of others is not known.
+const (
+	// InUse leaves out an instance that nothing connects with postraft, because loading a configuration takes several runs of postconf(1).
+	InUse Scope = iota
+
+	// All includes those, such as the default instance of a host that has not been migrated yet.
+	All
+)
+
+// OpenInstances returns the instances of this agent, with the one that the settings select first. The caller must close them. A host without
+// Postfix has none. The error, which may accompany some instances, says why the configuration of others is not known. hasMore is true if
+// the scope has left out an instance.
 //
-// Every change of a table calls OpenRaftUsers, so it does not load a configuration that has nothing to do with postraft.
-// otherNames are the names, such as those of mirrors, under which main.cf could refer to a raft table.
-func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Instance, error) {
+// mirrors has the raft table of each mirror, by its type:path.
+func (h *Host) OpenInstances(ctx context.Context, scope Scope, mirrors map[string]string) (instances []*Instance, hasMore bool, err error) {
 	settings, frontEnds := h.snapshot()
-	markers := slices.AppendSeq(append([]string{dict.RaftType}, otherNames...), maps.Keys(settings.Aliases))
+	markers := slices.AppendSeq(slices.AppendSeq([]string{dict.RaftType}, maps.Keys(mirrors)), maps.Keys(settings.Aliases))
 
 	dirs := slices.Sorted(maps.Keys(frontEnds))
 	if settings.ConfigDir != "" {
-		dirs = append(dirs, filepath.Clean(settings.ConfigDir))
+		dirs = slices.Insert(dirs, 0, filepath.Clean(settings.ConfigDir))
 	}
+	chosen := slices.Clone(dirs)
 	var errs []error
-	if len(dirs) == 0 || !h.lacksDefault.Load() {
+	if !h.lacksDefault.Load() {
 		defaultDir, err := h.configs.defaultDirectory(ctx)
 		h.lacksDefault.Store(err != nil && ctx.Err() == nil)
-		switch {
-		case err == nil && (settings.ConfigDir == "" || isPrimaryOf(defaultDir, settings.ConfigDir)):
+		if err == nil && (settings.ConfigDir == "" || isPrimaryOf(defaultDir, settings.ConfigDir)) {
 			dirs = append(dirs, defaultDir)
-		case len(dirs) == 0:
-			return nil, err
 		}
 	}
 
-	var instances []*Instance
 	visited := map[string]bool{}
 	for len(dirs) > 0 {
 		dir := filepath.Clean(dirs[0])
@@ -51,15 +56,14 @@ func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Insta
 
 		files, err := readConfigFiles(dir)
 		if err != nil {
-			// A host need not have a default instance besides the agent's, and an instance may have been destroyed.
-			isRequired := dir == filepath.Clean(settings.ConfigDir) || (settings.ConfigDir == "" && len(frontEnds) == 0)
-			if isRequired || !isMissing(filepath.Join(dir, "main.cf")) {
+			if !isMissing(filepath.Join(dir, "main.cf")) {
 				errs = append(errs, err)
 			}
 			continue
 		}
-		usesRaft := slices.ContainsFunc(markers, files.contain)
-		if !usesRaft && !files.contain("multi_instance_directories") {
+		isWanted := scope == All || slices.Contains(chosen, dir) || slices.ContainsFunc(markers, files.contain)
+		hasMore = hasMore || !isWanted
+		if !isWanted && !files.contain("multi_instance_directories") {
 			continue
 		}
 
@@ -69,11 +73,13 @@ func (h *Host) OpenRaftUsers(ctx context.Context, otherNames []string) ([]*Insta
 			continue
 		}
 		dirs = append(dirs, dict.Words(config.Value("multi_instance_directories"))...)
-		if usesRaft {
-			instances = append(instances, newInstance(config, settings, frontEnds[dir]))
+		if isWanted {
+			instance := newInstance(config, settings, frontEnds[dir])
+			instance.Mirrors = mirrors
+			instances = append(instances, instance)
 		}
 	}
-	return instances, errors.Join(errs...)
+	return instances, hasMore, errors.Join(errs...)
 }
 
 // isPrimaryOf reports whether the instance in one directory manages the one in another, as postmulti(1) sets it up. An
@@ -86,14 +92,4 @@ func isPrimaryOf(primaryDir, dir string) bool {
 // contain reports whether a text occurs in one of the files.
 func (f configFiles) contain(text string) bool {
 	return strings.Contains(f.mainCF, text) || strings.Contains(f.masterCF, text)
-}
-
-// Trim forgets the answers of the tables that have been asked very often. It bounds the memory of a caller that uses one
-// Instance for a million addresses.
-func (i *Instance) Trim() {
-	for _, table := range i.postmap.tables {
-		if len(table.answers) > maxRememberedAnswers {
-			clear(table.answers)
-		}
-	}
 }

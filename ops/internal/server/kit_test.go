@@ -17,6 +17,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/service"
@@ -33,7 +34,7 @@ type serverOptions struct {
 	Postfix   *postfix.Host
 	MaxUpload int64
 	Silence   time.Duration
-	Requests  service.RequestLimits
+	Requests  auth.RequestLimits
 }
 
 // A localClient is a client on the admin socket.

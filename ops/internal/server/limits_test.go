@@ -11,8 +11,8 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/service"
 )
 
 // hold starts a request and leaves it open until its body is closed, or the test ends.
@@ -35,7 +35,7 @@ func (r *remote) hold(path string) *http.Response {
 // and that a closed stream makes room.
 func TestLimits_Streams(t *testing.T) {
 	t.Parallel()
-	limits := service.RequestLimits{StreamsPerToken: 2, RequestsPerToken: 5, Streams: 3, Requests: 10}
+	limits := auth.RequestLimits{StreamsPerToken: 2, RequestsPerToken: 5, Streams: 3, Requests: 10}
 	local, first := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) { opts.Requests = limits })
 	second := *first
 	first.token = token(t, local, api.Token{Name: "first"})

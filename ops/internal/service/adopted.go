@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 )
 
 // AdoptedFiles tracks the files from which tables were migrated. Its methods are called concurrently.
@@ -19,7 +20,7 @@ type AdoptedFiles interface {
 
 // RecordAdoptedFiles makes the agent warn when one of the files changes; see AdoptedFiles.Record.
 func (s *Session) RecordAdoptedFiles(files []api.AdoptedFile) (map[string]string, error) {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
 	for _, file := range files {
@@ -44,7 +45,7 @@ func (s *Session) AdoptedFileWarnings() []api.Warning {
 	}
 	var visible []api.Warning
 	for _, warning := range s.service.adopted.Warnings() {
-		if s.canSeeTable(warning.Table) {
+		if s.rights.CanSeeTable(warning.Table) {
 			visible = append(visible, warning)
 		}
 	}

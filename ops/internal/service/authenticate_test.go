@@ -8,6 +8,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 )
 
 // TestAuthenticate_LaggingNode ensures that a node which lags behind the leader accepts new tokens and sessions, and that it
@@ -23,7 +24,7 @@ func TestAuthenticate_LaggingNode(t *testing.T) {
 	nonvoter.WaitReady()
 	leader := newService(c.Nodes[0].Node)
 	lagging := newService(nonvoter.Node)
-	operator := leader.Session(Operator())
+	operator := leader.Session(auth.Operator())
 	newToken := func(name string) string {
 		secret, err := operator.CreateToken(t.Context(), api.Token{Name: name})
 		if err != nil {

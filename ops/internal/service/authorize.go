@@ -3,6 +3,7 @@ package service
 import (
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -24,13 +25,13 @@ func (s *Session) admit(change submission) error {
 			}
 			admitted[target.Table] = true
 		}
-		if target.Key == nil || s.canSeeKey(target.Table, target.Key) {
+		if target.Key == nil || s.rights.CanSeeKey(target.Table, target.Key) {
 			continue
 		}
 		if _, isBatch := change.op.(*tables.EditEntries); isBatch {
-			return denied("the token %s has no access to the key of changes[%d]", s.caller.token.Name, i)
+			return auth.Denied("the token %s has no access to the key of changes[%d]", s.rights.Name(), i)
 		}
-		return s.otherDomainError()
+		return s.rights.OtherDomainError()
 	}
 	return nil
 }
@@ -57,12 +58,12 @@ func mayKeepPermanentValue(op tables.Operation) bool {
 func (s *Session) authorizeOperation(change submission) error {
 	switch change.op.(type) {
 	case *tables.AlterTable, *tables.LoadSnapshot, *tables.ApplyStep:
-		return s.Require(OperatorOnly, "")
+		return s.Require(auth.OperatorOnly, "")
 	}
 	if isSearchPreview(change) {
-		return s.Require(Authenticated, "")
+		return s.Require(auth.Authenticated, "")
 	}
-	return s.requireWriter()
+	return s.rights.RequireWriter()
 }
 
 // authorizeTable returns an error unless the caller may make a change to a table.
@@ -70,14 +71,14 @@ func (s *Session) authorizeTable(change submission, table string) error {
 	switch change.op.(type) {
 	case *tables.EditEntries, *tables.UndoChange:
 		// An operator can repair a single token, but these would affect tokens in passing.
-		if table == dict.TokenTable {
-			return denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
+		if dict.IsReserved(table) {
+			return auth.Denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
 		}
 	}
 	if isSearchPreview(change) {
-		return s.Require(ReadTable, table)
+		return s.Require(auth.ReadTable, table)
 	}
-	return s.Require(WriteTable, table)
+	return s.Require(auth.WriteTable, table)
 }
 
 // isSearchPreview reports whether a change is the dry run of a replacement. That reveals no more than
@@ -93,16 +94,16 @@ func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
 		if err := s.authorizeTable(change, table.Name); err != nil {
 			return err
 		}
-		if !s.caller.hasDomains() {
+		if !s.rights.HasDomains() {
 			continue
 		}
 		if table.Structural {
-			return s.otherDomainError()
+			return s.rights.OtherDomainError()
 		}
 		owns := s.node.Owner(table.Name)
 		for key := range table.Writes() {
 			if !owns(key) {
-				return s.otherDomainError()
+				return s.rights.OtherDomainError()
 			}
 		}
 	}
@@ -112,16 +113,16 @@ func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
 // undoGuard returns the checks that an undo must pass before it may explain why it is not possible.
 // Its errors do not name the table, which the caller may not even know about.
 func (s *Session) undoGuard(change submission, index uint64) tables.Guard {
-	foreign := denied("change %d includes entries that the token %s has no access to", index, s.caller.token.Name)
+	foreign := auth.Denied("change %d includes entries that the token %s has no access to", index, s.rights.Name())
 	return tables.Guard{
 		Table: func(table string) error {
-			if !s.canSeeTable(table) {
+			if !s.rights.CanSeeTable(table) {
 				return foreign
 			}
 			return s.admitTable(change, table)
 		},
 		Key: func(table string, key []byte) error {
-			if !s.canSeeKey(table, key) {
+			if !s.rights.CanSeeKey(table, key) {
 				return foreign
 			}
 			return nil

@@ -2,12 +2,13 @@ package service
 
 import (
 	"postraft/dict"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/listing"
 )
 
 // Select returns the caller's entries that match a filter in the current version of a table.
 func (s *Session) Select(name string, filter listing.Filter) (listing.Selection, error) {
-	if err := s.Require(ReadTable, name); err != nil {
+	if err := s.Require(auth.ReadTable, name); err != nil {
 		return listing.Selection{}, err
 	}
 	state, err := s.node.State()
@@ -30,7 +31,7 @@ func (s *Session) ItemsAt(name string, index uint64) (lookUp func(key []byte) di
 		return nil, false
 	}
 	return func(key []byte) dict.Item {
-		if !s.canSeeKey(name, key) {
+		if !s.rights.CanSeeKey(name, key) {
 			return dict.Item{}
 		}
 		return table.Item(key)
@@ -39,7 +40,7 @@ func (s *Session) ItemsAt(name string, index uint64) (lookUp func(key []byte) di
 
 // Settings returns the settings of a table. They are zero if it does not exist, or if the caller may not read it.
 func (s *Session) Settings(name string) dict.Settings {
-	if !s.canSeeTable(name) {
+	if !s.rights.CanSeeTable(name) {
 		return dict.Settings{}
 	}
 	return s.node.SettingsOf(name)

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 )
@@ -27,7 +28,7 @@ func serviceWithTable(t *testing.T) (*service.Service, *service.Session) {
 		Sources: withoutSources{},
 		Logger:  slog.New(slog.DiscardHandler),
 	})
-	return svc, svc.Session(service.Operator())
+	return svc, svc.Session(auth.Operator())
 }
 
 // sessionOfNewToken lets creator create a token, and returns a session of its holder.

@@ -9,6 +9,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/keyring"
 )
 
@@ -34,11 +35,11 @@ func (s *Session) Health() (api.Status, error) {
 
 // statusWithAllTables returns the status for the caller, except that Tables still lists all tables.
 func (s *Session) statusWithAllTables() (api.Status, error) {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return api.Status{}, err
 	}
 	status := s.service.status()
-	if !s.caller.isRestricted() {
+	if !s.rights.IsRestricted() {
 		return status, nil
 	}
 
@@ -56,7 +57,7 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 
 // Members lists the members of the cluster.
 func (s *Session) Members(ctx context.Context) ([]cluster.Member, error) {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return nil, err
 	}
 	return s.node.Members(ctx)
@@ -64,7 +65,7 @@ func (s *Session) Members(ctx context.Context) ([]cluster.Member, error) {
 
 // Join makes this node join the cluster whose members have the given gossip addresses.
 func (s *Session) Join(ctx context.Context, addresses []string) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	err := s.node.Join(ctx, addresses)
@@ -79,7 +80,7 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 
 // Leave permanently removes this node from its cluster.
 func (s *Session) Leave(ctx context.Context) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	return explainUnknown(s.node.Leave(ctx), api.ReasonLeaveUnconfirmed)
@@ -87,7 +88,7 @@ func (s *Session) Leave(ctx context.Context) error {
 
 // RemoveMember removes a member that is permanently down.
 func (s *Session) RemoveMember(ctx context.Context, name string) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	return explainUnknown(s.node.Remove(ctx, name), api.ReasonMembersUnconfirmed)
@@ -95,7 +96,7 @@ func (s *Session) RemoveMember(ctx context.Context, name string) error {
 
 // TransferLeader transfers the leadership to the named voter, or to any other voter if name is empty.
 func (s *Session) TransferLeader(ctx context.Context, name string) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	return explainUnknown(s.node.TransferLeader(ctx, name), api.ReasonMembersUnconfirmed)
@@ -112,7 +113,7 @@ func explainUnknown(err error, reason api.Reason) error {
 // Keyring makes every member perform an action on its cluster secrets; see keyring.Order. Secrets are
 // identified by their fingerprints and are never transmitted.
 func (s *Session) Keyring(ctx context.Context, action, fingerprint string) ([]keyring.Member, error) {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
 	return keyring.Order(ctx, s.node.Node, action, fingerprint), nil
@@ -120,7 +121,7 @@ func (s *Session) Keyring(ctx context.Context, action, fingerprint string) ([]ke
 
 // TableUses asks all servers which of their Postfix services have recently used a table.
 func (s *Session) TableUses(ctx context.Context, table string) (api.TableUses, error) {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return api.TableUses{}, err
 	}
 	// Empty slices encode as [] instead of null.

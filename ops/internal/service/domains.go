@@ -1,31 +1,38 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/role"
+	"postraft/ops/internal/site"
 )
 
-// WithDomains calls use with the tables of this relay's Postfix, as far as the caller may see them. The site is valid only during
+// classTimeout limits the lookups that tell the address classes of domains.
+const classTimeout = 5 * time.Second
+
+// WithDomains calls use with the tables of the relays that host domains, as far as the caller may see them. The site is valid only during
 // the call. Its edits take effect when they are passed to Batch.
 //
-// If main.cf cannot be read, the tables of aliases and of recipients are guessed, and no class is known.
+// If no relay has Postfix, the tables of aliases and of recipients are guessed, and no class is known.
 func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error) error {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return err
 	}
 	state, err := s.node.State()
 	if err != nil {
 		return err
 	}
-	site := domains.Site{
+	found := domains.Site{
 		Tables:   map[string][]string{},
 		Item:     s.Item,
 		Writable: func(table string) bool { return s.CheckWritable(table) == nil },
@@ -35,63 +42,80 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 			return s.node.OwnEntries(name, table.After(nil))
 		},
 	}
-	for _, domain := range s.caller.token.Domains {
-		site.Granted = append(site.Granted, string(dict.Fold([]byte(domain))))
+	for _, domain := range s.rights.Domains() {
+		found.Granted = append(found.Granted, string(dict.Fold([]byte(domain))))
 	}
 
 	// A class can depend on a table on another server, which may hang.
-	ctx, cancel := context.WithTimeout(ctx, configTimeout)
+	ctx, cancel := context.WithTimeout(ctx, classTimeout)
 	defer cancel()
-	instance, err := s.service.postfix.Open(ctx)
-	if err != nil {
-		s.guessDomainTables(&site, state)
-		return use(site)
+	relays := s.service.site.View(ctx)
+	group := groupWithDomains(relays)
+	if group == nil {
+		s.guessDomainTables(&found, relays.Roles(state))
+		return use(found)
 	}
-	defer instance.Close()
-	s.readDomainTables(&site, state, instance)
+	reader := relays.Open(ctx, group.Members...)
+	defer reader.Close()
+	s.readDomainTables(&found, state, group.Members[0].Setup)
 
-	tracer := s.newTracer(ctx, instance)
-	site.Classify = func(name string) domains.Class {
+	tracer := s.viewer().Tracer(group.Members[0].Setup, reader.Tracer())
+	found.Classify = func(name string) domains.Class {
 		class := domains.Unknown
-		instance.Batch(ctx, func() {
+		reader.Batch(func() {
 			if domain, known := tracer.Classify(name); known {
 				class = domains.Class(domain.Class)
 			}
 		})
 		return class
 	}
-	return use(site)
+	return use(found)
+}
+
+// groupWithDomains returns the first of the groups that have the most raft tables for domains and their addresses, or nil if there are no
+// relays.
+func groupWithDomains(relays *site.View) *site.Group {
+	count := func(group *site.Group) int {
+		tables := 0
+		for _, parameter := range domains.Parameters() {
+			tables += len(group.Members[0].RaftTablesOf(parameter))
+		}
+		return tables
+	}
+	if len(relays.Groups) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(relays.Groups, func(a, b *site.Group) int { return cmp.Compare(count(a), count(b)) })
 }
 
 // readDomainTables sets the fields of a site that come from main.cf.
-func (s *Session) readDomainTables(site *domains.Site, state *fsm.State, instance *postfix.Instance) {
+func (s *Session) readDomainTables(found *domains.Site, state *fsm.State, instance postfix.Setup) {
 	for _, parameter := range domains.Parameters() {
 		for _, name := range instance.RaftTablesOf(parameter) {
 			table, exists := state.Table(name)
-			if exists && table.Type == dict.TypeHash && s.canSeeTable(name) {
-				site.Tables[parameter] = append(site.Tables[parameter], name)
+			if exists && table.Type == dict.TypeHash && s.rights.CanSeeTable(name) {
+				found.Tables[parameter] = append(found.Tables[parameter], name)
 			}
 		}
 	}
 	for _, class := range domains.Classes() {
 		for _, word := range dict.Words(strings.ToLower(instance.Config.Value(string(class)))) {
-			if role.IsDomain(word) && (!s.caller.isRestricted() || slices.Contains(site.Granted, word)) {
-				site.Configured = append(site.Configured, word)
+			if role.IsDomain(word) && (!s.rights.IsRestricted() || slices.Contains(found.Granted, word)) {
+				found.Configured = append(found.Configured, word)
 			}
 		}
 	}
 }
 
 // guessDomainTables sets the tables of a site from their content. By default, Postfix finds alias domains in virtual_alias_maps.
-func (s *Session) guessDomainTables(site *domains.Site, state *fsm.State) {
-	roles := &Roles{state: state}
+func (s *Session) guessDomainTables(found *domains.Site, roles *site.Roles) {
 	for _, name := range s.TableNames() {
 		switch roles.Of(name) {
 		case role.Aliases:
-			site.Tables[domains.AliasMaps] = append(site.Tables[domains.AliasMaps], name)
+			found.Tables[domains.AliasMaps] = append(found.Tables[domains.AliasMaps], name)
 		case role.Recipients:
-			site.Tables[domains.RelayRecipientMaps] = append(site.Tables[domains.RelayRecipientMaps], name)
+			found.Tables[domains.RelayRecipientMaps] = append(found.Tables[domains.RelayRecipientMaps], name)
 		}
 	}
-	site.Tables[string(domains.Alias)] = site.Tables[domains.AliasMaps]
+	found.Tables[string(domains.Alias)] = found.Tables[domains.AliasMaps]
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/site"
 	"postraft/ops/tables"
 )
 
@@ -24,20 +25,20 @@ func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOpti
 // Replace replaces or removes a recipient in all aliases that the caller may change, and reports that in Result.Replaced. Tables that
 // come from a source or a watched file are skipped, unless the replacement names them. roles, if not nil, excludes the tables that
 // main.cf uses for something other than aliases.
-func (s *Session) Replace(ctx context.Context, replacement tables.Replacement, roles *Roles, opts WriteOptions) (Result, error) {
-	if err := s.requireReadable(replacement.Tables...); err != nil {
+func (s *Session) Replace(ctx context.Context, replacement tables.Replacement, roles *site.Roles, opts WriteOptions) (Result, error) {
+	if err := s.rights.RequireReadable(replacement.Tables...); err != nil {
 		return Result{}, err
 	}
 	op := &tables.ReplaceRecipient{
 		Request:    replacement,
-		Sees:       s.canSeeKey,
+		Sees:       s.rights.CanSeeKey,
 		SkipReason: func(table string) string { return s.replaceSkipReason(replacement, roles, table) },
 	}
 	return s.Submit(ctx, op, opts)
 }
 
 // replaceSkipReason returns why a replacement leaves a table unchanged, or "" if it does not.
-func (s *Session) replaceSkipReason(replacement tables.Replacement, roles *Roles, table string) string {
+func (s *Session) replaceSkipReason(replacement tables.Replacement, roles *site.Roles, table string) string {
 	if !slices.Contains(replacement.Tables, table) {
 		if _, ok := s.service.sourceWarning(table); ok {
 			return "the table is synchronized from a source; change the address there"

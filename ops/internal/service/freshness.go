@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/task"
 )
 
@@ -45,7 +46,7 @@ const (
 // AwaitCurrent waits until this node's tables are as fresh as requested. It returns a warning if they
 // may be stale.
 func (s *Session) AwaitCurrent(ctx context.Context, freshness Freshness) ([]api.Warning, error) {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return nil, err
 	}
 	var warnings []api.Warning
@@ -86,7 +87,7 @@ func (s *Session) catchUp(ctx context.Context) ([]api.Warning, error) {
 // AwaitCurrent, it keeps waiting for a leader until ctx ends. It fails if one of those writes has
 // revoked the caller's token.
 func (s *Session) Barrier(ctx context.Context) error {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return err
 	}
 	if err := s.node.Barrier(ctx); err != nil {

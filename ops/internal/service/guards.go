@@ -1,16 +1,12 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"strings"
 
-	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/check"
+	"postraft/ops/internal/review"
 	"postraft/ops/tables"
 )
 
@@ -20,16 +16,16 @@ import (
 // A guard runs again whenever a concurrent write invalidates the plan, so it must have no side effects.
 // It must read tables only through the plan, which makes the commit conditional on what it has read.
 // It may return fsm.ErrConflict to be run again with current tables.
-type guard func(r *review) error
+type guard func(r *inspection) error
 
-// A review is what a guard decides on.
-type review struct {
+// An inspection is what a guard decides on.
+type inspection struct {
 	ctx     context.Context // of the submission
 	session *Session
 	change  submission
 	plan    *tables.Plan
 
-	problems *problemSearch // outlives the review
+	problems *review.Search // outlives the inspection
 }
 
 // standardGuards returns the guards in the order in which they run.
@@ -44,7 +40,7 @@ func standardGuards() []guard {
 }
 
 // eachTable calls check for each table of the plan, and returns the first error.
-func (r *review) eachTable(check func(table *tables.TableChange) error) error {
+func (r *inspection) eachTable(check func(table *tables.TableChange) error) error {
 	for _, table := range r.plan.Tables {
 		if err := check(table); err != nil {
 			return err
@@ -54,7 +50,7 @@ func (r *review) eachTable(check func(table *tables.TableChange) error) error {
 }
 
 // guardSourceOwnership refuses to change a table that the next sync from its source would overwrite.
-func guardSourceOwnership(r *review) error {
+func guardSourceOwnership(r *inspection) error {
 	if r.change.OverrideSource {
 		return nil
 	}
@@ -67,7 +63,7 @@ func guardSourceOwnership(r *review) error {
 }
 
 // guardChangeLimit enforces WriteOptions.MaxChangePercent.
-func guardChangeLimit(r *review) error {
+func guardChangeLimit(r *inspection) error {
 	if r.change.MaxChangePercent == 0 {
 		return nil
 	}
@@ -81,7 +77,7 @@ func guardChangeLimit(r *review) error {
 }
 
 // guardLimits enforces the limits that are properties of the tables, such as max-removal.
-func guardLimits(r *review) error {
+func guardLimits(r *inspection) error {
 	return r.session.node.CheckLimits(r.plan)
 }
 
@@ -135,7 +131,7 @@ func (s *Session) CheckWritable(table string) error {
 
 // OverwriteWarnings returns the watched files and the source that would overwrite a change of a table.
 func (s *Session) OverwriteWarnings(table string) []api.Warning {
-	if !s.canSeeTable(table) {
+	if !s.rights.CanSeeTable(table) {
 		return nil
 	}
 	var warnings []api.Warning
@@ -148,36 +144,7 @@ func (s *Session) OverwriteWarnings(table string) []api.Warning {
 	return warnings
 }
 
-// coveredChange returns the part of a change that takes effect only when temporary values expire. Nothing checks an expiry, so
-// that part has to be checked now. ok is false if there is none.
-func (r *review) coveredChange(change check.Change) (covered check.Change, ok bool) {
-	imported, isImport := r.change.op.(*tables.ImportTable)
-	mayAddTemporary := isImport && len(imported.Options.Annotations) > 0
-
-	covered.Entries = map[string]iter.Seq[fsm.Change]{}
-	before := map[string]*fsm.Table{}
-	after := map[string]*fsm.Table{}
-	for _, table := range r.plan.Tables {
-		current := r.plan.Peek(table.Name)
-		if change.Entries[table.Name] == nil || table.Structural || current == nil || current.Type != dict.TypeHash {
-			continue
-		}
-		// The changes of a large import are not iterated without need.
-		if current.TemporaryLen() == 0 && !mayAddTemporary {
-			continue
-		}
-		for range table.PeekCoveredChanges() {
-			covered.Entries[table.Name] = table.PeekCoveredChanges()
-			before[table.Name] = withoutTemporary(change.Before(table.Name))
-			after[table.Name] = withoutTemporary(change.After(table.Name))
-			break
-		}
-	}
-	covered.Before = func(name string) *fsm.Table { return cmp.Or(before[name], change.Before(name)) }
-	covered.After = func(name string) *fsm.Table { return cmp.Or(after[name], change.After(name)) }
-	return covered, len(covered.Entries) > 0
-}
-
-func withoutTemporary(table *fsm.Table) *fsm.Table {
-	return fsm.DraftTable(table.Permanent(), table.Type, table.Settings)
+// guardProblems looks for the problems that a change introduces, and applies the policy of its tables.
+func guardProblems(r *inspection) error {
+	return r.problems.Inspect(r.ctx, r.plan)
 }

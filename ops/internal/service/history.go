@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -20,7 +21,7 @@ func (s *Session) History(table string, key []byte) (tables.History, error) {
 
 // Changes returns the changes that match a filter and that the caller may read, newest first.
 func (s *Session) Changes(filter tables.Filter) ([]fsm.TableRecord, error) {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return nil, err
 	}
 	if filter.Table != "" {
@@ -28,12 +29,12 @@ func (s *Session) Changes(filter tables.Filter) ([]fsm.TableRecord, error) {
 			return nil, err
 		}
 	}
-	return s.node.Changes(filter, s.canSeeTable)
+	return s.node.Changes(filter, s.rights.CanSeeTable)
 }
 
 // requireTableOrKey returns an error unless the caller may read a table and, if it is not empty, the key.
 func (s *Session) requireTableOrKey(table string, key []byte) error {
-	if err := s.requireReadable(table); err != nil {
+	if err := s.rights.RequireReadable(table); err != nil {
 		return err
 	}
 	if len(key) == 0 {
@@ -45,7 +46,7 @@ func (s *Session) requireTableOrKey(table string, key []byte) error {
 // LastChange returns the newest change of an entry. It is the zero Event if the history may lack that
 // change, or if the caller may not read the entry.
 func (s *Session) LastChange(table string, key []byte) tables.Event {
-	if !s.canSeeKey(table, key) {
+	if !s.rights.CanSeeKey(table, key) {
 		return tables.Event{}
 	}
 	return s.node.LastChange(tables.Explanation{Table: table, Asked: string(key)})
@@ -58,7 +59,7 @@ func (s *Session) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 	history := s.node.FSM().History()
 	var visible []fsm.TableRecord
 	for _, table := range history.Names() {
-		if !s.canSeeTable(table) {
+		if !s.rights.CanSeeTable(table) {
 			continue
 		}
 		records, _ := history.Records(state, table)
@@ -67,7 +68,7 @@ func (s *Session) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 			if record.Index < index {
 				break
 			}
-			if record.Index == index && !record.ByCache() && (record.Whole || s.canSeeKey(table, record.Key)) {
+			if record.Index == index && !record.ByCache() && (record.Whole || s.rights.CanSeeKey(table, record.Key)) {
 				visible = append(visible, record.In(table))
 			}
 		}
@@ -83,7 +84,7 @@ func (s *Session) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 func (s *Session) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for change := range wholeTableChanges(s.node.FSM(), record) {
-			if s.canSeeKey(record.Table, change.Key) && !yield(change) {
+			if s.rights.CanSeeKey(record.Table, change.Key) && !yield(change) {
 				return
 			}
 		}
@@ -135,7 +136,7 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 // TokenChanges returns the creations and revocations of the tokens that the caller may list, newest first. The key of a record is
 // the name of the token, and its operation is "put" or "delete". It has no values, because those contain the token's hash.
 func (s *Session) TokenChanges() []fsm.TableRecord {
-	if s.Require(ManageTokens, "") != nil {
+	if s.Require(auth.ManageTokens, "") != nil {
 		return nil
 	}
 	var changes []fsm.TableRecord
@@ -145,7 +146,7 @@ func (s *Session) TokenChanges() []fsm.TableRecord {
 		if stored == nil {
 			stored = record.Old
 		}
-		if record.Whole || !s.mayRevoke(stored) {
+		if record.Whole || !s.rights.MayRevoke(stored) {
 			continue
 		}
 		change := record.In(dict.TokenTable)

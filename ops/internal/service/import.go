@@ -11,6 +11,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -74,7 +75,7 @@ func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader)
 // DiffText returns what an import of a source text would change. Unlike a dry run, it needs only the
 // right to read the table.
 func (s *Session) DiffText(ctx context.Context, req ImportRequest, r io.Reader) (iter.Seq[fsm.Change], Text, error) {
-	if err := s.Require(ReadTable, req.Table); err != nil {
+	if err := s.Require(auth.ReadTable, req.Table); err != nil {
 		return nil, Text{}, err
 	}
 	text, err := s.parseText(ctx, req, r)
@@ -168,7 +169,7 @@ func (s *Session) logImport(req ImportRequest, result tables.ImportResult, err e
 // SyncSource synchronizes a table from its source now. It adds the number of rows read to rows as it
 // goes, so that another goroutine can report the progress.
 func (s *Session) SyncSource(ctx context.Context, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error) {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return Result{}, err
 	}
 	// A new version keeps older syncs, which may still be running on other nodes, from undoing this one.
@@ -178,7 +179,7 @@ func (s *Session) SyncSource(ctx context.Context, table string, opts tables.Impo
 
 // SourceStates returns the leader's view of all sources.
 func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
 	return s.service.sources.LeaderStates(ctx, s.node.Node)

@@ -63,7 +63,7 @@ func (s *Session) Memory() *budget.Reservation {
 
 // NewReservation returns a reservation that counts toward the caller's share of the budget. The caller must release it.
 func (s *Session) NewReservation() *budget.Reservation {
-	return s.service.budget.NewReservation(s.caller.token.Name)
+	return s.service.budget.NewReservation(s.rights.Name())
 }
 
 // LimitWarnings reports the recent refusals for lack of memory or connections.
@@ -73,7 +73,7 @@ func (s *Service) LimitWarnings() []api.Warning {
 	if time.Since(refusal.Time) < refusalWarningPeriod {
 		warnings = append(warnings, refusalWarning(api.WarnMemory, "work has been refused for lack of memory", refusal))
 	}
-	refusal = s.requests.lastRefusal()
+	refusal = s.requests.LastRefusal()
 	if time.Since(refusal.Time) < refusalWarningPeriod {
 		warnings = append(warnings, refusalWarning(api.WarnTooManyRequests, "API requests have been refused", refusal))
 	}

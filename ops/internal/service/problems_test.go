@@ -214,7 +214,7 @@ func TestProblems_ConcurrentChange(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "")
 	s.setPolicy("aliases", dict.RefuseProblems)
-	s.service.guards = append(s.service.guards, func(r *review) error {
+	s.service.guards = append(s.service.guards, func(r *inspection) error {
 		deletion := &tables.WriteEntry{Table: "recipients", Key: []byte("unused@example.com")}
 		_, err := s.node.Execute(r.ctx, deletion, tables.ExecuteOptions{})
 		return err
@@ -233,7 +233,7 @@ func TestProblems_Tokens(t *testing.T) {
 	ownDomain := s.as(api.Token{Domains: []string{"example.com"}})
 	ownTable := s.as(api.Token{Tables: []string{"aliases"}})
 	cases := []struct {
-		caller               *site
+		caller               *testSite
 		change, want, secret string
 	}{
 		{ownDomain, "aliases new@example.com bbo@example.com", unknown("new@example.com"), "other.example"},

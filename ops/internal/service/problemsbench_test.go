@@ -96,7 +96,7 @@ func BenchmarkProblems(b *testing.B) {
 }
 
 // addPopularRecipients adds the recipients popular0@example.com and so on, each of which is named by several aliases.
-func (s *site) addPopularRecipients(count, aliasesEach int) {
+func (s *testSite) addPopularRecipients(count, aliasesEach int) {
 	var edits []tables.Edit
 	for i := range count {
 		recipient := fmt.Appendf(nil, "popular%d@example.com", i)

@@ -10,13 +10,14 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/tables"
 )
 
-// A site is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
-type site struct {
+// A testSite is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
+type testSite struct {
 	*Session
 	t    testing.TB
 	node tables.Node
@@ -51,16 +52,16 @@ secret@other.example OK`,
 }
 
 // newSite returns a site whose main.cf ends with the given lines.
-func newSite(t testing.TB, moreMainCF string) *site {
+func newSite(t testing.TB, moreMainCF string) *testSite {
 	host := &postfix.Host{}
 	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
-	s := &site{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}}
+	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}}
 	s.Session = New(Config{
 		Node:    s.node.Node,
 		Sources: noSources{},
 		Logger:  slog.New(slog.NewTextHandler(s.log, nil)),
 		Postfix: host,
-	}).Session(Operator())
+	}).Session(auth.Operator())
 
 	types := map[string]string{"clients": dict.TypeCIDR, "headers": dict.TypePCRE}
 	for name, text := range siteTables {
@@ -70,15 +71,15 @@ func newSite(t testing.TB, moreMainCF string) *site {
 }
 
 // as returns the site as the holder of a token sees it.
-func (s *site) as(token api.Token) *site {
+func (s *testSite) as(token api.Token) *testSite {
 	token.Name = "token"
 	token.Write = true
 	other := *s
-	other.Session = s.service.Session(Caller{kind: tokenHolder, token: token})
+	other.Session = s.service.Session(auth.Holder(token))
 	return &other
 }
 
-func (s *site) must(result Result, err error) Result {
+func (s *testSite) must(result Result, err error) Result {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -86,7 +87,7 @@ func (s *site) must(result Result, err error) Result {
 	return result
 }
 
-func (s *site) importText(table, text string, opts tables.ImportOptions) (Result, error) {
+func (s *testSite) importText(table, text string, opts tables.ImportOptions) (Result, error) {
 	request := NewImportRequest(table, opts)
 	parsed, err := s.ParseText(s.t.Context(), request, strings.NewReader(text+"\n"))
 	if err != nil {
@@ -96,7 +97,7 @@ func (s *site) importText(table, text string, opts tables.ImportOptions) (Result
 }
 
 // write carries out "TABLE KEY VALUE", or the deletion "TABLE KEY". For a pattern table, KEY VALUE replaces all rules.
-func (s *site) write(line string, dryRun bool) (Result, error) {
+func (s *testSite) write(line string, dryRun bool) (Result, error) {
 	table, entry, _ := strings.Cut(line, " ")
 	if dict.IsPattern(s.node.TypeOf(table, "")) {
 		return s.importText(table, entry, tables.ImportOptions{DryRun: dryRun})
@@ -109,12 +110,12 @@ func (s *site) write(line string, dryRun bool) (Result, error) {
 	return s.Submit(s.t.Context(), request, WriteOptions{DryRun: dryRun})
 }
 
-func (s *site) setPolicy(table string, policy dict.ProblemPolicy) {
+func (s *testSite) setPolicy(table string, policy dict.ProblemPolicy) {
 	opstest.Execute(s.t, s.node, &tables.AlterTable{Command: &fsm.Set{Table: table, Change: dict.SettingsChange{OnProblem: &policy}}})
 }
 
 // audit returns the problems of the whole site.
-func (s *site) audit() api.Review {
+func (s *testSite) audit() api.Review {
 	s.t.Helper()
 	review, err := s.Check(s.t.Context(), nil)
 	if err != nil {
@@ -124,7 +125,7 @@ func (s *site) audit() api.Review {
 }
 
 // addFiller adds sound aliases and their recipients, without any check.
-func (s *site) addFiller(count int) {
+func (s *testSite) addFiller(count int) {
 	for table, format := range map[string][2]string{
 		"aliases":    {"f%07d@example.com", "u%07d@example.com, far%[1]d@away.test"},
 		"recipients": {"u%07d@example.com", "OK%.0[1]d"},

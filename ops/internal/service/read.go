@@ -10,6 +10,7 @@ import (
 	"postraft/fsm/export"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // Tables describes the tables that the caller may read.
 func (s *Session) Tables(ctx context.Context) ([]fsm.TableInfo, error) {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return nil, err
 	}
 	all, err := s.node.Tables(ctx)
@@ -33,7 +34,7 @@ func (s *Session) visibleTables(all []fsm.TableInfo) []fsm.TableInfo {
 	state := s.node.FSM().State()
 	visible := []fsm.TableInfo{}
 	for _, info := range all {
-		if s.canSeeTable(info.Name) {
+		if s.rights.CanSeeTable(info.Name) {
 			visible = append(visible, s.node.PartInfo(state, info))
 		}
 	}
@@ -45,7 +46,7 @@ func (s *Session) visibleTables(all []fsm.TableInfo) []fsm.TableInfo {
 func (s *Session) TableNames() []string {
 	var names []string
 	for _, info := range s.node.FSM().State().Tables() {
-		if s.canSeeTable(info.Name) {
+		if s.rights.CanSeeTable(info.Name) {
 			names = append(names, info.Name)
 		}
 	}
@@ -54,7 +55,7 @@ func (s *Session) TableNames() []string {
 
 // TypeOf returns the type of a table. It is that of a hash table if the table does not exist, or if the caller may not read it.
 func (s *Session) TypeOf(table string) string {
-	if !s.canSeeTable(table) {
+	if !s.rights.CanSeeTable(table) {
 		return dict.TypeHash
 	}
 	return s.node.TypeOf(table, "")
@@ -96,7 +97,7 @@ func (v TableView) Items() iter.Seq2[[]byte, dict.Item] {
 // Table returns the current version of a table. If it does not exist, the error has the kind
 // api.NotFound.
 func (s *Session) Table(name string) (TableView, error) {
-	if err := s.Require(ReadTable, name); err != nil {
+	if err := s.Require(auth.ReadTable, name); err != nil {
 		return TableView{}, err
 	}
 	state, err := s.node.State()
@@ -115,7 +116,7 @@ func (s *Session) Table(name string) (TableView, error) {
 // DigestAt returns the digest that a table had at a raft index. ok is false if the caller may not read
 // the table, or if that version is unknown.
 func (s *Session) DigestAt(table string, index uint64) (digest string, ok bool) {
-	if !s.canSeeTable(table) {
+	if !s.rights.CanSeeTable(table) {
 		return "", false
 	}
 	version, _ := s.node.FSM().History().At(s.node.FSM().State(), table, index)
@@ -140,7 +141,7 @@ func (s *Session) Get(table string, key []byte, exact bool) (tables.Explanation,
 // Item returns everything that a table holds for a folded key, even while the node is catching up. The item is empty if the
 // caller may not read it.
 func (s *Session) Item(table string, key []byte) dict.Item {
-	if !s.canSeeKey(table, key) {
+	if !s.rights.CanSeeKey(table, key) {
 		return dict.Item{}
 	}
 	return s.node.Item(table, key)
@@ -148,7 +149,7 @@ func (s *Session) Item(table string, key []byte) dict.Item {
 
 // Lookup returns the values of many keys, in the order of the keys. It does not fold them.
 func (s *Session) Lookup(ctx context.Context, table string, keys [][]byte) ([]api.Value, error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	handle := s.node.Table(table, fsm.WayUnknown)
@@ -179,7 +180,7 @@ func (s *Session) Lookup(ctx context.Context, table string, keys [][]byte) ([]ap
 
 // Entries returns all entries whose keys start with prefix, in key order.
 func (s *Session) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte], error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	if err := s.Memory().Reserve(BufferBytes); err != nil {
@@ -190,7 +191,7 @@ func (s *Session) Entries(table string, prefix []byte) (iter.Seq2[[]byte, []byte
 
 // Items is Entries with the notes and the expiries.
 func (s *Session) Items(table string, prefix []byte) (iter.Seq2[[]byte, dict.Item], error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	if err := s.Memory().Reserve(BufferBytes); err != nil {
@@ -201,7 +202,7 @@ func (s *Session) Items(table string, prefix []byte) (iter.Seq2[[]byte, dict.Ite
 
 // Page returns up to limit entries whose keys start with prefix and are greater than after.
 func (s *Session) Page(table string, prefix, after []byte, limit int) ([]fsm.Entry, error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	return s.node.Page(table, prefix, after, limit)
@@ -213,17 +214,17 @@ func (s *Session) Find(ctx context.Context, search tables.Search) (tables.Found,
 	if search.Text == "" {
 		return tables.Found{}, api.Errorf(api.Usage, "the search text is empty")
 	}
-	if err := s.requireReadable(search.Tables...); err != nil {
+	if err := s.rights.RequireReadable(search.Tables...); err != nil {
 		return tables.Found{}, err
 	}
-	search.Sees = s.canSeeKey
+	search.Sees = s.rights.CanSeeKey
 	return s.node.Find(ctx, search)
 }
 
 // Diff returns what an import of the entries and annotations would change. A missing table counts as empty.
 func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte],
 	annotations []dict.Annotation) (iter.Seq[fsm.Change], error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	return s.node.DiffAnnotated(ctx, table, entries, annotations)

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"postraft/fsm"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -43,7 +44,7 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 
 // SaveSnapshot writes a snapshot of all tables to w.
 func (s *Session) SaveSnapshot(ctx context.Context, w io.Writer) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	return s.node.SaveSnapshot(ctx, w)
@@ -52,7 +53,7 @@ func (s *Session) SaveSnapshot(ctx context.Context, w io.Writer) error {
 // SaveFormat0Snapshot writes a snapshot in the format of the versions before 1.0. It includes every
 // write that was acknowledged before the call.
 func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
-	if err := s.Require(OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
 	if err := s.node.Barrier(ctx); err != nil {

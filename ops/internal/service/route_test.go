@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
@@ -69,7 +70,7 @@ func newRelaySession(t testing.TB) *Session {
 
 	host := &postfix.Host{}
 	host.Configure(postfix.Settings{ConfigDir: dir})
-	return New(Config{Node: node.Node, Postfix: host}).Session(Operator())
+	return New(Config{Node: node.Node, Postfix: host}).Session(auth.Operator())
 }
 
 // BenchmarkRoute measures a trace through a content filter to two recipients: as a whole request, which also checks

@@ -14,6 +14,8 @@
 // A dry run is the same call without the commit. To add a rule for all changes, add a function to
 // the list in guards.go.
 //
+// Package auth decides about rights, package site knows the relays, and package review finds problems.
+//
 // # Errors
 //
 // Errors can be classified with api.Classify. They carry no advice; each front end adds its own.
@@ -22,14 +24,17 @@ package service
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"postraft/cluster"
 	"postraft/dict/budget"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/review"
+	"postraft/ops/internal/site"
 	"postraft/ops/tables"
 )
 
@@ -65,10 +70,13 @@ type Config struct {
 	Budget *budget.Budget
 
 	// RequestLimits bound the parallel requests of tokens. The zero value means DefaultRequestLimits.
-	RequestLimits RequestLimits
+	RequestLimits auth.RequestLimits
 
-	// Mirrors has the raft table of each mirror, by its type:path.
-	Mirrors map[string]string
+	// Board has what the nodes publish about themselves. With nil, the service knows only this host.
+	Board *board.Board
+
+	// Mirrors returns the raft table of each mirror, by its type:path. It may be nil.
+	Mirrors func() map[string]string
 
 	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
 	CheckSettings func() []error
@@ -80,20 +88,15 @@ type Service struct {
 	sources  Sources
 	logger   *slog.Logger
 	status   func() api.Status
-	postfix  *postfix.Host
 	adopted  AdoptedFiles
 	budget   *budget.Budget
-	requests *requestCounter
+	requests *auth.RequestCounter
 	guards   []guard
 	started  time.Time
 
-	// These fields serve the search for problems.
-	mirrors          map[string]string
-	checkSettings    func() []error
-	auditSlotCh      chan struct{} // is full while an audit runs
-	configFailure    recentFailure
-	noConfigLogged   sync.Once
-	noConfigReported atomic.Bool
+	site          *site.Site
+	reviewer      *review.Reviewer
+	checkSettings func() []error
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -103,16 +106,13 @@ func New(config Config) *Service {
 		sources:  config.Sources,
 		logger:   config.Logger,
 		status:   config.Status,
-		postfix:  config.Postfix,
 		adopted:  config.Adopted,
 		budget:   config.Budget,
-		requests: newRequestCounter(config.RequestLimits),
+		requests: auth.NewRequestCounter(config.RequestLimits),
 		guards:   standardGuards(),
 		started:  time.Now(),
 
-		mirrors:       config.Mirrors,
 		checkSettings: config.CheckSettings,
-		auditSlotCh:   make(chan struct{}, 1),
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
@@ -120,9 +120,18 @@ func New(config Config) *Service {
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
-	if s.postfix == nil {
-		s.postfix = &postfix.Host{}
+	siteConfig := site.Config{Node: config.Node, Board: config.Board, Postfix: config.Postfix, Mirrors: config.Mirrors}
+	if siteConfig.Board == nil {
+		siteConfig.Board = board.Open(config.Node, "", s.logger)
 	}
+	if siteConfig.Postfix == nil {
+		siteConfig.Postfix = &postfix.Host{}
+	}
+	if siteConfig.Mirrors == nil {
+		siteConfig.Mirrors = func() map[string]string { return nil }
+	}
+	s.site = site.New(siteConfig)
+	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s
 }
 
@@ -140,28 +149,28 @@ func (s *Service) NodeName() string {
 // for concurrent use.
 type Session struct {
 	service *Service
-	caller  Caller
+	rights  auth.Rights
 
 	// node is restricted to the caller's domains, and records the caller's name in the history.
 	node tables.Node
 }
 
 // Session returns a session for a caller.
-func (s *Service) Session(caller Caller) *Session {
+func (s *Service) Session(caller auth.Caller) *Session {
 	return &Session{
 		service: s,
-		caller:  caller,
+		rights:  auth.RightsOf(caller, s.node),
 		node: tables.Node{
 			Node:    s.node.Node,
-			Token:   caller.token.Name,
-			Domains: caller.token.Domains,
+			Token:   caller.Name(),
+			Domains: caller.Domains(),
 		},
 	}
 }
 
 // Caller returns the caller of the session.
-func (s *Session) Caller() Caller {
-	return s.caller
+func (s *Session) Caller() auth.Caller {
+	return s.rights.Caller
 }
 
 // Now returns the time on which the voters agree. A node that has just started knows it only after Barrier or WaitForTime.
@@ -171,7 +180,7 @@ func (s *Session) Now() time.Time {
 
 // WaitForTime returns once Now is the agreed time.
 func (s *Session) WaitForTime(ctx context.Context) error {
-	if err := s.Require(Authenticated, ""); err != nil {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return err
 	}
 	return s.node.WaitForTime(ctx)

@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
 
@@ -26,7 +27,7 @@ type WatchRequest struct {
 // Watch follows the changes of a table. It runs until ctx ends, a callback fails, or the caller's token
 // becomes invalid, and always returns an error that says which.
 func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
-	if err := s.Require(ReadTable, req.Table); err != nil {
+	if err := s.Require(auth.ReadTable, req.Table); err != nil {
 		return err
 	}
 	onEvent := func(event tables.Event) error {
@@ -64,7 +65,7 @@ type Feed struct {
 // OpenFeed returns the feed for a copy of a table. See tables.Node.NewStepper for signature and from. The
 // caller must close it.
 func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) {
-	if err := s.Require(ReadTable, table); err != nil {
+	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
 	if _, exists := s.node.FSM().State().Table(table); !exists {
@@ -114,7 +115,7 @@ func (f *Feed) check() error {
 	if err := f.session.reauthenticate(); err != nil {
 		return err
 	}
-	if err := f.session.Require(ReadTable, f.table); err != nil {
+	if err := f.session.Require(auth.ReadTable, f.table); err != nil {
 		return err
 	}
 	return f.session.node.CheckServing(f.table)

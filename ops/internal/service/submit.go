@@ -3,10 +3,10 @@ package service
 import (
 	"context"
 	"iter"
-	"time"
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/review"
 	"postraft/ops/tables"
 )
 
@@ -74,12 +74,12 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
-	problems := &problemSearch{started: time.Now()}
+	problems := s.service.reviewer.NewSearch(s.viewer(), review.Request{Op: op, DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
 		}
-		refusal := s.runGuards(&review{session: s, change: change, plan: plan, ctx: ctx, problems: problems})
+		refusal := s.runGuards(&inspection{session: s, change: change, plan: plan, ctx: ctx, problems: problems})
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -94,18 +94,17 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 
 	result.Result = executed
 	result.Warnings = s.overwriteWarnings(op, executed)
-	result.Review = s.reviewOf(change, problems)
 	if opts.DryRun {
-		result.Review.Preview = s.newPreview(result, problems)
+		result.Review = problems.Preview(result.Preview, result.Refusal)
 	} else {
-		s.logProblems(executed.Tables, problems.report)
+		result.Review = problems.Committed(executed.Tables)
 	}
 	return result, nil
 }
 
 // runGuards returns the refusal of the first guard that objects to a plan. A dry run passes the remaining
 // guards too, so that it reports the problems of a change that is refused for another reason.
-func (s *Session) runGuards(r *review) error {
+func (s *Session) runGuards(r *inspection) error {
 	var refusal error
 	for _, guard := range s.service.guards {
 		err := guard(r)

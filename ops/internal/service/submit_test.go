@@ -19,6 +19,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -96,7 +97,7 @@ func TestSubmit_GuardSeesEveryChange(t *testing.T) {
 	t.Parallel()
 	node := opstest.NewNode(t, nil)
 	errProtected := errors.New("the entry is protected")
-	protect := func(r *review) error {
+	protect := func(r *inspection) error {
 		return r.eachTable(func(table *tables.TableChange) error {
 			for key := range table.Writes() {
 				if string(key) == "a" {
@@ -106,7 +107,7 @@ func TestSubmit_GuardSeesEveryChange(t *testing.T) {
 			return nil
 		})
 	}
-	session := newService(node.Node, protect).Session(Operator())
+	session := newService(node.Node, protect).Session(auth.Operator())
 	changes := everyChange(t, node)
 	before := node.FSM().State().Tables()
 	for name, submit := range changes {
@@ -130,7 +131,7 @@ func TestSubmit_GuardCannotBeRaced(t *testing.T) {
 
 	for name, submit := range everyChange(t, node) {
 		for _, locked := range []string{"t", "other"} {
-			refuseIfLocked := func(r *review) error {
+			refuseIfLocked := func(r *inspection) error {
 				if _, found := r.plan.Read(locked).Get(lock); found {
 					return errLocked
 				}
@@ -138,7 +139,7 @@ func TestSubmit_GuardCannotBeRaced(t *testing.T) {
 				opstest.Execute(t, node, &tables.WriteEntry{Table: locked, Key: lock, Value: []byte("yes")})
 				return nil
 			}
-			err := submit(newService(node.Node, refuseIfLocked).Session(Operator()))
+			err := submit(newService(node.Node, refuseIfLocked).Session(auth.Operator()))
 			table, _ := node.FSM().State().Table("t")
 			if value, _ := table.Get([]byte("a")); !errors.Is(err, errLocked) || string(value) != "x@y.org" {
 				t.Fatalf("%s with a lock in %s: got %v, and the entry is %q", name, locked, err, value)
@@ -153,7 +154,7 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 	t.Parallel()
 	const limit = 10
 	errFull := errors.New("the table is full")
-	limitEntries := func(r *review) error {
+	limitEntries := func(r *inspection) error {
 		return r.eachTable(func(table *tables.TableChange) error {
 			if effect := table.Inspect(); effect.EntriesBefore()+effect.Added > limit {
 				return errFull
@@ -168,7 +169,7 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 	var accepted atomic.Int32
 	var writers sync.WaitGroup
 	for i := range 3 * limit {
-		session := newService(nodes[i%2].Node, limitEntries).Session(Operator())
+		session := newService(nodes[i%2].Node, limitEntries).Session(auth.Operator())
 		key, value := fmt.Appendf(nil, "key%d", i), []byte("v")
 		op := []tables.Operation{
 			&tables.WriteEntry{Table: "t", Key: key, Value: value},
@@ -198,7 +199,7 @@ func TestSubmit_DryRun(t *testing.T) {
 	t.Parallel()
 	node := opstest.NewNode(t, nil)
 	errNo := errors.New("no")
-	session := newService(node.Node, func(*review) error { return errNo }).Session(Operator())
+	session := newService(node.Node, func(*inspection) error { return errNo }).Session(auth.Operator())
 	before := node.FSM().State().Tables()
 
 	edits := []tables.Edit{{Table: "t", Key: []byte("a")}, {Table: "t", Key: []byte("c"), Value: []byte("4")}}
@@ -230,7 +231,7 @@ func TestSubmit_OlderNodes(t *testing.T) {
 			return level
 		}
 	})
-	session := newService(node.Node).Session(Operator())
+	session := newService(node.Node).Session(auth.Operator())
 	reset := func() { opstest.Fill(t, node, opstest.Pairs("a", "1", "b", "2", "ba", "3")) }
 	for name := range everyChange(t, node) {
 		reset()
@@ -257,7 +258,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 		{Name: "other-table", Write: true, Tables: []string{"u"}},
 		{Name: "other-domain", Write: true, Domains: []string{"example.com"}},
 	} {
-		secret, err := s.Session(Operator()).CreateToken(t.Context(), token)
+		secret, err := s.Session(auth.Operator()).CreateToken(t.Context(), token)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -272,7 +273,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 		for name, submit := range changes {
 			err := submit(s.Session(caller))
 			// These two only look at what the caller may see, so they succeed without finding anything to change.
-			findsNothing := name == "replace" && caller.isRestricted() || name == "restore" && caller.hasDomains()
+			findsNothing := name == "replace" && caller.IsRestricted() || name == "restore" && caller.HasDomains()
 			if refused := api.HasKind(err, api.Denied) || api.HasKind(err, api.NoToken); refused == findsNothing {
 				t.Errorf("%s as %s: %v", name, who, err)
 			}
@@ -283,7 +284,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 	}
 
 	// Every method that can fail must fail for the zero Caller, including those that are added later.
-	anonymous := reflect.ValueOf(s.Session(Caller{}))
+	anonymous := reflect.ValueOf(s.Session(auth.Caller{}))
 	for method, call := range anonymous.Methods() {
 		last := method.Type.NumOut() - 1
 		if method.Type.Out(last) != reflect.TypeFor[error]() {

@@ -5,7 +5,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/tenant"
 	"postraft/ops/tables"
@@ -18,12 +18,12 @@ const maxGuessScan = 10_000
 // does not help.
 //
 // It reads the current tables without pinning them. They only inform a guess, and pinning would serialize all tenants.
-func guardTenant(r *review) error {
+func guardTenant(r *inspection) error {
 	session := r.session
-	if !session.caller.hasDomains() {
+	if !session.rights.HasDomains() {
 		return nil
 	}
-	uses := session.service.usesInAllInstances(r.ctx)
+	relays := session.service.site.View(r.ctx)
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx) // some uses may be missing
 	}
@@ -34,35 +34,19 @@ func guardTenant(r *review) error {
 		if !exists {
 			return nil // the commit reports that
 		}
-		rules, isConfigured := tenant.Configured(uses[change.Name])
+		rules, isConfigured := tenant.Configured(relays.Uses(change.Name))
 		if !isConfigured {
 			rules = tenant.Guessed(session.guessFromOthers(change.Name, current))
 		}
 		for key, value := range change.Writes() {
 			old, _ := current.Get(key)
 			if err := rules.Check(key, old, value); err != nil {
-				return denied("the token %s is limited to domains, and may not make this change to table %s: %v",
-					session.caller.token.Name, change.Name, err).Because(api.ReasonAffectsOthers)
+				return auth.Denied("the token %s is limited to domains, and may not make this change to table %s: %v",
+					session.rights.Name(), change.Name, err).Because(api.ReasonAffectsOthers)
 			}
 		}
 		return nil
 	})
-}
-
-// usesInAllInstances returns the uses of each table in all Postfix instances of this host whose configuration can be read.
-func (s *Service) usesInAllInstances(ctx context.Context) map[string][]postfix.Use {
-	all := map[string][]postfix.Use{}
-	for _, dir := range s.postfix.Directories(ctx) {
-		instance, err := s.postfix.OpenDir(ctx, dir)
-		if err != nil {
-			continue
-		}
-		for table, uses := range instance.RaftTableUses() {
-			all[table] = append(all[table], uses...)
-		}
-		instance.Close()
-	}
-	return all
 }
 
 // guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's

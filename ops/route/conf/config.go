@@ -53,6 +53,10 @@ type Config struct {
 	interfaces []netip.Addr
 	aliases    proxy.Aliases
 
+	ownSockets     bool            // see Source
+	socketApproval *proxy.Approval // see Source
+	fileFaults     []Problem       // that reading the files has revealed
+
 	hasMasterCF  bool
 	services     []*Service          // in the order of master.cf
 	transports   map[string]*Service // the enabled services of type unix, by name
@@ -76,6 +80,7 @@ func Load(source Source) (*Config, error) {
 	c.hasMasterCF = source.MasterCF != ""
 	if c.hasMasterCF {
 		c.parseMasterCF(source.MasterCF)
+		c.fileFaults = c.master.Faults()
 	} else {
 		c.assumeServices(nil, false)
 	}
@@ -110,6 +115,9 @@ func newConfig(source Source) *Config {
 		interfaces: slices.Clone(source.Interfaces),
 		aliases:    maps.Clone(source.Aliases),
 		transports: make(map[string]*Service),
+
+		ownSockets:     source.OwnSockets,
+		socketApproval: source.SocketApproval,
 	}
 	c.master = c.newService("master", "", "master")
 	return c
@@ -136,6 +144,7 @@ func (c *Config) assumeServices(transports []string, screened bool) {
 func Unreadable(dir, reason string) *Config {
 	c := newConfig(Source{Dir: dir})
 	c.master.addFatal("", "Postfix cannot read its configuration: "+reason, `correct the file, then run "postfix check"`)
+	c.fileFaults = c.master.Faults()
 	c.link()
 	return c
 }

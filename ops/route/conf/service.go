@@ -2,6 +2,7 @@ package conf
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -111,6 +112,11 @@ func (s *Service) Value(name string) string {
 		return value
 	}
 	return s.config.parameters[name]
+}
+
+// Overrides returns the parameters whose value differs from main.cf.
+func (s *Service) Overrides() map[string]string {
+	return maps.Clone(s.overrides)
 }
 
 // Rewrite returns the trivial-rewrite(8) service that the daemon uses.

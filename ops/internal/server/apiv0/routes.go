@@ -15,8 +15,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 )
 
 // defaultTimeout applies to a request without api.TimeoutHeader.
@@ -119,7 +119,7 @@ func isOldCommand(r *http.Request) bool {
 // serveRoute returns the HTTP handler that passes requests through the gate to a route's handler.
 func serveRoute(g *gate.Gate, route route) http.Handler {
 	policy := gate.Policy{
-		Needs:     service.OperatorOnly,
+		Needs:     auth.OperatorOnly,
 		Stream:    route.upload,
 		AboutKeys: route.aboutKeys,
 		DryRun:    route.dryRun,

@@ -19,7 +19,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/auth"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -81,7 +81,7 @@ func TestOpenAPI_Endpoints(t *testing.T) {
 	onlyForTheClient := []string{"POST /v1/tables/{table}/entries"}
 	var served []string
 	for _, pattern := range Patterns() {
-		if endpoints()[pattern].policy.Needs != service.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
+		if endpoints()[pattern].policy.Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
 			served = append(served, pattern)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 )
 
 // An endpoint consists of what the gate must do for a request, and the handler that then serves it.
@@ -24,21 +24,21 @@ type endpoint struct {
 // endpoints returns all endpoints, by their patterns for http.ServeMux.
 func endpoints() map[string]endpoint {
 	var (
-		anyToken       = gate.Policy{Needs: service.Authenticated}
-		anyTokenFresh  = gate.Policy{Needs: service.Authenticated, Fresh: true}
-		searchKeys     = gate.Policy{Needs: service.Authenticated, Fresh: true, AboutKeys: true}
-		replaceKeys    = gate.Policy{Needs: service.Authenticated, AboutKeys: true}
-		reader         = gate.Policy{Needs: service.ReadTable, Fresh: true}
-		follower       = gate.Policy{Needs: service.ReadTable, Fresh: true, Endless: true}
-		readerOfKeys   = gate.Policy{Needs: service.ReadTable, Fresh: true, AboutKeys: true}
-		readerUpload   = gate.Policy{Needs: service.ReadTable, Fresh: true, Stream: true}
-		writer         = gate.Policy{Needs: service.WriteTable}
-		writerUpload   = gate.Policy{Needs: service.WriteTable, Stream: true}
-		admin          = gate.Policy{Needs: service.ManageTokens}
-		adminFresh     = gate.Policy{Needs: service.ManageTokens, Fresh: true}
-		operator       = gate.Policy{Needs: service.OperatorOnly}
-		operatorFresh  = gate.Policy{Needs: service.OperatorOnly, Fresh: true}
-		operatorUpload = gate.Policy{Needs: service.OperatorOnly, Stream: true}
+		anyToken       = gate.Policy{Needs: auth.Authenticated}
+		anyTokenFresh  = gate.Policy{Needs: auth.Authenticated, Fresh: true}
+		searchKeys     = gate.Policy{Needs: auth.Authenticated, Fresh: true, AboutKeys: true}
+		replaceKeys    = gate.Policy{Needs: auth.Authenticated, AboutKeys: true}
+		reader         = gate.Policy{Needs: auth.ReadTable, Fresh: true}
+		follower       = gate.Policy{Needs: auth.ReadTable, Fresh: true, Endless: true}
+		readerOfKeys   = gate.Policy{Needs: auth.ReadTable, Fresh: true, AboutKeys: true}
+		readerUpload   = gate.Policy{Needs: auth.ReadTable, Fresh: true, Stream: true}
+		writer         = gate.Policy{Needs: auth.WriteTable}
+		writerUpload   = gate.Policy{Needs: auth.WriteTable, Stream: true}
+		admin          = gate.Policy{Needs: auth.ManageTokens}
+		adminFresh     = gate.Policy{Needs: auth.ManageTokens, Fresh: true}
+		operator       = gate.Policy{Needs: auth.OperatorOnly}
+		operatorFresh  = gate.Policy{Needs: auth.OperatorOnly, Fresh: true}
+		operatorUpload = gate.Policy{Needs: auth.OperatorOnly, Stream: true}
 	)
 	return map[string]endpoint{
 		"GET /v1/openapi.json": {anyToken, withResult(getOpenAPI)},
@@ -103,7 +103,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 	}
 
 	// ServeMux would answer unknown paths and methods itself, but without authentication or a problem document.
-	rejected := gate.Policy{Needs: service.Authenticated, Stream: true, DryRun: true}
+	rejected := gate.Policy{Needs: auth.Authenticated, Stream: true, DryRun: true}
 	mux.Handle("/v1/", serveEndpoint(g, endpoint{policy: rejected, handle: rejectPath}))
 	for path, methods := range methodsByPath() {
 		mux.Handle(path, serveEndpoint(g, endpoint{policy: rejected, handle: rejectMethod(methods)}))

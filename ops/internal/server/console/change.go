@@ -51,7 +51,7 @@ type changeView struct {
 func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeView {
 	first := records[0]
 	view := &changeView{Record: first.Record}
-	if first.Table == dict.TokenTable {
+	if dict.IsReserved(first.Table) {
 		view.What = tokenVerbs[first.Op] + " the token " + string(first.Key)
 		return view
 	}

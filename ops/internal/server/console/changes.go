@@ -179,7 +179,7 @@ func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableReco
 // changeCells returns the row of the download for a record.
 func changeCells(record fsm.TableRecord) []string {
 	operation := record.Op
-	if record.Table == dict.TokenTable {
+	if dict.IsReserved(record.Table) {
 		operation = "token " + tokenVerbs[record.Op]
 	}
 	cells := []string{strconv.FormatUint(record.Index, 10), timeCell(record.Time), record.Token, record.Node, record.Way.String(),
@@ -199,7 +199,7 @@ func timeCell(t time.Time) string {
 
 // tableOf returns the table of a record, or "" for the change of a token.
 func tableOf(record fsm.TableRecord) string {
-	if record.Table == dict.TokenTable {
+	if dict.IsReserved(record.Table) {
 		return ""
 	}
 	return record.Table

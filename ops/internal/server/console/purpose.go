@@ -9,7 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/site"
 )
 
 // A purpose has the words with which pages describe a table of a certain role.
@@ -82,7 +82,7 @@ type tableContext struct {
 	Cautions   []string // say what would overwrite a change
 
 	role  role.Role
-	roles *service.Roles
+	roles *site.Roles
 }
 
 func newTableContext(r *request) tableContext {

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service"
 	"postraft/ops/internal/theme"
 )
 
@@ -42,52 +42,52 @@ type handler func(r *request) (response, error)
 
 // A protectedRoute is a page that needs a login and the given right.
 type protectedRoute struct {
-	needs  service.Right
+	needs  auth.Right
 	handle handler
 }
 
 // protectedRoutes returns the pages that need a login, by their patterns for http.ServeMux.
 func protectedRoutes() map[string]protectedRoute {
 	return map[string]protectedRoute{
-		"GET /{$}":      {service.Authenticated, showStart},
-		"GET /search":   {service.Authenticated, showSearch},
-		"GET /replace":  {service.Authenticated, replaceRecipient},
-		"POST /replace": {service.WriteSomething, replaceRecipient},
-		"GET /changes":  {service.Authenticated, showChanges},
-		"GET /change":   {service.Authenticated, showChange},
-		"POST /undo":    {service.WriteSomething, undoChange},
-		"GET /relays":   {service.Authenticated, showRelays},
-		"GET /tables":   {service.Authenticated, showTables},
-		"GET /problems": {service.Authenticated, showProblems},
+		"GET /{$}":      {auth.Authenticated, showStart},
+		"GET /search":   {auth.Authenticated, showSearch},
+		"GET /replace":  {auth.Authenticated, replaceRecipient},
+		"POST /replace": {auth.WriteSomething, replaceRecipient},
+		"GET /changes":  {auth.Authenticated, showChanges},
+		"GET /change":   {auth.Authenticated, showChange},
+		"POST /undo":    {auth.WriteSomething, undoChange},
+		"GET /relays":   {auth.Authenticated, showRelays},
+		"GET /tables":   {auth.Authenticated, showTables},
+		"GET /problems": {auth.Authenticated, showProblems},
 
-		"GET /changes/download": {service.Authenticated, downloadChanges},
+		"GET /changes/download": {auth.Authenticated, downloadChanges},
 
-		"GET /domains":         {service.Authenticated, showDomains},
-		"GET /domain":          {service.Authenticated, showDomain},
-		"GET /domains/new":     {service.WriteSomething, addDomain},
-		"POST /domains/new":    {service.WriteSomething, addDomain},
-		"GET /domains/remove":  {service.WriteSomething, removeDomain},
-		"POST /domains/remove": {service.WriteSomething, removeDomain},
+		"GET /domains":         {auth.Authenticated, showDomains},
+		"GET /domain":          {auth.Authenticated, showDomain},
+		"GET /domains/new":     {auth.WriteSomething, addDomain},
+		"POST /domains/new":    {auth.WriteSomething, addDomain},
+		"GET /domains/remove":  {auth.WriteSomething, removeDomain},
+		"POST /domains/remove": {auth.WriteSomething, removeDomain},
 
-		"GET /tables/{table}":          {service.ReadTable, showTable},
-		"GET /tables/{table}/download": {service.ReadTable, downloadTable},
-		"GET /tables/{table}/entry":    {service.ReadTable, showEntry},
+		"GET /tables/{table}":          {auth.ReadTable, showTable},
+		"GET /tables/{table}/download": {auth.ReadTable, downloadTable},
+		"GET /tables/{table}/entry":    {auth.ReadTable, showEntry},
 
-		"GET /tables/{table}/new":      {service.WriteTable, showNewEntry},
-		"POST /tables/{table}/entry":   {service.WriteTable, saveEntry},
-		"POST /tables/{table}/undo":    {service.WriteTable, undoEntry},
-		"GET /tables/{table}/block":    {service.WriteTable, showBlockForm},
-		"POST /tables/{table}/block":   {service.WriteTable, blockSender},
-		"GET /tables/{table}/import":   {service.WriteTable, showImportForm},
-		"POST /tables/{table}/import":  {service.WriteTable, importText},
-		"POST /tables/{table}/delete":  {service.WriteTable, deleteEntries},
-		"GET /tables/{table}/forward":  {service.WriteTable, showForwardForm},
-		"POST /tables/{table}/forward": {service.WriteTable, saveForward},
+		"GET /tables/{table}/new":      {auth.WriteTable, showNewEntry},
+		"POST /tables/{table}/entry":   {auth.WriteTable, saveEntry},
+		"POST /tables/{table}/undo":    {auth.WriteTable, undoEntry},
+		"GET /tables/{table}/block":    {auth.WriteTable, showBlockForm},
+		"POST /tables/{table}/block":   {auth.WriteTable, blockSender},
+		"GET /tables/{table}/import":   {auth.WriteTable, showImportForm},
+		"POST /tables/{table}/import":  {auth.WriteTable, importText},
+		"POST /tables/{table}/delete":  {auth.WriteTable, deleteEntries},
+		"GET /tables/{table}/forward":  {auth.WriteTable, showForwardForm},
+		"POST /tables/{table}/forward": {auth.WriteTable, saveForward},
 
-		"GET /people":         {service.ManageTokens, showPeople},
-		"POST /people":        {service.ManageTokens, createToken},
-		"GET /people/revoke":  {service.ManageTokens, confirmRevocation},
-		"POST /people/revoke": {service.ManageTokens, revokeToken},
+		"GET /people":         {auth.ManageTokens, showPeople},
+		"POST /people":        {auth.ManageTokens, createToken},
+		"GET /people/revoke":  {auth.ManageTokens, confirmRevocation},
+		"POST /people/revoke": {auth.ManageTokens, revokeToken},
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/auth"
 )
 
 // wrongTokenDelay slows down the guessing of tokens.
@@ -23,9 +23,9 @@ func bearerToken(r *http.Request) string {
 }
 
 // identify returns the caller of a remote request. It takes a second to reject a wrong credential.
-func (g *Gate) identify(r *Request) (service.Caller, error) {
+func (g *Gate) identify(r *Request) (auth.Caller, error) {
 	start := time.Now()
-	var caller service.Caller
+	var caller auth.Caller
 	var err error
 	if r.Secret == "" && r.SessionCredential != "" {
 		caller, err = g.config.Service.AuthenticateSession(r.Context(), r.SessionCredential)
@@ -47,7 +47,7 @@ func (g *Gate) LogIn(ctx context.Context, secret string, lifetime time.Duration)
 // delayRejection waits for the rest of wrongTokenDelay if a verification that began at start has found a wrong
 // token.
 func delayRejection(start time.Time, err error) {
-	if errors.Is(err, service.ErrWrongToken) {
+	if errors.Is(err, auth.ErrWrongToken) {
 		time.Sleep(wrongTokenDelay - time.Since(start))
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/service"
 )
 
@@ -52,7 +53,7 @@ func (g *Gate) StopStreams() {
 // A Policy says what the gate must do for the requests of one endpoint.
 type Policy struct {
 	// Needs is the right that the caller must have, for the request's table if it is about one.
-	Needs service.Right
+	Needs auth.Right
 
 	// Fresh makes the gate wait until the tables include every acknowledged write. The query parameters
 	// "local" and "consistent" modify that.
@@ -151,7 +152,7 @@ func (g *Gate) authenticate(r *Request) error {
 		if uid != 0 && uid != os.Geteuid() {
 			return api.Errorf(api.Denied, "user %d is not allowed to manage this agent", uid).Advise("run it as root or as the user of the agent")
 		}
-		r.Session = g.config.Service.Session(service.Operator())
+		r.Session = g.config.Service.Session(auth.Operator())
 		return nil
 	}
 

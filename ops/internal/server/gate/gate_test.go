@@ -15,6 +15,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -46,10 +47,10 @@ func simulate(t *testing.T, test func(*testing.T, *fixture)) {
 		svc := service.New(service.Config{
 			Node:          opstest.NewNode(t, nil).Node,
 			Sources:       noSources{},
-			RequestLimits: service.RequestLimits{StreamsPerToken: 1, RequestsPerToken: 1, Streams: 10, Requests: 10},
+			RequestLimits: auth.RequestLimits{StreamsPerToken: 1, RequestsPerToken: 1, Streams: 10, Requests: 10},
 		})
 		token := api.Token{Name: "reader", Tables: []string{"t"}, Domains: []string{"example.com"}}
-		secret, err := svc.Session(service.Operator()).CreateToken(t.Context(), token)
+		secret, err := svc.Session(auth.Operator()).CreateToken(t.Context(), token)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,8 +93,8 @@ func (f *fixture) status(r *gate.Request, policy gate.Policy) int {
 }
 
 var (
-	reading   = gate.Policy{Needs: service.ReadTable}
-	streaming = gate.Policy{Needs: service.ReadTable, Stream: true}
+	reading   = gate.Policy{Needs: auth.ReadTable}
+	streaming = gate.Policy{Needs: auth.ReadTable, Stream: true}
 )
 
 // TestServe_Admission ensures that a handler runs only for a caller with the right, and for a request within the limits.
@@ -115,7 +116,7 @@ func TestServe_Admission(t *testing.T) {
 			{name: "key of another domain", request: f.remote("GET", "/t?key=ann@other.test", nil), policy: reading, want: 403},
 			{name: "other table", request: f.remote("GET", "/u", nil), policy: reading, want: 403},
 			{name: "invalid table name", request: f.remote("GET", "/a:b", nil), policy: reading, want: 422},
-			{name: "write", request: f.remote("PUT", "/t", nil), policy: gate.Policy{Needs: service.WriteTable}, want: 403},
+			{name: "write", request: f.remote("PUT", "/t", nil), policy: gate.Policy{Needs: auth.WriteTable}, want: 403},
 			{name: "policy without a right", request: f.remote("GET", "/t", nil), want: 403},
 			{name: "no token", request: anonymous, policy: reading, want: 401},
 			{name: "root", request: f.local(0, nil), want: 200},
@@ -177,7 +178,7 @@ func TestServe_ParallelRequests(t *testing.T) {
 			if status != http.StatusTooManyRequests || second.Writer.Header().Get("Retry-After") == "" {
 				t.Errorf("a second request gets status %d and the headers %v", status, second.Writer.Header())
 			}
-			endless := gate.Policy{Needs: service.ReadTable, Endless: true}
+			endless := gate.Policy{Needs: auth.ReadTable, Endless: true}
 			return f.Serve(f.remote("GET", "/t", nil), endless, func() error { return nil })
 		})
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/ops/api"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/auth"
 )
 
 // This file subjects a request to the memory budget and to the limits on parallel requests.
@@ -65,9 +65,9 @@ func (r *Request) NewReservation() *budget.Reservation {
 // applyLimits admits an authenticated request, and gives its session a reservation. The caller must call end when the request
 // has been handled.
 func (r *Request) applyLimits(policy Policy) (end func(), err error) {
-	kind := service.Ordinary
+	kind := auth.Ordinary
 	if policy.Endless {
-		kind = service.Stream
+		kind = auth.Stream
 	}
 	end, err = r.Session.BeginRequest(kind)
 	if err != nil {

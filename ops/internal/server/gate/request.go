@@ -10,6 +10,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/service"
 )
 
@@ -53,7 +54,7 @@ func (g *Gate) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 		Secret:  bearerToken(r),
 		Table:   r.PathValue("table"),
 		Timeout: defaultTimeout,
-		Session: g.config.Service.Session(service.Caller{}),
+		Session: g.config.Service.Session(auth.Caller{}),
 		gate:    g,
 	}
 	if strings.Contains(r.Pattern, "{key...}") || r.URL.Query().Has("key") {

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/service"
+	"postraft/ops/internal/auth"
 )
 
 // A statusError overrides the HTTP status of an error without changing its kind.
@@ -107,9 +107,9 @@ func (g *Gate) log(r *Request, policy Policy, err error) {
 // if it may have changed something, or if it concerns tokens.
 func isAudited(r *Request, policy Policy) bool {
 	switch policy.Needs {
-	case service.ReadTable:
+	case auth.ReadTable:
 		return false
-	case service.Authenticated:
+	case auth.Authenticated:
 		return r.Method == http.MethodPost
 	default:
 		return true

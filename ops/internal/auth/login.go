@@ -1,4 +1,4 @@
-package service
+package auth
 
 import (
 	"context"
@@ -29,27 +29,27 @@ var errSessionEnded = api.Errorf(api.NoToken, "the session has ended").Because(a
 
 // LogIn exchanges the secret of a token for a session credential that is valid for lifetime. The
 // errors are those of Authenticate.
-func (s *Service) LogIn(ctx context.Context, secret string, lifetime time.Duration) (credential string, err error) {
-	caller, err := s.Authenticate(ctx, secret)
+func (v Verifier) LogIn(ctx context.Context, secret string, lifetime time.Duration) (credential string, err error) {
+	caller, err := v.Authenticate(ctx, secret)
 	if err != nil {
 		return "", err
 	}
-	currentKey := s.sessionKeys()[0]
-	return signSession(currentKey, caller.token.Name, s.node.Now().Add(lifetime).Unix(), caller.hash), nil
+	currentKey := v.sessionKeys()[0]
+	return signSession(currentKey, caller.token.Name, v.Node.Now().Add(lifetime).Unix(), caller.hash), nil
 }
 
 // AuthenticateSession returns the caller to whom LogIn has issued a credential, on any node. If the
 // credential or its token is no longer valid, the error has the kind api.NoToken.
-func (s *Service) AuthenticateSession(ctx context.Context, credential string) (Caller, error) {
+func (v Verifier) AuthenticateSession(ctx context.Context, credential string) (Caller, error) {
 	name, rest, _ := strings.Cut(credential, ":")
 	expiryText, _, _ := strings.Cut(rest, ":")
 	expiry, err := strconv.ParseInt(expiryText, 10, 64)
-	if err != nil || s.node.Now().Unix() >= expiry {
+	if err != nil || v.Node.Now().Unix() >= expiry {
 		return Caller{}, errSessionEnded
 	}
 
-	return s.verifyToken(ctx, name, func(stored api.Token) bool {
-		for _, key := range s.sessionKeys() {
+	return v.verifyToken(ctx, name, func(stored storedToken) bool {
+		for _, key := range v.sessionKeys() {
 			if hmac.Equal([]byte(credential), []byte(signSession(key, name, expiry, stored.Hash))) {
 				return true
 			}
@@ -60,8 +60,8 @@ func (s *Service) AuthenticateSession(ctx context.Context, credential string) (C
 
 // sessionKeys returns the key that signs credentials, followed by the others that are accepted while
 // the cluster secret is being rotated.
-func (s *Service) sessionKeys() [][]byte {
-	return s.node.Keys().Secrets().DeriveKeys(sessionKeyPurpose)
+func (v Verifier) sessionKeys() [][]byte {
+	return v.Node.Keys().Secrets().DeriveKeys(sessionKeyPurpose)
 }
 
 // signSession returns the credential for a token's name and hash.

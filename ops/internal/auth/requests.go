@@ -1,4 +1,4 @@
-package service
+package auth
 
 import (
 	"sync"
@@ -36,8 +36,8 @@ func DefaultRequestLimits() RequestLimits {
 	}
 }
 
-// A requestCounter enforces RequestLimits. It is safe for concurrent use.
-type requestCounter struct {
+// A RequestCounter enforces RequestLimits. It is safe for concurrent use.
+type RequestCounter struct {
 	limits RequestLimits
 
 	mu      sync.Mutex // guards the fields below
@@ -52,36 +52,32 @@ type tokenRequests struct {
 	kind  RequestKind
 }
 
-func newRequestCounter(limits RequestLimits) *requestCounter {
+// NewRequestCounter returns a counter. The zero limits mean DefaultRequestLimits.
+func NewRequestCounter(limits RequestLimits) *RequestCounter {
 	if limits == (RequestLimits{}) {
 		limits = DefaultRequestLimits()
 	}
-	return &requestCounter{
+	return &RequestCounter{
 		limits:  limits,
 		byToken: map[tokenRequests]int{},
 		byKind:  map[RequestKind]int{},
 	}
 }
 
-// BeginRequest counts a request toward the RequestLimits, which do not apply to operators. The caller must call end when the
-// reply has been sent. A refusal has the reason api.ReasonTooManyRequests.
-func (s *Session) BeginRequest(kind RequestKind) (end func(), err error) {
-	if err := s.Require(Authenticated, ""); err != nil {
-		return nil, err
-	}
-	token, ok := s.caller.Token()
-	if !ok {
+// Begin counts a request toward the limits, which do not apply to operators. The caller must call end when the reply has been sent. A
+// refusal has the reason api.ReasonTooManyRequests.
+func (c *RequestCounter) Begin(caller Caller, kind RequestKind) (end func(), err error) {
+	if caller.kind != tokenHolder {
 		return func() {}, nil
 	}
-	counter := s.service.requests
-	requests := tokenRequests{token: token.Name, kind: kind}
-	if err := counter.begin(requests); err != nil {
+	requests := tokenRequests{token: caller.Name(), kind: kind}
+	if err := c.begin(requests); err != nil {
 		return nil, err
 	}
-	return func() { counter.end(requests) }, nil
+	return func() { c.end(requests) }, nil
 }
 
-func (c *requestCounter) begin(requests tokenRequests) error {
+func (c *RequestCounter) begin(requests tokenRequests) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.checkLocked(requests); err != nil {
@@ -97,7 +93,7 @@ func (c *requestCounter) begin(requests tokenRequests) error {
 	return nil
 }
 
-func (c *requestCounter) checkLocked(requests tokenRequests) error {
+func (c *RequestCounter) checkLocked(requests tokenRequests) error {
 	own := c.byToken[requests]
 	switch {
 	case requests.kind == Stream && own >= c.limits.StreamsPerToken:
@@ -113,7 +109,7 @@ func (c *requestCounter) checkLocked(requests tokenRequests) error {
 	}
 }
 
-func (c *requestCounter) end(requests tokenRequests) {
+func (c *RequestCounter) end(requests tokenRequests) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.byKind[requests.kind]--
@@ -123,7 +119,8 @@ func (c *requestCounter) end(requests tokenRequests) {
 	}
 }
 
-func (c *requestCounter) lastRefusal() budget.Refusal {
+// LastRefusal returns the most recent refusal.
+func (c *RequestCounter) LastRefusal() budget.Refusal {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.refusal

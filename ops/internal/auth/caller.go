@@ -1,0 +1,103 @@
+package auth
+
+import (
+	"bytes"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+type callerKind int
+
+const (
+	anonymous   callerKind = iota // has no rights
+	operator                      // root or the agent's user on this host; has all rights
+	job                           // a task of the agent itself; has all rights
+	tokenHolder                   // has the rights of its token
+)
+
+// A Caller is whoever asks for an operation. The zero value is anonymous and has no rights.
+type Caller struct {
+	kind  callerKind
+	token api.Token // of a tokenHolder
+	hash  []byte    // of that token; tells it from a later token with the same name
+}
+
+// Operator returns the caller for a local user whose identity the server has verified.
+func Operator() Caller {
+	return Caller{kind: operator}
+}
+
+// Job returns the caller for a background task of the agent.
+func Job() Caller {
+	return Caller{kind: job}
+}
+
+// Holder returns the caller for a token that the server has verified.
+func Holder(token api.Token) Caller {
+	return Caller{kind: tokenHolder, token: token}
+}
+
+// Name returns the name of the caller's token, or "" if it has none.
+func (c Caller) Name() string {
+	return c.token.Name
+}
+
+// Domains returns the domains to which the caller is restricted, if any.
+func (c Caller) Domains() []string {
+	return c.token.Domains
+}
+
+// IsJob reports whether the caller is a task of the agent, so that nobody sees its replies.
+func (c Caller) IsJob() bool {
+	return c.kind == job
+}
+
+// Token returns the caller's token, without its hash. ok is false for callers that have none.
+func (c Caller) Token() (token api.Token, ok bool) {
+	return c.token, c.kind == tokenHolder
+}
+
+// IsAnonymous reports whether the caller has not authenticated.
+func (c Caller) IsAnonymous() bool {
+	return c.kind == anonymous
+}
+
+// HasAllRights reports whether the caller is an operator or a job.
+func (c Caller) HasAllRights() bool {
+	return c.kind == operator || c.kind == job
+}
+
+// HasDomains reports whether the caller is restricted to the keys of some domains.
+func (c Caller) HasDomains() bool {
+	return len(c.token.Domains) > 0
+}
+
+// IsRestricted reports whether the caller is restricted to some tables or domains.
+func (c Caller) IsRestricted() bool {
+	return len(c.token.Tables) > 0 || c.HasDomains()
+}
+
+// formatTime formats a time for an error message.
+func formatTime(t time.Time) string {
+	return t.UTC().Format(time.RFC3339)
+}
+
+// IsForeignAddress reports whether the caller is restricted to domains, and the address is in none of them.
+func (c Caller) IsForeignAddress(address string) bool {
+	if !c.HasDomains() {
+		return false
+	}
+	// A local part such as user%elsewhere may route the message to another domain.
+	localPart, domain, _ := bytes.Cut(dict.Fold([]byte(address)), []byte("@"))
+	if bytes.ContainsAny(localPart, `%!"(<,;:\ `) {
+		return true
+	}
+	for _, own := range c.token.Domains {
+		if bytes.Equal(dict.Fold([]byte(own)), domain) {
+			return false
+		}
+	}
+	return true
+}

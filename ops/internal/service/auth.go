@@ -1,0 +1,57 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"postraft/ops/internal/auth"
+)
+
+// verifier returns what identifies the callers of this node.
+func (s *Service) verifier() auth.Verifier {
+	return auth.Verifier{
+		Node: s.node,
+		IsStale: func() bool {
+			_, isStale := s.Session(auth.Caller{}).Staleness()
+			return isStale
+		},
+	}
+}
+
+// Authenticate returns the caller that holds a token; see auth.Verifier.
+func (s *Service) Authenticate(ctx context.Context, secret string) (auth.Caller, error) {
+	return s.verifier().Authenticate(ctx, secret)
+}
+
+// LogIn exchanges the secret of a token for a session credential; see auth.Verifier.
+func (s *Service) LogIn(ctx context.Context, secret string, lifetime time.Duration) (credential string, err error) {
+	return s.verifier().LogIn(ctx, secret, lifetime)
+}
+
+// AuthenticateSession returns the caller to whom LogIn has issued a credential; see auth.Verifier.
+func (s *Service) AuthenticateSession(ctx context.Context, credential string) (auth.Caller, error) {
+	return s.verifier().AuthenticateSession(ctx, credential)
+}
+
+// reauthenticate returns an error if the caller's token has ended since the session began.
+func (s *Session) reauthenticate() error {
+	return s.service.verifier().Reauthenticate(s.rights.Caller)
+}
+
+// Require returns an error unless the caller has a right; see auth.Rights.
+func (s *Session) Require(right auth.Right, table string) error {
+	return s.rights.Require(right, table)
+}
+
+// RequireKey returns an error unless the caller may read a key of a table. The key need not be folded.
+func (s *Session) RequireKey(table string, key []byte) error {
+	return s.rights.RequireKey(table, key)
+}
+
+// BeginRequest counts a request toward the limits of its caller; see auth.RequestCounter.
+func (s *Session) BeginRequest(kind auth.RequestKind) (end func(), err error) {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
+		return nil, err
+	}
+	return s.service.requests.Begin(s.rights.Caller, kind)
+}
