@@ -39,7 +39,11 @@ var layers = map[string]layerRule{
 			"route/internal/smtp"},
 		forbidden: slices.Concat(web, flags, clusters),
 	},
-	"route/conf":              {ops: []string{"route/restriction", "route/internal/mailaddr"}, forbidden: slices.Concat(web, flags, clusters)},
+	"route/conf": {
+		ops:       []string{"route/restriction", "route/internal/mailaddr", "internal/parameter"},
+		forbidden: slices.Concat(web, flags, clusters),
+	},
+	"internal/parameter":      {forbidden: clusters},
 	"route/internal/local":    {ops: []string{"route/internal/macro", "route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
 	"route/internal/macro":    {},

@@ -1,0 +1,8 @@
+package conf
+
+import "postraft/ops/internal/parameter"
+
+// IsModelled reports whether a trace or a check reads a parameter. Restriction classes are not included.
+func IsModelled(name string) bool {
+	return parameter.IsModelled(name)
+}
