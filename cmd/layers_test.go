@@ -35,7 +35,7 @@ var layers = map[string]layerRule{
 	"tables": {forbidden: slices.Concat(web, flags)},
 
 	"route": {
-		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/macro", "route/internal/mailaddr",
+		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/mailaddr",
 			"route/internal/smtp"},
 		forbidden: slices.Concat(web, flags, clusters),
 	},
@@ -44,9 +44,8 @@ var layers = map[string]layerRule{
 		forbidden: slices.Concat(web, flags, clusters),
 	},
 	"internal/parameter":      {forbidden: clusters},
-	"route/internal/local":    {ops: []string{"route/internal/macro", "route/internal/mailaddr"}, forbidden: clusters},
+	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
-	"route/internal/macro":    {},
 	"route/internal/mailaddr": {},
 	"route/internal/smtp":     {},
 

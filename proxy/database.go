@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"strings"
 
 	"postraft/dict"
@@ -29,15 +30,16 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 	if parameter == "" {
 		return table.Type, nil
 	}
-	out, said, err := postfix(ctx, "postconf", nil, "-x", "-h", "non_bdb_migration_level", "non_bdb_custom_mapping", parameter)
+	out, said, err := postfix(ctx, "postconf", nil, "-x", "non_bdb_migration_level", "non_bdb_custom_mapping", parameter)
 	if err != nil {
 		return "", CommandError("postconf", said, err)
 	}
-	values := strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
-	if len(values) != 3 || strings.EqualFold(values[0], "disable") { // older versions print no line for the first two
+	values := maps.Collect(ParsePostconf(string(out)))
+	level, canRedirect := values["non_bdb_migration_level"]
+	if !canRedirect || strings.EqualFold(level, "disable") {
 		return table.Type, nil
 	}
-	if mapping := values[1]; mapping != "" {
+	if mapping := values["non_bdb_custom_mapping"]; mapping != "" {
 		for _, key := range []string{table.String(), table.Type} {
 			out, said, err := postfix(ctx, "postmap", nil, "-q", key, mapping)
 			if err == nil {
@@ -48,5 +50,5 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 			}
 		}
 	}
-	return values[2], nil
+	return values[parameter], nil
 }

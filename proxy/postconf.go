@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -32,8 +34,8 @@ type Instance struct {
 // postconf's default. command is the full path of postconf if there is no PATH, as in a service of master(8). Each of
 // overrides is a name=value, as after -o in master.cf.
 func AskPostfix(ctx context.Context, command, configDir string, overrides []string) (Instance, error) {
-	ask := func(names ...string) ([]string, error) {
-		args := []string{"-x", "-h"}
+	ask := func(names ...string) (map[string]string, error) {
+		args := []string{"-x"}
 		for _, o := range overrides {
 			args = append(args, "-o", o)
 		}
@@ -41,39 +43,36 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 		if said, err := RunPostfix(ctx, configDir, command, nil, &out, append(args, names...)...); err != nil {
 			return nil, fmt.Errorf("ask %s about Postfix: %w", command, CommandError(command, said, err))
 		}
-		return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n"), nil
+		return maps.Collect(ParsePostconf(out.String())), nil
 	}
-	names := []string{"mail_version", "smtputf8_enable", "proxy_read_maps", "proxy_write_maps",
-		"proxywrite_service_name", "mail_owner", "queue_directory", "config_directory", "smtpd_restriction_classes"}
-	// postconf prints one line for each value. For a name that this version of Postfix does not know it prints only a
-	// warning. Then the lines cannot be matched with the names, and each name needs a call of its own.
-	values, err := ask(names...)
+	values, err := ask("mail_version", "smtputf8_enable", "proxy_read_maps", "proxy_write_maps",
+		"proxywrite_service_name", "mail_owner", "queue_directory", "config_directory", "smtpd_restriction_classes")
 	if err != nil {
 		return Instance{}, err
 	}
-	if len(values) != len(names) {
-		values = values[:0]
-		for _, name := range names {
-			v, err := ask(name)
-			if err != nil {
-				return Instance{}, err
-			}
-			values = append(values, strings.Join(v, " "))
-		}
-	}
 	i := Instance{
-		MailVersion: values[0], SMTPUTF8: values[1] == "yes", ReadMaps: values[2], WriteMaps: values[3],
-		ProxywriteService: values[4], MailOwner: values[5], QueueDirectory: values[6], ConfigDirectory: values[7],
+		MailVersion:       values["mail_version"],
+		SMTPUTF8:          values["smtputf8_enable"] == "yes",
+		ReadMaps:          values["proxy_read_maps"],
+		WriteMaps:         values["proxy_write_maps"],
+		ProxywriteService: values["proxywrite_service_name"],
+		MailOwner:         values["mail_owner"],
+		QueueDirectory:    values["queue_directory"],
+		ConfigDirectory:   values["config_directory"],
 	}
 	if i.MailVersion == "" {
 		return i, errors.New("ask postconf about Postfix: no mail_version")
 	}
-	if classes := dict.Words(values[8]); len(classes) > 0 && AtLeast(i.MailVersion, 3, 11) {
+
+	classes := dict.Words(values["smtpd_restriction_classes"])
+	if len(classes) > 0 && AtLeast(i.MailVersion, 3, 11) {
 		lists, err := ask(classes...)
 		if err != nil {
 			return i, err
 		}
-		i.ReadMaps += " " + strings.Join(lists, " ")
+		for _, class := range classes {
+			i.ReadMaps += " " + lists[class]
+		}
 	}
 	return i, nil
 }
@@ -147,12 +146,20 @@ func Postconf(ctx context.Context, configDir string, args ...string) (map[string
 	if said, err := RunPostfix(ctx, configDir, "postconf", nil, &out, args...); err != nil {
 		return nil, CommandError("postconf", said, err)
 	}
-	values := map[string]string{}
-	for line := range strings.Lines(out.String()) {
-		name, value, _ := strings.Cut(line, " =")
-		values[name] = strings.TrimSpace(value)
+	return maps.Collect(ParsePostconf(out.String())), nil
+}
+
+// ParsePostconf yields the name and the value of each line "name = value" that postconf(1) has printed. A line without "=",
+// as from "postconf -m", is a name with an empty value. postconf prints no line for a parameter that it does not know.
+func ParsePostconf(output string) iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		for line := range strings.Lines(output) {
+			name, value, _ := strings.Cut(line, "=")
+			if !yield(strings.Trim(name, dict.Blanks), strings.Trim(value, dict.Blanks)) {
+				return
+			}
+		}
 	}
-	return values, nil
 }
 
 // FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestExpand ensures that references are replaced as Postfix does, and that what is not understood is said to be so.
+// TestExpand ensures that the deprecated function accepts only plain references.
 func TestExpand(t *testing.T) {
 	values := map[string]string{"dir": "/etc", "sub": "$dir/sub", "empty": "", "ring": "$ring"}
 	for text, want := range map[string]string{

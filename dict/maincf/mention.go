@@ -1,4 +1,4 @@
-// Package maincf finds tables in the values of main.cf, and replaces them there.
+// Package maincf expands the values of main.cf, finds tables in them, and replaces those.
 package maincf
 
 import (

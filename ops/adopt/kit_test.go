@@ -52,9 +52,10 @@ func site(t *testing.T, lines ...string) *Settings {
 	raw := parse(output)
 	expanded := func(text string) string {
 		var b strings.Builder
-		for name, value := range assignments(text) {
-			if v, ok := maincf.Expand(value, raw.rawValue); ok {
-				value = v
+		for name, value := range proxy.ParsePostconf(text) {
+			expansion, err := maincf.ExpandValue(value, func(name string) (string, bool) { return raw.rawValue(name), true })
+			if err == nil {
+				value = expansion.Text
 			}
 			fmt.Fprintf(&b, "%s = %s\n", name, value)
 		}

@@ -8,9 +8,17 @@ import (
 	"postraft/dict/maincf"
 )
 
-// expand replaces the simple references to parameters in a text. ok is false if the text has another kind of expression.
+// expand replaces the plain references to parameters in a text. If the text has another kind of expression, which a
+// rewritten value would lose, ok is false and the text is unchanged.
 func (s *Settings) expand(text string) (expanded string, ok bool) {
-	return maincf.Expand(text, func(name string) string { return cmp.Or(s.Value(name), s.unused[name]) })
+	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
+		// postconf(1) has expanded the value already, so a "$" in it is literal.
+		return cmp.Or(strings.ReplaceAll(s.Value(name), "$", "$$"), s.unused[name]), true
+	})
+	if err != nil || expansion.Computed {
+		return text, false
+	}
+	return expansion.Text, true
 }
 
 // mentions returns the tables that can be replaced in the value of a place.

@@ -77,19 +77,19 @@ func parse(output map[string]string) *Settings {
 		s.unused[m[1]] = m[2]
 	}
 	for _, text := range []string{output[""], output["-P"]} {
-		for name, value := range assignments(text) {
+		for name, value := range proxy.ParsePostconf(text) {
 			at := strings.LastIndexByte(name, '/')
 			p := &Place{Service: name[:max(at, 0)], Param: name[at+1:], raw: value}
 			s.places = append(s.places, p)
 			s.params[name] = p
 		}
 	}
-	for name, value := range assignments(output["-x"] + output["-Px"]) {
+	for name, value := range proxy.ParsePostconf(output["-x"] + output["-Px"]) {
 		if p := s.params[name]; p != nil {
 			p.expanded = value
 		}
 	}
-	for name, value := range assignments(output["-d"]) {
+	for name, value := range proxy.ParsePostconf(output["-d"]) {
 		if p := s.params[name]; p != nil {
 			p.standard = value
 		}
@@ -101,18 +101,6 @@ func parse(output map[string]string) *Settings {
 	}
 	s.findNameParts()
 	return s
-}
-
-// assignments yields the name and value of each line "name = value".
-func assignments(text string) func(yield func(name, value string) bool) {
-	return func(yield func(name, value string) bool) {
-		for line := range strings.Lines(text) {
-			name, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-			if ok && !yield(strings.TrimSpace(name), strings.TrimSpace(value)) {
-				return
-			}
-		}
-	}
 }
 
 // rawValue returns the value of a parameter of main.cf without expansion.

@@ -1,10 +1,6 @@
 package adopt
 
-import (
-	"testing"
-
-	"postraft/dict/maincf"
-)
+import "testing"
 
 // TestExpand_AsPostconf ensures that what is expanded at all is expanded as postconf -x does.
 func TestExpand_AsPostconf(t *testing.T) {
@@ -23,7 +19,7 @@ func TestExpand_AsPostconf(t *testing.T) {
 		if p.raw == p.standard || name == "process_id" { // that of postconf itself
 			continue
 		}
-		got, ok := maincf.Expand(p.raw, s.rawValue)
+		got, ok := s.expand(p.raw)
 		if ok {
 			expanded++
 		}

@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"postraft/ops/route/internal/macro"
+	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
@@ -226,11 +226,14 @@ func (s *services) footer(reply *smtp.Reply, client smtpClient) string {
 	if client.specified() {
 		address = client.addr.String()
 	}
-	footer, _ := macro.Expand(template, map[string]string{
+	footer, err := maincf.ExpandTemplate(template, map[string]string{
 		"client_address": address,
 		"client_port":    "PORT",
 		"localtime":      "TIME",
 		"server_name":    s.config.value("myhostname"),
 	})
-	return footer
+	if err != nil {
+		return "" // Postfix leaves out a malformed footer.
+	}
+	return footer.Text
 }

@@ -150,7 +150,7 @@ func (e *refusalError) Error() string {
 	return e.reason.Error()
 }
 
-// runPostconf returns the lines "name = value" that postconf(1) prints. A line without "=" is a name without a value.
+// runPostconf is like proxy.Postconf, but returns a refusalError for a fault of the configuration.
 func runPostconf(ctx context.Context, dir string, args ...string) (map[string]string, error) {
 	var out strings.Builder
 	stderr, err := proxy.RunPostfix(ctx, dir, "postconf", nil, &out, args...)
@@ -161,13 +161,7 @@ func runPostconf(ctx context.Context, dir string, args ...string) (map[string]st
 	if err != nil {
 		return nil, proxy.CommandError("postconf", stderr, err)
 	}
-
-	values := make(map[string]string)
-	for line := range strings.Lines(out.String()) {
-		name, value, _ := strings.Cut(line, "=")
-		values[strings.TrimSpace(name)] = strings.TrimSpace(value)
-	}
-	return values, nil
+	return maps.Collect(proxy.ParsePostconf(out.String())), nil
 }
 
 // postconfWorks reports whether postconf(1) can print its defaults. If not, the fault lies with the agent's environment.

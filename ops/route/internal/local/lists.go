@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/macro"
+	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 )
 
@@ -247,5 +247,6 @@ func expand(template string, s state, home string, system System) (result string
 	if s.extension != "" {
 		values["extension"] = s.extension[1:]
 	}
-	return macro.Expand(template, values)
+	expansion, err := maincf.ExpandTemplate(template, values)
+	return expansion.Text, err == nil && len(expansion.Undefined) == 0
 }
