@@ -37,88 +37,27 @@ func IsAliasMarker(key []byte) bool {
 	return string(key) == "@" || string(key) == "YP_LAST_MODIFIED" || string(key) == "YP_MASTER_NAME"
 }
 
-const (
-	aliasBlanks   = " \t\r\n"
-	aliasSpecials = `()<>@,;:\".[]|%!` // those of RFC 822, and three of Postfix
-)
-
 // splitAlias divides a line of aliases(5). Like postalias(1), it normalizes white space and quotes.
 // The name loses its quotes. The newest postalias keeps them, but its local(8) looks up both forms.
 func splitAlias(text []byte) (key, value []byte, why string) {
-	var tokens []string
-	for rest := string(text); ; {
-		if rest = strings.TrimLeft(rest, aliasBlanks); rest == "" {
-			break
-		}
-		var token string
-		token, rest = cutToken(rest)
-		tokens = append(tokens, token)
-	}
-	colon := slices.Index(tokens, ":")
-	if colon < 1 || colon == len(tokens)-1 || slices.Contains(tokens[:colon], ",") {
+	tokens := scanTokens(string(text))
+	colon := indexOperator(tokens, ":")
+	if colon < 1 || colon == len(tokens)-1 || indexOperator(tokens[:colon], ",") >= 0 {
 		return nil, nil, "expected NAME: VALUE"
 	}
-	if slices.Contains(tokens[:colon], "@") || slices.Contains(tokens[:colon], "%") {
+	if indexOperator(tokens[:colon], "@%") >= 0 {
 		return nil, nil, "an alias name must not have a domain"
 	}
-	if key = joinTokens(tokens[:colon], true); len(key) == 0 {
+	key = joinTokens(tokens[:colon], func(t token) string { return t.text })
+	if len(key) == 0 {
 		return nil, nil, "the alias name is empty"
 	}
-	return key, joinTokens(tokens[colon+1:], false), ""
+	return key, joinTokens(tokens[colon+1:], token.external), ""
 }
 
-// cutToken removes a token of RFC 822 from the beginning of s, and returns it as Postfix writes it.
-func cutToken(s string) (token, rest string) {
-	switch {
-	case s[0] == '(':
-		end := 1
-		for depth := 1; depth > 0 && end < len(s); end++ {
-			switch s[end] {
-			case '(':
-				depth++
-			case ')':
-				depth--
-			case '\\':
-				end = min(end+1, len(s)-1)
-			}
-		}
-		return s[:end], s[end:]
-	case s[0] == '[':
-		token, rest = unescapeUntil(s[1:], "]")
-		return "[" + strings.ReplaceAll(token, `\`, `\\`) + "]", strings.TrimPrefix(rest, "]")
-	case s[0] == '"':
-		token, rest = unescapeUntil(s[1:], `"`)
-		return quoteToken(token), strings.TrimPrefix(rest, `"`)
-	case isOperator(s[:1]):
-		return s[:1], s[1:]
-	}
-	token, rest = unescapeUntil(s, aliasBlanks+aliasSpecials)
-	if strings.ContainsAny(token, aliasSpecials) || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		token = quoteToken(token)
-	}
-	return token, rest
-}
-
-// unescapeUntil cuts s before the first of stops that follows no backslash. All white space in word becomes spaces.
-func unescapeUntil(s, stops string) (word, rest string) {
-	var b []byte
-	for escaped := false; s != ""; s = s[1:] {
-		switch c := s[0]; {
-		case !escaped && c == '\\':
-			escaped = true
-		case !escaped && strings.IndexByte(stops, c) >= 0:
-			return string(b), s
-		case strings.IndexByte(aliasBlanks, c) >= 0:
-			b, escaped = append(b, ' '), false
-		default:
-			b, escaped = append(b, c), false
-		}
-	}
-	return string(b), ""
-}
-
-func quoteToken(s string) string {
-	return `"` + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), `"`, `\"`) + `"`
+// indexOperator returns the position of the first token that is one of the given special characters, or -1.
+func indexOperator(tokens []token, operators string) int {
+	return slices.IndexFunc(tokens, func(t token) bool { return t.isOneOf(operators) })
 }
 
 // aliasName returns a key as the name of an alias, in quotes if it needs them.
@@ -129,22 +68,16 @@ func aliasName(key []byte) []byte {
 	return []byte(quoteToken(string(key)))
 }
 
-func isOperator(token string) bool {
-	return len(token) == 1 && token != "(" && token != `\` && strings.Contains(aliasSpecials, token)
-}
-
-// joinTokens puts a space after a comma, before "<", and between two words.
-func joinTokens(tokens []string, unquote bool) (text []byte) {
-	for i, token := range tokens {
-		word := token
-		switch {
-		case unquote && token[0] == '"':
-			word, _ = unescapeUntil(token[1:], `"`)
-		case unquote && token[0] == '[':
-			word, _ = unescapeUntil(token, "")
+// joinTokens writes tokens in the given form. It puts a space after a comma, before "<", and between two words or comments.
+func joinTokens(tokens []token, form func(token) string) (text []byte) {
+	for i, t := range tokens {
+		text = append(text, form(t)...)
+		needsSpace := t.isOneOf(",")
+		if i+1 < len(tokens) {
+			next := tokens[i+1]
+			needsSpace = needsSpace || next.isOneOf("<") || (t.kind != operatorToken && next.kind != operatorToken)
 		}
-		text = append(text, word...)
-		if token == "," || i+1 < len(tokens) && (tokens[i+1] == "<" || !isOperator(token) && !isOperator(tokens[i+1])) {
+		if needsSpace {
 			text = append(text, ' ')
 		}
 	}

@@ -1,114 +1,29 @@
 package dict
 
 import (
-	"bytes"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-const recipientSeparators = aliasBlanks + ",;"
-
-// A recipient is a part of a list of addresses. All fields are positions in the list.
-type recipient struct {
-	start, end int // with the name, the angle brackets and comments
-	from, to   int // of the address alone
-}
-
-// splitRecipients divides a list as Postfix's tok822_parse does: at commas, and between two words. Blanks and comments beside a
-// special character such as "@" divide nothing. The words before "<" are a name, and so are those before the ":" of a group.
-func splitRecipients(list string) (all []recipient) {
-	item, named := 0, 0 // positions in all: after the last comma, and after the last comma or ">"
-	afterWord, groupEnd, angleEnd := false, lastToken(list, ";"), lastToken(list, ">")
-	for at, end := 0, 0; at < len(list); at = end {
-		var token string
-		switch token, end = tokenAt(list, at); {
-		case token == " ":
-		case token == "," || token == ";":
-			item, named = len(all), len(all)
-		case token == ":" && at < groupEnd:
-			all, named = all[:item], item
-		case list[at] == '(':
-			if item < len(all) {
-				all[len(all)-1].end = end
-			}
-		case token == "<" && at < angleEnd:
-			for token != ">" {
-				token, end = tokenAt(list, end)
-			}
-			r := recipient{at, end, at + 1, end - 1}
-			if named < len(all) {
-				r.start = all[named].start
-			}
-			all = append(all[:named], r)
-			named = len(all)
-		default:
-			if named == len(all) || afterWord && !isOperator(token) {
-				all = append(all, recipient{start: at, from: at})
-			}
-			all[len(all)-1].to, all[len(all)-1].end, afterWord = end, end, !isOperator(token)
-		}
-	}
-	return all
-}
-
-// tokenAt returns the token that begins at a position, and its end. Each blank is the token " ".
-func tokenAt(list string, at int) (token string, end int) {
-	if strings.IndexByte(aliasBlanks, list[at]) >= 0 {
-		return " ", at + 1
-	}
-	token, rest := cutToken(list[at:])
-	return token, len(list) - len(rest)
-}
-
-// lastToken returns the last position of a special character outside of quotes and comments, or 0.
-func lastToken(list, special string) (last int) {
-	for at, limit := 0, strings.LastIndex(list, special); at <= limit; {
-		token, end := tokenAt(list, at)
-		if token == special {
-			last = at
-		}
-		at = end
-	}
-	return last
-}
-
-// indexUnquoted returns the first position from at on that has one of stops outside of quotes, or the length of s.
-func indexUnquoted(s string, at int, stops string) int {
-	for quoted := false; at < len(s); at++ {
-		switch {
-		case s[at] == '\\':
-			at++
-		case s[at] == '"':
-			quoted = !quoted
-		case !quoted && strings.IndexByte(stops, s[at]) >= 0:
-			return at
-		}
-	}
-	return len(s)
-}
-
 // bareAddress returns an address folded, and without quotes, blanks, comments and a dot after the domain. All ways to write one
 // address have the same result.
 func bareAddress(address string) string {
-	var bare []byte
-	for at, end := 0, 0; at < len(address); at = end {
-		var token string
-		if token, end = tokenAt(address, at); token != " " && address[at] != '(' {
-			word, _ := unescapeUntil(strings.TrimPrefix(token, `"`), `"`)
-			bare = append(bare, word...)
-		}
+	return foldAddress(joinTexts(scanTokens(address)))
+}
+
+// foldAddress is bareAddress for an address in its internal form.
+func foldAddress(address string) string {
+	if strings.Contains(address, "@") {
+		address = strings.TrimSuffix(address, ".")
 	}
-	if slices.Contains(bare, '@') {
-		bare = bytes.TrimSuffix(bare, []byte("."))
-	}
-	return string(AppendFold(nil, bare))
+	return string(AppendFold(nil, []byte(address)))
 }
 
 // BareRecipients returns each address of a list folded, and without names, quotes, blanks and comments.
 func BareRecipients(list string) (bare []string) {
-	for _, r := range splitRecipients(list) {
-		bare = append(bare, bareAddress(list[r.from:r.to]))
+	for _, r := range ParseRecipients(list) {
+		bare = append(bare, foldAddress(r.Address))
 	}
 	return bare
 }
@@ -129,13 +44,21 @@ var extension = regexp.MustCompile(`\+[^@]*`)
 
 // OneRecipient returns the address in text, without angle brackets. ok is false unless text is exactly one address.
 func OneRecipient(text string) (address string, ok bool) {
-	if address = strings.Trim(text, aliasBlanks); strings.HasPrefix(address, "<") && strings.HasSuffix(address, ">") {
+	address = strings.Trim(text, aliasBlanks)
+	if strings.HasPrefix(address, "<") && strings.HasSuffix(address, ">") {
 		address = address[1 : len(address)-1]
 	}
+	hasControl := strings.ContainsFunc(address, func(r rune) bool { return r < ' ' })
+	isDecorated := slices.ContainsFunc(scanTokens(address), func(t token) bool {
+		return t.kind == commentToken || t.isOneOf(",;)<>")
+	})
+	if hasControl || isDecorated {
+		return address, false
+	}
+
 	// An open quote or bracket would swallow the comma.
-	return address, indexUnquoted(address+",", 0, recipientSeparators+"()<>") == len(address) && bareAddress(address) != "" &&
-		slices.Equal(BareRecipients(address+",next"), []string{bareAddress(address), "next"}) &&
-		!strings.ContainsFunc(address, func(r rune) bool { return r < ' ' })
+	recipients := ParseRecipients(address + ",next")
+	return address, len(recipients) == 2 && recipients[0].Text == address && bareAddress(address) != ""
 }
 
 // actionOrTransport matches the beginning of an action of access(5), of a list of restrictions, and of a value of transport(5).
@@ -159,7 +82,7 @@ func ReplaceRecipient(list, old, with string) string {
 	if b := bareAddress(with); b != old && slices.Contains(bare, b) {
 		with = ""
 	}
-	all := splitRecipients(list)
+	all := ParseRecipients(list)
 	var texts []string // of the recipients that are left
 	var kept []byte
 	separator := ""
@@ -168,7 +91,7 @@ func ReplaceRecipient(list, old, with string) string {
 		if len(kept) > 0 && !strings.ContainsAny(separator, ",;") {
 			separator = list[all[i-1].end:r.start]
 		}
-		text := list[r.start:r.end]
+		text := r.Text
 		if bare[i] == old {
 			if with == "" {
 				continue

@@ -3,6 +3,7 @@ package route
 import (
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
@@ -93,7 +94,7 @@ func (s *smtpServer) receiveAddress(verb, address string, malformed *smtp.Reply)
 		path = mailbox
 	}
 
-	addresses := mailaddr.ParseList(path)
+	addresses := dict.RecipientAddresses(path)
 	switch len(addresses) {
 	case 0:
 		return "", nil

@@ -215,11 +215,11 @@ func mappingTargets(address string, entry match) []string {
 		return []string{""}
 	}
 	if !strings.HasPrefix(entry.value, "@") {
-		return mailaddr.ParseList(entry.value)
+		return dict.RecipientAddresses(entry.value)
 	}
 	localPart, _ := mailaddr.Split(address)
 	user := strings.TrimSuffix(localPart, entry.extension)
-	return mailaddr.ParseList(mailaddr.Quote(user + entry.value))
+	return dict.RecipientAddresses(mailaddr.Quote(user + entry.value))
 }
 
 // errAliasLimit means that an expansion exceeds one of the virtual_alias_*_limit parameters.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/route/conf"
-	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -92,7 +92,7 @@ func newTableTrace(tracer Tracer) *trace {
 
 // ParseAddresses returns the members of an alias, without quotes, comments and display names.
 func ParseAddresses(list string) []string {
-	return mailaddr.ParseList(list)
+	return dict.RecipientAddresses(list)
 }
 
 // receive hands a message to a service that runs postscreen(8), smtpd(8) or pickup(8).

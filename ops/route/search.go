@@ -7,7 +7,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route/conf"
-	"postraft/ops/route/internal/mailaddr"
 )
 
 // errEmptyValue is the temporary error that Postfix reports when a lookup finds an empty value (maps_find).
@@ -261,7 +260,7 @@ func abbreviate(value string) string {
 		return value
 	}
 	if strings.Count(value, "@") > maxNamed {
-		return joinSome(mailaddr.ParseList(value), "and")
+		return joinSome(dict.RecipientAddresses(value), "and")
 	}
 	return strings.ToValidUTF8(value[:maxLength], "") + "…"
 }

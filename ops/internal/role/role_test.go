@@ -102,13 +102,15 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// TestSplitRecipients ensures that a list is not split inside a name, a comment or a command.
+// TestSplitRecipients ensures that a list is not split inside a name, a comment or quotes.
 func TestSplitRecipients(t *testing.T) {
 	for list, want := range map[string][]string{
 		"a@x.test b@x.test;c@x.test":       {"a@x.test", "b@x.test", "c@x.test"},
 		`"Doe, Jo" <jo@x.test>,, b@x.test`: {`"Doe, Jo" <jo@x.test>`, "b@x.test"},
 		"a@x.test (one, two)\nroot":        {"a@x.test (one, two)", "root"},
-		"|/bin/cat -u, root":               {"|/bin/cat -u", "root"},
+		`"|/bin/cat -u", root`:             {`"|/bin/cat -u"`, "root"},
+		"root ann,\r\n\r\n(nobody)":        {"root", "ann", "(nobody)"},
+		"Ann <a@x.test> Bo <b@x.test>":     {"Ann <a@x.test>", "Bo <b@x.test>"},
 	} {
 		if got := role.SplitRecipients(list); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", list, got, want)

@@ -31,10 +31,6 @@ var (
 		`(error|retry|discard):.*` + // with any text
 		`|([A-Za-z][\w-]*)?:(unix:\S+|((inet:)?(\[[\w.:-]+\]|[\pL\pN_.@-]+)(:\w+)?([\s,]+|$))*)` + // a socket or hosts
 		`)$`)
-
-	// listItem matches the text between two commas or line breaks. Commas inside quotes and
-	// comments do not separate.
-	listItem = regexp.MustCompile(`("(\\.|[^"\\\n])*"|\([^)\n]*\)|\\.|[^,\n])+`)
 )
 
 // IsDomain reports whether text is a fully qualified domain name.
@@ -88,23 +84,20 @@ func IsTransport(value string) bool {
 	return transportResult.MatchString(value)
 }
 
-// SplitRecipients splits a list of recipients. Joined with commas, the parts mean the same to Postfix
-// as the original list.
+// SplitRecipients returns the members of a list as they are written, for a value or for a form with one member per line.
+// Joined with commas, they mean the same to Postfix as the value. A line without any address is returned whole, so that
+// nothing that a person has typed vanishes.
 func SplitRecipients(list string) []string {
-	// White space and semicolons separate recipients only in a list of plain addresses.
-	words := strings.FieldsFunc(list, func(r rune) bool {
-		return strings.ContainsRune(",; \t\r\n", r)
-	})
-	if !strings.ContainsAny(list, `"(<|:\`) && strings.Count(list, "@") == len(words) {
-		return words
-	}
-
-	var recipients []string
-	for _, item := range listItem.FindAllString(list, -1) {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			recipients = append(recipients, item)
+	var members []string
+	for line := range strings.Lines(list) {
+		recipients := dict.ParseRecipients(line)
+		for _, recipient := range recipients {
+			members = append(members, strings.TrimSpace(recipient.Text))
+		}
+		rest := strings.Trim(line, dict.Separators+";")
+		if len(recipients) == 0 && rest != "" {
+			members = append(members, rest)
 		}
 	}
-	return recipients
+	return members
 }

@@ -75,7 +75,13 @@ func splitForDisplay(value string) []string {
 	if isRuleOrComment || dict.IsActionOrTransport(value) {
 		return []string{value}
 	}
-	return role.SplitRecipients(value)
+
+	// Postfix would also take the words of a sentence or of a TLS policy for recipients.
+	parts := role.SplitRecipients(value)
+	if len(parts) > strings.Count(value, ",")+1 && len(parts) > strings.Count(value, "@") {
+		return []string{value}
+	}
+	return parts
 }
 
 // searchExcerpt highlights the parts of a value that contain the search text, ignoring case.

@@ -97,7 +97,7 @@ func (d *delivery) propagatesExtension(kind source) bool {
 
 // toList delivers to each member of a list, and returns their number (token.c).
 func (d *delivery) toList(s state, list string) int {
-	members := mailaddr.ParseList(list)
+	members := dict.RecipientAddresses(list)
 	for _, member := range members {
 		switch {
 		case strings.HasPrefix(member, "~") && s.source != fromForward:
