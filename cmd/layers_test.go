@@ -75,7 +75,7 @@ var layers = map[string]layerRule{
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/postfix": {ops: []string{"api", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix": {ops: []string{"api", "route", "route/conf", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
 	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
 	"internal/tenant":  {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
 	"internal/listing": {ops: []string{"tables"}, forbidden: web},

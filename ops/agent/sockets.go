@@ -89,7 +89,7 @@ func askPostfix(ctx context.Context, configDir string) (proxy.Instance, error) {
 	if err == nil {
 		return instance, nil
 	}
-	if configDir == "" || postfix.UsesDefaultsFile(configDir) {
+	if configDir == "" || postfix.UsesBuiltinDefaults(configDir) {
 		return proxy.Instance{}, nil
 	}
 	return proxy.Instance{}, configError("%v", err)

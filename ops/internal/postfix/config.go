@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -102,8 +101,9 @@ func (c *configCache) load(ctx context.Context, settings Settings) (*conf.Config
 
 // loadConfig asks postconf(1) for the parameters of an instance and of its services.
 func loadConfig(ctx context.Context, files configFiles, settings Settings) (*conf.Config, error) {
-	if UsesDefaultsFile(files.dir) {
-		return loadWithDefaultsFile(files, settings)
+	if UsesBuiltinDefaults(files.dir) {
+		config, _, err := loadWithRelease(files, builtinRelease(), settings)
+		return config, err
 	}
 	expand := func(options []string) (map[string]string, error) {
 		args := []string{"-x"}
@@ -172,16 +172,9 @@ func postconfWorks(ctx context.Context) bool {
 
 // interfaceAddresses returns the IP addresses of this host, or none if they are not available.
 func interfaceAddresses() []netip.Addr {
-	networks, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil
-	}
 	var addrs []netip.Addr
-	for _, network := range networks {
-		prefix, err := netip.ParsePrefix(network.String())
-		if err == nil {
-			addrs = append(addrs, prefix.Addr())
-		}
+	for _, network := range interfaceNetworks() {
+		addrs = append(addrs, network.Addr())
 	}
 	return addrs
 }

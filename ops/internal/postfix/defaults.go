@@ -1,88 +1,83 @@
 package postfix
 
 import (
+	"context"
 	"errors"
-	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
+	"time"
 
-	"postraft/dict"
-	"postraft/dict/maincf"
-	"postraft/ops/route/conf"
+	"postraft/ops/internal/parameter"
 	"postraft/proxy"
 )
 
-// defaultsFile lists the default values of Postfix's parameters, in the syntax of main.cf. "postraft dev --demo" writes it
-// to its configuration directory, so that route also works on a machine without Postfix.
-const defaultsFile = "postconf.defaults"
+// builtinMarker is the file with which a configuration directory lets an agent use the built-in defaults. The directory of
+// "postraft dev --demo" has it, so that route also works on a machine without Postfix.
+const builtinMarker = "builtin-defaults"
 
-// UsesDefaultsFile reports whether the configuration in dir is read without postconf(1). That requires a directory that
-// brings its own defaults: those of a real instance depend on its version and host, and are never guessed.
-func UsesDefaultsFile(dir string) bool {
+// A release has what a version of Postfix contributes to a configuration.
+type release struct {
+	defaults   map[string]string // unexpanded; those that depend on the host do not count
+	tableTypes []string          // nil if every type is available
+}
+
+// builtinRelease returns the release that stands in for a Postfix that is not installed.
+func builtinRelease() release {
+	return release{defaults: parameter.Defaults()}
+}
+
+// installedRelease asks postconf(1) for its defaults and table types.
+func installedRelease(ctx context.Context) (release, error) {
+	// postconf gets an empty, old main.cf. It would wait for a new one, and refuse one that names the addresses or users of
+	// another host.
+	dir, err := os.MkdirTemp("", "postraft")
+	if err != nil {
+		return release{}, err
+	}
+	defer os.RemoveAll(dir)
+	mainCF := filepath.Join(dir, "main.cf")
+	if err := os.WriteFile(mainCF, nil, 0o600); err != nil {
+		return release{}, err
+	}
+	past := time.Now().Add(-time.Hour)
+	if err := os.Chtimes(mainCF, past, past); err != nil {
+		return release{}, err
+	}
+
+	defaults, err := proxy.Postconf(ctx, dir, "-d")
+	if err != nil {
+		return release{}, err
+	}
+	tableTypes, err := proxy.Postconf(ctx, dir, "-m")
+	if err != nil {
+		return release{}, err
+	}
+	return release{
+		defaults:   defaults,
+		tableTypes: slices.Sorted(maps.Keys(tableTypes)),
+	}, nil
+}
+
+// version returns the version of Postfix, such as 3.7.11.
+func (r release) version() string {
+	return r.defaults["mail_version"]
+}
+
+// hasPostconf reports whether postconf(1) is installed.
+func hasPostconf() bool {
+	_, err := os.Stat(proxy.PostfixCommand("postconf"))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// UsesBuiltinDefaults reports whether an agent reads the configuration in dir without postconf(1). The directory must ask
+// for that: the defaults of a real instance depend on its version and host, and an agent never guesses them.
+func UsesBuiltinDefaults(dir string) bool {
 	if dir == "" {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(dir, defaultsFile))
-	if err != nil {
-		return false
-	}
-	_, err = os.Stat(proxy.PostfixCommand("postconf"))
-	return errors.Is(err, fs.ErrNotExist)
-}
-
-// loadWithDefaultsFile is like loadConfig, but takes the defaults from defaultsFile.
-func loadWithDefaultsFile(files configFiles, settings Settings) (*conf.Config, error) {
-	defaults, err := os.ReadFile(filepath.Join(files.dir, defaultsFile))
-	if err != nil {
-		return nil, err
-	}
-	expand := func(options []string) (map[string]string, error) {
-		values := map[string]string{"config_directory": files.dir}
-		if err := parseParameters(values, defaultsFile, string(defaults)); err != nil {
-			return nil, err
-		}
-		if err := parseParameters(values, "main.cf", files.mainCF); err != nil {
-			return nil, err
-		}
-		for _, option := range options {
-			name, value, _ := strings.Cut(option, "=")
-			values[strings.TrimSpace(name)] = strings.TrimSpace(value)
-		}
-		return expandParameters(values)
-	}
-	return newConfig(files, settings, expand, nil)
-}
-
-// parseParameters adds the "name = value" lines of a file to values. Like postconf(1), it collapses white space.
-func parseParameters(values map[string]string, file, text string) error {
-	for line, err := range dict.LogicalLines(strings.NewReader(text)) {
-		if err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
-		if line.Comment {
-			continue
-		}
-		name, value, found := strings.Cut(string(line.Text), "=")
-		if !found || line.Orphan || len(strings.Fields(name)) != 1 {
-			return fmt.Errorf("line %d of %s is not of the form name = value", line.Line, file)
-		}
-		values[strings.TrimSpace(name)] = strings.Join(strings.Fields(value), " ")
-	}
-	return nil
-}
-
-// expandParameters replaces the references between parameters.
-func expandParameters(values map[string]string) (map[string]string, error) {
-	lookup := func(name string) string { return values[name] }
-	expanded := make(map[string]string, len(values))
-	for name, value := range values {
-		text, ok := maincf.Expand(value, lookup)
-		if !ok {
-			return nil, fmt.Errorf("%s has a conditional or circular expression, which needs postconf(1)", name)
-		}
-		expanded[name] = text
-	}
-	return expanded, nil
+	_, err := os.Stat(filepath.Join(dir, builtinMarker))
+	return err == nil && !hasPostconf()
 }

@@ -38,9 +38,9 @@ func TestInstance_RedirectedTables(t *testing.T) {
 		config := conf.Assume(map[string]string{"non_bdb_migration_level": tc.level}, nil, false)
 		instance := newInstance(config, Settings{}, nil)
 
-		// This postconf(1) prints the level, no custom mapping, and the default type.
 		instance.commands = func(context.Context, string, io.Reader, ...string) ([]byte, string, error) {
-			return fmt.Appendf(nil, "%s\n\nlmdb\n", tc.level), "", nil
+			const types = "default_database_type = lmdb\ndefault_cache_db_type = lmdb\n"
+			return fmt.Appendf(nil, "non_bdb_migration_level = %s\n%s", tc.level, types), "", nil
 		}
 
 		exists := instance.Tracer(t.Context(), RaftTables{}).Exists

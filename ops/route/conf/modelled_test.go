@@ -25,7 +25,8 @@ var modelDirs = []string{"..", "../../check", "../../internal/postfix"}
 var readers = strings.Fields("Value value peek isSet enabled number words hasWord HasWord Parameter")
 
 // notRead lists the parameters that the code names without reading them from a Config.
-var notRead = strings.Fields("config_directory syslog_name")
+var notRead = strings.Fields(`config_directory syslog_name mynetworks_style command_execution_directory default_rbl_reply
+	mailbox_command postscreen_expansion_filter smtpd_expansion_filter`)
 
 // composedNames gives the values of "*" for each way in which the code puts a name together.
 var composedNames = map[string]string{

@@ -1,0 +1,177 @@
+package postfix
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+)
+
+// hostParameters are the parameters whose defaults Postfix derives from the host.
+var hostParameters = []string{"myhostname", "mydomain", "mynetworks"}
+
+// fallbackDomain is the domain of a host whose name has none.
+const fallbackDomain = "localdomain"
+
+// hostFacts describe the host on which Postfix is assumed to run.
+type hostFacts struct {
+	name     string
+	networks []netip.Prefix // the address of each interface, with the length of its subnet
+}
+
+// interfaceNetworks returns the IP addresses of this host with their subnets, or none if they are not available.
+func interfaceNetworks() []netip.Prefix {
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil
+	}
+	var networks []netip.Prefix
+	for _, addr := range addrs {
+		network, err := netip.ParsePrefix(addr.String())
+		if err == nil {
+			networks = append(networks, network)
+		}
+	}
+	return networks
+}
+
+// addHostDefaults sets those hostParameters that have no assignment (mail_params.c).
+func (s *scope) addHostDefaults(host hostFacts) error {
+	if !s.isAssigned("myhostname") {
+		s.setLiteral("myhostname", host.name)
+		switch {
+		case strings.Contains(host.name, "."):
+		case s.isAssigned("mydomain"):
+			s.values["myhostname"] += ".$mydomain"
+		default:
+			s.values["myhostname"] += "." + fallbackDomain
+		}
+	}
+
+	if !s.isAssigned("mydomain") {
+		hostname, err := s.expand("myhostname")
+		if err != nil {
+			return err
+		}
+		_, domain, _ := strings.Cut(hostname.Text, ".")
+		s.setLiteral("mydomain", cmp.Or(domain, fallbackDomain))
+	}
+
+	if !s.isAssigned("mynetworks") {
+		networks, err := s.defaultNetworks(host)
+		if err != nil {
+			return err
+		}
+		s.setLiteral("mynetworks", networks)
+	}
+	return nil
+}
+
+// defaultNetworks returns the default of mynetworks (mynetworks.c).
+func (s *scope) defaultNetworks(host hostFacts) (string, error) {
+	style, err := s.expand("mynetworks_style")
+	if err != nil {
+		return "", err
+	}
+	own, err := s.ownNetworks(host)
+	if err != nil {
+		return "", err
+	}
+
+	var patterns []string
+	for _, network := range own {
+		network, err := applyStyle(network, style.Text)
+		if err != nil {
+			return "", s.locate("mynetworks_style", err)
+		}
+		pattern := network.String()
+		if network.Addr().Is6() {
+			pattern = fmt.Sprintf("[%s]/%d", network.Addr(), network.Bits())
+		}
+		if !slices.Contains(patterns, pattern) {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return strings.Join(patterns, " "), nil
+}
+
+// ownNetworks returns the addresses that inet_interfaces and inet_protocols select, with their subnets, in sorted order.
+func (s *scope) ownNetworks(host hostFacts) ([]netip.Prefix, error) {
+	interfaces, err := s.expand("inet_interfaces")
+	if err != nil {
+		return nil, err
+	}
+	protocols, err := s.expand("inet_protocols")
+	if err != nil {
+		return nil, err
+	}
+
+	var own []netip.Prefix
+	for _, name := range dict.Words(strings.ToLower(interfaces.Text)) {
+		own = append(own, host.networksOf(name)...)
+	}
+	enabled := dict.Words(strings.ToLower(protocols.Text))
+	own = slices.DeleteFunc(own, func(network netip.Prefix) bool {
+		protocol := "ipv6"
+		if network.Addr().Is4() {
+			protocol = "ipv4"
+		}
+		return !slices.Contains(enabled, "all") && !slices.Contains(enabled, protocol)
+	})
+	slices.SortFunc(own, func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
+	return own, nil
+}
+
+// networksOf returns the networks of one word of inet_interfaces. An address of another host has no known subnet, and a
+// hostname stands for all interfaces, because no resolver is asked.
+func (h hostFacts) networksOf(name string) []netip.Prefix {
+	networks := slices.Clone(h.networks)
+	if name == "loopback-only" || name == "localhost" {
+		return slices.DeleteFunc(networks, func(network netip.Prefix) bool { return !network.Addr().IsLoopback() })
+	}
+	addr, err := netip.ParseAddr(strings.Trim(name, "[]"))
+	if err != nil {
+		return networks
+	}
+	for _, network := range networks {
+		if network.Addr() == addr {
+			return []netip.Prefix{network}
+		}
+	}
+	return []netip.Prefix{netip.PrefixFrom(addr, addr.BitLen())}
+}
+
+// applyStyle returns the network that a value of mynetworks_style trusts for an interface.
+func applyStyle(network netip.Prefix, style string) (netip.Prefix, error) {
+	addr := network.Addr()
+	bits := network.Bits()
+	switch strings.ToLower(style) {
+	case "host":
+		bits = addr.BitLen()
+	case "subnet":
+	case "class":
+		if addr.Is4() {
+			bits = classBits(addr)
+		}
+	default:
+		return netip.Prefix{}, errors.New("the value is none of host, subnet and class")
+	}
+	return addr.Prefix(bits)
+}
+
+// classBits returns the prefix length of the class A, B or C network of an IPv4 address.
+func classBits(addr netip.Addr) int {
+	switch first := addr.As4()[0]; {
+	case first < 128:
+		return 8
+	case first < 192:
+		return 16
+	default:
+		return 24
+	}
+}
