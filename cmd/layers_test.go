@@ -35,7 +35,7 @@ var layers = map[string]layerRule{
 	"tables": {forbidden: slices.Concat(web, flags)},
 
 	"route": {
-		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/macro", "route/internal/mailaddr",
+		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/mailaddr",
 			"route/internal/smtp"},
 		forbidden: slices.Concat(web, flags, clusters),
 	},
@@ -44,9 +44,8 @@ var layers = map[string]layerRule{
 		forbidden: slices.Concat(web, flags, clusters),
 	},
 	"internal/parameter":      {forbidden: clusters},
-	"route/internal/local":    {ops: []string{"route/internal/macro", "route/internal/mailaddr"}, forbidden: clusters},
+	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
-	"route/internal/macro":    {},
 	"route/internal/mailaddr": {},
 	"route/internal/smtp":     {},
 
@@ -76,7 +75,7 @@ var layers = map[string]layerRule{
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/postfix": {ops: []string{"api", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix": {ops: []string{"api", "route", "route/conf", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
 	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
 	"internal/tenant":  {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
 	"internal/listing": {ops: []string{"tables"}, forbidden: web},

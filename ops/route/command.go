@@ -3,7 +3,8 @@ package route
 import (
 	"strings"
 
-	"postraft/ops/route/internal/macro"
+	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
@@ -93,7 +94,7 @@ func (s *smtpServer) receiveAddress(verb, address string, malformed *smtp.Reply)
 		path = mailbox
 	}
 
-	addresses := mailaddr.ParseList(path)
+	addresses := dict.RecipientAddresses(path)
 	switch len(addresses) {
 	case 0:
 		return "", nil
@@ -226,11 +227,14 @@ func (s *services) footer(reply *smtp.Reply, client smtpClient) string {
 	if client.specified() {
 		address = client.addr.String()
 	}
-	footer, _ := macro.Expand(template, map[string]string{
+	footer, err := maincf.ExpandTemplate(template, map[string]string{
 		"client_address": address,
 		"client_port":    "PORT",
 		"localtime":      "TIME",
 		"server_name":    s.config.value("myhostname"),
 	})
-	return footer
+	if err != nil {
+		return "" // Postfix leaves out a malformed footer.
+	}
+	return footer.Text
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -102,8 +101,9 @@ func (c *configCache) load(ctx context.Context, settings Settings) (*conf.Config
 
 // loadConfig asks postconf(1) for the parameters of an instance and of its services.
 func loadConfig(ctx context.Context, files configFiles, settings Settings) (*conf.Config, error) {
-	if UsesDefaultsFile(files.dir) {
-		return loadWithDefaultsFile(files, settings)
+	if UsesBuiltinDefaults(files.dir) {
+		config, _, err := loadWithRelease(files, builtinRelease(), settings)
+		return config, err
 	}
 	expand := func(options []string) (map[string]string, error) {
 		args := []string{"-x"}
@@ -150,7 +150,7 @@ func (e *refusalError) Error() string {
 	return e.reason.Error()
 }
 
-// runPostconf returns the lines "name = value" that postconf(1) prints. A line without "=" is a name without a value.
+// runPostconf is like proxy.Postconf, but returns a refusalError for a fault of the configuration.
 func runPostconf(ctx context.Context, dir string, args ...string) (map[string]string, error) {
 	var out strings.Builder
 	stderr, err := proxy.RunPostfix(ctx, dir, "postconf", nil, &out, args...)
@@ -161,13 +161,7 @@ func runPostconf(ctx context.Context, dir string, args ...string) (map[string]st
 	if err != nil {
 		return nil, proxy.CommandError("postconf", stderr, err)
 	}
-
-	values := make(map[string]string)
-	for line := range strings.Lines(out.String()) {
-		name, value, _ := strings.Cut(line, "=")
-		values[strings.TrimSpace(name)] = strings.TrimSpace(value)
-	}
-	return values, nil
+	return maps.Collect(proxy.ParsePostconf(out.String())), nil
 }
 
 // postconfWorks reports whether postconf(1) can print its defaults. If not, the fault lies with the agent's environment.
@@ -178,16 +172,9 @@ func postconfWorks(ctx context.Context) bool {
 
 // interfaceAddresses returns the IP addresses of this host, or none if they are not available.
 func interfaceAddresses() []netip.Addr {
-	networks, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil
-	}
 	var addrs []netip.Addr
-	for _, network := range networks {
-		prefix, err := netip.ParsePrefix(network.String())
-		if err == nil {
-			addrs = append(addrs, prefix.Addr())
-		}
+	for _, network := range interfaceNetworks() {
+		addrs = append(addrs, network.Addr())
 	}
 	return addrs
 }

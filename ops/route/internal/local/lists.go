@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/macro"
+	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 )
 
@@ -97,7 +97,7 @@ func (d *delivery) propagatesExtension(kind source) bool {
 
 // toList delivers to each member of a list, and returns their number (token.c).
 func (d *delivery) toList(s state, list string) int {
-	members := mailaddr.ParseList(list)
+	members := dict.RecipientAddresses(list)
 	for _, member := range members {
 		switch {
 		case strings.HasPrefix(member, "~") && s.source != fromForward:
@@ -247,5 +247,6 @@ func expand(template string, s state, home string, system System) (result string
 	if s.extension != "" {
 		values["extension"] = s.extension[1:]
 	}
-	return macro.Expand(template, values)
+	expansion, err := maincf.ExpandTemplate(template, values)
+	return expansion.Text, err == nil && len(expansion.Undefined) == 0
 }
