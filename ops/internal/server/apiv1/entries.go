@@ -17,7 +17,7 @@ import (
 func listEntries(r *gate.Request) error {
 	prefix := []byte(r.Query("prefix"))
 	r.Writer.Header().Set("Vary", "Accept")
-	if r.Header.Get("Accept") == api.EntriesMediaType {
+	if negotiate(r, jsonMediaType, api.EntriesMediaType) == api.EntriesMediaType {
 		return streamEntries(r, prefix)
 	}
 

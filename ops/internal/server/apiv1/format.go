@@ -1,17 +1,11 @@
 package apiv1
 
 import (
-	"mime"
 	"strings"
 
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-)
-
-const (
-	textMediaType = "text/plain"
-	tsvMediaType  = "text/tab-separated-values"
 )
 
 // queryFormat returns the options of the given names that the query has.
@@ -36,7 +30,7 @@ func bodyFormat(r *gate.Request) (tablefile.Options, error) {
 	if err != nil {
 		return tablefile.Options{}, err
 	}
-	mediaType, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // An invalid type selects nothing.
+	mediaType, parameters := bodyType(r)
 	if format.Format == tablefile.Text || mediaType != api.CSVMediaType && mediaType != tsvMediaType {
 		return format, nil
 	}
@@ -52,10 +46,11 @@ func bodyFormat(r *gate.Request) (tablefile.Options, error) {
 	return format, nil
 }
 
-// hasTextBody reports whether a request says that its body is source text or CSV.
-func hasTextBody(r *gate.Request) bool {
-	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	return mediaType == textMediaType || mediaType == api.CSVMediaType || mediaType == tsvMediaType || r.URL.Query().Has("format")
+// hasEntryStream reports whether the body is an entry stream. Any other body is source text or CSV, because clients such as curl
+// send a file without a type, or as a form.
+func hasEntryStream(r *gate.Request) bool {
+	mediaType, _ := bodyType(r)
+	return mediaType == api.EntriesMediaType
 }
 
 // exportFormat returns the format that the query or else the Accept header asks for. It is
@@ -71,11 +66,10 @@ func exportFormat(r *gate.Request) (tablefile.Options, error) {
 
 // acceptedFormat returns the format that the Accept header asks for, or tablefile.Auto.
 func acceptedFormat(r *gate.Request) tablefile.Format {
-	accept := r.Header.Get("Accept")
-	switch {
-	case strings.HasPrefix(accept, api.CSVMediaType):
+	switch negotiate(r, jsonMediaType, textMediaType, api.CSVMediaType) {
+	case api.CSVMediaType:
 		return tablefile.CSV
-	case strings.HasPrefix(accept, textMediaType):
+	case textMediaType:
 		return tablefile.Text
 	default:
 		return tablefile.Auto

@@ -44,7 +44,7 @@ func withoutResult(fn func(r *gate.Request) error) handler {
 // writeJSON sends a successful reply.
 func writeJSON[T any](r *gate.Request, result T) {
 	header := r.Writer.Header()
-	header.Set("Content-Type", "application/json")
+	header.Set("Content-Type", jsonMediaType)
 	header.Set(api.IndexHeader, strconv.FormatUint(r.Session.AppliedIndex(), 10))
 	json.NewEncoder(r.Writer).Encode(result)
 }

@@ -30,6 +30,7 @@ const (
 func watchTable(r *gate.Request) error {
 	ctx, release := r.StreamContext()
 	defer release()
+	r.Writer.Header().Set("Content-Type", jsonMediaType)
 
 	started := false
 	send := func(line api.WatchLine) error {

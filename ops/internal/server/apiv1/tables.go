@@ -77,7 +77,7 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 	var result service.Result
 	var reading api.Reading
 	var err error
-	if r.Header.Get("Content-Type") == api.EntriesMediaType {
+	if hasEntryStream(r) {
 		result, err = importStream(r, request)
 	} else {
 		result, reading, err = importText(r, request)
@@ -174,7 +174,7 @@ func readEntryStream(ctx context.Context, body io.Reader) (context.Context, iter
 // diffTable returns the changes that importing the body would make. It answers an entry stream without
 // annotations with a stream, and anything else with JSON.
 func diffTable(r *gate.Request) error {
-	if hasTextBody(r) {
+	if !hasEntryStream(r) {
 		return diffText(r)
 	}
 	body, annotations, err := readAnnotations(r)
