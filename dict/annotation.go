@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"postraft/dict/internal/datetext"
 )
 
 // MaxNoteLen is the longest note of an entry in bytes. All nodes must use the same number.
@@ -99,11 +101,11 @@ func CheckNote(note string) error {
 //
 // If the time is not after now, the error is an ErrExpired.
 func ParseExpiry(text string, now time.Time) (time.Time, error) {
-	expires, ok := parseTime(strings.TrimSpace(text), now)
+	expires, err := parseTime(strings.TrimSpace(text), now)
 	switch {
-	case !ok && strings.Count(text, "/") == 2:
-		return time.Time{}, fmt.Errorf("expiry %.40q: the order of day and month is ambiguous; write it like 2030-01-31", text)
-	case !ok:
+	case errors.Is(err, datetext.ErrAmbiguous):
+		return time.Time{}, fmt.Errorf("expiry %.40q: %v; write it like 2030-01-31", text, err)
+	case err != nil:
 		return time.Time{}, fmt.Errorf("expiry %.40q: want a duration such as 1h or 7d, a date such as 2030-01-31, "+
 			"or a time such as 2030-01-31T18:00:00Z", text)
 	case !expires.After(now):
@@ -113,24 +115,10 @@ func ParseExpiry(text string, now time.Time) (time.Time, error) {
 	return time.Unix(min(seconds, latestExpiry), 0).UTC(), nil
 }
 
-func parseTime(text string, now time.Time) (parsed time.Time, ok bool) {
+func parseTime(text string, now time.Time) (time.Time, error) {
 	duration, err := ParseDuration(text)
-	if err == nil {
-		return now.Add(duration), text != "off"
+	if err == nil && text != "off" {
+		return now.Add(duration), nil
 	}
-
-	// Spreadsheets save a date in the format of their locale. Those with the month in front cannot be told from those with the day.
-	for _, date := range []string{"2006-1-2", "2006/1/2", "2.1.2006"} {
-		day, err := time.ParseInLocation(date, text, now.Location())
-		if err == nil {
-			return day.AddDate(0, 0, 1).Add(-time.Second), true
-		}
-		for _, clock := range []string{"T15:04:05Z07:00", "T15:04Z07:00", "T15:04:05", "T15:04"} {
-			parsed, err := time.ParseInLocation(date+clock, strings.ToUpper(strings.Replace(text, " ", "T", 1)), now.Location())
-			if err == nil {
-				return parsed, true
-			}
-		}
-	}
-	return time.Time{}, false
+	return datetext.Parse(text, datetext.Unknown, now.Location())
 }

@@ -49,16 +49,17 @@ func TestLoadSource_LooksLikeCSV(t *testing.T) {
 func TestLoadSource_ResemblesCSV(t *testing.T) {
 	t.Parallel()
 	for text, wantWarnings := range map[string]int{
-		"sales@x ann@x,bob@x\nall@x\tann@x,\n\tbob@x\n": 0,
-		"\"ann, b\"@x\tann@x\n\"ann b\" ann\n":          0,
-		"list\t\"|/bin/list a,b\"\n":                    0,
-		"spam@x\tREJECT\tno; never\n":                   0,
-		"192.0.2.1,a@x,b@y\t1700000000\n":               0,
-		"key\tvalue\n":                                  0,
-		"mail\troot\nann@x\tann\n":                      0,
-		"#TYPE of table: access\na@x OK\n":              0,
-		"a@x OK\nb@x OK\nc@x, d@x OK\n":                 1,
-		"a@x OK\nb@x OK\nsmtp:c@x OK\n":                 1,
+		"sales@x ann@x,bob@x\nall@x\tann@x,\n\tbob@x\n":  0,
+		"\"ann, b\"@x\tann@x\n\"ann b\" ann\n":           0,
+		"list\t\"|/bin/list a,b\"\n":                     0,
+		"spam@x\tREJECT\tno; never\n":                    0,
+		"192.0.2.1,a@x,b@y\t1700000000\n":                0,
+		"key_1\tvalue_1\nsales\towner,manager\na@x\tb\n": 0,
+		"key\tvalue\n":                     0,
+		"mail\troot\nann@x\tann\n":         0,
+		"#TYPE of table: access\na@x OK\n": 0,
+		"a@x OK\nb@x OK\nc@x, d@x OK\n":    1,
+		"a@x OK\nb@x OK\nsmtp:c@x OK\n":    1,
 	} {
 		_, warnings, err := dict.LoadSource(strings.NewReader(text), dict.SourceOptions{})
 		if err != nil || len(warnings) != wantWarnings {

@@ -66,6 +66,9 @@ func (c *cleaner) start() {
 	if name := WideEncoding(head); name != "" {
 		c.err = &EncodingError{Encoding: name}
 	}
+	if err := CheckNoWorkbook(head); err != nil {
+		c.err = err
+	}
 	c.lineEnd = '\n'
 	if bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
 		c.lineEnd = '\r'
@@ -81,6 +84,17 @@ func (c *cleaner) nextLine() {
 		line = append(bytes.TrimRight(line[:len(line)-1], "\r"), '\n')
 	}
 	c.unread, c.err = line, err
+}
+
+// CheckNoWorkbook returns a *FormatError if a file starts like the workbook of a spreadsheet program.
+func CheckNoWorkbook(head []byte) error {
+	if !bytes.HasPrefix(head, []byte("PK\x03\x04")) && !bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) {
+		return nil
+	}
+	return &FormatError{
+		Cause: `this is a workbook (.xlsx, .xls or .ods) or a ZIP archive, not text: in the spreadsheet program, choose File > Save As, ` +
+			`save the sheet as "CSV UTF-8", and import that file`,
+	}
 }
 
 // WideEncoding returns iconv's name for the encoding of a text in UTF-16 or UTF-32, or else an empty string.

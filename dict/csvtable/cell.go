@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +23,8 @@ const formulaStarts = "=+-@＝＋－＠"
 
 // errNotUTF8 means that the file has another encoding. Unlike other problems of a cell, it concerns all rows.
 var errNotUTF8 = errors.New("the text is not UTF-8")
+
+var errEmptyKey = errors.New("the key is empty")
 
 // trimCell removes the white space around a cell, including no-break spaces and the NUL bytes that pad fixed-width exports.
 func trimCell(cell []byte) []byte {
@@ -83,49 +84,15 @@ func decodeCell(cell []byte, anyBytes bool) (text []byte, isLiteral bool, err er
 	}
 }
 
-// addressType matches the prefix of an element of Exchange's proxyAddresses, with the delimiter before it.
-var addressType = regexp.MustCompile(`(?i)(?:^|[;,|\s]+)(smtp|mailto|sip|x500|x400|spo|eum):`)
-
-// splitProxyAddresses returns the mail addresses in a cell such as "SMTP:ann@example.com;smtp:a@example.com;X500:/o=Example", and
-// whether it also has addresses of other types. ok is false if the cell does not start with an address type.
-func splitProxyAddresses(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
-	colon := bytes.IndexByte(cell, ':')
-	if colon < 0 || colon > len("mailto") {
-		return nil, false, false
-	}
-	if bytes.EqualFold(cell[:colon], []byte("smtp")) && isOrdinary(cell[colon+1:]) { // This is much faster than the expression.
-		return [][]byte{cell[colon+1:]}, false, bytes.IndexByte(cell, '@') >= 0
-	}
-
-	matches := addressType.FindAllSubmatchIndex(cell, -1)
-	if matches == nil || matches[0][0] != 0 {
-		return nil, false, false
-	}
-	for i, match := range matches {
-		end := len(cell)
-		if i+1 < len(matches) {
-			end = matches[i+1][0]
-		}
-		address := bytes.Trim(cell[match[1]:end], ";,| ")
-		switch strings.ToLower(string(cell[match[2]:match[3]])) {
-		case "smtp", "mailto":
-			if bytes.IndexByte(address, '@') < 0 {
-				return nil, false, false // This is a transport, such as smtp:[relay.example.com].
-			}
-			addresses = append(addresses, address)
-		default:
-			hasOthers = true
-		}
-	}
-	return addresses, hasOthers, true
-}
-
 // checkKey returns an error if a key that is not a literal is probably the result of a mistake.
 func checkKey(key []byte) error {
 	if len(key) == 0 {
-		return errors.New("the key is empty")
+		return errEmptyKey
 	}
 	if err := checkExportFailure(key); err != nil {
+		return err
+	}
+	if err := checkUnjoined(key); err != nil {
 		return err
 	}
 	if isOrdinary(key) {
@@ -169,25 +136,39 @@ func isTypeName(cell []byte) bool {
 
 // checkExportFailure returns an error if the program that wrote a cell has failed to fill it.
 func checkExportFailure(cell []byte) error {
-	if len(cell) == 0 || cell[0] != '#' && cell[0] != 'S' && cell[0] != 'M' {
+	if len(cell) == 0 || strings.IndexByte("#SMX{", cell[0]) < 0 {
 		return nil
 	}
-	if slices.Contains(exportFailures, string(cell)) || isTypeName(cell) {
+	isHexadecimal := bytes.HasPrefix(cell, []byte("X'")) && bytes.HasSuffix(cell, []byte("'"))             // as csvde writes text that is not ASCII
+	isDisplayed := cell[0] == '{' && bytes.HasSuffix(cell, []byte("}")) && bytes.IndexByte(cell, '@') >= 0 // PowerShell may cut it short
+	if slices.Contains(exportFailures, string(cell)) || isTypeName(cell) || isHexadecimal || isDisplayed {
 		return fmt.Errorf("the cell contains %.60s instead of its content: correct the formula or the export", cell)
 	}
 	return nil
 }
 
-// cleanValue turns a decoded cell into a value.
-func cleanValue(cell []byte) ([]byte, error) {
+// isPlaceholder reports whether a person has written a cell instead of leaving it empty.
+func isPlaceholder(cell []byte) bool {
+	return string(cell) == "-" || bytes.EqualFold(cell, []byte("n/a"))
+}
+
+// cleanValue turns a decoded cell into a value. hasOthers says that it has left out addresses that are not for mail.
+func cleanValue(cell []byte) (value []byte, hasOthers bool, err error) {
 	if err := checkExportFailure(cell); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if isOrdinary(cell) {
-		return cell, nil
+		return cell, false, checkUnjoined(cell)
 	}
-	if addresses, hasOthers, ok := splitProxyAddresses(cell); ok && !hasOthers {
+	addresses, hasOthers, isList := splitTypedList(cell)
+	if !isList && bytes.IndexByte(cell, '|') >= 0 { // Postfix itself understands the other delimiters.
+		addresses, isList = splitPlainList(cell)
+	}
+	if isList && len(addresses) > 0 {
 		cell = bytes.Join(addresses, []byte(", "))
+	}
+	if err := checkUnjoined(cell); err != nil {
+		return nil, false, err
 	}
 	// White space separates addresses and words in the same way as the line break that a person has typed.
 	for _, space := range []string{"\n", "\u00a0", "\u202f"} {
@@ -198,7 +179,7 @@ func cleanValue(cell []byte) ([]byte, error) {
 	// Free text may follow the first word.
 	word, _, _ := bytes.Cut(cell, []byte(" "))
 	if name := dict.Lookalike(word); name != "" {
-		return nil, fmt.Errorf("%s in the value: remove it, or type the plain character", name)
+		return nil, false, fmt.Errorf("%s in the value: remove it, or type the plain character", name)
 	}
-	return cell, nil
+	return cell, hasOthers && len(addresses) > 0, nil
 }

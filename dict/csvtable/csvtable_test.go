@@ -155,6 +155,9 @@ func TestLoad_Layouts(t *testing.T) {
 		{"```csv\na@x,b@y\n```\n", "", "a@x=b@y"},
 		{"a@x,1\na@x,2\nb@x,\nTotal: 2\nc@x,3\n", "lenient", "a@x=1|c@x=3"},
 		{"key,value\n", "", ""},
+		{"To+Cc,Target\na@x,b@y\n", "columns=To+Cc,Target", "a@x=b@y"},
+		{"a@x,b@y\nc@x,d@y,e@y\n", "lenient", "a@x=b@y"},
+		{"a+b%c@x,\"error:5.1.1 moved, mailto:a@y\"\n", "", "a+b%c@x=error:5.1.1 moved, mailto:a@y"},
 	} {
 		got, _, err := load(strings.NewReader(c.text), options(t, c.options))
 		if got != c.want || err != nil {
@@ -184,9 +187,28 @@ func TestLoad_Refusals(t *testing.T) {
 		{"a@x,b@y\n", "header=2", "line 2: no row"},
 		{"a@x,b@y\nj\xf6rg@x,b@y\n", "lenient", "line 2: the CSV file is not UTF-8"},
 		{"PK\x03\x04....", "", "workbook"},
+		{"Alias,Target,Owner\na@x,b@y,Ann <c@y>\n", "lenient", `column 3 ("Owner") has addresses`},
+		{"Domain,Relay,Spare\nx.example,a.example,b.example\n", "", `column 3 ("Spare") has host names`},
+		{"Alias,Target,Fin\na@x,b@y,31 janvier 2099\n", "", `column 3 ("Fin") has dates`},
+		{"Email addresses\na@x;b@x\n", "", "separator=comma if each address is a key"},
+		{"a@x,b@y\n", "value=OK", "column 2 has addresses"},
+		{"Alias,ForwardingSmtpAddress\nann,smtp:a@y\n", "", "has names"},
+		{"Email 1,Email 2\na@x,b@x\n", "", "columns=Email 1+Email 2"},
+		{"Email,Manager\na@x,b@x\n", "", "columns=Email for a list"},
+		{"a@x,1,,01/02/2099\n", "lenient", "dates=day-first if it is 1 February 2099, or dates=month-first if it is 2 January"},
+		{"a@x,1,,31/01/2099\nb@x,1,,1/31/2099\n", "", "line 2: the date \"1/31/2099\" has the month first, but"},
+		{"a@x,1,,31/01/2099\n", "dates=month-first", "line 1: expiry"},
+		{"a@x,b@y,,\na@x,c@y,,2099-01-31\n", "duplicates=join", "line 2: key \"a@x\" has another expiry on line 1"},
+		{"a@x,OK\na@x,REJECT\n", "duplicates=join", "only recipients can be joined"},
+		{"a@x,b@y\n", "columns=1,2+3-", "no column 3"},
+		{"Email\na@x+b@x\n", "", "several addresses"},
+		{"Email\nsmtp:a@x#smtp:b@x\n", "", "several addresses"},
+		{"a@x,b@y%c@y\n", "", "several addresses"},
+		{"Email\n\"{SMTP:a@x, smtp:b@...}\"\n", "", "instead of its content"},
+		{"mail\nX'6ac3b672674078'\n", "", "instead of its content"},
 		{"Alias,Target\na@x,\n", "lenient", "no row of the CSV file is usable"},
 
-		{"a@x,b@y,c@y\n", "", "line 1: the third cell is an address"},
+		{"a@x,b@y,c@y\n", "", "line 1: the CSV column 3 has addresses"},
 		{"Alias,Target\na@x,b@y,c@y\n", "", "line 2: the row has a cell after column 2"},
 		{strings.Repeat("a@x\n", 300) + "b@x,REJECT\n", "", "line 301: the row has a cell after column 1"},
 		{"a@x,1\nb@x\n", "", "line 2: the value is empty"},
@@ -279,7 +301,7 @@ func checkRoundTrip(t *testing.T, rows []csvtable.Row, separator byte) {
 func TestWrite_RoundTrip(t *testing.T) {
 	t.Parallel()
 	pieces := []string{"a", "A", "1", "b@x", "=", "+", "-", "@", "＝", "'", `"`, ",", ";", "|", "\t", " ", "\n", "\r", "#", "#N/A",
-		"smtp:", "x500:", "postraft:", "key", "value", "alias", "sep=", "```", "\ufeff", "\u00a0", "\u200b", "é", "e\u0301", "\xff"}
+		"%", "smtp:", "x500:", "postraft:", "key", "value", "alias", "sep=", "```", "\ufeff", "\u00a0", "\u200b", "é", "e\u0301", "\xff"}
 	random := rand.New(rand.NewPCG(51, 2))
 	text := func() string {
 		var text string
@@ -323,6 +345,7 @@ func FuzzLoad(f *testing.F) {
 	} {
 		f.Add([]byte(seed), "")
 		f.Add([]byte(seed), "2,Alias,,1")
+		f.Add([]byte(seed), "1+Target,2-")
 	}
 	f.Fuzz(func(t *testing.T, file []byte, columns string) {
 		opts := csvtable.Options{Lenient: true}

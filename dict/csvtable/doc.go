@@ -10,8 +10,11 @@
 // value is "OK". The reader infers this layout from the start of the file. Where two layouts are plausible it does not guess,
 // but returns a *dict.FormatError with the Options that settle the question.
 //
-// Cells are trimmed and normalized to NFC. Addresses lose Exchange's "SMTP:" prefix, and a cell with several of them yields a
-// row for each.
+// The report names every column that is not read. If such a column has addresses or dates in any row, an inferred layout is refused
+// too, because the table would lack keys, recipients or expiries.
+//
+// Cells are trimmed and normalized to NFC. Addresses lose Exchange's "SMTP:" prefix. A row has a key for each address in its key
+// columns, and its value columns are joined into one list.
 //
 // # Writing
 //

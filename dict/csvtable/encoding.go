@@ -22,8 +22,8 @@ func decode(r io.Reader, name string) (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(start, []byte("PK\x03\x04")) || bytes.HasPrefix(start, []byte("\xd0\xcf\x11\xe0")) {
-		return nil, formatError(0, `this is a workbook (.xlsx, .xls or .ods), not CSV: save the sheet as "CSV UTF-8"`)
+	if err := dict.CheckNoWorkbook(start); err != nil {
+		return nil, err
 	}
 
 	var source encoding.Encoding

@@ -9,13 +9,6 @@ import (
 	"postraft/dict/internal/colname"
 )
 
-// A sheet is a sample that has been divided into title, header and data.
-type sheet struct {
-	header    sampleRow   // its line is 0 if there is none
-	data      []sampleRow // the rows below
-	titleEnds int         // the line of the last row above the data
-}
-
 // sheetWithHeader divides the rows at the header with the given index.
 func sheetWithHeader(rows []sampleRow, index int) sheet {
 	return sheet{header: rows[index], data: rows[index+1:], titleEnds: rows[index].line}
@@ -23,7 +16,6 @@ func sheetWithHeader(rows []sampleRow, index int) sheet {
 
 // divide finds the title and the header of a sample.
 func divide(rows []sampleRow, opts Options) (sheet, error) {
-	names := slices.DeleteFunc(slices.Clone(opts.Columns), func(column string) bool { return column == "" || isNumber(column) })
 	switch {
 	case opts.Header == NoHeader || len(rows) == 0:
 		return sheet{data: rows}, nil
@@ -33,17 +25,29 @@ func divide(rows []sampleRow, opts Options) (sheet, error) {
 			return sheet{}, formatError(opts.Header, "no row starts on this line, so it cannot be the header")
 		}
 		return sheetWithHeader(rows, index), nil
-	case len(names) > 0:
-		index := slices.IndexFunc(rows, func(row sampleRow) bool { return indexOfName(row, names[0]) >= 0 })
-		if index >= 0 {
-			return sheetWithHeader(rows, index), nil
-		}
 	}
 
+	if index, ok := findSelectedHeader(rows, opts.Columns); ok {
+		return sheetWithHeader(rows, index), nil
+	}
 	if index, ok := findKnownHeader(rows); ok {
 		return sheetWithHeader(rows, index), nil
 	}
 	return divideByContent(rows, opts)
+}
+
+// findSelectedHeader returns the first row with the first name in Options.Columns.
+func findSelectedHeader(rows []sampleRow, elements []string) (index int, ok bool) {
+	for _, element := range elements {
+		for _, term := range splitTerms(element) {
+			if _, isSpan := parseSpan(term); isSpan {
+				continue
+			}
+			index := slices.IndexFunc(rows, func(row sampleRow) bool { return indexOfName(row, term) >= 0 || indexOfName(row, element) >= 0 })
+			return index, index >= 0
+		}
+	}
+	return 0, false
 }
 
 func isNumber(text string) bool {
@@ -74,7 +78,7 @@ func findKnownHeader(rows []sampleRow) (index int, ok bool) {
 
 // isHeader reports whether a row with a known name is a header. In a table of local names, "mail,bob" is an entry.
 func isHeader(row sampleRow, below []sampleRow) bool {
-	if row.isData() {
+	if !row.mayBeHeader() {
 		return false
 	}
 	if colname.CountKnown(row.cells) == len(row.filled()) || slices.ContainsFunc(row.cells, isCapitalized) {
@@ -105,9 +109,11 @@ func isTitle(above []sampleRow, header sampleRow) bool {
 // next one could be either an entry or a header.
 func divideByContent(rows []sampleRow, opts Options) (sheet, error) {
 	keyOf := func(row sampleRow) string { return row.filled()[0] }
-	if len(opts.Columns) > 0 && isNumber(opts.Columns[0]) {
-		number, _ := strconv.Atoi(opts.Columns[0])
-		keyOf = func(row sampleRow) string { return row.cell(number - 1) }
+	if len(opts.Columns) > 0 {
+		term, _, _ := strings.Cut(opts.Columns[0], "+")
+		if keys, isSpan := parseSpan(term); isSpan && keys.first >= 0 {
+			keyOf = func(row sampleRow) string { return row.cell(keys.first) }
+		}
 	}
 	hasValues := len(rows[len(rows)-1].filled()) > 1
 	hasData := slices.ContainsFunc(rows, sampleRow.isData)
@@ -138,17 +144,4 @@ func divideByContent(rows []sampleRow, opts Options) (sheet, error) {
 	return sheet{}, formatError(first.line, fmt.Sprintf("the CSV row %s may be a header or an entry", quoteCells(first.filled())),
 		remedy("header", strconv.Itoa(first.line), "if it is a header"),
 		remedy("header", "none", "if it is an entry"))
-}
-
-// quoteCells lists the first cells of a row for a message.
-func quoteCells(cells []string) string {
-	const maxCells = 12
-	var quoted []string
-	for _, cell := range cells[:min(len(cells), maxCells)] {
-		quoted = append(quoted, fmt.Sprintf("%.40q", cell))
-	}
-	if len(cells) > maxCells {
-		quoted = append(quoted, "...")
-	}
-	return strings.Join(quoted, ", ")
 }

@@ -2,7 +2,10 @@ package csvtable
 
 import (
 	"bytes"
+	"errors"
 	"io"
+
+	"postraft/dict"
 )
 
 // A Sample is the start of a CSV file, for a person who is to choose its columns.
@@ -11,7 +14,7 @@ type Sample struct {
 	Rows   [][]string // the first rows below it
 
 	// Columns has the numbers of the columns for key, value, note and expires, counted from 1. A number is 0 if the file has no such
-	// column. All are 0 if the reader cannot tell.
+	// column, and the first if the options select several. All are 0 if the reader cannot tell.
 	Columns [fieldCount]int
 }
 
@@ -23,11 +26,13 @@ func Inspect(text []byte, opts Options) Sample {
 	inferred, err := inferLayout(start, opts)
 	if err == nil {
 		divided = inferred.sheet
-		for field, column := range inferred.columns {
-			sample.Columns[field] = column + 1
-		}
 	} else {
 		divided = guessSheet(start, opts)
+	}
+	if err == nil && !inferred.dropsData(text) {
+		for field, set := range inferred.columns {
+			sample.Columns[field] = set.first() + 1
+		}
 	}
 
 	sample.Header = divided.header.cells
@@ -35,6 +40,25 @@ func Inspect(text []byte, opts Options) Sample {
 		sample.Rows = append(sample.Rows, row.cells)
 	}
 	return sample
+}
+
+// dropsData reports whether Read would refuse the layout because of a column with addresses or dates.
+func (l *layout) dropsData(text []byte) bool {
+	unread := newUnreadTracker(l)
+	records := newScanner(bytes.NewReader(text), l.separator)
+	for {
+		rec, err := records.next()
+		if err != nil {
+			return false
+		}
+		if l.skipReason(rec) != "" {
+			continue
+		}
+		err = l.checkRecord(rec, unread)
+		if _, needsOption := errors.AsType[*dict.FormatError](err); needsOption {
+			return true
+		}
+	}
 }
 
 // guessSheet divides the start of a file whose layout cannot be inferred.

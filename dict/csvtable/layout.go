@@ -3,41 +3,31 @@ package csvtable
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"postraft/dict"
 	"postraft/dict/internal/colname"
 )
-
-// The fields of a row, in their default order.
-const (
-	keyField = iota
-	valueField
-	noteField
-	expiresField
-	fieldCount
-)
-
-var fieldNames = [fieldCount]string{"key", "value", "note", "expires"}
-
-// noColumn marks a field that the file does not have.
-const noColumn = -1
 
 // A layout says where the entries of a file are.
 type layout struct {
 	sheet
-	separator byte
-	columns   [fieldCount]int // by field; indexes from 0, or noColumn
-	width     int             // cells beyond it must be empty; 0 means no limit
-	value     []byte          // for rows without one; nil if they are errors
+	separator    byte
+	columns      selection
+	isInferred   bool   // Options.Columns has not chosen the columns
+	skipsBadRows bool   // see Options.Lenient
+	width        int    // cells beyond it must be empty; 0 means no limit
+	value        []byte // for rows without one; nil if they are errors
+
+	// hasKeyLists says that a cell with several plain addresses has a key for each. Unless a header or the options vouch for the
+	// column, such a cell is more likely a row that was split at the wrong separator.
+	hasKeyLists bool
 }
 
 // inferLayout determines the layout of a file that starts with the given text.
 func inferLayout(start []byte, opts Options) (*layout, error) {
-	l := &layout{
-		separator: opts.Separator,
-		columns:   [fieldCount]int{noColumn, noColumn, noColumn, noColumn},
+	l := &layout{separator: opts.Separator, isInferred: opts.Columns == nil, skipsBadRows: opts.Lenient}
+	if opts.Value != "" {
+		l.value = []byte(opts.Value)
 	}
 	var err error
 	if l.separator == 0 {
@@ -52,275 +42,156 @@ func inferLayout(start []byte, opts Options) (*layout, error) {
 	}
 
 	switch {
-	case opts.Columns != nil:
-		err = l.selectColumns(opts.Columns)
+	case !l.isInferred:
+		l.columns, err = l.selectColumns(opts.Columns)
 	case l.header.line > 0:
-		err = l.assignByName(opts.Value != "")
+		err = l.assignByName()
 	default:
-		err = l.assignByPosition(opts.Value != "")
+		err = l.assignByPosition()
 	}
 	if err != nil {
 		return nil, err
 	}
 
 	if l.header.line > 0 {
-		l.width = l.usedWidth()
+		l.width = max(l.header.width(), l.columns.width())
 	}
-	if opts.Value != "" {
-		l.value = []byte(opts.Value)
-	} else if l.columns[valueField] == noColumn {
-		l.value = []byte(defaultValue)
-	}
-	if err := l.checkKeyColumn(); err != nil {
+	l.hasKeyLists = !l.isInferred || len(l.header.filled()) > 1 || colname.CountKnown(l.header.cells) > 0
+	if err := l.checkKeyColumns(); err != nil {
 		return nil, err
+	}
+	if l.isInferred {
+		if err := l.checkInference(); err != nil {
+			return nil, err
+		}
+	}
+	if l.value == nil && len(l.columns[valueField]) == 0 {
+		l.value = []byte(defaultValue)
 	}
 	return l, nil
 }
 
-// usedColumns returns the columns that have a name, or a cell in the sample that is not empty. There is at least one.
-func (l *layout) usedColumns() []int {
-	var used []int
-	for _, row := range append([]sampleRow{l.header}, l.data...) {
-		for column, cell := range row.cells {
-			if cell != "" {
-				used = append(used, column)
-			}
+// assignByPosition assigns the columns of a file without a header.
+func (l *layout) assignByPosition() error {
+	used := l.usedColumns()
+	first := used[0]
+	count := used[len(used)-1] - first + 1
+	l.columns[keyField] = only(first)
+	switch {
+	case l.value != nil:
+	case count == 1:
+		l.width = first + 1 // A value further down must not silently become the default.
+	case count <= fieldCount:
+		for field := range fieldCount {
+			l.columns[field] = only(first + field)
 		}
-	}
-	if used == nil {
-		return []int{0}
-	}
-	slices.Sort(used)
-	return slices.Compact(used)
-}
-
-// usedWidth returns the number of columns up to the last one that has a name or is a field.
-func (l *layout) usedWidth() int {
-	width := len(l.header.cells)
-	for width > 0 && l.header.cells[width-1] == "" {
-		width--
-	}
-	return max(width, slices.Max(l.columns[:])+1)
-}
-
-// selectColumns applies Options.Columns.
-func (l *layout) selectColumns(selection []string) error {
-	for field, name := range selection {
-		if name == "" {
-			continue
-		}
-		number, err := strconv.Atoi(name)
-		if err == nil && len(l.data) > 0 && !slices.ContainsFunc(l.data, func(row sampleRow) bool { return number <= len(row.cells) }) {
-			return formatError(0, fmt.Sprintf("the CSV file has no column %d", number), l.separatorRemedy())
-		}
-		if err == nil {
-			l.columns[field] = number - 1
-			continue
-		}
-
-		l.columns[field] = indexOfName(l.header, name)
-		switch {
-		case l.header.line == 0 && len(l.data) > 0:
-			return formatError(0, fmt.Sprintf("the CSV file has no header with a column %q", name),
-				remedy("columns", "1,2", "to select columns by number"))
-		case l.header.line > 0 && l.columns[field] < 0:
-			return formatError(l.header.line, fmt.Sprintf("the CSV header has no column %q, only %s", name, quoteCells(l.header.filled())))
-		}
+		l.width = first + fieldCount
+	default:
+		return formatError(l.data[0].line, fmt.Sprintf("the CSV file has %d columns and no header", count), l.guesses()...)
 	}
 	return nil
 }
 
-func (l *layout) separatorRemedy() dict.Remedy {
-	return remedy("separator", "NAME", "(comma, semicolon, tab or pipe) if the columns are split at the wrong character")
-}
-
-// assignByPosition assigns the columns of a file without a header.
-func (l *layout) assignByPosition(hasFixedValue bool) error {
-	used := l.usedColumns()
-	first, count := used[0], used[len(used)-1]-used[0]+1
-	l.columns[keyField] = first
-	if hasFixedValue {
-		return l.checkRowNumbers()
-	}
-	if count == 1 {
-		l.width = first + 1 // A value further down must not silently become the default.
-		return nil
-	}
-	for field := range fieldCount {
-		l.columns[field] = first + field
-	}
-	l.width = first + fieldCount
-
-	if count > fieldCount {
-		return formatError(l.data[0].line, fmt.Sprintf("the CSV file has %d columns and no header", count),
-			remedy("columns", "KEY,VALUE", "to select the columns by number"))
-	}
-	return l.checkRowNumbers()
-}
-
-// checkRowNumbers fails if the key column was chosen only for its position, and seems to number the rows.
-func (l *layout) checkRowNumbers() error {
-	column := l.columns[keyField]
-	if role := l.roleOf(column); role != colname.Unknown && role != colname.Other {
-		return nil
-	}
-	isNumbered := func(row sampleRow) bool {
-		return isNumber(row.cell(column)) && slices.ContainsFunc(row.cells, isAddressCell)
-	}
-	if !mostRows(l.data, isNumbered) {
-		return nil
-	}
-	return formatError(l.data[0].line, "the first CSV column contains numbers, which may not be the keys",
-		remedy("columns", "KEY,VALUE", "to select the columns by number"))
-}
-
 // assignByName assigns the columns of a file with a header. Known names take precedence over the order.
-func (l *layout) assignByName(hasFixedValue bool) error {
+func (l *layout) assignByName() error {
 	used := l.usedColumns()
 	key, ok := l.findKeyColumn(used)
 	if !ok {
 		return l.ambiguousColumns("the keys")
 	}
-	l.columns[keyField] = key
-	l.columns[noteField] = firstOrNone(l.columnsWith(used, colname.Note))
-	l.columns[expiresField] = firstOrNone(l.columnsWith(used, colname.Expires))
-	if hasFixedValue {
-		return l.checkRowNumbers()
+	l.columns[keyField] = only(key)
+	l.columns[noteField] = only(l.findColumn(colname.Note))
+	l.columns[expiresField] = only(l.findColumn(colname.Expires))
+	if l.value != nil {
+		return nil
 	}
 
 	// A column without a name is either empty or the overflow of a list without quotes.
-	rest := slices.DeleteFunc(slices.Clone(used), func(column int) bool {
-		return slices.Contains(l.columns[:], column) || l.header.cell(column) == "" && column != key+1
+	rest := keep(used, func(column int) bool {
+		return !l.columns.has(column) && (l.header.cell(column) != "" || column == key+1)
 	})
 	named := l.columnsWith(rest, colname.Value)
 	if len(named) == 0 {
-		named = l.columnsWith(rest, colname.LikeValue)
+		named = l.preferFilled(l.columnsWith(rest, colname.LikeValue))
 	}
 	isInOrder := key == used[0]
 
 	switch {
 	case len(rest) == 0:
 	case len(named) == 1:
-		l.columns[valueField] = named[0]
+		l.columns[valueField] = only(named[0])
 	case len(named) == 0 && isInOrder && (len(rest) == 1 || l.hasDataIn(rest[0])):
-		l.columns[valueField] = rest[0]
+		l.columns[valueField] = only(rest[0])
 	default:
 		return l.ambiguousColumns("the values")
 	}
-	return l.checkRowNumbers()
+	return nil
 }
 
+// keyRoles are the roles of the columns that may have the keys.
+var keyRoles = []colname.Role{colname.LikeKey, colname.Group, colname.Address, colname.Secondary, colname.Login}
+
 // findKeyColumn returns the column whose name or position marks it as the key.
-func (l *layout) findKeyColumn(used []int) (column int, ok bool) {
-	if named := l.columnsWith(used, colname.Key); len(named) > 0 {
+func (s sheet) findKeyColumn(used []int) (column int, ok bool) {
+	if named := s.columnsWith(used, colname.Key); len(named) > 0 {
 		return named[0], len(named) == 1
 	}
-	candidates := l.columnsWith(used, colname.LikeKey, colname.Address)
 	if len(used) == 1 {
 		return used[0], true
 	}
-	first, second := l.roleOf(used[0]), l.roleOf(used[1])
-	secondIsValue := second == colname.Value || second == colname.LikeValue
+	first := used[0]
+	secondIsValue := s.hasRole(used[1], colname.Value, colname.LikeValue)
+	secondIsAddress := s.hasRole(used[1], colname.Address, colname.Secondary, colname.Login)
 
+	candidates := s.columnsWith(used, keyRoles...)
 	switch len(candidates) {
 	case 0:
-		return used[0], first == colname.Unknown || first == colname.Other || first == colname.LikeValue && secondIsValue
+		return first, s.hasRole(first, colname.Unknown, colname.Other) || s.hasRole(first, colname.LikeValue) && secondIsValue
 	case 1:
 		return candidates[0], true
 	default:
-		return used[0], candidates[0] == used[0] && (secondIsValue || second == colname.Address)
+		return first, candidates[0] == first && (secondIsValue || secondIsAddress)
 	}
 }
 
-func (l *layout) roleOf(column int) colname.Role {
-	return colname.RoleOf(l.header.cell(column))
+// findColumn returns the first column with a role, or noColumn.
+func (s sheet) findColumn(role colname.Role) int {
+	return firstOrNone(s.columnsWith(s.usedColumns(), role))
 }
 
-// columnsWith returns those of the columns whose names have one of the roles.
-func (l *layout) columnsWith(columns []int, roles ...colname.Role) []int {
-	return slices.DeleteFunc(slices.Clone(columns), func(column int) bool { return !slices.Contains(roles, l.roleOf(column)) })
-}
-
-func firstOrNone(columns []int) int {
-	if len(columns) == 0 {
-		return noColumn
+// preferFilled leaves out the columns that are empty in the sample, unless all are.
+func (s sheet) preferFilled(columns []int) []int {
+	filled := keep(columns, func(column int) bool { return s.contentIn(column) != noContent })
+	if len(filled) == 0 {
+		return columns
 	}
-	return columns[0]
+	return filled
 }
 
 // hasDataIn reports whether a column mostly has addresses or the results of lookups.
-func (l *layout) hasDataIn(column int) bool {
-	return mostRows(l.data, func(row sampleRow) bool { return isDataCell(row.cell(column)) })
+func (s sheet) hasDataIn(column int) bool {
+	return mostRows(s.data, func(row sampleRow) bool { return isDataCell(row.cell(column)) })
 }
 
 // ambiguousColumns returns the error for a header that does not show which column has what.
 func (l *layout) ambiguousColumns(what string) error {
-	return formatError(l.header.line,
-		fmt.Sprintf("it is not clear which of the CSV columns %s contains %s", quoteCells(l.header.filled()), what),
-		l.columnRemedies()...)
+	cause := fmt.Sprintf("it is not clear which of the CSV columns %s contains %s", quoteCells(l.header.filled()), what)
+	return formatError(l.header.line, cause, l.guesses()...)
 }
 
-// columnRemedies suggests selections of columns, with the first column of addresses as the key.
-func (l *layout) columnRemedies() []dict.Remedy {
-	key := "KEY"
-	for _, column := range l.usedColumns() {
-		if mostRows(l.data, func(row sampleRow) bool { return isAddressCell(row.cell(column)) }) {
-			key = l.header.cell(column)
-			if key == "" || strings.Contains(key, ",") {
-				key = strconv.Itoa(column + 1)
-			}
-			break
-		}
-	}
-	return []dict.Remedy{
-		remedy("columns", key, "for a list in which every value is "+defaultValue),
-		remedy("columns", key+",VALUE", "with the name or number of the column that has the values"),
-	}
-}
-
-// checkKeyColumn fails if most keys of the sample are invalid. The layout is then wrong, and a message for each row would hide that.
-func (l *layout) checkKeyColumn() error {
-	column := l.columns[keyField]
-	var firstProblem error
-	firstLine := 0
-	isInvalid := func(row sampleRow) bool {
-		key, isLiteral, err := decodeCell([]byte(row.cell(column)), true)
-		if err != nil || len(key) == 0 || isLiteral || hasAddressType(string(key)) {
-			return false
-		}
-		err = checkKey(key)
-		if err != nil && firstProblem == nil {
-			firstProblem, firstLine = err, row.line
-		}
-		return err != nil
-	}
-	if !mostRows(l.data, isInvalid) {
-		return nil
-	}
-
-	cause := fmt.Sprintf("column %d of the CSV file does not seem to have the keys: %v", column+1, firstProblem)
-	looksLikeText := mostRows(l.data, func(row sampleRow) bool { return hasSpace(row.cell(0)) && isDataCell(row.cell(0)) })
-	if looksLikeText || len(l.usedColumns()) == 1 {
-		return formatError(firstLine, cause, remedy("format", "text", "if the file is postmap source text"), l.separatorRemedy())
-	}
-	return formatError(firstLine, cause, l.columnRemedies()...)
-}
-
-// describe says which columns are used.
-func (l *layout) describe() string {
+// describe says which columns are used, in a file whose longest row has the given width.
+func (l *layout) describe(width int) string {
+	used := l.usedColumns()
 	var parts []string
-	for field, column := range l.columns {
-		if field == valueField && column == noColumn {
+	for field, set := range l.columns {
+		columns := slices.Collect(set.within(max(width, set.first()+1)))
+		switch {
+		case len(columns) == 0 && field == valueField:
 			parts = append(parts, fmt.Sprintf("every value is %q", l.value))
+		case len(columns) == 0:
+		case field <= valueField || slices.Contains(used, columns[0]):
+			parts = append(parts, fieldNames[field]+" in "+l.describeColumns(columns))
 		}
-		if column == noColumn || field > valueField && !slices.Contains(l.usedColumns(), column) {
-			continue
-		}
-		part := fmt.Sprintf("%s in column %d", fieldNames[field], column+1)
-		if name := l.header.cell(column); name != "" {
-			part += fmt.Sprintf(" (%.40q)", name)
-		}
-		parts = append(parts, part)
 	}
 	return strings.Join(parts, ", ")
 }

@@ -18,10 +18,17 @@ const NoHeader = -1
 // defaultValue is the value of every key in a file with one column.
 const defaultValue = "OK"
 
+// Duplicates says what Load makes of rows with the same key and different values. By default they are an error.
+type Duplicates string
+
+// JoinDuplicates makes one list of recipients from such rows.
+const JoinDuplicates Duplicates = "join"
+
 // Options control how CSV is read. The zero value infers everything from the file.
 type Options struct {
 	// Columns selects key, value, note and expires, in that order, each by its name in the header or its number from 1. An
-	// empty or missing element means that the file has no such column.
+	// empty or missing element means that the file has no such column. Key and value may have several columns, joined
+	// with "+" or as a range: "2-5", or "2-" for the rest of the row.
 	Columns []string
 
 	// Value is the value of all keys. If Columns selects a value column, it only replaces empty cells.
@@ -30,6 +37,10 @@ type Options struct {
 	Separator byte   // 0 means a comma, a semicolon or a tab, whichever the file uses
 	Header    int    // the line of the header row, or NoHeader; the rows above it are skipped
 	Encoding  string // of a file that is not in Unicode, such as "windows-1252"
+
+	// Only Load uses these.
+	Duplicates Duplicates
+	Dates      DateOrder
 
 	// These have the same meaning as in dict.SourceOptions.
 	Lenient bool
@@ -40,7 +51,7 @@ type Options struct {
 
 // OptionNames returns the names that Set accepts.
 func OptionNames() []string {
-	return []string{"columns", "value", "separator", "header", "encoding"}
+	return []string{"columns", "value", "separator", "header", "encoding", "duplicates", "dates"}
 }
 
 // Set parses an option as it is written in a flag, a query parameter or postraft.cf.
@@ -64,13 +75,21 @@ func (o *Options) Set(name, value string) error {
 		}
 		o.Encoding = value
 		return nil
+	case "duplicates":
+		return o.setDuplicates(value)
+	case "dates":
+		if _, ok := dateOrders[DateOrder(value)]; !ok {
+			return fmt.Errorf("want %s or %s", DayFirst, MonthFirst)
+		}
+		o.Dates = DateOrder(value)
+		return nil
 	}
 	return fmt.Errorf("want one of the options %s", strings.Join(OptionNames(), ", "))
 }
 
 // IsCustomized reports whether one of the options that Set accepts has been set.
 func (o Options) IsCustomized() bool {
-	return o.Columns != nil || o.Value != "" || o.Separator != 0 || o.Header != 0 || o.Encoding != ""
+	return o.Columns != nil || o.Value != "" || o.Separator != 0 || o.Header != 0 || o.Encoding != "" || o.Duplicates != "" || o.Dates != ""
 }
 
 func (o *Options) setColumns(list string) error {
@@ -82,9 +101,17 @@ func (o *Options) setColumns(list string) error {
 		}
 	}
 	if columns[0] == "" || len(columns) > fieldCount {
-		return errors.New("want KEY[,VALUE[,NOTE[,EXPIRES]]], each the name or number of a column")
+		return errors.New("want KEY[,VALUE[,NOTE[,EXPIRES]]], each the name or number of a column; KEY and VALUE may join several with +")
 	}
 	o.Columns = columns
+	return nil
+}
+
+func (o *Options) setDuplicates(value string) error {
+	if Duplicates(value) != JoinDuplicates {
+		return fmt.Errorf("want %s", JoinDuplicates)
+	}
+	o.Duplicates = JoinDuplicates
 	return nil
 }
 

@@ -3,8 +3,8 @@ package csvtable
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
+	"slices"
 
 	"postraft/dict"
 )
@@ -36,13 +36,12 @@ func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (R
 		return Report{}, err
 	}
 
-	rows := &rowReader{opts: opts, layout: layout, found: found, emit: emit}
-	rows.report.Columns = layout.describe()
+	rows := &rowReader{opts: opts, layout: layout, unread: newUnreadTracker(layout), found: found, emit: emit}
 	records := newScanner(r, layout.separator)
 	for {
 		rec, err := records.next()
 		if err == io.EOF {
-			return rows.report, nil
+			return rows.finish(), nil
 		}
 		if err != nil {
 			return Report{}, err
@@ -57,172 +56,228 @@ func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (R
 type rowReader struct {
 	opts   Options
 	layout *layout
+	unread *unreadTracker
 	found  *dict.Diagnostics
 	emit   func(Row)
 
 	report Report
-	keys   [][]byte // of the current record
-	folded []byte   // memory for the current key
+
+	// These belong to the current record, and are kept for their memory.
+	keys   [][]byte
+	folded []byte // holds the keys that were folded
+	values [][]byte
+}
+
+func (r *rowReader) finish() Report {
+	r.report.Columns = r.layout.describe(len(r.unread.contents))
+	r.report.Unread = r.unread.describe()
+	r.report.HasDefaultValue = r.opts.Value == "" && len(r.layout.columns[valueField]) == 0
+	return r.report
 }
 
 // read handles one record. It returns an error only if the reading cannot continue.
 func (r *rowReader) read(rec record) error {
-	if reason := r.skipReason(rec); reason != "" {
+	if reason := r.layout.skipReason(rec); reason != "" {
 		r.report.skip(rec.line, reason)
 		return nil
 	}
-	err := r.readRow(rec)
-	switch {
-	case err == nil:
-	case errors.Is(err, errNotUTF8):
+	err := r.layout.checkRecord(rec, r.unread)
+	if _, needsOption := errors.AsType[*dict.FormatError](err); needsOption {
+		return err
+	}
+	if err == nil {
+		err = r.readRow(rec)
+	}
+	if errors.Is(err, errNotUTF8) {
 		return formatError(rec.line, `the CSV file is not UTF-8; a spreadsheet can save it as "CSV UTF-8"`,
 			remedy("encoding", "windows-1252", "if it was saved on Western European or American Windows"),
 			remedy("encoding", "NAME", "for another code page"))
-	case errors.Is(err, dict.ErrBadSource):
-		r.found.Refuse(rec.line, err)
-	default:
-		r.found.Warn(rec.line, "%v", err)
+	}
+	if err != nil {
+		reportRow(r.found, rec.line, err)
 	}
 	return nil
 }
 
-func (r *rowReader) skipReason(rec record) string {
+// reportRow reports a bad row. One that exceeds a limit of the table cannot be skipped.
+func reportRow(found *dict.Diagnostics, line int, err error) {
+	if errors.Is(err, dict.ErrBadSource) {
+		found.Refuse(line, err)
+	} else {
+		found.Warn(line, "%v", err)
+	}
+}
+
+func (l *layout) skipReason(rec record) string {
 	switch {
 	case rec.skip != "":
 		return rec.skip
-	case r.layout.header.line > 0 && rec.line >= r.layout.header.line && r.equalsHeader(rec):
+	case l.header.line > 0 && rec.line >= l.header.line && l.equalsHeader(rec):
 		return skipHeader // It is repeated in files that were concatenated.
-	case rec.line <= r.layout.titleEnds:
+	case rec.line <= l.titleEnds:
 		return skipTitle
 	default:
 		return ""
 	}
 }
 
-func (r *rowReader) equalsHeader(rec record) bool {
-	header := r.layout.header.cells
-	if len(rec.cells) != len(header) {
-		return false
-	}
-	for i, cell := range rec.cells {
-		if string(cell) != header[i] {
-			return false
-		}
-	}
-	return true
-}
-
-// cell returns the cell of a field, or nil if the record has none.
-func (r *rowReader) cell(rec record, field int) []byte {
-	column := r.layout.columns[field]
-	if column == noColumn || column >= len(rec.cells) {
-		return nil
-	}
-	return rec.cells[column]
+func (l *layout) equalsHeader(rec record) bool {
+	return slices.EqualFunc(rec.cells, l.header.cells, func(cell []byte, name string) bool { return string(cell) == name })
 }
 
 // readRow emits the rows of a record.
 func (r *rowReader) readRow(rec record) error {
-	if err := r.checkShape(rec); err != nil {
+	if err := r.readKeys(rec); err != nil {
 		return err
-	}
-	row := Row{Line: rec.line}
-	key, isLiteral, err := decodeCell(r.cell(rec, keyField), r.opts.NoUTF8)
-	if err != nil {
-		return err
-	}
-	r.keys = append(r.keys[:0], key)
-	if !isLiteral {
-		if err := r.splitKeys(rec.line); err != nil {
-			return err
-		}
 	}
 	if len(r.keys) == 0 {
 		return nil
 	}
-	row.Value, err = r.readValue(rec)
+	value, err := r.readValue(rec)
 	if err != nil {
 		return err
 	}
-	if err := r.readMetadata(rec, &row); err != nil {
+	note, err := r.readText(rec, noteField)
+	if err != nil {
+		return err
+	}
+	expires, err := r.readText(rec, expiresField)
+	if err != nil {
 		return err
 	}
 
 	for _, key := range r.keys {
-		row.Key = key
-		if !isLiteral && !r.opts.NoFold {
-			r.folded = dict.AppendFoldAs(r.folded[:0], key, r.opts.NoUTF8)
-			row.Key = r.folded
-		}
-		if err := dict.CheckEntry(row.Key, row.Value); err != nil {
+		if err := dict.CheckEntry(key, value); err != nil {
 			return err
 		}
-		r.emit(row)
+		r.emit(Row{Line: rec.line, Key: key, Value: value, Note: note, Expires: expires})
 	}
 	return nil
 }
 
-// checkShape returns an error if a record has more cells than it should. Usually a list of recipients lacks its quotes.
-func (r *rowReader) checkShape(rec record) error {
-	if rec.problem != "" {
-		return errors.New(rec.problem)
-	}
-	const advice = "put a value that contains the separator in quotes, or select the columns"
-	if width := r.layout.width; width > 0 && len(rec.cells) > width && len(bytes.Join(rec.cells[width:], nil)) > 0 {
-		return fmt.Errorf("the row has a cell after column %d: %s", width, advice)
-	}
-
-	isPositional := r.layout.header.line == 0 && r.opts.Columns == nil
-	if note := r.cell(rec, noteField); isPositional && bytes.IndexByte(note, '@') >= 0 && !hasSpace(string(note)) {
-		return fmt.Errorf("the third cell is an address, but would be taken as a note: %s", advice)
-	}
-	return nil
+// isBlank reports whether a cell adds nothing to a field with these columns.
+func isBlank(cell []byte, columns columnSet) bool {
+	return len(cell) == 0 || columns.isSeveral() && isPlaceholder(cell)
 }
 
-// splitKeys replaces the decoded cell in r.keys with the keys that it contains, and checks them.
-func (r *rowReader) splitKeys(line int) error {
-	if addresses, hasOthers, ok := splitProxyAddresses(r.keys[0]); ok {
-		r.keys = append(r.keys[:0], addresses...)
-		if hasOthers {
-			r.report.skip(line, skipOtherAddress)
+// readKeys sets r.keys to the distinct keys of a record. There are none if it has only addresses that are not for mail.
+func (r *rowReader) readKeys(rec record) error {
+	r.keys = r.keys[:0]
+	r.folded = r.folded[:0]
+	columns := r.layout.columns[keyField]
+	isEmpty := true
+	for column := range columns.within(len(rec.cells)) {
+		if isBlank(rec.cells[column], columns) {
+			continue
+		}
+		isEmpty = false
+		if err := r.addKeys(rec.line, rec.cells[column]); err != nil {
+			return err
 		}
 	}
-	for _, key := range r.keys {
+	if isEmpty {
+		return errEmptyKey
+	}
+	// The primary address is usually among the proxy addresses too.
+	slices.SortFunc(r.keys, bytes.Compare)
+	r.keys = slices.CompactFunc(r.keys, bytes.Equal)
+	return nil
+}
+
+// addKeys adds the keys in a cell to r.keys.
+func (r *rowReader) addKeys(line int, cell []byte) error {
+	text, isLiteral, err := decodeCell(cell, r.opts.NoUTF8)
+	if err != nil {
+		return err
+	}
+	if isLiteral {
+		r.keys = append(r.keys, text)
+		return nil
+	}
+
+	keys, hasOthers, err := r.layout.appendKeys(r.keys, text)
+	if err != nil {
+		return err
+	}
+	if hasOthers {
+		r.report.skip(line, skipOtherAddress)
+	}
+	for i := len(r.keys); i < len(keys) && !r.opts.NoFold; i++ {
+		start := len(r.folded)
+		r.folded = dict.AppendFoldAs(r.folded, keys[i], r.opts.NoUTF8)
+		keys[i] = r.folded[start:]
+	}
+	r.keys = keys
+	return nil
+}
+
+// appendKeys appends the keys in a decoded cell, and checks them. hasOthers says that it also has addresses that are not for mail.
+func (l *layout) appendKeys(keys [][]byte, cell []byte) (all [][]byte, hasOthers bool, err error) {
+	addresses, hasOthers, isList := splitTypedList(cell)
+	if !isList && l.hasKeyLists && !isOrdinary(cell) {
+		addresses, isList = splitPlainList(cell)
+	}
+	if err := checkExportFailure(cell); err != nil {
+		return nil, false, err
+	}
+	if isList {
+		all = append(keys, addresses...)
+	} else {
+		all = append(keys, cell)
+	}
+	for _, key := range all[len(keys):] {
 		if err := checkKey(key); err != nil {
-			return err
+			return nil, false, err
 		}
 	}
-	return nil
+	return all, hasOthers, nil
 }
 
 func (r *rowReader) readValue(rec record) ([]byte, error) {
-	cell := r.cell(rec, valueField)
-	if len(cell) == 0 {
-		if r.layout.value == nil {
-			return nil, errors.New("the value is empty")
+	r.values = r.values[:0]
+	columns := r.layout.columns[valueField]
+	for column := range columns.within(len(rec.cells)) {
+		if isBlank(rec.cells[column], columns) {
+			continue
 		}
+		value, err := r.readValueCell(rec.line, rec.cells[column])
+		if err != nil {
+			return nil, err
+		}
+		r.values = append(r.values, value)
+	}
+
+	switch {
+	case len(r.values) > 0:
+		return joinValues(r.values)
+	case r.layout.value != nil:
 		return r.layout.value, nil
+	default:
+		return nil, errors.New("the value is empty")
 	}
-	value, isLiteral, err := decodeCell(cell, r.opts.NoUTF8)
-	if err != nil || isLiteral {
-		return value, err
-	}
-	if bytes.IndexByte(value, '\n') >= 0 {
-		r.found.Note(rec.line, "the value has line breaks, which become spaces; if they are separate rows, close the quote")
-	}
-	return cleanValue(value)
 }
 
-func (r *rowReader) readMetadata(rec record, row *Row) error {
-	note, _, err := decodeCell(r.cell(rec, noteField), r.opts.NoUTF8)
-	if err != nil {
-		return err
+func (r *rowReader) readValueCell(line int, cell []byte) ([]byte, error) {
+	text, isLiteral, err := decodeCell(cell, r.opts.NoUTF8)
+	if err != nil || isLiteral {
+		return text, err
 	}
-	expires, _, err := decodeCell(r.cell(rec, expiresField), r.opts.NoUTF8)
-	if err != nil {
-		return err
+	if bytes.IndexByte(text, '\n') >= 0 {
+		r.found.Note(line, "the value has line breaks, which become spaces; if they are separate rows, close the quote")
 	}
-	row.Note = string(note)
-	row.Expires = string(expires)
-	return nil
+	value, hasOthers, err := cleanValue(text)
+	if hasOthers {
+		r.report.skip(line, skipOtherAddress)
+	}
+	return value, err
+}
+
+// readText returns the note or the expiry of a record, or "" if it has none.
+func (r *rowReader) readText(rec record, field int) (string, error) {
+	column := r.layout.columns[field].first()
+	if column == noColumn || column >= len(rec.cells) {
+		return "", nil
+	}
+	text, _, err := decodeCell(rec.cells[column], r.opts.NoUTF8)
+	return string(text), err
 }

@@ -15,8 +15,12 @@ const maxListedRanges = 10
 // A Report says how a file was read.
 type Report struct {
 	Columns  string         // describes the columns that were used
+	Unread   []string       // describes each of the others
 	Skipped  []Skip         // lines that are not entries by their nature
 	Warnings []dict.Problem // bad rows that Options.Lenient has skipped, and doubtful rows
+
+	// HasDefaultValue says that neither the file nor the options have a value, so that every value is "OK".
+	HasDefaultValue bool
 
 	// TemporaryDigest identifies the rows with an expiry as they are written, so it does not depend on when they are read. Only Load
 	// sets it, and only if there are such rows.
@@ -28,7 +32,8 @@ type Skip struct {
 	Reason string
 	Count  int
 
-	ranges []lineRange // the first ones
+	ranges   []lineRange // the first ones
+	lastLine int
 }
 
 type lineRange struct {
@@ -46,8 +51,12 @@ func (r *Report) skip(line int, reason string) {
 	r.Skipped[index].add(line)
 }
 
-// add records one more line.
+// add records one more line. It ignores a repetition of the last one, because a row may have several keys.
 func (s *Skip) add(line int) {
+	if line == s.lastLine {
+		return
+	}
+	s.lastLine = line
 	s.Count++
 
 	last := len(s.ranges) - 1
@@ -82,9 +91,12 @@ func (s Skip) String() string {
 	return fmt.Sprintf("%s (%s)", text, s.Reason)
 }
 
-// Summary returns the sentences that describe Columns and Skipped.
+// Summary returns the sentences that describe Columns, Unread and Skipped.
 func (r Report) Summary() []string {
 	summary := []string{"read as CSV: " + r.Columns}
+	if len(r.Unread) > 0 {
+		summary = append(summary, "not read: "+strings.Join(r.Unread, ", "))
+	}
 	if len(r.Skipped) == 0 {
 		return summary
 	}

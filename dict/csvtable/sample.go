@@ -2,7 +2,6 @@ package csvtable
 
 import (
 	"bytes"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,9 +13,10 @@ import (
 
 // The layout of a file is inferred from a sample of its first rows.
 const (
-	maxSampleSize = 256 << 10
-	maxSampleRows = 200
-	maxTitleRows  = 30 // above the header
+	maxSampleSize      = 256 << 10
+	maxSampleRows      = 200
+	maxTitleRows       = 30 // above the header
+	maxInferredColumns = 500
 )
 
 // A sampleRow is a row that is neither empty nor a comment.
@@ -37,13 +37,26 @@ func readSample(start []byte, separator byte) []sampleRow {
 		if rec.skip != "" {
 			continue
 		}
-		row := sampleRow{line: rec.line}
-		for _, cell := range rec.cells {
-			row.cells = append(row.cells, string(cell))
-		}
-		rows = append(rows, row)
+		rows = append(rows, newSampleRow(rec))
 	}
 	return rows
+}
+
+func newSampleRow(rec record) sampleRow {
+	row := sampleRow{line: rec.line}
+	for _, cell := range rec.cells {
+		row.cells = append(row.cells, string(cell))
+	}
+	return row
+}
+
+// width returns the number of columns up to the last cell that is not empty.
+func (r sampleRow) width() int {
+	width := len(r.cells)
+	for width > 0 && r.cells[width-1] == "" {
+		width--
+	}
+	return width
 }
 
 // cell returns the cell in a column, or "" if the row is shorter.
@@ -62,6 +75,14 @@ func (r sampleRow) filled() []string {
 // isData reports whether a row has a cell that belongs in a table, and not in a header.
 func (r sampleRow) isData() bool {
 	return slices.ContainsFunc(r.cells, isDataCell)
+}
+
+// propertyPath matches the names that Google's tools give to columns, such as "aliases.0" and "name.fullName".
+var propertyPath = regexp.MustCompile(`^[a-zA-Z]+(\.[a-zA-Z]+)*\.(\d+|[a-z]+[A-Z]\w*)(\.\w+)*$`)
+
+// mayBeHeader reports whether a row with a known name has no data. A propertyPath only looks like a host name there.
+func (r sampleRow) mayBeHeader() bool {
+	return !slices.ContainsFunc(r.cells, func(cell string) bool { return isDataCell(cell) && !propertyPath.MatchString(cell) })
 }
 
 var (
@@ -84,8 +105,7 @@ func firstWord(cell string) string {
 // isAddressCell reports whether a cell starts with an email address, a domain or an IP address.
 func isAddressCell(cell string) bool {
 	word := firstWord(cell)
-	_, err := netip.ParseAddr(word)
-	return err == nil || strings.Contains(word, "@") || hostName.MatchString(word)
+	return isNetwork(word) || strings.Contains(word, "@") || hostName.MatchString(word)
 }
 
 func isDataCell(cell string) bool {
@@ -131,18 +151,29 @@ func detectSeparator(start []byte) (byte, error) {
 	}
 
 	separator := separatorAfterKeys(samples)
-	for _, row := range samples[separator] {
-		if separator == ';' && hasAddressType(row.cell(0)) && hasAddressType(row.cell(1)) {
-			return 0, formatError(row.line, "the semicolon may separate two columns, or the addresses of one mailbox",
-				remedy("separator", "comma", "if each address is a key"),
-				remedy("separator", "semicolon", "if the second address is the value"))
-		}
+	if separator == ';' {
+		return separator, checkSemicolons(samples[separator])
 	}
 	return separator, nil
 }
 
+// checkSemicolons fails if the rows, which were split at semicolons, may be one column with lists of addresses.
+func checkSemicolons(rows []sampleRow) error {
+	firstRole := colname.RoleOf(rows[0].cell(0))
+	hasOneName := len(rows[0].cells) == 1 && (firstRole == colname.Address || firstRole == colname.Secondary)
+	for _, row := range rows {
+		isTypedList := hasAddressType(row.cell(0)) && hasAddressType(row.cell(1))
+		if isTypedList || hasOneName && slices.ContainsFunc(row.cells[1:], hasMailAddress) {
+			return formatError(row.line, "the semicolon may separate two columns, or the addresses of one mailbox",
+				remedy("separator", "comma", "if each address is a key"),
+				remedy("separator", "semicolon", "if the second address is the value"))
+		}
+	}
+	return nil
+}
+
 func hasAddressType(cell string) bool {
-	_, _, ok := splitProxyAddresses([]byte(cell))
+	_, _, ok := splitTypedList([]byte(cell))
 	return ok
 }
 
@@ -153,7 +184,7 @@ func separatorOfHeader(samples map[byte][]sampleRow) (separator byte, ok bool) {
 		rows := samples[candidate]
 		for i, row := range rows[:min(len(rows), maxTitleRows)] {
 			nextIsSplit := i+1 == len(rows) || len(rows[i+1].cells) > 1
-			if len(row.cells) > 1 && nextIsSplit && !row.isData() && colname.CountKnown(row.cells) > mostKnown {
+			if len(row.cells) > 1 && nextIsSplit && row.mayBeHeader() && colname.CountKnown(row.cells) > mostKnown {
 				separator = candidate
 				mostKnown = colname.CountKnown(row.cells)
 			}

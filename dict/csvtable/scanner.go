@@ -25,6 +25,7 @@ const (
 	skipTitle         = "title"
 	skipHeader        = "header"
 	skipOtherAddress  = "non-SMTP address"
+	skipExpired       = "expired"
 )
 
 // A record is a row of the file. Its cells are unquoted and trimmed, and valid until the next record is read.

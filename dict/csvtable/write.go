@@ -90,7 +90,7 @@ func quote(cell []byte) []byte {
 }
 
 func encodeKey(key []byte) []byte {
-	_, _, isAddressList := splitProxyAddresses(key)
+	_, _, isAddressList := splitTypedList(key)
 	isSkipped := bytes.HasPrefix(key, []byte("#")) || bytes.HasPrefix(key, []byte("```")) || string(key) == fieldNames[keyField]
 	if isAddressList || isSkipped || checkKey(key) != nil || !bytes.Equal(dict.Fold(key), key) {
 		return literal(key)
@@ -99,7 +99,7 @@ func encodeKey(key []byte) []byte {
 }
 
 func encodeValue(value []byte) []byte {
-	cleaned, err := cleanValue(value)
+	cleaned, _, err := cleanValue(value)
 	if err != nil || len(value) == 0 || !bytes.Equal(cleaned, value) {
 		return literal(value)
 	}

@@ -1,5 +1,6 @@
 // Package tablefile reads the content of a table from a file in any format that an import accepts: postmap source text, an alias
-// file, the rules of a pattern table, or CSV. The command, the API and watched files all use it, so they read a file alike.
+// file, the rules of a pattern table, a list of networks, or CSV. The command, the API and watched files all use it, so they read a
+// file alike.
 package tablefile
 
 import (
@@ -56,7 +57,8 @@ func (o *Options) Set(name, value string) error {
 		return err
 	}
 	if o.Format == Text && o.CSV.IsCustomized() {
-		return fmt.Errorf("the text format does not support the options %s", strings.Join(csvtable.OptionNames(), ", "))
+		return fmt.Errorf("the text format does not support the options %s; leave out the format to use them",
+			strings.Join(csvtable.OptionNames(), ", "))
 	}
 	o.flags = append(o.flags, Flag(name, value))
 	return nil
@@ -109,24 +111,7 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	if !opts.IsCSV(name) {
 		text.Notes = opts.Notes
 		text.IsText = text.IsText || opts.Format == Text
-		content, problems, err := pattern.Load(r, typ, text)
-		if _, isWide := errors.AsType[*dict.EncodingError](err); isWide && !text.IsText && !dict.IsPattern(typ) {
-			err = &dict.FormatError{
-				Cause:    err.Error(),
-				Remedies: []dict.Remedy{{Option: "format", Value: string(CSV), Purpose: "if it is CSV, which may be in UTF-16"}},
-			}
-		}
-		file := File{Content: content, Problems: problems}
-		if source, isSource := content.(*dict.Source); isSource && err == nil {
-			file.Annotations = source.Annotations()
-		}
-		return file, err
-	}
-	if dict.IsPattern(typ) {
-		return File{}, &dict.FormatError{
-			Cause:    fmt.Sprintf("CSV is for tables of fixed keys, not for the rules of a %s table", typ),
-			Remedies: []dict.Remedy{{Option: "format", Value: string(Text), Purpose: "if the file has rules"}},
-		}
+		return loadText(r, typ, text)
 	}
 
 	csv := opts.CSV
@@ -134,7 +119,43 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	csv.NoFold = text.NoFold
 	csv.NoUTF8 = text.NoUTF8
 	csv.Memory = text.Memory
-	content, report, err := csvtable.Load(r, csv)
+	switch {
+	case typ == dict.TypeCIDR:
+		return loadNetworks(r, csv)
+	case dict.IsPattern(typ):
+		return File{}, &dict.FormatError{
+			Cause:    fmt.Sprintf("CSV is for tables of fixed keys or networks, not for the rules of a %s table", typ),
+			Remedies: []dict.Remedy{{Option: "format", Value: string(Text), Purpose: "if the file has rules"}},
+		}
+	default:
+		return loadCSV(r, csv)
+	}
+}
+
+func loadText(r io.Reader, typ string, opts dict.SourceOptions) (File, error) {
+	content, problems, err := pattern.Load(r, typ, opts)
+	_, isWide := errors.AsType[*dict.EncodingError](err)
+	if isWide && !opts.IsText && (typ == dict.TypeCIDR || !dict.IsPattern(typ)) {
+		return File{}, &dict.FormatError{
+			Cause:    err.Error(),
+			Remedies: []dict.Remedy{{Option: "format", Value: string(CSV), Purpose: "if it is CSV, which may be in UTF-16"}},
+		}
+	}
+	if typ == dict.TypeCIDR && content != nil && (err != nil || len(problems) > 0) {
+		if err := checkHasResults(pattern.Text(content.All())); err != nil {
+			return File{}, err
+		}
+	}
+
+	file := File{Content: content, Problems: problems}
+	if source, isSource := content.(*dict.Source); isSource && err == nil {
+		file.Annotations = source.Annotations()
+	}
+	return file, err
+}
+
+func loadCSV(r io.Reader, opts csvtable.Options) (File, error) {
+	content, report, err := csvtable.Load(r, opts)
 	if err != nil {
 		return File{Problems: report.Warnings}, err
 	}

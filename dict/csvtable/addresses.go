@@ -1,0 +1,90 @@
+package csvtable
+
+import (
+	"bytes"
+	"errors"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// Exchange and Active Directory put a type before each address of a mailbox. The programs that export them join the addresses with
+// various delimiters. "+" and "%" also occur inside addresses, so they are delimiters only before a type.
+var (
+	addressType = regexp.MustCompile(`(?i)(?:^|[;,|+%\s]+)([a-z][a-z0-9]*):`)
+
+	// typedList tells such a list from a transport, such as "error:no such user".
+	typedList = regexp.MustCompile(`(?i)^(?:smtp|mailto|sip|x500|x400|spo|eum):|[;|+%]smtp:|^[^\s:]+@[^\s:]+\ssmtp:`)
+)
+
+// splitTypedList returns the mail addresses in a cell such as "SMTP:ann@example.com+smtp:a@example.com+X500:/o=Example", and whether
+// it also has addresses of other types. ok is false if the cell is not such a list.
+func splitTypedList(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
+	prefix, rest, hasColon := bytes.Cut(cell, []byte(":"))
+	if !hasColon {
+		return nil, false, false
+	}
+	if bytes.EqualFold(prefix, []byte("smtp")) && isOrdinary(rest) { // This is much faster than the expressions.
+		return [][]byte{trimDelimiters(rest)}, false, bytes.IndexByte(rest, '@') >= 0
+	}
+	if !typedList.Match(cell) {
+		return nil, false, false
+	}
+
+	matches := addressType.FindAllSubmatchIndex(cell, -1)
+	if untyped := cell[:matches[0][0]]; len(untyped) > 0 {
+		addresses, ok = splitPlainList(untyped)
+		if !ok {
+			return nil, false, false
+		}
+	}
+	for i, match := range matches {
+		end := len(cell)
+		if i+1 < len(matches) {
+			end = matches[i+1][0]
+		}
+		typ := strings.ToLower(string(cell[match[2]:match[3]]))
+		if typ != "smtp" && typ != "mailto" {
+			hasOthers = true
+			continue
+		}
+
+		element := trimDelimiters(cell[match[1]:end])
+		if bytes.IndexByte(element, '@') < 0 {
+			return nil, false, false // This is a transport, such as smtp:[relay.example.com].
+		}
+		if several, isList := splitPlainList(element); isList {
+			addresses = append(addresses, several...)
+		} else {
+			addresses = append(addresses, element)
+		}
+	}
+	return addresses, hasOthers, true
+}
+
+func trimDelimiters(address []byte) []byte {
+	return bytes.TrimRight(bytes.TrimLeft(address, " "), ";,|+% ")
+}
+
+// splitPlainList returns the addresses in a cell such as "ann@example.com; bob@example.com". ok is false if it has anything else.
+func splitPlainList(cell []byte) (addresses [][]byte, ok bool) {
+	addresses = bytes.FieldsFunc(cell, func(r rune) bool { return r == ',' || r == ';' || r == '|' || unicode.IsSpace(r) })
+	for _, address := range addresses {
+		if bytes.IndexByte(address, '@') < 0 || bytes.ContainsAny(address, `"<>()/:`) {
+			return nil, false
+		}
+	}
+	return addresses, len(addresses) > 0 && cell[0] != '|' // A pipe starts a command.
+}
+
+// joinedAddresses matches what remains of a list with an unknown delimiter, or with "+" or "%" but without types.
+var joinedAddresses = regexp.MustCompile(`(?i)^\S*(?:@[\pL\d.-]+[+%][^\s,;]*@|[^\s\w]smtp:\S*@)`)
+
+// checkUnjoined returns an error if the first word of a text has addresses that were not split.
+func checkUnjoined(text []byte) error {
+	mayBeJoined := bytes.Count(text, []byte("@")) > 1 || bytes.IndexByte(text, ':') >= 0
+	if mayBeJoined && joinedAddresses.Match(text) {
+		return errors.New("the cell seems to join several addresses: separate them with semicolons")
+	}
+	return nil
+}
