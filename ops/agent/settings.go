@@ -182,7 +182,8 @@ func (s *Settings) addTableFlags() {
 	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
 		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default: hash; repeatable)")
 	s.Flags.Var(list(&s.watchOptions, "TABLE:OPTION=VALUE", parseWatchOption), "watch-option",
-		"option for the watched file of TABLE: format, or for CSV columns, value, separator, header or encoding (repeatable)")
+		"option for the watched file of TABLE: format, or for CSV columns, value, separator, header, encoding, duplicates or dates "+
+			"(repeatable)")
 	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:PATH", parseSource), "source",
 		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 
 	"postraft/dict"
@@ -102,7 +103,8 @@ func RaiseRemovalLimit(subject Subject) string {
 // spellQueryParameter spells an option for the HTTP API. The command and watched files parse files
 // themselves, and give their own advice.
 func spellQueryParameter(option, value string) string {
-	return fmt.Sprintf("the query parameter %s=%s", option, value)
+	// A plus sign, which joins columns, would arrive as a space.
+	return fmt.Sprintf("the query parameter %s=%s", option, strings.ReplaceAll(url.QueryEscape(value), "%2C", ","))
 }
 
 // warningAdvice returns what an operator should do about a warning, or "" if there is no advice.

@@ -13,7 +13,7 @@ const CSVMediaType = "text/csv"
 
 // A Reading says how the file of an import or a diff was read.
 type Reading struct {
-	Summary  []string `json:"summary,omitempty"`  // for CSV: the columns that were used, and the lines that were skipped
+	Summary  []string `json:"summary,omitempty"`  // for CSV: the columns that were used or not, and the lines that were skipped
 	Warnings []string `json:"warnings,omitempty"` // about doubtful lines
 }
 

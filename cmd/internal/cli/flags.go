@@ -64,11 +64,14 @@ func addTextFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
 // addFormatFlags adds the flags that select between source text and CSV, and describe a CSV file.
 func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
 	addFormatFlag(cmd, format, "format", "`format` of the file: text or csv (default: csv for a file named *.csv or *.tsv, else text)")
-	addFormatFlag(cmd, format, "columns", "CSV: the columns `KEY[,VALUE[,NOTE[,EXPIRES]]]`, by header name or number")
-	addFormatFlag(cmd, format, "value", "CSV: the `value` of every key (default with one column: OK)")
+	addFormatFlag(cmd, format, "columns",
+		"CSV: the columns `KEY[,VALUE[,NOTE[,EXPIRES]]]`, by header name or number; A+B or 2-5 selects several for KEY or VALUE")
+	addFormatFlag(cmd, format, "value", "CSV, or a list of networks: the `value` of every key (default for a hash table: OK)")
 	addFormatFlag(cmd, format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: detected)")
 	addFormatFlag(cmd, format, "header", "CSV: the `line` of the header row, or none (default: detected)")
 	addFormatFlag(cmd, format, "encoding", "CSV: the `name` of an encoding other than Unicode, such as windows-1252")
+	addFormatFlag(cmd, format, "duplicates", "CSV: `join` makes one list of recipients from the rows of a key (default: refuse them)")
+	addFormatFlag(cmd, format, "dates", "CSV: the `order` in dates such as 01/02/2030: day-first or month-first (default: detected)")
 	cmd.Flags().BoolVar(&format.Notes, "notes", false, "text: take the comment directly above an entry as its note")
 }
 

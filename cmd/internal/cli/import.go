@@ -50,8 +50,9 @@ with different values. A cidr, regexp or pcre table stores its rules as written,
 skip or warn about any of them.
 
 A file named *.csv or *.tsv is read as CSV, as is any file with --format csv or another CSV flag. Its columns are key and
-value, unless the header or --columns says otherwise. The columns that were used and the lines that were skipped are printed on
-standard error. Source text that looks like CSV is refused without --format text.
+value, unless the header or --columns says otherwise. The columns that were used, those that were not, and the skipped lines
+are printed on standard error. Without --columns, a file is refused if addresses or dates would not be read. Source text that
+looks like CSV is refused without --format text. For a cidr table, --value gives the result for a list of bare networks.
 
 An import changes permanent values. Temporary entries stay in place, and the keys that remain keep their notes. The CSV columns
 note and expires set notes and add temporary entries. With --notes, the comment directly above an entry of source text
@@ -70,7 +71,9 @@ Without --force, an import is refused if it would:
 The import is retried if the leader or this host's agent restarts. After --timeout it exits 75. The table then has either its
 old or its new content, and it is safe to import again.`,
 		Example: `  postraft table import virtual_alias /etc/postfix/virtual
-  postraft table import relay_recipients mailboxes.csv --columns PrimarySmtpAddress`,
+  postraft table import relay_recipients mailboxes.csv --columns PrimarySmtpAddress+EmailAddresses
+  postraft table import virtual_alias groups.csv --columns Group,Member --duplicates join
+  postraft table import blocked networks.txt --type cidr --value REJECT`,
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),

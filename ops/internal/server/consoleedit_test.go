@@ -13,6 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/tables"
 )
 
 // newSiteDesk returns somebody who may change everything on the relay of opstest.SiteMainCF.
@@ -252,9 +253,10 @@ func TestConsole_CSV(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	const cells = "Alias\tTarget\tBackup\tNote\nfair@example.com\ta@example.org\tb@example.org\t=HYPERLINK(1)\n"
-	preview := r.send(200, "Use these columns", path, "text", cells)
+	preview := r.send(422, `column 3 ("Backup") has addresses`, path, "text", cells)
 	columns := []string{"column_key", "1", "column_value", "3", "column_note", "4"}
-	preview = r.send(412, "edited the form", path, hidden(preview, columns...)...)
+	preview = r.send(200, `Not read: column 2 ("Target") with addresses`, path, hidden(preview, columns...)...)
+	r.send(412, "edited the form", path, hidden(preview, append(columns, "more_values", "2")...)...)
 	r.send(303, "Saved.", path, hidden(preview, columns...)...)
 
 	_, file, _ := r.do("GET", "/tables/virtual/download?format=csv&q=hyperlink", "")
@@ -262,6 +264,31 @@ func TestConsole_CSV(t *testing.T) {
 		t.Errorf("the download is %q", file)
 	}
 	r.send(200, "add 0, change 0 and remove 0", path, "text", file)
+}
+
+// TestConsole_CSVOptions ensures that the import form names the choice that settles a refusal, and has each of them.
+func TestConsole_CSVOptions(t *testing.T) {
+	t.Parallel()
+	local, r := newDesk(t, "")
+	const path = "/tables/virtual/import"
+	const cells = "Alias,Member 1,Member 2,Until\n" +
+		"fair@example.com,a@example.org,b@example.org,01/02/2099\nfair@example.com,c@example.org,,01/02/2099\n"
+	page := r.send(422, "Choose the columns", path, "text", cells)
+	choices := []string{"column_key", "1", "column_value", "2", "more_values", "3", "column_expires", "4"}
+	r.send(422, "Choose the order of dates", path, hidden(page, choices...)...)
+	choices = append(choices, "dates", "month-first")
+	r.send(422, "choose “Join their recipients”", path, hidden(page, choices...)...)
+	choices = append(choices, "duplicates", "join")
+	page = r.send(200, "add 1, change 0", path, hidden(page, choices...)...)
+	r.send(303, "Saved.", path, hidden(page, choices...)...)
+	r.hasValue("virtual", "fair@example.com", "a@example.org, b@example.org, c@example.org")
+
+	emptyRules := tables.ImportOptions{Type: dict.TypeCIDR, MayBeEmpty: true}
+	if _, err := local.Import(t.Context(), "nets", emptyRules, opstest.Pairs()); err != nil {
+		t.Fatal(err)
+	}
+	r.send(422, "Enter the result for all networks", "/tables/nets/import", "text", "192.0.2.0/24\n")
+	r.send(200, "add 1, change 0", "/tables/nets/import", "text", "192.0.2.0/24\n", "value", "REJECT")
 }
 
 // TestConsole_HolidayForward ensures that a forward covers the alias until its last day has ended, with or without a copy.

@@ -25,7 +25,12 @@ func TestAPI_CSV(t *testing.T) {
 	r.wants(200, `"skipped line 1 (header)"]`, "PUT", "/v1/tables/list", list,
 		"Content-Type", "text/csv; charset=windows-1252")
 	r.wants(200, `"added":1`, "PUT", "/v1/tables/odd?format=text", "a,b c\n")
-	r.wants(422, "fixed keys", "PUT", "/v1/tables/nets?format=csv", "192.0.2.0/24,OK\n")
+	r.wants(422, "the query parameter value=REJECT", "PUT", "/v1/tables/nets", "192.0.2.0/24\n")
+	r.wants(200, `"added":1`, "PUT", "/v1/tables/nets?value=REJECT", "192.0.2.0/24\n")
+	const groups = "Alias,Member 1,Member 2,Until\nteam@x,a@x,b@x,01/02/2099\nteam@x,c@x,,01/02/2099\n"
+	const columns = "columns=Alias,Member+1%2BMember+2,,Until"
+	r.wants(422, columns, "PUT", "/v1/tables/groups?format=csv", groups)
+	r.wants(200, `"new":"a@x, b@x, c@x"`, "POST", "/v1/tables/groups/diff?duplicates=join&dates=day-first&"+columns, groups)
 	r.wants(400, "fixed keys", "GET", "/v1/tables/nets?format=csv", "")
 
 	_, exported, header := r.do("GET", "/v1/tables/list", "", "Accept", "text/csv")

@@ -26,7 +26,7 @@ func queryFormat(r *gate.Request, names ...string) (tablefile.Options, error) {
 // bodyFormat returns the format of a body with source text or CSV. The query takes precedence over the
 // Content-Type. The type text/plain does not declare source text, because clients send it for any file.
 func bodyFormat(r *gate.Request) (tablefile.Options, error) {
-	format, err := queryFormat(r, "format", "columns", "value", "separator", "header", "encoding")
+	format, err := queryFormat(r, "format", "columns", "value", "separator", "header", "encoding", "duplicates", "dates")
 	if err != nil {
 		return tablefile.Options{}, err
 	}

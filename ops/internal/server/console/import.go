@@ -3,12 +3,9 @@ package console
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"postraft/dict/csvtable"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/upload"
@@ -16,9 +13,6 @@ import (
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
-
-// sampleRows is the number of rows in the preview of the columns.
-const sampleRows = 5
 
 // importPage is the import form with its preview. For a pattern table, it is the editor for the rules.
 type importPage struct {
@@ -33,25 +27,8 @@ type importPage struct {
 	KeepsNewer bool
 
 	Format  tablefile.Format // Auto until there is a text
-	Columns *columnChoice    // nil unless the format is CSV
-}
-
-// A columnChoice shows the first rows of a CSV file, and lets the person say what each column is.
-type columnChoice struct {
-	Titles []string   // one for each column
-	Rows   [][]string // each has a cell for each column
-	Fields []columnField
-	Header string // the value of the field "header": "", "1" or "none"
-	Layout string // identifies the file for which the columns were chosen
-
-	options csvtable.Options
-}
-
-// A columnField is the choice of the column for key, value, note or expires.
-type columnField struct {
-	Name   string // of the form field
-	Label  string
-	Column int // counted from 1; 0 means none
+	Columns *columnChoice    // nil unless the format is CSV, and the table has fixed keys
+	Value   string           // for a cidr table: the result of all networks, if the text is a list of them
 }
 
 func (*importPage) template() string { return "import" }
@@ -66,9 +43,9 @@ func (p *importPage) title() string {
 // inputDigest identifies everything that the person can edit. A browser turns every kind of line end into its own.
 func (p *importPage) inputDigest() string {
 	text := strings.ReplaceAll(p.Text, "\r", "\n")
-	options := fmt.Sprint(p.Replace, p.KeepsNewer, p.Format)
+	options := fmt.Sprint(p.Replace, p.KeepsNewer, p.Format, p.Value)
 	if p.Columns != nil {
-		options += fmt.Sprint(p.Columns.Fields, p.Columns.Header)
+		options += fmt.Sprint(p.Columns.Fields, p.Columns.Header, p.Columns.Duplicates, p.Columns.Dates, p.Columns.Value)
 	}
 	return inputDigest(text, options)
 }
@@ -105,6 +82,7 @@ func importText(r *request) (response, error) {
 		tableContext: newTableContext(r),
 		Text:         strings.ReplaceAll(r.Form.Get("text"), "\r\n", "\n"),
 		Shown:        r.field("shown"),
+		Value:        r.field("value"),
 		KeepsNewer:   r.checked("keep") || r.field("preview") == "keep",
 	}
 	page.Replace = page.Rules || r.field("mode") == "replace"
@@ -118,7 +96,7 @@ func importText(r *request) (response, error) {
 	}
 	page.Text = r.corrected(page.Text)
 	page.Format = formatOf(r, page)
-	if page.Format == tablefile.CSV {
+	if page.Format == tablefile.CSV && !page.Rules {
 		page.Columns = chooseColumns(r, page.Text)
 	}
 	return previewOrCommit(r, page)
@@ -136,6 +114,8 @@ func typedText(r *request) string {
 func formatOf(r *request, page *importPage) tablefile.Format {
 	chosen := tablefile.Format(r.field("format"))
 	switch {
+	case page.Rules && page.Value != "":
+		return tablefile.CSV
 	case page.Rules:
 		return tablefile.Text
 	case tablefile.Options{}.IsCSV(r.uploadName):
@@ -147,67 +127,6 @@ func formatOf(r *request, page *importPage) tablefile.Format {
 	default:
 		return tablefile.Text
 	}
-}
-
-// chooseColumns returns the columns that the form has chosen for this text, or else those that the reader infers.
-func chooseColumns(r *request, text string) *columnChoice {
-	firstLine, _, _ := strings.Cut(strings.ReplaceAll(text, "\r", "\n"), "\n")
-	choice := &columnChoice{Layout: inputDigest(firstLine)}
-	isChosen := r.field("layout") == choice.Layout
-	if isChosen && choice.options.Set("header", r.field("header")) == nil {
-		choice.Header = r.field("header")
-	}
-	sample := csvtable.Inspect([]byte(text), choice.options)
-	choice.addSample(sample)
-
-	var numbers []string
-	isInferred := true
-	for i, label := range []string{"Key", "Value", "Note", "Expires"} {
-		field := columnField{Name: "column_" + strings.ToLower(label), Label: label, Column: sample.Columns[i]}
-		if isChosen {
-			field.Column = int(min(r.number(field.Name), uint64(len(choice.Titles))))
-		}
-		isInferred = isInferred && field.Column == sample.Columns[i]
-		choice.Fields = append(choice.Fields, field)
-		numbers = append(numbers, strings.TrimPrefix(strconv.Itoa(field.Column), "0"))
-	}
-	// The reader checks the rows more strictly for a layout that it has inferred itself.
-	if !isInferred && numbers[0] != "" {
-		choice.options.Columns = numbers
-	}
-	return choice
-}
-
-// addSample sets Titles and Rows.
-func (c *columnChoice) addSample(sample csvtable.Sample) {
-	rows := sample.Rows[:min(len(sample.Rows), sampleRows)]
-	width := len(sample.Header)
-	for _, row := range rows {
-		width = max(width, len(row))
-	}
-	for column := range width {
-		title := fmt.Sprint("Column ", column+1)
-		if column < len(sample.Header) && sample.Header[column] != "" {
-			title = shorten(sample.Header[column])
-		}
-		c.Titles = append(c.Titles, title)
-	}
-	for _, row := range rows {
-		cells := make([]string, width)
-		for column, cell := range row {
-			cells[column] = shorten(cell)
-		}
-		c.Rows = append(c.Rows, cells)
-	}
-}
-
-// Use returns what a column, counted from 0, is imported as, or "" if it is ignored.
-func (c *columnChoice) Use(column int) string {
-	i := slices.IndexFunc(c.Fields, func(field columnField) bool { return field.Column == column+1 })
-	if i < 0 {
-		return ""
-	}
-	return c.Fields[i].Label
 }
 
 // submit parses the page's text and imports it. seen is empty for a dry run.
@@ -222,6 +141,9 @@ func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) 
 	if p.Columns != nil {
 		request.Format.CSV = p.Columns.options
 	}
+	if p.Rules {
+		request.Format.CSV.Value = p.Value
+	}
 
 	var text service.Text
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
@@ -232,13 +154,38 @@ func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) 
 		}
 		return r.Session.ImportText(ctx, request, text)
 	})
-	if p.Columns != nil && err != nil && api.Classify(err).Reason == api.ReasonFileFormat {
-		err = wording.FormError(wording.Sentence(api.Classify(err).Text) + " Choose the columns or the format below.")
+	if err != nil {
+		return result, text, p.withAdvice(err)
 	}
-	if p.Columns != nil && err != nil && api.Classify(err).Reason == api.ReasonInvalidText {
-		err = wording.FormError(wording.Sentence(api.Classify(err).Text) + " Correct the text, or choose other columns.")
+	return result, text, nil
+}
+
+// formAdvice says which part of the form stands for an option of the reader.
+var formAdvice = map[string]string{
+	"duplicates": "If each row has one member of a group, choose “Join their recipients” below.",
+	"dates":      "Choose the order of dates below.",
+	"value":      "Enter the result for all networks below.",
+}
+
+// withAdvice adds to an error about the text what the person can change in this form.
+func (p *importPage) withAdvice(err error) error {
+	failure := api.Classify(err)
+	advice := ""
+	if failure.Reason == api.ReasonFileFormat {
+		advice = formAdvice[failure.Subject.Format.Remedies[0].Option]
 	}
-	return result, text, err
+	switch {
+	case advice != "":
+	case p.Rules && failure.Reason == api.ReasonFileFormat:
+		advice = "Enter one rule per line: the pattern, a space and the result."
+	case p.Columns != nil && failure.Reason == api.ReasonFileFormat:
+		advice = "Choose the columns or the format below."
+	case p.Columns != nil && failure.Reason == api.ReasonInvalidText:
+		advice = "Correct the text, or choose other columns."
+	default:
+		return err
+	}
+	return wording.FormError(wording.Sentence(failure.Text) + " " + advice)
 }
 
 func (p *importPage) commit(r *request, seen string) (response, error) {
