@@ -27,7 +27,8 @@ func splitTypedList(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
 	if bytes.EqualFold(prefix, []byte("smtp")) && isOrdinary(rest) { // This is much faster than the expressions.
 		return [][]byte{trimDelimiters(rest)}, false, bytes.IndexByte(rest, '@') >= 0
 	}
-	if !typedList.Match(cell) {
+	mayBeList := bytes.IndexByte(cell, '@') >= 0 || len(prefix) <= len("mailto") && !bytes.EqualFold(prefix, []byte("smtp"))
+	if !mayBeList || !typedList.Match(cell) {
 		return nil, false, false
 	}
 
@@ -82,7 +83,8 @@ var joinedAddresses = regexp.MustCompile(`(?i)^\S*(?:@[\pL\d.-]+[+%][^\s,;]*@|[^
 
 // checkUnjoined returns an error if the first word of a text has addresses that were not split.
 func checkUnjoined(text []byte) error {
-	mayBeJoined := bytes.Count(text, []byte("@")) > 1 || bytes.IndexByte(text, ':') >= 0
+	// The expression is slow, and few texts have one of these characters as well as an address.
+	mayBeJoined := bytes.ContainsAny(text, "+%:") && bytes.IndexByte(text, '@') >= 0
 	if mayBeJoined && joinedAddresses.Match(text) {
 		return errors.New("the cell seems to join several addresses: separate them with semicolons")
 	}

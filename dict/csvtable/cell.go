@@ -139,8 +139,9 @@ func checkExportFailure(cell []byte) error {
 	if len(cell) == 0 || strings.IndexByte("#SMX{", cell[0]) < 0 {
 		return nil
 	}
-	isHexadecimal := bytes.HasPrefix(cell, []byte("X'")) && bytes.HasSuffix(cell, []byte("'"))             // as csvde writes text that is not ASCII
-	isDisplayed := cell[0] == '{' && bytes.HasSuffix(cell, []byte("}")) && bytes.IndexByte(cell, '@') >= 0 // PowerShell may cut it short
+	// csvde writes text that is not ASCII in hexadecimal. PowerShell displays a list in braces, and may cut it short.
+	isHexadecimal := bytes.HasPrefix(cell, []byte("X'")) && bytes.HasSuffix(cell, []byte("'"))
+	isDisplayed := cell[0] == '{' && bytes.HasSuffix(cell, []byte("}")) && bytes.IndexByte(cell, '@') >= 0
 	if slices.Contains(exportFailures, string(cell)) || isTypeName(cell) || isHexadecimal || isDisplayed {
 		return fmt.Errorf("the cell contains %.60s instead of its content: correct the formula or the export", cell)
 	}

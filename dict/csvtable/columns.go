@@ -139,7 +139,7 @@ func (s sheet) selectColumns(elements []string) (selection, error) {
 			selected[field] = append(selected[field], part)
 		}
 		if field > valueField && selected[field].isSeveral() {
-			return selection{}, formatError(0, fmt.Sprintf("%q selects several columns, which only the key and the value can have", element))
+			return selection{}, formatError(0, fmt.Sprintf("%q is several columns, which only key and value can have", element))
 		}
 	}
 	if len(selected[keyField]) == 0 {
@@ -163,7 +163,8 @@ func (s sheet) findColumns(term string) (span, error) {
 	case isSpan:
 		return part, nil
 	case s.header.line > 0:
-		return span{}, formatError(s.header.line, fmt.Sprintf("the CSV header has no column %q, only %s", term, quoteCells(s.header.filled())))
+		cause := fmt.Sprintf("the CSV header has no column %q, only %s", term, quoteCells(s.header.filled()))
+		return span{}, formatError(s.header.line, cause)
 	case len(s.data) > 0:
 		return span{}, formatError(0, fmt.Sprintf("the CSV file has no header with a column %q", term),
 			remedy("columns", "1,2", "to select columns by number"))

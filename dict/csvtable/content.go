@@ -50,7 +50,7 @@ func contentOf(cell string) content {
 		return ipContent
 	case datetext.Resembles(cell):
 		return dateContent
-	case strings.Contains(cell, ".") && domainName.MatchString(cell):
+	case strings.Contains(cell, ".") && !strings.Contains(cell, " ") && domainName.MatchString(cell):
 		return hostContent
 	default:
 		return textContent

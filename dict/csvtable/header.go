@@ -43,7 +43,8 @@ func findSelectedHeader(rows []sampleRow, elements []string) (index int, ok bool
 			if _, isSpan := parseSpan(term); isSpan {
 				continue
 			}
-			index := slices.IndexFunc(rows, func(row sampleRow) bool { return indexOfName(row, term) >= 0 || indexOfName(row, element) >= 0 })
+			hasName := func(row sampleRow) bool { return indexOfName(row, term) >= 0 || indexOfName(row, element) >= 0 }
+			index := slices.IndexFunc(rows, hasName)
 			return index, index >= 0
 		}
 	}

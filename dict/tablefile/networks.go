@@ -27,6 +27,8 @@ func loadNetworks(r io.Reader, opts csvtable.Options) (File, error) {
 		return File{}, err
 	}
 	opts.Encoding = ""
+	// A comment would otherwise hide the rest of a file whose lines end with CR.
+	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	if _, isList := firstBareNetwork(text); isList && opts.Value != "" && opts.Columns == nil {
 		text = withoutListComments(text)
 	}

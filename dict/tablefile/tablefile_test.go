@@ -43,6 +43,7 @@ func TestLoad_NetworkLists(t *testing.T) {
 		{"; A list of 2030/01/02, by ann@x\n;\n203.0.113.7 ; case 1, \"new\n2001:db8::/32\t# 2030-01-02\n", "value=REJECT", both},
 		{"// to block\n203.0.113.7#1\n;192.0.2.1\n2001:db8::/32 // 2\n", "value=REJECT", both},
 		{"\xff\xfe:\x00:\x001\x00\r\x00\n\x00", "value=REJECT", "::1\tREJECT\n"},
+		{"203.0.113.7 # 1\r2001:db8::/32\r", "value=REJECT", both},
 		{"Network\n203.0.113.7\n2001:db8::/32\n", "value=REJECT", both},
 		{"203.0.113.7;case 1\n2001:db8::/32;case 2\n", "value=REJECT", both},
 		{"203.0.113.7\n192.0.2.1/24\n2001:db8::/32\n", "value=REJECT lenient", both},

@@ -66,7 +66,10 @@ func Parse(text string, order Order, location *time.Location) (time.Time, error)
 // OrderOf returns the order that a text proves, because it is a date in only that order.
 func OrderOf(text string) Order {
 	date, _ := split(text)
-	return provenOrder(date)
+	if !needsOrder(date) {
+		return Unknown
+	}
+	return readingsOf(date).provenOrder()
 }
 
 // dateShape matches the start of every date that Parse reads, and of dates with the name of a month in any language.
@@ -108,41 +111,60 @@ func split(text string) (date, clock string) {
 }
 
 func parseDay(date string, order Order) (time.Time, error) {
-	if day, ok := parseAs(date, certainLayouts); ok {
+	if !needsOrder(date) {
+		day, ok := parseAs(date, certainLayouts)
+		if !ok {
+			return time.Time{}, ErrInvalid
+		}
 		return day, nil
 	}
-	if order == Unknown {
-		order = provenOrder(date)
-	}
-	dayFirst, isDayFirst := parseAs(date, dayFirstLayouts)
-	monthFirst, isMonthFirst := parseAs(date, monthFirstLayouts)
-	_, isYearFirst := parseAs(date, shortYearFirstLayouts)
 
+	r := readingsOf(date)
+	if order == Unknown {
+		order = r.provenOrder()
+	}
 	switch {
-	case order == DayFirst && isDayFirst:
-		return dayFirst, nil
-	case order == MonthFirst && isMonthFirst:
-		return monthFirst, nil
-	case order != Unknown, !isDayFirst && !isMonthFirst:
+	case order == DayFirst && r.isDayFirst:
+		return r.dayFirst, nil
+	case order == MonthFirst && r.isMonthFirst:
+		return r.monthFirst, nil
+	case order != Unknown, !r.isDayFirst && !r.isMonthFirst:
 		return time.Time{}, ErrInvalid
-	case strings.Contains(date, "."), dayFirst.Equal(monthFirst) && !isYearFirst:
-		return dayFirst, nil
+	case strings.Contains(date, "."), r.dayFirst.Equal(r.monthFirst) && !r.isYearFirst:
+		return r.dayFirst, nil
 	default:
 		return time.Time{}, ErrAmbiguous
 	}
 }
 
-func provenOrder(date string) Order {
-	if len(date) > len("2006") && date[len("2006")] == '-' && !strings.Contains(date[:len("2006")], "-") {
-		return Unknown // Most dates are in ISO 8601, and each layout that fails costs an allocation.
-	}
-	_, isDayFirst := parseAs(date, dayFirstLayouts)
-	_, isMonthFirst := parseAs(date, monthFirstLayouts)
-	_, isYearFirst := parseAs(date, shortYearFirstLayouts)
+// needsOrder reports whether a date has only numbers, and does not start with a full year.
+func needsOrder(date string) bool {
+	return strings.IndexAny(date, "-/.") <= len("31") && strings.Trim(date, "0123456789-/.") == ""
+}
+
+// readings are the meanings of a date that needs an order.
+type readings struct {
+	dayFirst   time.Time
+	monthFirst time.Time
+
+	isDayFirst   bool
+	isMonthFirst bool
+	isYearFirst  bool
+}
+
+func readingsOf(date string) readings {
+	var r readings
+	r.dayFirst, r.isDayFirst = parseAs(date, dayFirstLayouts)
+	r.monthFirst, r.isMonthFirst = parseAs(date, monthFirstLayouts)
+	_, r.isYearFirst = parseAs(date, shortYearFirstLayouts)
+	return r
+}
+
+func (r readings) provenOrder() Order {
 	switch {
-	case isYearFirst, isDayFirst == isMonthFirst:
+	case r.isYearFirst, r.isDayFirst == r.isMonthFirst:
 		return Unknown
-	case isDayFirst:
+	case r.isDayFirst:
 		return DayFirst
 	default:
 		return MonthFirst
