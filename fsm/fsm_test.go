@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/fsm/packed"
+	"postraft/fsm/internal/packedtest"
 )
 
 // machine drives an FSM as raft would.
@@ -149,31 +147,12 @@ func TestFSM_Once(t *testing.T) {
 	}
 }
 
-func blocksOf(t testing.TB, entries map[string]string) [][]byte {
-	t.Helper()
-	table, err := packed.Build(func(yield func(k, v []byte) bool) {
-		for _, k := range slices.Sorted(maps.Keys(entries)) {
-			if !yield([]byte(k), []byte(entries[k])) {
-				return
-			}
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var blocks [][]byte
-	for b := range table.Blocks() {
-		blocks = append(blocks, bytes.Clone(b))
-	}
-	return blocks
-}
-
 // load makes a stage with one table, a chunk for each of the maps of entries.
 func (m *machine) load(id ID, table string, chunks ...map[string]string) {
 	m.t.Helper()
-	m.chunk(id, 1, StagePart{Table: table, Type: dict.TypeHash, Blocks: blocksOf(m.t, chunks[0])})
+	m.chunk(id, 1, StagePart{Table: table, Type: dict.TypeHash, Blocks: packedtest.Blocks(chunks[0])})
 	for i, entries := range chunks[1:] {
-		m.chunk(id, uint64(i+2), StagePart{Blocks: blocksOf(m.t, entries)})
+		m.chunk(id, uint64(i+2), StagePart{Blocks: packedtest.Blocks(entries)})
 	}
 }
 
@@ -198,12 +177,12 @@ func TestFSM_Stages(t *testing.T) {
 	}{
 		{StageChunk{ID{1}, 2, nil}, NoStage}, // it has come
 		{StageChunk{ID{7}, 2, nil}, NoStage},
-		{StageChunk{ID{7}, 1, []StagePart{{Blocks: blocksOf(t, map[string]string{"k": "v"})}}}, Refused},  // of no table
-		{StageChunk{ID{1}, 3, []StagePart{{Blocks: blocksOf(t, map[string]string{"k0": "v"})}}}, Refused}, // out of order
-		{StageChunk{ID{1}, 3, []StagePart{{Blocks: blocksOf(t, map[string]string{"k3": "a\x00b"})}}}, Refused},
+		{StageChunk{ID{7}, 1, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k": "v"})}}}, Refused},  // of no table
+		{StageChunk{ID{1}, 3, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k0": "v"})}}}, Refused}, // out of order
+		{StageChunk{ID{1}, 3, []StagePart{{Blocks: packedtest.Blocks(map[string]string{"k3": "a\x00b"})}}}, Refused},
 		{StageChunk{ID{1}, 3, []StagePart{
-			{Blocks: blocksOf(t, map[string]string{"k3": "v3"})},
-			{Table: "b", Type: dict.TypeHash, Blocks: blocksOf(t, map[string]string{"x": "y"})},
+			{Blocks: packedtest.Blocks(map[string]string{"k3": "v3"})},
+			{Table: "b", Type: dict.TypeHash, Blocks: packedtest.Blocks(map[string]string{"x": "y"})},
 		}}, Applied},
 	} {
 		if r := m.do(Command{Body: &c.chunk}); r.Status != c.want {
@@ -366,7 +345,7 @@ func TestFSM_Snapshot(t *testing.T) {
 	}
 	m2.index, m2.seq = m.index, m.seq
 	for _, x := range []*machine{m, m2} {
-		x.chunk(ID{6}, 2, StagePart{Blocks: blocksOf(t, map[string]string{"k2": "v2"})})
+		x.chunk(ID{6}, 2, StagePart{Blocks: packedtest.Blocks(map[string]string{"k2": "v2"})})
 		x.do(Command{Body: &StageCommit{ID: ID{6}}})
 		x.want("staged", "k2", "v2")
 		if r := x.apply(Command{ID: WriteID{ID{5}, 4}, Body: &Write{}}); len(r.Ops) != 1 {
@@ -468,25 +447,6 @@ func mustWrite(t testing.TB, s *State) []byte {
 		t.Error(err)
 	}
 	return buf.Bytes()
-}
-
-// TestDiff ensures that Diff names exactly what differs.
-func TestDiff(t *testing.T) {
-	build := func(entries map[string]string) *packed.Table {
-		e := new(packed.Table).Edit()
-		for k, v := range entries {
-			e.Put([]byte(k), []byte(v))
-		}
-		return e.Table()
-	}
-	var got string
-	for c := range Diff(build(map[string]string{"a": "1", "b": "2", "c": "3"}),
-		build(map[string]string{"b": "2", "c": "4", "d": "5"})) {
-		got += fmt.Sprintf("%s:%s>%s ", c.Key, c.Old, c.New)
-	}
-	if got != "a:1> c:3>4 d:>5 " {
-		t.Fatal(got)
-	}
 }
 
 func FuzzDecodeCommand(f *testing.F) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
 
@@ -45,19 +46,6 @@ func (s *stage) split() (tables []stagedTable, items map[string]*packed.Table) {
 	return tables, items
 }
 
-// checkItems returns an error unless a table of the given type can hold staged items, which may be nil.
-func checkItems(typ string, items *packed.Table) error {
-	if items == nil {
-		return nil
-	}
-	for key, encoded := range items.After(nil) {
-		if _, err := decodeItemFor(typ, key, encoded); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // A StageChunk adds tables and entries to a stage. The first chunk has the number 1 and creates the stage. A chunk is
 // refused unless its number is the next one.
 type StageChunk struct {
@@ -88,35 +76,35 @@ func (c *StageChunk) size() int {
 func (c *StageChunk) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, c.ID[:]...), c.Number)
 	for _, p := range c.Parts {
-		dst = appendBytes(dst, p.Table)
+		dst = wire.AppendBytes(dst, p.Table)
 		if p.Table != "" {
-			dst = appendBytes(appendBytes(dst, p.Type), toJSON(p.Settings))
+			dst = wire.AppendBytes(wire.AppendBytes(dst, p.Type), wire.JSON(p.Settings))
 		}
 		dst = binary.AppendUvarint(dst, uint64(len(p.Blocks)))
 		for _, b := range p.Blocks {
-			dst = appendBytes(dst, b)
+			dst = wire.AppendBytes(dst, b)
 		}
 	}
 	return dst
 }
 
-func (c *StageChunk) decode(d *decoder) {
-	copy(c.ID[:], d.take(uint64(len(c.ID))))
-	c.Number = d.uint()
-	for len(d.rest) > 0 {
-		p := StagePart{Table: string(d.bytes())}
+func (c *StageChunk) decode(d *wire.Decoder) {
+	copy(c.ID[:], d.Take(uint64(len(c.ID))))
+	c.Number = d.Uint()
+	for d.Len() > 0 {
+		p := StagePart{Table: string(d.Bytes())}
 		if p.Table != "" {
-			p.Type = string(d.bytes())
+			p.Type = string(d.Bytes())
 			if err := dict.CheckTableType(p.Type); err != nil && p.Type != TypeItems { // see TableType
-				d.fail("%v", err)
+				d.Fail("%v", err)
 			}
-			d.json(d.bytes(), &p.Settings)
+			d.JSON(d.Bytes(), &p.Settings)
 		}
-		for range d.uint() {
-			if d.err != nil {
+		for range d.Uint() {
+			if d.Err() != nil {
 				return
 			}
-			p.Blocks = append(p.Blocks, d.bytes())
+			p.Blocks = append(p.Blocks, d.Bytes())
 		}
 		c.Parts = append(c.Parts, p)
 	}
@@ -130,7 +118,7 @@ func (c *StageChunk) apply(b *batch) Result {
 	if c.Number != s.chunks+1 {
 		return Result{Status: NoStage}
 	}
-	next := &stage{slices.Clone(s.tables), c.Number, b.index}
+	next := &stage{tables: slices.Clone(s.tables), chunks: c.Number, index: b.index}
 	for _, p := range c.Parts {
 		if p.Type == TypeItems {
 			b.f.noteItemsUsed()
@@ -150,7 +138,7 @@ func (s *stage) add(p StagePart) error {
 		if err := cmp.Or(dict.CheckTableName(p.Table), p.Settings.Check(p.Type)); err != nil {
 			return err
 		}
-		s.tables = append(s.tables, stagedTable{p.Table, p.Type, p.Settings, &packed.Assembler{}})
+		s.tables = append(s.tables, stagedTable{name: p.Table, typ: p.Type, settings: p.Settings, blocks: &packed.Assembler{}})
 	case len(s.tables) == 0:
 		return errors.New("the import begins in the middle of a table")
 	}
@@ -158,7 +146,7 @@ func (s *stage) add(p StagePart) error {
 	t.blocks = t.blocks.Clone()
 	check := dict.CheckEntry
 	if t.holdsItems() {
-		check = nil // The command that ends the stage knows the type of the table; see checkItems.
+		check = nil // The command that ends the stage knows the type of the table; see table.CheckItems.
 	}
 	for _, b := range p.Blocks {
 		if err := t.blocks.AppendChecked(b, check); err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"postraft/dict"
+	"postraft/fsm/internal/wire"
 )
 
 // A Write is a list of updates and deletes, applied in order. A new leader proposes an empty one: once it is applied, all
@@ -55,31 +56,33 @@ func (w *Write) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(w.Ops)))
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		dst = appendBytes(append(dst, byte(op.Kind), byte(op.Way)), op.Table)
-		dst = appendBytes(appendBytes(dst, op.Key), op.Value)
+		dst = wire.AppendBytes(append(dst, byte(op.Kind), byte(op.Way)), op.Table)
+		dst = wire.AppendBytes(wire.AppendBytes(dst, op.Key), op.Value)
 	}
 	return dst
 }
 
-func (w *Write) decode(d *decoder) {
-	count := d.uint()
-	if count > uint64(len(d.rest)/5) { // an Op has at least 5 bytes
-		d.fail("it is truncated")
+func (w *Write) decode(d *wire.Decoder) {
+	count := d.Uint()
+	if count > uint64(d.Len()/5) { // an Op has at least 5 bytes
+		d.Fail("it is truncated")
 		return
 	}
 	w.Ops = make([]Op, count)
 	for i := range w.Ops {
 		op := &w.Ops[i]
-		op.Kind, op.Way = OpKind(d.byte()), Way(d.byte())
+		op.Kind = OpKind(d.Byte())
+		op.Way = Way(d.Byte())
 		if op.Kind > OpDeleteIf {
-			d.fail("change of kind %d: written by a newer version?", op.Kind)
+			d.Fail("change of kind %d: written by a newer version?", op.Kind)
 		}
-		if table := d.bytes(); i > 0 && string(table) == w.Ops[i-1].Table {
+		if table := d.Bytes(); i > 0 && string(table) == w.Ops[i-1].Table {
 			op.Table = w.Ops[i-1].Table // saves memory
 		} else {
 			op.Table = string(table)
 		}
-		op.Key, op.Value = d.bytes(), d.bytes()
+		op.Key = d.Bytes()
+		op.Value = d.Bytes()
 	}
 }
 
@@ -96,19 +99,19 @@ func (b *batch) applyOp(op *Op) OpStatus {
 	switch {
 	case e == nil:
 		return OpNoTable
-	case e.next.Type != dict.TypeHash || dict.CheckEntry(op.Key, op.Value) != nil:
+	case e.Type() != dict.TypeHash || dict.CheckEntry(op.Key, op.Value) != nil:
 		return OpRefused
 	case op.Kind == OpUpdate:
-		e.put(op.Key, op.Value, op.Way)
+		e.record(e.Put(op.Key, op.Value), op.Way)
 	default:
-		value, found := e.entries.Get(op.Key)
+		value, found := e.Get(op.Key)
 		if !found {
 			return OpAbsent
 		}
 		if op.Kind == OpDeleteIf && !bytes.Equal(value, op.Value) {
 			return OpChanged
 		}
-		e.delete(op.Key, op.Way)
+		e.record(e.Delete(op.Key), op.Way)
 	}
 	e.evictSurplus()
 	return OpDone
@@ -116,7 +119,7 @@ func (b *batch) applyOp(op *Op) OpStatus {
 
 // evictSurplus follows each write of an entry, so that a table within max-entries stays so, however many writes a command has.
 func (e *editor) evictSurplus() {
-	if e.next.Settings.MaxEntries > 0 {
+	if e.Settings().MaxEntries > 0 {
 		e.b.removalsLeft++
 		e.b.removeDue(e.name)
 	}

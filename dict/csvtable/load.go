@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
+	"sync"
 
 	"postraft/dict"
 	"postraft/dict/budget"
@@ -133,9 +133,9 @@ func (l *loader) addHeldRows(report *Report) error {
 	if err != nil {
 		return err
 	}
-	now := time.Now()
+	now := sync.OnceValue(l.opts.now)
 	for _, row := range l.datedRows {
-		expires, err := parseExpiry(row.Expires, order, now)
+		expires, err := parseExpiry(row.Expires, order, now())
 		switch {
 		case errors.Is(err, dict.ErrExpired):
 			report.skip(row.Line, skipExpired)

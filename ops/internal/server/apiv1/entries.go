@@ -3,7 +3,6 @@ package apiv1
 import (
 	"net/http"
 	"strconv"
-	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -71,10 +70,11 @@ func getEntry(r *gate.Request) (tables.Explanation, error) {
 		}
 		return tables.Explanation{}, entryNotFound(r)
 	}
-	// An explanation of a missing key has no entry to stand for, so its ETag is derived from its JSON.
-	if lookup.Found {
-		r.Writer.Header().Set("ETag", strconv.Quote(lookup.Tag))
+	etag := strconv.Quote(lookup.Tag)
+	if !lookup.Found {
+		etag = api.EntryETag([]byte{})
 	}
+	r.Writer.Header().Set("ETag", etag)
 	return lookup, nil
 }
 
@@ -110,7 +110,7 @@ func putEntry(r *gate.Request) error {
 	if !ok {
 		return api.Errorf(api.Usage, `want {"value": "..."}, or valid base64 in value_base64`)
 	}
-	details, err := api.EntryDetails{Note: body.Note, Expires: body.Expires}.Parse(time.Now())
+	details, err := parseDetails(r, api.EntryDetails{Note: body.Note, Expires: body.Expires})
 	if err != nil {
 		return err
 	}
@@ -123,6 +123,16 @@ func putEntry(r *gate.Request) error {
 	}
 	writeChangeReply(r, result)
 	return nil
+}
+
+// parseDetails resolves the expiry of an entry by the time on which the voters agree.
+func parseDetails(r *gate.Request, details api.EntryDetails) (tables.Details, error) {
+	if details.Expires != "" {
+		if err := r.Session.WaitForTime(r.Context()); err != nil {
+			return tables.Details{}, err
+		}
+	}
+	return details.Parse(r.Session.Now())
 }
 
 // deleteEntry deletes one entry, or only its temporary value. A missing entry is an error, unless a precondition has allowed for that.
