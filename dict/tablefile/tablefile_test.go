@@ -48,7 +48,7 @@ func TestLoad(t *testing.T) {
 		"CSV by option":    {text: csv, format: tablefile.Options{Format: tablefile.CSV}, want: "ü@x.test=b@x.test"},
 		"CSV not folded":   {name: "t.csv", text: csv, source: dict.SourceOptions{NoFold: true}, want: "Ü@X.test=b@x.test"},
 		"CSV without UTF8": {name: "t.csv", text: csv, source: dict.SourceOptions{NoUTF8: true}, want: "Ü@x.test=b@x.test"},
-		"CSV for rules":    {name: "t.csv", typ: dict.TypeCIDR, text: csv, want: "try text"},
+		"CSV for rules":    {name: "t.csv", typ: dict.TypePCRE, text: csv, want: "try text"},
 		"UTF-16":           {text: "\xff\xfea\x00,\x00b\x00\n\x00", want: "try csv"},
 	}
 	for name, test := range tests {
