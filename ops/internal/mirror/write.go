@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/proxy"
 )
@@ -27,13 +28,14 @@ const (
 // A snapshot records what a successful write has produced, so that a later change of either the
 // table or the files can be detected.
 type snapshot struct {
-	digest string                 // of the raft table
+	digest string                 // of the entries in the files; empty if it is unknown
+	noUTF8 bool                   // the table's setting, which decides how the entries are written
 	files  map[string]fs.FileInfo // by the suffix that follows the path of the text file
 }
 
 // isCurrent reports whether the table and the files at path are unchanged since the snapshot.
 func (s *snapshot) isCurrent(path string, table fsm.TableInfo) bool {
-	if table.Digest != s.digest {
+	if table.Digest != s.digest || table.Settings.NoUTF8 != s.noUTF8 {
 		return false
 	}
 	for suffix, written := range s.files {
@@ -73,6 +75,10 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
+	digest, err := m.digestOfRead(ctx, table)
+	if err != nil {
+		return nil, err
+	}
 	files, err := install(tempPath, path, suffixes)
 	if err != nil {
 		return nil, err
@@ -82,7 +88,26 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	if err := fsutil.Sync(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
-	return &snapshot{digest: table.Digest, files: files}, nil
+	return &snapshot{digest: digest, noUTF8: table.Settings.NoUTF8, files: files}, nil
+}
+
+// digestOfRead returns the digest of the entries that were read since the table had the description before.
+//
+// A Source describes a table and yields its entries in separate calls. Only an unchanged version proves that both came from the same
+// state, because a digest returns to its value when a change is undone. Without that proof the digest is empty, so the next check
+// writes the files again. The entries are still those of one state, which is worth installing if the table never rests.
+func (m *Mirror) digestOfRead(ctx context.Context, before fsm.TableInfo) (string, error) {
+	after, err := m.findTable(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case after.Settings.NoUTF8 != before.Settings.NoUTF8:
+		return "", api.Errorf(api.Retry, "the folding of the table's keys changed while it was read")
+	case after.Version != before.Version:
+		return "", nil
+	default:
+		return before.Digest, nil
+	}
 }
 
 // makeTempDir creates an empty directory next to path. Its name is fixed, so that one left by an
