@@ -17,6 +17,16 @@ import (
 // Another cluster keeps its copy of a table current by reading a stream of steps. Each step is a
 // line of JSON followed by two entry streams, Step.Put and Step.Removed. Empty lines between steps
 // are keepalives.
+//
+// If the line has "temporary", a third stream follows. It has the changes of Step.Temporary since the
+// previous step, in the form of WriteItems; an entry without a value has ended. Earlier releases cannot
+// read that, so it is sent only on request.
+
+// A stepHeader is the line that starts a step.
+type stepHeader struct {
+	tables.Step
+	HasTemporary bool `json:"temporary,omitempty"`
+}
 
 // StepInterval is the minimum time between two steps that contain changes. It bounds the load that
 // a busy table puts on the clusters that copy it.
@@ -26,15 +36,38 @@ const StepInterval = 200 * time.Millisecond
 // add its own and read past the end of the entry stream.
 const stepBufferSize = 64 << 10
 
-// WriteStep writes one step to a stream.
+// WriteStep writes the first step of a stream, or any step without temporary values.
 func WriteStep(w io.Writer, step tables.Step) error {
-	if err := json.NewEncoder(w).Encode(step); err != nil {
+	return WriteStepAfter(w, step, nil)
+}
+
+// WriteStepAfter writes a step to a stream. previous is Step.Temporary of the step that was written before it.
+func WriteStepAfter(w io.Writer, step tables.Step, previous *packed.Table) error {
+	if err := json.NewEncoder(w).Encode(stepHeader{Step: step, HasTemporary: step.Temporary != nil}); err != nil {
 		return err
 	}
 	if err := fsm.WriteChanges(w, fsm.Additions(step.Put.After(nil))); err != nil {
 		return err
 	}
-	return fsm.WriteChanges(w, fsm.Additions(step.Removed.After(nil)))
+	if err := fsm.WriteChanges(w, fsm.Additions(step.Removed.After(nil))); err != nil {
+		return err
+	}
+	if step.Temporary == nil {
+		return nil
+	}
+	return fsm.WriteChanges(w, func(yield func(fsm.Change) bool) {
+		for difference := range fsm.Diff(previous, step.Temporary) {
+			change := fsm.Change{Key: difference.Key}
+			if difference.New != nil {
+				item, _ := dict.DecodeItem(difference.New) // The Stepper has encoded it.
+				change.Old = item.EncodeMetadata()
+				change.New = item.Temporary.Value
+			}
+			if !yield(change) {
+				return
+			}
+		}
+	})
 }
 
 // A StepReader reads the steps that WriteStep has written.
@@ -42,18 +75,19 @@ type StepReader struct {
 	// Budget limits the memory for one step. Nil means no limit.
 	Budget *budget.Budget
 
-	in *bufio.Reader
+	in        *bufio.Reader
+	temporary *packed.Table // of the previous step
 }
 
 // NewStepReader returns a StepReader that reads from r. It may read ahead.
 func NewStepReader(r io.Reader) *StepReader {
-	return &StepReader{in: bufio.NewReaderSize(r, stepBufferSize)}
+	return &StepReader{in: bufio.NewReaderSize(r, stepBufferSize), temporary: &packed.Table{}}
 }
 
 // Next returns the next step. The stream has no regular end, so end of file is an error of the kind
 // Retry.
 func (r *StepReader) Next() (tables.Step, error) {
-	header, err := r.readHeader()
+	line, err := r.readHeader()
 	if errors.Is(err, io.EOF) {
 		return tables.Step{}, Errorf(Retry, "the agent closed the connection")
 	}
@@ -61,10 +95,11 @@ func (r *StepReader) Next() (tables.Step, error) {
 		return tables.Step{}, err
 	}
 
-	var step tables.Step
-	if err := json.Unmarshal(header, &step); err != nil {
+	var header stepHeader
+	if err := json.Unmarshal(line, &header); err != nil {
 		return tables.Step{}, err
 	}
+	step := header.Step
 	step.Put, err = r.readEntries()
 	if err != nil {
 		return tables.Step{}, err
@@ -73,7 +108,40 @@ func (r *StepReader) Next() (tables.Step, error) {
 	if err != nil {
 		return tables.Step{}, err
 	}
+	if header.HasTemporary {
+		if err := r.readTemporary(); err != nil {
+			return tables.Step{}, err
+		}
+		step.Temporary = r.temporary
+	}
 	return step, nil
+}
+
+// readTemporary applies one stream of changes to r.temporary.
+func (r *StepReader) readTemporary() error {
+	memory := r.Budget.NewReservation("")
+	defer memory.Release()
+	input := memory.NewInput()
+
+	editor := r.temporary.Edit()
+	err := fsm.ReadChanges(r.in, func(change fsm.Change) error {
+		if change.New == nil {
+			editor.Delete(change.Key)
+			return nil
+		}
+		item, err := dict.DecodeItem(change.Old)
+		if err != nil {
+			return err
+		}
+		encoded := item.WithValue(change.New).Encode()
+		editor.Put(change.Key, encoded)
+		return input.AddEntry(change.Key, encoded)
+	})
+	if err != nil {
+		return err
+	}
+	r.temporary = editor.Table()
+	return nil
 }
 
 // readHeader returns the next line that is not a keepalive.

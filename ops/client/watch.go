@@ -135,10 +135,17 @@ func (w *watcher) watchOnce(ctx context.Context) (connected bool, err error) {
 	return connected, err
 }
 
-// Steps calls apply with each step that keeps a copy of a table up to date, until apply returns
-// false or the connection ends. See tables.Node.NewStepper for signature and from. The first step
-// includes every change that any node had applied before the call.
+// Steps is StepsFor a tables.FlatCopy.
 func (c *Client) Steps(ctx context.Context, table, signature string, from uint64, apply func(tables.Step) bool) error {
+	return c.StepsFor(ctx, tables.FlatCopy, table, signature, from, apply)
+}
+
+// StepsFor calls apply with each step that keeps a copy of a table up to date, until apply returns
+// false or the connection ends. See tables.Node.NewStepperFor for signature and from. The first step
+// includes every change that any node had applied before the call. An agent of an earlier release
+// always sends the steps for a tables.FlatCopy.
+func (c *Client) StepsFor(ctx context.Context, form tables.CopyForm, table, signature string, from uint64,
+	apply func(tables.Step) bool) error {
 	req := request{
 		path: apiPath("tables", table, "steps"),
 		query: url.Values{
@@ -148,6 +155,9 @@ func (c *Client) Steps(ctx context.Context, table, signature string, from uint64
 		},
 		noTimeout: true,
 		noRetry:   true,
+	}
+	if form == tables.LayeredCopy {
+		req.query.Set("temporary", "true")
 	}
 	return c.stream(ctx, req, func(body io.Reader) error {
 		steps := api.NewStepReader(body)

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
@@ -28,6 +29,10 @@ const (
 // maxBacklog is how far the copier may fall behind the stream before it reconnects. A new connection
 // delivers all pending changes as a single step.
 const maxBacklog = 3 * api.StepInterval
+
+// clockTolerance is how far the clocks of two clusters may seem to differ before expiries are corrected for it. The time that a step
+// takes to arrive looks like such a difference.
+const clockTolerance = 5 * time.Second
 
 // A remoteCopier keeps a table equal to a table of another cluster. It is not safe for concurrent use.
 //
@@ -163,6 +168,11 @@ type stepStream struct {
 	version  uint64 // of the local table after the previous step
 	received bool   // at least one step has arrived
 	applyErr error  // why the last step could not be applied
+
+	clockOffset time.Duration // see tables.Step
+
+	// settled has the temporary values of the previous step if that has found nothing to change, and is otherwise nil.
+	settled *packed.Table
 }
 
 // readFrom applies the steps from one relay. It returns only errors of the connection.
@@ -170,7 +180,7 @@ func (s *stepStream) readFrom(ctx context.Context, url string) error {
 	remoteTable := cmp.Or(s.remote.Table, s.copier.table.Table)
 	relay := newRemoteClient(s.remote, url)
 	relay.Budget = s.copier.syncer.config.Budget
-	return relay.Steps(ctx, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
+	return relay.StepsFor(ctx, tables.LayeredCopy, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
 		s.received = true
 		s.copier.logNewRelay(url)
 		start := time.Now()
@@ -193,16 +203,53 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 	request.Options.Way = fsm.WayServer
 	request.OverrideSource = true
 	request.If = tables.IfNoChangeSince(request.Table, s.version, concernsCopy)
-	result, err := copier.service.Session(service.Job()).ApplyStep(ctx, request, step)
-	if err == nil {
-		s.version = result.Import.Version
-		copier.lastIndex = step.Index
-		// In a stream of single changes, removing one entry from a small table is no loss.
-		if result.Import.Removed > 1 && !s.opts.DryRun && !s.opts.Force {
-			copier.syncer.losses.record(result.Import)
-		}
+	if step.Temporary == nil {
+		// An older relay sends its temporary values as permanent ones. They replace those that a newer relay has sent.
+		step.Temporary = &packed.Table{}
+	} else {
+		s.measureClockOffset(step.Time)
 	}
-	return result, explainImportError(copier.table.Table, err)
+	step.ClockOffset = s.clockOffset
+	temporary := step.Temporary
+	if s.isSettled(step) {
+		step.Temporary = nil
+	}
+
+	result, err := copier.service.Session(service.Job()).ApplyStep(ctx, request, step)
+	if err != nil {
+		return result, explainImportError(copier.table.Table, err)
+	}
+	isUnchanged := result.Import.Version == s.version
+	s.settled = nil
+	if isUnchanged {
+		s.settled = temporary
+	}
+	s.version = result.Import.Version
+	copier.lastIndex = step.Index
+
+	// In a stream of single changes, removing one entry from a small table is no loss.
+	if result.Lost > 1 && !s.opts.DryRun && !s.opts.Force {
+		loss := result.Import
+		loss.Removed = result.Lost
+		copier.syncer.losses.record(loss)
+	}
+	return result, nil
+}
+
+// measureClockOffset keeps a wrong clock in either cluster from ending copied values early or late. sentAt is the time of a step.
+func (s *stepStream) measureClockOffset(sentAt time.Time) {
+	offset := s.copier.service.Node().Now().Sub(sentAt)
+	if (offset - s.clockOffset).Abs() > clockTolerance {
+		s.clockOffset = offset.Round(time.Second)
+		s.settled = nil
+	}
+}
+
+// isSettled reports whether the local table is known to have the temporary values of a step. An idle stream then need not compare
+// them all every second.
+func (s *stepStream) isSettled(step tables.Step) bool {
+	local, exists := s.copier.service.Node().FSM().State().Table(s.copier.table.Table)
+	return exists && local.Version == s.version && step.IsEmpty() && step.KeepsTemporary(s.settled)
 }
 
 // concernsCopy reports whether a local change makes the table differ from what the other cluster believes it has sent. A note or a

@@ -89,6 +89,7 @@ type Result struct {
 	Found    bool         // WriteEntry: the entry to delete existed
 	Tag      string       // WriteEntry: fsm.TagOf the new item
 	Import   ImportResult // ImportTable, RestoreTable, ApplyStep
+	Lost     int          // ApplyStep: the removed entries that count toward max-removal
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
 	Undone   Undone       // UndoChange

@@ -34,6 +34,7 @@ type ImportTable struct {
 	ReadAt *fsm.State
 
 	loaded *packed.Table // Entries, once they have been read
+	step   *Step         // if not nil, the import also copies the temporary values of this step
 }
 
 // Targets implements Operation.
@@ -173,6 +174,16 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, er
 	for _, key := range op.Options.Keep {
 		editor.Set(key, before.Item(key))
 	}
+	if op.step != nil && op.step.Temporary != nil {
+		changes, err := op.step.temporaryChanges(imported, now)
+		if err != nil {
+			return content{}, err
+		}
+		for _, change := range changes {
+			editor.Set(change.Key, change.NewItem())
+		}
+		values += op.step.Temporary.Len()
+	}
 	if err := op.keepNewerValues(editor, before); err != nil {
 		return content{}, err
 	}
@@ -204,7 +215,7 @@ func (op *ImportTable) withEntries(before *fsm.Table) *fsm.Table {
 		imported = fsm.DraftTable(op.loaded, op.Options.Type, dict.Settings{})
 	case op.Options.Merge:
 		imported = before.DraftMerge(op.loaded)
-	case before.Type == dict.TypeCIDR && before.Permanent().Digest() == op.loaded.Digest():
+	case before.Type == dict.TypeCIDR && op.step == nil && before.Permanent().Digest() == op.loaded.Digest():
 		return before // The text is the table's own export.
 	default:
 		imported = before.Reimported(op.loaded)

@@ -1,10 +1,10 @@
 package tables
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/budget"
@@ -21,11 +21,29 @@ type Step struct {
 
 	Put     *packed.Table `json:"-"` // new and changed entries
 	Removed *packed.Table `json:"-"` // only the keys are used
+
+	// Temporary has all temporary values of the table, as results of dict.Item.Encode. Put and Removed then concern only the
+	// permanent ones. If it is nil, they concern the values that lookups see, which is all that earlier releases send and read.
+	Temporary *packed.Table `json:"-"`
+
+	// Time is when the step was made, by the clock that ends the values in Temporary. It is zero without Temporary.
+	Time time.Time `json:"time,omitzero"`
+
+	// ClockOffset is added to each expiry. The receiver sets it to how far its own clock is ahead of the sender's.
+	ClockOffset time.Duration `json:"-"`
 }
 
-// IsEmpty reports whether the step only confirms that the copy is still current.
+// IsEmpty reports whether the step changes nothing, apart from what Temporary may change.
 func (s Step) IsEmpty() bool {
 	return !s.Whole && s.Put.Len() == 0 && s.Removed.Len() == 0
+}
+
+// KeepsTemporary reports whether the step has the same temporary values as an earlier one, whose Temporary is previous.
+func (s Step) KeepsTemporary(previous *packed.Table) bool {
+	if s.Temporary == nil || previous == nil {
+		return s.Temporary == previous
+	}
+	return s.Temporary.Digest() == previous.Digest()
 }
 
 // Signature returns a string that is equal for tables that give equal answers. It is empty for nil.
@@ -37,47 +55,84 @@ func Signature(t *fsm.Table) string {
 	return signatureOf(t, t.Digest())
 }
 
-// CopySignature returns the Signature of what a table has received from another cluster, which excludes its own temporary values.
+// CopySignature returns the Signature of what a table has received from another cluster, apart from temporary values.
 func CopySignature(t *fsm.Table) string {
 	return signatureOf(t, t.Permanent().Digest())
-}
-
-// partSignature returns the Signature of the own entries of a table.
-func (n Node) partSignature(name string, t *fsm.Table) string {
-	if t == nil {
-		return ""
-	}
-	return signatureOf(t, n.PartDigest(name, t.Listing()))
 }
 
 func signatureOf(t *fsm.Table, digest packed.Digest) string {
 	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, digest)
 }
 
+// A CopyForm says how a copy holds the temporary values of its original.
+type CopyForm int
+
+const (
+	// FlatCopy holds the values that lookups see, all as permanent ones. To such a copy, an expiry looks like a deletion.
+	FlatCopy CopyForm = iota
+
+	// LayeredCopy holds permanent values as permanent ones and temporary values as temporary ones; see Step.Temporary.
+	LayeredCopy
+)
+
+// entriesOf returns what a copy has as its permanent entries when it equals a table.
+func (f CopyForm) entriesOf(t *fsm.Table) *fsm.Table {
+	if f == FlatCopy {
+		return t.Listing()
+	}
+	return &fsm.Table{
+		Table:    t.Permanent(),
+		Type:     t.Type,
+		Version:  t.Version,
+		Settings: t.Settings,
+	}
+}
+
 // A Stepper produces the steps for one copy of a table. They contain only keys of Node.Domains.
 type Stepper struct {
 	node  Node
 	name  string
-	last  *fsm.Table // the listing that the copy has, with the keys of all domains; nil if unknown
+	form  CopyForm
+	last  *fsm.Table // the entries that the copy has, with the keys of all domains; nil if unknown
 	index uint64     // the raft index at which the table was equal to last
+
+	temporary *packed.Table // Step.Temporary for the version of last; nil before the first step
 }
 
-// NewStepper returns the Stepper for a copy with the given Signature. from is the index of the
+// NewStepper is NewStepperFor a FlatCopy.
+func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
+	return n.NewStepperFor(FlatCopy, name, signature, from)
+}
+
+// NewStepperFor returns the Stepper for a copy with the given CopySignature. from is the index of the
 // copy's last step, or 0. If the table had this signature neither then nor now, the first step
 // contains the whole table.
-func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
+func (n Node) NewStepperFor(form CopyForm, name, signature string, from uint64) *Stepper {
+	s := &Stepper{node: n, name: name, form: form}
 	state := n.FSM().State()
 	if from > 0 && from < state.Index {
 		previous, known := n.FSM().History().At(state, name, from)
-		if known && n.partSignature(name, previous) == signature {
-			return &Stepper{node: n, name: name, last: previous.Listing(), index: from}
+		if known && s.resume(previous, from, signature) {
+			return s
 		}
 	}
-	current, exists := state.Table(name)
-	if exists && signature != "" && n.partSignature(name, current) == signature {
-		return &Stepper{node: n, name: name, last: current.Listing(), index: state.Index}
+	current, _ := state.Table(name)
+	s.resume(current, state.Index, signature)
+	return s
+}
+
+// resume makes the steps start from the table as it was at an index, if the copy has that content. table may be nil.
+func (s *Stepper) resume(table *fsm.Table, index uint64, signature string) (matches bool) {
+	if table == nil || signature == "" {
+		return false
 	}
-	return &Stepper{node: n, name: name}
+	entries := s.form.entriesOf(table)
+	if signatureOf(entries, s.node.PartDigest(s.name, entries)) != signature {
+		return false
+	}
+	s.last = entries
+	s.index = index
+	return true
 }
 
 // Next returns the step from the previous call to the current content of the table.
@@ -93,15 +148,23 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 	if err != nil {
 		return Step{}, err
 	}
-	current, exists := state.Table(s.name)
+	table, exists := state.Table(s.name)
 	if !exists {
 		return Step{}, noTableError(s.name)
 	}
 
-	if s.last != nil && s.last.Version == current.Version {
-		current = s.last // Making a listing can take time.
+	// Both the entries and the temporary values take time to derive, so they are kept while the table has the same version.
+	current, temporary := s.last, s.temporary
+	if current == nil || current.Version != table.Version {
+		current = s.form.entriesOf(table)
+		temporary = nil
 	}
-	current = current.Listing()
+	if s.form == LayeredCopy && temporary == nil {
+		temporary, err = node.temporaryToCopy(s.name, table)
+		if err != nil {
+			return Step{}, err
+		}
+	}
 
 	step := Step{
 		Index:   state.Index,
@@ -109,6 +172,10 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 		NoUTF8:  current.Settings.NoUTF8,
 		Put:     &packed.Table{},
 		Removed: &packed.Table{},
+	}
+	if s.form == LayeredCopy {
+		step.Temporary = temporary
+		step.Time = node.Now()
 	}
 	switch {
 	case Signature(s.last) == Signature(current):
@@ -127,6 +194,7 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 		}
 	}
 	s.last = current
+	s.temporary = temporary
 	s.index = state.Index
 	return step, nil
 }
@@ -172,81 +240,4 @@ func (s *Stepper) recordedChanges(state *fsm.State, current *fsm.Table) (changes
 		changes = append(changes, change)
 	}
 	return changes, replay.Table().Digest() == current.Digest()
-}
-
-// ApplyStep is the Operation that applies a Step to the local copy of a table. Unless the step is
-// Whole, its cost does not depend on the size of the table.
-type ApplyStep struct {
-	Table   string
-	Options ImportOptions
-	Step    Step
-
-	whole *ImportTable // imports a Whole step; nil for other steps
-}
-
-// Targets implements Operation.
-func (op *ApplyStep) Targets() []Target {
-	return tableTargets(op.Table)
-}
-
-func (op *ApplyStep) validate() error {
-	op.Options.Type = op.Step.Type
-	op.Options.NoUTF8 = op.Step.NoUTF8
-	op.Options.UTF8 = !op.Step.NoUTF8
-	op.Options.MayBeEmpty = true
-	op.Options.isCopy = true
-	if !op.Step.Whole {
-		return nil
-	}
-	op.whole = &ImportTable{Table: op.Table, Options: op.Options, Entries: op.Step.Put.All()}
-	return op.whole.validate()
-}
-
-func (op *ApplyStep) load(ctx context.Context, n Node) error {
-	if op.whole == nil {
-		return nil
-	}
-	return op.whole.load(ctx, n)
-}
-
-func (op *ApplyStep) plan(p *Plan) error {
-	if op.whole != nil {
-		return op.whole.plan(p)
-	}
-	table := p.Peek(op.Table)
-	if table == nil || dict.IsPattern(table.Type) && !op.Step.IsEmpty() {
-		return fmt.Errorf("table %s: %w", op.Table, ErrChanged)
-	}
-
-	p.Forced = op.Options.Force
-	p.way = op.Options.Way
-	edit := p.addEdit(op.Table, op.changes(table))
-	p.readPermanent(op.Table)
-	changed := count(edit.changes)
-	if changed.total() > 0 {
-		edit.limits = newImportLimits(op.Options, table, nil, changed)
-	}
-	p.result.Import = ImportResult{
-		Table:     op.Table,
-		Added:     changed.added,
-		Changed:   changed.changed,
-		Removed:   changed.removed,
-		Unchanged: table.Len() - changed.changed - changed.removed,
-		Version:   table.Version,
-		Was:       table.Version,
-	}
-	return nil
-}
-
-// changes yields what a step that is not Whole changes in a table, ordered by key.
-func (op *ApplyStep) changes(table *fsm.Table) iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		// No key is in both parts, so their difference has every key, and the value of each that is put.
-		for step := range fsm.Diff(op.Step.Removed, op.Step.Put) {
-			item := table.Item(step.Key)
-			if !yield(fsm.NewChange(step.Key, item, item.WithPermanent(step.New))) {
-				return
-			}
-		}
-	}
 }

@@ -97,12 +97,12 @@ func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// KeepsPermanentValues reports whether the change concerns only notes and temporary values, which an import leaves in place.
+// KeepsPermanentValues reports whether the change concerns only notes and temporary values that an import or a sync leaves in place.
 func (t *TableChange) KeepsPermanentValues() bool {
 	if t.Structural || t.limits != nil {
 		return false
 	}
-	return !hasAny(filter(t.changes, changesPermanentValue))
+	return !hasAny(filter(t.changes, changesPermanentValue)) && !hasAny(filter(t.changes, altersCopiedValue))
 }
 
 func changesPermanentValue(change fsm.Change) bool {

@@ -53,6 +53,9 @@ func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
 // A Feed produces the steps with which another cluster keeps its copy of a table current. It is not
 // safe for concurrent use.
 type Feed struct {
+	// Form may be set before the first call of Next.
+	Form tables.CopyForm
+
 	session   *Session
 	table     string
 	signature string
@@ -86,7 +89,7 @@ func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) 
 // for a large table. It fails once this node may be stale or the caller has lost the right to read.
 func (f *Feed) Next() (tables.Step, error) {
 	if f.stepper == nil {
-		f.stepper = f.session.node.NewStepper(f.table, f.signature, f.from)
+		f.stepper = f.session.node.NewStepperFor(f.Form, f.table, f.signature, f.from)
 	}
 	f.memory.Release()
 	f.memory = f.session.NewReservation()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -64,21 +65,26 @@ func streamSteps(r *gate.Request) error {
 		return err
 	}
 	defer feed.Close()
+	if r.Flag("temporary") {
+		feed.Form = tables.LayeredCopy
+	}
 	ctx, release := r.StreamContext()
 	defer release()
 	r.Writer.Header().Set("Content-Type", "application/octet-stream")
 
 	var lastSent time.Time
+	var sentTemporary *packed.Table
 	for {
 		step, err := nextStep(r, feed)
 		if err != nil {
 			return nil
 		}
 		// An empty step confirms that the copy is still current.
-		if !step.IsEmpty() || time.Since(lastSent) >= keepaliveInterval {
-			if err := writeStep(r, step); err != nil {
+		if !step.IsEmpty() || !step.KeepsTemporary(sentTemporary) || time.Since(lastSent) >= keepaliveInterval {
+			if err := writeStep(r, step, sentTemporary); err != nil {
 				return nil
 			}
+			sentTemporary = step.Temporary
 			lastSent = time.Now()
 		}
 		task.Sleep(ctx, api.StepInterval)
@@ -102,8 +108,8 @@ func nextStep(r *gate.Request, source stepSource) (tables.Step, error) {
 	})
 }
 
-func writeStep(r *gate.Request, step tables.Step) error {
-	if err := api.WriteStep(r.Writer, step); err != nil {
+func writeStep(r *gate.Request, step tables.Step, sentTemporary *packed.Table) error {
+	if err := api.WriteStepAfter(r.Writer, step, sentTemporary); err != nil {
 		return err
 	}
 	return r.Flush()

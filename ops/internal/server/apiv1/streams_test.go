@@ -34,7 +34,7 @@ func TestSteps_SlowWork(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		r := &gate.Request{Request: httpReq, Writer: w}
 		step, _ := nextStep(r, source)
-		writeStep(r, step)
+		writeStep(r, step, nil)
 	}))
 	defer server.Close()
 
