@@ -53,14 +53,14 @@ var layers = map[string]layerRule{
 
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
-			"internal/tenant", "internal/listing", "internal/domains"},
+			"internal/tenant", "internal/listing", "internal/domains", "internal/bans"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
 		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
 	"internal/server/gate":  {ops: []string{"api", "internal/service"}},
 	"internal/server/apiv0": {ops: frontEnd},
-	"internal/server/apiv1": {ops: frontEnd},
+	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/bans"})},
 	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/listing", "internal/domains", "internal/theme",
 		"internal/server/console/upload", "internal/server/console/wording"})},
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
@@ -69,6 +69,7 @@ var layers = map[string]layerRule{
 	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/service", "internal/task"}, forbidden: web},
 	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/adopted":  {ops: []string{"api"}, forbidden: web},
+	"internal/bans":     {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
@@ -88,7 +89,7 @@ var layers = map[string]layerRule{
 	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror"}},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
-		"internal/task", "internal/fsutil", "internal/adopted"}},
+		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.

@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/bans"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/server"
@@ -27,6 +28,9 @@ const (
 
 	// handoffSocket is the socket in the run directory to which the front ends connect.
 	handoffSocket = "handoff.sock"
+
+	// bansFile is the file in the data directory with the bans that wait for the cluster.
+	bansFile = "bans.json"
 )
 
 // open starts the node and opens the sockets in the run directory. It accepts no connections yet.
@@ -49,6 +53,7 @@ func (a *agent) open(ctx context.Context) error {
 		return err
 	}
 	a.adopted = a.openAdoptedFiles()
+	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,
@@ -56,12 +61,14 @@ func (a *agent) open(ctx context.Context) error {
 		Status:  a.Status,
 		Postfix: &a.postfix,
 		Adopted: a.adopted,
+		Bans:    banQueue,
 		Budget:  a.budget,
 
 		Mirrors:       a.settings.mirroredTables(),
 		CheckSettings: a.settings.fileChecker(),
 	})
 	close(a.serviceReadyCh)
+	a.jobs = append(a.jobs, func(ctx context.Context) { banQueue.Run(ctx, a.service.CommitBan) })
 
 	a.reportReload()
 	a.createJobs()

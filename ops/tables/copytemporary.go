@@ -135,8 +135,8 @@ func (s Step) temporaryChanges(table *fsm.Table, now time.Time) ([]fsm.Change, e
 		if after.Equal(before) || !before.IsTemporary() && !after.Expires.After(now) {
 			continue
 		}
-		if err := checkCopied(table.Type, key, after); err != nil {
-			return nil, err
+		if err := checkTemporary(table.Type, key, after); err != nil {
+			return nil, fmt.Errorf("a temporary value from the other cluster: %w", err)
 		}
 		changes = append(changes, fsm.NewChange(bytes.Clone(key), before, after))
 	}
@@ -149,22 +149,4 @@ func (s Step) temporaryChanges(table *fsm.Table, now time.Time) ([]fsm.Change, e
 	}
 	slices.SortFunc(changes, func(a, b fsm.Change) int { return bytes.Compare(a.Key, b.Key) })
 	return changes, nil
-}
-
-// checkCopied returns an error unless a type of table can hold a temporary value that another cluster has sent.
-func checkCopied(typ string, key []byte, item dict.Item) error {
-	annotation := dict.Annotation{Key: key, Value: item.Temporary.Value, Expires: item.Expires}
-	if err := annotation.Check(); err != nil {
-		return err
-	}
-	isRanked := item.Temporary.Rank > 0
-	if item.IsTemporary() && typ == dict.TypeHash && !isRanked {
-		return nil
-	}
-	network, err := pattern.ParseNetwork(string(key))
-	isNetwork := err == nil && bytes.Equal(key, pattern.AppendNetwork(nil, network))
-	if item.IsTemporary() && typ == dict.TypeCIDR && isRanked && isNetwork {
-		return pattern.CheckResult(key, item.Temporary.Value)
-	}
-	return fmt.Errorf("%w: the other cluster has sent a temporary value that a %s table cannot hold", dict.ErrBadSource, typ)
 }

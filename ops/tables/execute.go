@@ -38,6 +38,11 @@ type Operation interface {
 	plan(p *Plan) error
 }
 
+// Validate returns the error with which Execute would reject an operation whatever the tables hold.
+func Validate(op Operation) error {
+	return op.validate()
+}
+
 // A loader is an Operation that has to read an upload before its first plan.
 type loader interface {
 	load(ctx context.Context, n Node) error
@@ -90,6 +95,7 @@ type Result struct {
 	Tag      string       // WriteEntry: fsm.TagOf the new item
 	Import   ImportResult // ImportTable, RestoreTable, ApplyStep
 	Lost     int          // ApplyStep: the removed entries that count toward max-removal
+	Lifted   int          // Unban: the keys on which a ban was lifted
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
 	Undone   Undone       // UndoChange

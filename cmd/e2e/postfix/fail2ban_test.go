@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,18 +15,25 @@ import (
 	"postraft/dict/testkit"
 )
 
-// fail2banJail bans a client after its second failed login. The arguments are the log file and the command.
-const fail2banJail = `[sasl]
+// fail2banJails has two jails. "sasl" bans a client for a week after its second failed login, and "short" bans only on request. The
+// arguments are the log file, the command and more options of the action.
+const fail2banJails = `[DEFAULT]
 enabled = true
 filter = sasl
 backend = polling
 usedns = no
 ignoreself = false
-logpath = %s
 maxretry = 2
 findtime = 600
+action = postraft[table=banned, postraft="%[2]s"%[3]s]
+
+[sasl]
+logpath = %[1]s
+bantime = 604800
+
+[short]
+logpath = /dev/null
 bantime = 3600
-action = postraft[table=banned, postraft="%s"]
 `
 
 // A fail2ban is a private server with the action that postraft ships.
@@ -45,11 +54,12 @@ func startFail2ban(t *testing.T, n *node) *fail2ban {
 	if err != nil {
 		t.Fatal(err)
 	}
+	options := testkit.Size(", wait=2s", "") // On a busy machine, the default could make the command give up on the agent.
 	server := "[Definition]\nloglevel = INFO\nlogtarget = @/log\nsyslogsocket = auto\nsocket = @/socket\npidfile = @/pid\n" +
-		"dbfile = :memory:\ndbpurgeage = 1d\nallowipv6 = yes\n"
+		"dbfile = @/db\ndbpurgeage = 1d\nallowipv6 = yes\n"
 	for name, text := range map[string]string{
 		"fail2ban.conf":          strings.ReplaceAll(server, "@", f.dir),
-		"jail.conf":              fmt.Sprintf(fail2banJail, f.dir+"/mail.log", program(t, "postraft")+" --run-dir "+n.runDir()),
+		"jail.conf":              fmt.Sprintf(fail2banJails, f.dir+"/mail.log", program(t, "postraft")+" --run-dir "+n.runDir(), options),
 		"filter.d/sasl.conf":     "[Definition]\ndatepattern = {NONE}\nfailregex = \\[<ADDR>\\]: SASL LOGIN authentication failed\n",
 		"action.d/postraft.conf": string(action),
 		"mail.log":               "",
@@ -62,21 +72,38 @@ func startFail2ban(t *testing.T, n *node) *fail2ban {
 			t.Fatal(err)
 		}
 	}
+	t.Cleanup(f.stop)
+	f.start()
+	return f
+}
 
+// start starts the server. It does not wait for the jails.
+func (f *fail2ban) start() {
+	f.t.Helper()
+	os.Remove(filepath.Join(f.dir, "log"))
 	f.cmd = exec.Command("fail2ban-server", "-c", f.dir, "-f", "start")
 	if err := f.cmd.Start(); err != nil {
-		t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	t.Cleanup(f.stop)
-	testkit.Eventually(t, "fail2ban has started its jail", func() error {
-		return exec.Command("fail2ban-client", "-c", f.dir, "status", "sasl").Run()
+}
+
+// awaitLog waits until the log of this run has all the texts.
+func (f *fail2ban) awaitLog(texts ...string) {
+	f.t.Helper()
+	testkit.Eventually(f.t, "fail2ban has logged", func() error {
+		log, err := os.ReadFile(filepath.Join(f.dir, "log"))
+		for _, text := range texts {
+			if !strings.Contains(string(log), text) {
+				return fmt.Errorf("the log lacks %q: %v", text, err)
+			}
+		}
+		return nil
 	})
-	return f
 }
 
 // stop ends the server in an orderly way. It fails if an action has ever failed.
 func (f *fail2ban) stop() {
-	if f.cmd.ProcessState != nil {
+	if f.cmd.Process == nil || f.cmd.ProcessState != nil {
 		return
 	}
 	f.cmd.Process.Signal(syscall.SIGTERM)
@@ -87,18 +114,42 @@ func (f *fail2ban) stop() {
 	}
 }
 
-// set sends a command to the jail.
-func (f *fail2ban) set(args ...string) {
+// client runs fail2ban-client, which returns once the actions have run.
+func (f *fail2ban) client(args ...string) {
 	f.t.Helper()
-	if out, status := command(f.t, "", "fail2ban-client", append([]string{"-c", f.dir, "set", "sasl"}, args...)...); status != 0 {
+	f.awaitLog("Jail 'sasl' started", "Jail 'short' started")
+	if out, status := command(f.t, "", "fail2ban-client", append([]string{"-c", f.dir}, args...)...); status != 0 {
 		f.t.Fatalf("fail2ban-client %v: %s", args, out)
 	}
 }
 
-// TestFail2ban ensures that a ban on one relay makes the Postfix of another one reject the client, until it is lifted or expires.
+// awaitBans waits until a node has exactly these bans, each written as NETWORK:JAIL@NODE, in ascending order.
+func awaitBans(t *testing.T, n *node, want ...string) {
+	t.Helper()
+	holder := regexp.MustCompile(`jail (\S+) on \S+ via (\S+)`)
+	testkit.Eventually(t, fmt.Sprint("the bans are ", want), func() error {
+		out, status := n.run("", "list", "banned", "--temporary", "--long")
+		var got []string
+		for line := range strings.Lines(out) {
+			for _, match := range holder.FindAllStringSubmatch(line, -1) {
+				got = append(got, strings.Fields(line)[0]+":"+match[1]+"@"+match[2])
+			}
+		}
+		slices.Sort(got)
+		if status != 0 || !slices.Equal(got, want) {
+			return fmt.Errorf("the table has:\n%s", out)
+		}
+		return nil
+	})
+}
+
+// TestFail2ban ensures that a ban on one relay makes the Postfix of another one reject the client, until the jails of all relays have
+// lifted it or it expires. Bans outlast a restart of fail2ban and a loss of the quorum.
 func TestFail2ban(t *testing.T) {
 	t.Parallel()
 	nodes := newCluster(t)
+	first := startFail2ban(t, nodes[0])
+	second := startFail2ban(t, nodes[1])
 	nodes[0].must("127.0.0.0/8 DUNNO\n", "table", "import", "banned", "-", "--type", "cidr")
 	nodes[0].must("info@alias.test ann@corp.test\n", "table", "import", "virtual", "-")
 	p := newPostfix(t, nodes[1].runDir(), freePort(t))
@@ -107,7 +158,6 @@ func TestFail2ban(t *testing.T) {
 		p.settings[parameter] = ""
 	}
 	p.start()
-	f := startFail2ban(t, nodes[0])
 	postfixReplies := func(want string) {
 		t.Helper()
 		within(t, testkit.Patience, "Postfix replies "+want, func() error {
@@ -120,22 +170,56 @@ func TestFail2ban(t *testing.T) {
 	postfixReplies("250")
 
 	failures := strings.Repeat("warning: unknown[127.0.0.1]: SASL LOGIN authentication failed\n", 2)
-	if err := os.WriteFile(filepath.Join(f.dir, "mail.log"), []byte(failures), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(first.dir, "mail.log"), []byte(failures), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	postfixReplies("temporarily banned")
-	if out := nodes[2].must("", "list", "banned", "--temporary", "--long"); !strings.Contains(out, "fail2ban: jail sasl on") {
-		t.Errorf("the ban has no note: %s", out)
-	}
-	f.set("unbanip", "127.0.0.1")
-	postfixReplies("250")
 
-	// The bans outlive fail2ban, and end without it.
-	f.set("banip", "2001:db8::7")
-	f.set("bantime", fmt.Sprint(int((testkit.Busy * 3 * time.Second).Seconds())))
-	f.set("banip", "127.0.0.1")
-	postfixReplies("temporarily banned")
-	f.stop()
-	nodes[2].must("", "get", "banned", "2001:db8::7")
+	// Each jail lifts only its own ban, also of a network and below one.
+	first.client("set", "short", "banip", "127.0.0.1", "2001:db8::7")
+	second.client("set", "sasl", "banip", "127.0.0.1", "127.0.0.0/24")
+	awaitBans(t, nodes[2], "127.0.0.0/24:sasl@n2", "127.0.0.1:sasl@n1", "127.0.0.1:sasl@n2", "127.0.0.1:short@n1", "2001:db8::7:short@n1")
+	second.client("set", "sasl", "unbanip", "127.0.0.1", "127.0.0.0/24")
+	awaitBans(t, nodes[2], "127.0.0.1:sasl@n1", "127.0.0.1:short@n1", "2001:db8::7:short@n1")
+
+	// The bans outlive fail2ban, which can lift them after its restart.
+	second.client("set", "short", "banip", "2001:db8::7")
+	first.stop()
+	first.start()
+	first.awaitLog("[sasl] Restore Ban 127.0.0.1", "[short] Restore Ban 127.0.0.1", "[short] Restore Ban 2001:db8::7")
+	awaitBans(t, nodes[2], "127.0.0.1:sasl@n1", "127.0.0.1:short@n1", "2001:db8::7:short@n1", "2001:db8::7:short@n2")
+	first.client("set", "sasl", "unbanip", "127.0.0.1")
+	awaitBans(t, nodes[2], "127.0.0.1:short@n1", "2001:db8::7:short@n1", "2001:db8::7:short@n2")
+	first.client("unban", "--all")
+	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
+		nodes[2].must("", "unban", "banned", "--host", "n1")
+	}
+	awaitBans(t, nodes[2], "2001:db8::7:short@n2")
 	postfixReplies("250")
+	first.stop()
+
+	// Without a quorum, a ban does not hold up fail2ban, and is made later.
+	nodes[0].end(syscall.SIGKILL)
+	nodes[2].end(syscall.SIGKILL)
+	start := time.Now()
+	second.client("set", "sasl", "banip", "192.0.2.7")
+	if took := time.Since(start); took > testkit.Limit(2*time.Second) {
+		t.Errorf("fail2ban-client and the action took %v", took)
+	}
+	if out, _ := nodes[1].run("", "status"); !strings.Contains(out, "bans of this relay are not in effect yet") {
+		t.Errorf("status does not warn: %s", out)
+	}
+	nodes[2].start()
+	awaitBans(t, nodes[2], "192.0.2.7:sasl@n2", "2001:db8::7:short@n2")
+	second.stop()
+
+	// A ban ends without fail2ban, and any node can lift those of a host.
+	nodes[1].must("", "ban", "banned", "127.0.0.1", "REJECT", "--for", "1s", "--jail", "brief", "--host", "mx")
+	awaitBans(t, nodes[2], "192.0.2.7:sasl@n2", "2001:db8::7:short@n2")
+	if out := nodes[2].must("", "unban", "banned", "--host", "n2"); !strings.Contains(out, "lifted: 2") {
+		t.Errorf("unban prints %q", out)
+	}
+	if out, status := nodes[2].run("", "unban", "banned", "--host", "n2"); status != 1 {
+		t.Errorf("unban without any ban exits %d: %s", status, out)
+	}
 }

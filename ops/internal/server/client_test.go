@@ -140,6 +140,13 @@ func TestClient_EveryRequest(t *testing.T) {
 	err = c.Steps(ctx, "t", "", 0, func(first tables.Step) bool { whole = first; return false })
 	check("steps", whole.Whole, true, err)
 
+	banned, err := c.Ban(ctx, "t", []byte("Client"), api.BanRequest{Jail: "j", Host: "h", Value: "REJECT", Duration: "1h"})
+	check("ban", banned.Changed, true, err)
+	_, err = c.Unban(ctx, "t", []byte{}, api.UnbanRequest{Host: "h"})
+	refused("an unban with an empty key", err, api.Usage)
+	lifted, err := c.Unban(ctx, "t", []byte("CLIENT"), api.UnbanRequest{Host: "h"})
+	check("unban", lifted.Lifted, 1, err)
+
 	_, err = c.SourceStates(ctx)
 	refused("sources of a node without an agent", err, api.Retry)
 	_, err = c.SyncSource(ctx, "t", tables.ImportOptions{}, func(int64) {})

@@ -29,6 +29,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict/budget"
 	"postraft/ops/api"
+	"postraft/ops/internal/bans"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/tables"
 )
@@ -61,6 +62,9 @@ type Config struct {
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
 
+	// Bans queues the bans of this host. Nil makes their callers wait.
+	Bans *bans.Queue
+
 	// Budget limits the memory of all operations; see NewBudget. Nil means no limit.
 	Budget *budget.Budget
 
@@ -82,6 +86,7 @@ type Service struct {
 	status   func() api.Status
 	postfix  *postfix.Host
 	adopted  AdoptedFiles
+	bans     *bans.Queue
 	budget   *budget.Budget
 	requests *requestCounter
 	guards   []guard
@@ -105,6 +110,7 @@ func New(config Config) *Service {
 		status:   config.Status,
 		postfix:  config.Postfix,
 		adopted:  config.Adopted,
+		bans:     config.Bans,
 		budget:   config.Budget,
 		requests: newRequestCounter(config.RequestLimits),
 		guards:   standardGuards(),

@@ -121,6 +121,8 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/tables/{table}/entries/{key...}":    {reply: tables.Explanation{}},
 		"PUT /v1/tables/{table}/entries/{key...}":    {request: putBody{}, reply: api.ChangeReply{}},
 		"DELETE /v1/tables/{table}/entries/{key...}": {reply: api.ChangeReply{}},
+		"POST /v1/tables/{table}/ban":                {request: api.BanRequest{}, reply: api.BanReply{}},
+		"POST /v1/tables/{table}/unban":              {request: api.UnbanRequest{}, reply: api.BanReply{}},
 		"GET /v1/check":                              {reply: api.Review{}},
 		"GET /v1/history":                            {reply: []fsm.TableRecord{}},
 		"GET /v1/tables/{table}/history":             {reply: tables.History{}},

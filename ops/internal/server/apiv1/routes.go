@@ -33,6 +33,7 @@ func endpoints() map[string]endpoint {
 		readerOfKeys   = gate.Policy{Needs: service.ReadTable, Fresh: true, AboutKeys: true}
 		readerUpload   = gate.Policy{Needs: service.ReadTable, Fresh: true, Stream: true}
 		writer         = gate.Policy{Needs: service.WriteTable}
+		writerOfKeys   = gate.Policy{Needs: service.WriteTable, AboutKeys: true}
 		writerUpload   = gate.Policy{Needs: service.WriteTable, Stream: true}
 		admin          = gate.Policy{Needs: service.ManageTokens}
 		adminFresh     = gate.Policy{Needs: service.ManageTokens, Fresh: true}
@@ -58,6 +59,9 @@ func endpoints() map[string]endpoint {
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
 		"PUT /v1/tables/{table}/entries/{key...}":    {writer.WithDryRun(), putEntry},
 		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
+
+		"POST /v1/tables/{table}/ban":   {writerOfKeys.WithDryRun(), withResult(banKey)},
+		"POST /v1/tables/{table}/unban": {writerOfKeys.WithDryRun(), withResult(unbanKeys)},
 
 		"GET /v1/history":                {anyTokenFresh, listChanges},
 		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},

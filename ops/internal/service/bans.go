@@ -1,0 +1,42 @@
+package service
+
+import (
+	"context"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/bans"
+	"postraft/ops/tables"
+)
+
+// ChangeBan makes or lifts a ban. The change of a caller on this host goes through the queue of bans. That of a token does not, because
+// the token might be revoked while it waits.
+func (s *Session) ChangeBan(ctx context.Context, change bans.Change, opts WriteOptions) (api.BanReply, error) {
+	if s.caller.kind != operator {
+		return s.submitBan(ctx, change, opts)
+	}
+	change.Jail.Node = s.node.Name()
+	if opts.DryRun || s.service.bans == nil {
+		return s.submitBan(ctx, change, opts)
+	}
+	if err := tables.Validate(change.Operation(s.Now())); err != nil {
+		return api.BanReply{}, err
+	}
+	return s.service.bans.Submit(ctx, change)
+}
+
+// CommitBan is the bans.CommitFunc for the queue in Config.Bans.
+func (s *Service) CommitBan(ctx context.Context, change bans.Change) (api.BanReply, error) {
+	return s.Session(Operator()).submitBan(ctx, change, WriteOptions{})
+}
+
+func (s *Session) submitBan(ctx context.Context, change bans.Change, opts WriteOptions) (api.BanReply, error) {
+	if err := s.WaitForTime(ctx); err != nil {
+		return api.BanReply{}, err
+	}
+	opts.OverrideSource = true // A sync leaves temporary values in place.
+	result, err := s.Submit(ctx, change.Operation(s.Now()), opts)
+	if err != nil {
+		return api.BanReply{}, err
+	}
+	return api.BanReply{Changed: result.Changed, Lifted: result.Lifted, Review: result.Review}, nil
+}
