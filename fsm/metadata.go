@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -217,13 +219,16 @@ func (t *Table) Permanent() *packed.Table {
 		return t.Table
 	}
 	entries := t.Edit()
+	var removed [][]byte // Deleting keys together rewrites each leaf only once.
 	for key, item := range t.TemporaryItems() {
 		if item.Permanent.Value == nil {
-			entries.Delete(key)
+			removed = append(removed, bytes.Clone(key))
 		} else {
 			entries.Put(key, item.Permanent.Value)
 		}
 	}
+	slices.SortFunc(removed, bytes.Compare)
+	entries.DeleteAll(removed)
 	return entries.Table()
 }
 

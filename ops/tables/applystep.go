@@ -81,7 +81,12 @@ func (op *ApplyStep) planDifference(p *Plan) error {
 	edit := p.addEdit(op.Table, op.changes(table, temporary))
 	changed := count(edit.changes)
 	if !op.Step.IsEmpty() {
-		p.readPermanent(op.Table)
+		// The version is much cheaper to verify than the permanent values, but local temporary values could keep changing it.
+		if p.attempt == afterConflict {
+			p.readPermanent(op.Table)
+		} else {
+			p.Read(op.Table)
+		}
 		edit.limits = newImportLimits(op.Options, table, nil, changed)
 	}
 
