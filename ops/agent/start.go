@@ -10,6 +10,7 @@ import (
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/bans"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/server"
@@ -31,6 +32,9 @@ const (
 
 	// bansFile is the file in the data directory with the bans that wait for the cluster.
 	bansFile = "bans.json"
+
+	// boardFile in the data directory has what the nodes have published about themselves.
+	boardFile = "board.json"
 )
 
 // open starts the node and opens the sockets in the run directory. It accepts no connections yet.
@@ -54,6 +58,7 @@ func (a *agent) open(ctx context.Context) error {
 	}
 	a.adopted = a.openAdoptedFiles()
 	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
+	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,
@@ -81,7 +86,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
-	a.jobs = append(a.jobs, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.board.Run, a.checkAdoptedFiles)
 	for _, setting := range a.settings.mirrors {
 		m := &mirror.Mirror{
 			Table:     setting.table,
