@@ -103,7 +103,8 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/batch":                             {"/v1/batch", batchOf(`"table":"m","key":"a@my.org","delete":true`), apiWriteKey},
 	"POST /v1/replace":                           {"/v1/replace?table=m", `{"old":"x@y.org","new":"z@y.org"}`, apiWriteTable},
 
-	"POST /v1/tables/{table}/ban":   {"/v1/tables/m/ban?key=a@my.org", `{"jail":"j","host":"h","value":"REJECT","duration":"1h"}`, apiWriteKey},
+	"POST /v1/tables/{table}/ban": {"/v1/tables/m/ban?key=a@my.org", `{"jail":"j","host":"h","value":"REJECT","duration":"1h"}`,
+		apiWriteKey},
 	"POST /v1/tables/{table}/unban": {"/v1/tables/m/unban?key=a@my.org", `{"host":"h"}`, apiWriteKey},
 
 	"GET /v1/tokens":           {"/v1/tokens", "", apiAdmin},
