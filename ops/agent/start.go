@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/bans"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/mirror"
@@ -28,6 +29,9 @@ const (
 
 	// handoffSocket is the socket in the run directory to which the front ends connect.
 	handoffSocket = "handoff.sock"
+
+	// bansFile is the file in the data directory with the bans that wait for the cluster.
+	bansFile = "bans.json"
 
 	// boardFile in the data directory has what the nodes have published about themselves.
 	boardFile = "board.json"
@@ -53,6 +57,7 @@ func (a *agent) open(ctx context.Context) error {
 		return err
 	}
 	a.adopted = a.openAdoptedFiles()
+	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
@@ -61,6 +66,7 @@ func (a *agent) open(ctx context.Context) error {
 		Status:  a.Status,
 		Postfix: &a.postfix,
 		Adopted: a.adopted,
+		Bans:    banQueue,
 		Budget:  a.budget,
 
 		Mirrors:       a.settings.mirroredTables,
@@ -68,6 +74,7 @@ func (a *agent) open(ctx context.Context) error {
 		CheckSettings: a.settings.fileChecker(),
 	})
 	close(a.serviceReadyCh)
+	a.jobs = append(a.jobs, func(ctx context.Context) { banQueue.Run(ctx, a.service.CommitBan) })
 
 	a.reportReload()
 	a.createJobs()

@@ -8,6 +8,9 @@
 package table
 
 import (
+	"bytes"
+	"slices"
+
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm/internal/diff"
@@ -82,13 +85,16 @@ func (t *Table) Permanent() *packed.Table {
 		return t.Table
 	}
 	entries := t.Edit()
+	var removed [][]byte // Deleting keys together rewrites each leaf only once.
 	for key, item := range t.TemporaryItems() {
 		if item.Permanent.Value == nil {
-			entries.Delete(key)
+			removed = append(removed, bytes.Clone(key))
 		} else {
 			entries.Put(key, item.Permanent.Value)
 		}
 	}
+	slices.SortFunc(removed, bytes.Compare)
+	entries.DeleteAll(removed)
 	return entries.Table()
 }
 

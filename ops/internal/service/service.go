@@ -31,6 +31,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/bans"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/review"
@@ -66,6 +67,9 @@ type Config struct {
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
 
+	// Bans queues the bans of this host. Nil makes their callers wait.
+	Bans *bans.Queue
+
 	// Budget limits the memory of all operations; see NewBudget. Nil means no limit.
 	Budget *budget.Budget
 
@@ -89,6 +93,7 @@ type Service struct {
 	logger   *slog.Logger
 	status   func() api.Status
 	adopted  AdoptedFiles
+	bans     *bans.Queue
 	budget   *budget.Budget
 	requests *auth.RequestCounter
 	guards   []guard
@@ -107,6 +112,7 @@ func New(config Config) *Service {
 		logger:   config.Logger,
 		status:   config.Status,
 		adopted:  config.Adopted,
+		bans:     config.Bans,
 		budget:   config.Budget,
 		requests: auth.NewRequestCounter(config.RequestLimits),
 		guards:   standardGuards(),

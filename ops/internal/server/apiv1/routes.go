@@ -33,6 +33,7 @@ func endpoints() map[string]endpoint {
 		readerOfKeys   = gate.Policy{Needs: auth.ReadTable, Fresh: true, AboutKeys: true}
 		readerUpload   = gate.Policy{Needs: auth.ReadTable, Fresh: true, Stream: true}
 		writer         = gate.Policy{Needs: auth.WriteTable}
+		writerOfKeys   = gate.Policy{Needs: auth.WriteTable, AboutKeys: true}
 		writerUpload   = gate.Policy{Needs: auth.WriteTable, Stream: true}
 		admin          = gate.Policy{Needs: auth.ManageTokens}
 		adminFresh     = gate.Policy{Needs: auth.ManageTokens, Fresh: true}
@@ -58,6 +59,9 @@ func endpoints() map[string]endpoint {
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
 		"PUT /v1/tables/{table}/entries/{key...}":    {writer.WithDryRun(), putEntry},
 		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
+
+		"POST /v1/tables/{table}/ban":   {writerOfKeys.WithDryRun(), withResult(banKey)},
+		"POST /v1/tables/{table}/unban": {writerOfKeys.WithDryRun(), withResult(unbanKeys)},
 
 		"GET /v1/history":                {anyTokenFresh, listChanges},
 		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},
