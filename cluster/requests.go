@@ -147,7 +147,8 @@ type peerStatus struct {
 	Received    uint64             `json:"received,omitempty"`     // grows while entries or a snapshot arrive
 	LeaderFault string             `json:"leader_fault,omitempty"` // why the node's latest request to the asking leader has failed
 	Progress    freshness.Progress `json:"progress,omitzero"`
-	Now         time.Time          `json:"now,omitzero"` // the node's wall clock
+	Now         time.Time          `json:"now,omitzero"`    // the node's wall clock
+	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
 }
 
 // storedIndex returns the index up to which the node is known to have entries on disk.
@@ -176,6 +177,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Statement:    n.lookups.statement(),
 		Started:      n.openedAt,
 		Now:          n.cfg.WallClock(),
+		Agreed:       n.agreedNow(),
 		Gossip:       n.members.Address(),
 		LastIndex:    n.raft.LastIndex(),
 		Received:     n.raft.transport.received.Load(),

@@ -2,22 +2,19 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"postraft/cluster/internal/clock"
-	"postraft/cluster/internal/wait"
+	"postraft/cluster/internal/consensus"
 )
 
 // This file carries the readings and the result of package clock between the leader and the other nodes.
 
-const (
-	// agreedTimeLevel is the level of commands of the first release whose leader finds the agreed time.
-	agreedTimeLevel = 7
-
-	// agreementPoll is how often WaitForTime looks for the leader's first notice.
-	agreementPoll = 10 * time.Millisecond
-)
+// agreedTimeLevel is the level of commands of the first release whose leader finds the agreed time.
+const agreedTimeLevel = 7
 
 // An agreedTime is the part of a notice that tells a server the time.
 type agreedTime struct {
@@ -29,14 +26,24 @@ type agreedTime struct {
 type clockReading struct {
 	run       uint64
 	wall      clock.Epoch   // on the leader's monotonic clock
+	agreed    clock.Epoch   // the agreed time that the server remembers, on the leader's monotonic clock
 	monotonic time.Duration // the server's monotonic clock minus the leader's
 }
 
 // Now returns the time on which the voters agree. Until a leader has told this node, it is the node's own time; see WaitForTime.
 func (n *Node) Now() time.Time {
+	now := n.agreedNow()
+	if now.IsZero() {
+		return n.cfg.WallClock()
+	}
+	return now
+}
+
+// agreedNow returns the time on which the voters agree, or zero if no leader has told this node.
+func (n *Node) agreedNow() time.Time {
 	epoch := clock.Epoch(n.agreed.Load())
 	if epoch == 0 {
-		return n.cfg.WallClock()
+		return time.Time{}
 	}
 	return epoch.At(n.uptime())
 }
@@ -49,13 +56,13 @@ func (n *Node) WaitForTime(ctx context.Context) error {
 		if isAlive && leader.Level < agreedTimeLevel {
 			return nil
 		}
-		if n.ctx.Err() != nil {
-			return ErrClosed
+		err := n.raft.backOff(ctx)
+		if errors.Is(err, ErrClosed) {
+			return err
 		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("%w has told this node the time", ErrNoLeader)
+		if err != nil {
+			return fmt.Errorf("this node has not learned the time on which the voters agree: %w", ErrNoLeader)
 		}
-		wait.Sleep(ctx, agreementPoll)
 	}
 	return nil
 }
@@ -87,26 +94,44 @@ func (l *leader) readClocks(a answer[peerStatus], asked time.Duration) clockRead
 	case !a.value.Started.IsZero(): // Earlier releases only tell when they started.
 		reading.wall = clock.EpochOf(a.value.Started.Add(a.value.Uptime), answered)
 	}
+	if !a.value.Agreed.IsZero() {
+		reading.agreed = clock.EpochOf(a.value.Agreed, answered)
+	}
 	return reading
 }
 
 // agreeOnTime returns the agreed time, or zero if it is not known yet.
 func (l *leader) agreeOnTime() clock.Epoch {
-	var votes []clock.Epoch
-	wereAllAsked := true
+	var voters []serverHealth
+	var votes, remembered []clock.Epoch
 	for _, id := range l.raft.voters() {
 		s := l.healthOf(id)
+		voters = append(voters, s)
 		votes = append(votes, s.clocks.wall)
-		wereAllAsked = wereAllAsked && (s.answered || s.err != nil)
+		remembered = append(remembered, s.clocks.agreed)
 	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The first answer may be that of the wrong clock.
-	if l.time != 0 || wereAllAsked {
-		l.time = clock.Agree(votes, l.time)
+	if l.time == 0 {
+		if !hasEnoughClocks(voters) {
+			return 0
+		}
+		l.time = clock.Agree(remembered, 0) // This leader has restarted, but other voters may have kept running.
 	}
+	l.time = clock.Agree(votes, l.time)
 	return l.time
+}
+
+// hasEnoughClocks reports whether a leader that knows no agreed time may decide on one. The first answer may be that of the wrong clock.
+// So each voter must have had its chance, and a majority must have answered.
+func hasEnoughClocks(voters []serverHealth) bool {
+	isAwaited := func(s serverHealth) bool { return !s.answered && s.err == nil }
+	hasVoted := func(s serverHealth) bool {
+		tellsNoTime := s.answered && s.status.Started.IsZero() // version 1.1 and earlier
+		return s.clocks.wall != 0 || tellsNoTime
+	}
+	return !slices.ContainsFunc(voters, isAwaited) && consensus.IsMajority(voters, hasVoted)
 }
 
 // addTime adds the agreed time to the notice for a server, if it is known.

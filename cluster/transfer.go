@@ -139,7 +139,6 @@ func (l *leader) chooseSuccessor(ctx context.Context, target string, required ui
 func (l *leader) examine(ctx context.Context, ids []string) map[string]answer[peerStatus] {
 	payload, _ := json.Marshal(notice{ // A notice always encodes.
 		Cluster:   l.raft.disk.ClusterID(),
-		Now:       time.Now(),
 		CheckRoom: true,
 	})
 	return askAll[peerStatus](ctx, l.peers, ids, askStatus, payload)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/private"
 	"postraft/ops/api"
@@ -25,9 +26,21 @@ import (
 // adoptedCheckInterval is how often the agent looks for changes in adopted files.
 const adoptedCheckInterval = 2 * time.Second
 
-// newFileWatcher returns the watcher for one watch_file. It keeps the digest of its last import in
+// An agreedClock tells the time on which the voters agree. After a start, it waits until the node knows that time or ctx has ended.
+type agreedClock struct {
+	ctx  context.Context
+	node *cluster.Node
+}
+
+// Now implements dict.Clock.
+func (c agreedClock) Now() time.Time {
+	c.node.WaitForTime(c.ctx) // It fails only when the agent stops, and then nothing is committed any more.
+	return c.node.Now()
+}
+
+// newFileWatcher returns the watcher for one watch_file, which must run under ctx. It keeps the digest of its last import in
 // the data directory.
-func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
+func (a *agent) newFileWatcher(ctx context.Context, file watchedFile) *filewatch.Watcher {
 	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
 	digest, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -39,7 +52,7 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 		Path:    file.path,
 		Type:    file.typ,
 		Format:  format,
-		Options: dict.SourceOptions{Clock: a.node.Node},
+		Options: dict.SourceOptions{Clock: agreedClock{ctx: ctx, node: a.node.Node}},
 		Budget:  a.budget,
 		To: client.ChangeLimit{
 			Importer: a.service.Session(service.Job()),

@@ -89,7 +89,7 @@ func (a *agent) createJobs() {
 		a.jobs = append(a.jobs, m.Run)
 	}
 	for _, file := range a.settings.watchFiles {
-		a.jobs = append(a.jobs, a.newFileWatcher(file).Run)
+		a.jobs = append(a.jobs, func(ctx context.Context) { a.newFileWatcher(ctx, file).Run(ctx) })
 	}
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{

@@ -166,7 +166,7 @@ func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.
 	}
 
 	var changes []fsm.TableRecord
-	now := time.Now()
+	now := n.Now()
 	owns := n.Owner(table)
 	for i := range slices.Backward(records) {
 		record := &records[i]

@@ -6,6 +6,7 @@
 //
 // The leader reads the wall clock of each voter with every status request, and takes the median (Agree). It tells each node what the
 // agreed time was at the node's own zero. That stays true however late it arrives, and the node keeps it when the leader fails.
+// A leader that has restarted since gets the previous time from the other voters.
 //
 // This package reads no clock and sends no message.
 package clock

@@ -79,10 +79,10 @@ func (c *writeCommand) setNote(text string) error {
 	return nil
 }
 
-// setExpires resolves a date in the time zone of the user. A duration is left to the agent, whose clock is more likely to agree
-// with the leader's.
+// setExpires resolves a date in the time zone of the user. The clock of this host may be wrong, so the agent resolves a duration, and
+// decides whether a date has passed.
 func (c *writeCommand) setExpires(text string) error {
-	expires, err := dict.ParseExpiry(text, time.Now())
+	expires, err := dict.ParseExpiry(text, time.Unix(0, 0))
 	if err != nil {
 		return err
 	}
