@@ -59,6 +59,11 @@ func (g *lookupGuard) isCurrent() bool {
 	return g.view.Load().IsCurrent(g.now())
 }
 
+// wasCurrent reports whether the tables have been current at some time since the node was opened.
+func (g *lookupGuard) wasCurrent() bool {
+	return g.view.Load().CurrentAt() > 0
+}
+
 // isKnownBehind reports whether another node is known to have changes that the tables lack.
 func (g *lookupGuard) isKnownBehind() bool {
 	v := g.view.Load()

@@ -51,6 +51,9 @@ type Status struct {
 	// LimitedRules are the pattern rules that have exceeded the work limit on this node.
 	LimitedRules []fsm.LimitedRule `json:"-"`
 
+	// Refusal is nil unless members refuse this node while no leader keeps it current.
+	Refusal *Refusal `json:"-"`
+
 	// ClockOffset is how far the clock of the host is ahead of the time on which the voters agree.
 	ClockOffset time.Duration `json:"-"`
 
@@ -90,6 +93,7 @@ func (n *Node) Status() Status {
 	}
 	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	s.ClockOffset = n.clockOffset()
+	s.Refusal = n.survey.activeRefusal()
 	n.addServers(&s)
 	return s
 }

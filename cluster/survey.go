@@ -24,7 +24,7 @@ const otherClusterAfter = 3 * time.Second
 //   - conflicts for which this node stops (package conflict);
 //   - other clusters with the same secret, as when the old servers come back after a recovery;
 //   - the leader's report about all members (faults.go), or that the leader's port does not answer;
-//   - whether this node is behind (progress.go).
+//   - whether this node is behind (progress.go), or locked out (refusal.go).
 type survey struct {
 	*nodeBase
 	raft     *raftNode
@@ -36,6 +36,7 @@ type survey struct {
 
 	copyAddress  atomic.Pointer[string]      // where another agent with this node's server id may run; nil if nowhere
 	leaderFault  atomic.Pointer[leaderFault] // nil if the latest request to the leader was answered
+	refusal      atomic.Pointer[Refusal]     // nil if no member has refused this node in the latest round
 	silentLeader lasting                     // id of the leader while that does not answer
 	foreign      lasting                     // ids of the members that belong to another cluster
 }
@@ -60,6 +61,7 @@ func (s *survey) run() {
 		for _, a := range answers {
 			s.lookups.addProgress(a.Progress)
 		}
+		s.noteRefusals(results)
 		s.noteLeaderAnswer(leader, results[leader].err)
 		s.noteForeignMembers(answers)
 		if leader != s.id {
@@ -100,7 +102,7 @@ func (s *survey) shouldAsk(id string, members int) bool {
 	needsLeader := leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
 	searches := needsLeader || s.raft.disk.Err() != nil
 	sampled := small || chosen && s.timeWithoutLeader() > silentAfter
-	return searches && (id == s.reporter || sampled)
+	return searches && (id == s.reporter || sampled || s.mayBeLockedOut() && s.raft.isVoter(id))
 }
 
 // timeWithoutLeader returns the time since the last contact with a leader, or since the start.
@@ -290,6 +292,11 @@ func (s *survey) logWarnings() {
 	}
 	if leader := s.lookups.presumedLeader(); leader != "" {
 		s.logger.Warn("the leader cannot reach this node; see postraft status for the likely cause", "leader", nameOf(leader))
+		return
+	}
+	if refusal := s.activeRefusal(); refusal != nil {
+		s.logger.Warn("no leader: members are running, but their secret or certificate does not match this node's; see postraft status",
+			"members", refusal.By, "err", refusal.Cause)
 		return
 	}
 	s.logger.Warn("no leader: writes are deferred until a quorum of voters is running and connected")

@@ -44,6 +44,9 @@ func (n *Node) CheckComplete() error {
 	if n.lookups.isKnownBehind() {
 		return freshness.ErrBehind
 	}
+	if refusal := n.survey.activeRefusal(); refusal != nil && refusal.LockedOut {
+		return errLockedOut
+	}
 	return nil
 }
 

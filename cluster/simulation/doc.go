@@ -1,7 +1,7 @@
 // Package simulation tests cluster membership with real nodes on a simulated network and clock. It contains only tests.
 //
 // TestExplore draws random scenarios: nodes start, stop, crash, join, leave, are removed, lose their disk, change or reuse an
-// address and are partitioned, at round-trip times of 0 to 300 ms. All the while it writes keys, and checks that
+// address, get the wrong secret and are partitioned, at round-trip times of 0 to 300 ms. All the while it writes keys, and checks that
 //
 //   - no acknowledged write is lost, and no node's tables go back in time;
 //   - no node answers "not found" for an acknowledged write if it could have learned that it is behind;

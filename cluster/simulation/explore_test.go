@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/trust"
 )
 
 const (
@@ -80,6 +81,7 @@ func (e *explorer) explore() {
 		e.moveOne,
 		e.reuseAddress,
 		e.partitionOrHeal,
+		e.mistakeSecret,
 	}
 	e.found()
 	for range 5 + e.random.IntN(6) {
@@ -296,6 +298,24 @@ func (e *explorer) reuseAddress() {
 		e.record("%s gets the address of %s", fresh, old)
 		e.restart(fresh)
 	}
+}
+
+// mistakeSecret restarts a node of a healthy cluster with the wrong secret, and again with the right one once it is far behind.
+func (e *explorer) mistakeSecret() {
+	if e.links.cutOff != nil || !e.allMembersRun() {
+		return
+	}
+	a := oneOf(e.random, e.running()...)
+	e.halt(a)
+	if a.state != stopped {
+		return
+	}
+	e.record("give %s the wrong secret", a)
+	a.edits = []edit{withSecrets(trust.NewSecret())}
+	e.start(a)
+	e.run(behindMargin + 3*time.Second)
+	e.halt(a)
+	e.restart(a)
 }
 
 func (e *explorer) partitionOrHeal() {

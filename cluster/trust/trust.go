@@ -39,6 +39,14 @@ import (
 	"time"
 )
 
+// ErrMismatch says that a handshake has failed because one of two nodes does not accept the other's secret or certificate.
+var ErrMismatch = errors.New("authentication failed")
+
+// A mismatchError is an ErrMismatch with the text of its cause.
+type mismatchError struct{ error }
+
+func (e mismatchError) Unwrap() []error { return []error{ErrMismatch, e.error} }
+
 // Config says who a node is.
 type Config struct {
 	ID        string   // raft server id: NAME/RANDOM
@@ -214,11 +222,20 @@ func (i *Identity) receiveHello(t *tls.Conn, role string) (*Conn, error) {
 		return nil, fmt.Errorf("read hello: %w", err)
 	}
 	if h.Refused != "" {
-		return nil, fmt.Errorf("the peer rejected this node: %q", h.Refused)
+		return nil, mismatchError{fmt.Errorf("the peer rejected this node: %q", h.Refused)}
 	}
 	if !idSyntax.MatchString(h.ID) {
 		return nil, errors.New("malformed hello")
 	}
+	peer, err := i.verify(t, role, h)
+	if err != nil {
+		return nil, mismatchError{err}
+	}
+	return peer, nil
+}
+
+// verify checks the secret and the certificate of the end that has sent a hello.
+func (i *Identity) verify(t *tls.Conn, role string, h hello) (*Conn, error) {
 	peer := &Conn{Conn: t, ID: h.ID, since: time.Now()}
 	for _, secret := range i.Secrets() {
 		if hmac.Equal(h.Proof, prove(t, secret, role, h.ID)) {

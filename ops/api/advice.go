@@ -118,6 +118,9 @@ func warningAdvice(w Warning) string {
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
 		return "if quorum is lost permanently, see RECOVERING FROM QUORUM LOSS in postraft-operations(7)"
+	case WarnRefused:
+		return "compare the secrets on both sides with: postraft keyring list; correct the file that is wrong, and run there: " +
+			"systemctl reload postraft"
 	case WarnQuorumAtRisk:
 		return fmt.Sprintf("restart %s, or remove each one that is permanently down: postraft remove NAME",
 			strings.Join(w.Nodes, ", "))

@@ -44,6 +44,9 @@ func nodeWarnings(status cluster.Status) []Warning {
 // membershipWarnings reports a node that has no cluster or no leader.
 func membershipWarnings(status cluster.Status) []Warning {
 	switch {
+	case status.Refusal != nil && (status.Refusal.LockedOut || status.Leader == ""):
+		// The advice for a missing leader would split the cluster.
+		return []Warning{refusalWarning(*status.Refusal)}
 	case status.Rejoins:
 		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and is waiting to reach a member of its cluster")}
 	case len(status.Voters) == 0:
@@ -52,6 +55,18 @@ func membershipWarnings(status cluster.Status) []Warning {
 		return []Warning{newWarning(WarnNoLeader, "no leader: writes are deferred")}
 	}
 	return nil
+}
+
+// refusalWarning reports the members with which this node cannot authenticate.
+func refusalWarning(refusal cluster.Refusal) Warning {
+	effect := "there is no leader, and writes are deferred"
+	if refusal.LockedOut {
+		effect = "this node gets no changes, and defers mail"
+	}
+	warning := newWarning(WarnRefused, "the secret or certificate of this node does not match that of %s, so %s (%v)",
+		strings.Join(refusal.By, ", "), effect, refusal.Cause)
+	warning.Nodes = refusal.By
+	return warning
 }
 
 // storageWarnings reports problems with the node's own data directory.

@@ -27,12 +27,17 @@ func TestNodeWarnings(t *testing.T) {
 		}
 	}
 	now := time.Now()
+	refusal := &cluster.Refusal{By: []string{"b"}}
+	lockout := &cluster.Refusal{By: []string{"b", "c"}, LockedOut: true}
 	for i, c := range []struct {
 		edit func(*status)
 		want string // a regular expression for all warnings
 	}{
 		{func(*status) {}, ""},
 		{func(s *status) { s.Leader = "" }, "no leader: .*"},
+		{func(s *status) { s.Leader, s.Refusal = "", refusal }, "the secret .* of b, so there is no leader.* keyring list.*"},
+		{func(s *status) { s.Leader, s.Refusal = "", lockout }, "the secret .* of b, c, so .* defers mail .* keyring list.*"},
+		{func(s *status) { s.Refusal = refusal }, ""},
 		{func(s *status) { *s = status{} }, ".* not joined a cluster yet; .* the same secret"},
 		{func(s *status) { *s = status{Rejoins: true} }, ".* discarded its data and is waiting .*"},
 		{func(s *status) { s.Discarded, s.Started = "tables differ", now }, ".* from the cluster again: tables differ"},

@@ -40,6 +40,9 @@ const (
 	WarnStale       // the reply may lack recent changes
 	WarnWatchedFile // a watched file will overwrite a change of Table
 	WarnSourceOwned // a source will overwrite a change of Table
+
+	WarnRefused     // Nodes are running, but do not share a secret or a CA with this node
+	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

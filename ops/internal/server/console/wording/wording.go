@@ -107,6 +107,8 @@ func Warning(warning api.Warning) string {
 		return "The configuration of Postfix on this relay needs an update."
 	case api.WarnNoLeader:
 		return "Too few relays are reachable, so changes cannot be saved."
+	case api.WarnRefused:
+		return "The secret or certificate of this relay does not match that of " + strings.Join(warning.Nodes, ", ") + "."
 	case api.WarnUnreachable:
 		return "Unreachable relays: " + strings.Join(warning.Nodes, ", ") + "."
 	case api.WarnQuorumAtRisk:
