@@ -37,6 +37,9 @@ type report struct {
 // publishFaults replaces the report. Of the faults that the leader has found in this round, it shows and logs those that have
 // lasted for faultAfter.
 func (l *leader) publishFaults(found map[string]string) {
+	if l.raft.isStalled() {
+		return // The survey fetches the report of this node's successor.
+	}
 	r := &report{
 		Faults: map[string]string{},
 		Silent: map[string]time.Duration{},

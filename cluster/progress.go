@@ -67,7 +67,7 @@ type leaderHearsay struct {
 
 // presumedLeader returns the server id of the leader that this node follows, or else of one that another node has just named.
 func (g *lookupGuard) presumedLeader() string {
-	if id := g.raft.leaderID(); id != "" {
+	if id := g.raft.leaderID(); id != "" && !g.raft.isStalled() {
 		return id
 	}
 	g.mu.Lock()
@@ -76,6 +76,15 @@ func (g *lookupGuard) presumedLeader() string {
 		return ""
 	}
 	return g.hearsay.id
+}
+
+// reportedLeader returns the server id of the leader as operators should see it, or "" if there is none. A node that cannot write
+// follows nobody, but knows from the others who leads.
+func (g *lookupGuard) reportedLeader() string {
+	if g.raft.isStalled() {
+		return g.presumedLeader()
+	}
+	return g.raft.leaderID()
 }
 
 // exchangeProgress answers the queries of other nodes, and sends its own while the tables are not current. It returns when the

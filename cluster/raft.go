@@ -148,12 +148,21 @@ func (r *raftNode) waitForLeader(ctx context.Context) error {
 	return nil
 }
 
+// isStalled reports whether raft waits for the disk while others may elect a leader. Raft's state and leader are then those from
+// before the failure. A sole voter has no rival, and continues to lead.
+func (r *raftNode) isStalled() bool {
+	return r.disk.Err() != nil && !slices.Equal(r.voters(), []string{r.id})
+}
+
 // sinceContact returns the time since the last contact with a leader, 0 on the leader.
 func (r *raftNode) sinceContact() time.Duration {
-	if r.leads() {
-		return 0
+	switch {
+	case !r.leads():
+		return time.Since(r.LastContact())
+	case r.isStalled():
+		return r.disk.FailingFor()
 	}
-	return time.Since(r.LastContact())
+	return 0
 }
 
 // servers returns the servers of the newest configuration. The caller must not change the slice.

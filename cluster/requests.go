@@ -187,7 +187,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 	if s.Uptime > 2*gossipSettles { // the leader ignores the list of a younger node
 		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)
 	}
-	if n.leader.Load() != nil {
+	if n.leader.Load() != nil && !n.raft.isStalled() {
 		s.report, s.Servers = *n.report.Load(), n.raft.serverIDs()
 	}
 	diskErr := n.disk.Err()

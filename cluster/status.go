@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"postraft/cluster/internal/event"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
@@ -74,7 +76,7 @@ func (n *Node) Status() Status {
 	state, disk := n.fsm.State(), n.disk.Health()
 	s := Status{
 		Name: n.cfg.Name, ID: n.id, Version: n.cfg.Version, Address: n.port.Address(), Gossip: n.members.Address(),
-		State: strings.ToLower(n.raft.State().String()), Leader: nameOf(n.raft.leaderID()), Term: n.raft.CurrentTerm(),
+		State: n.raft.reportedState(), Leader: nameOf(n.lookups.reportedLeader()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
 		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
@@ -96,6 +98,15 @@ func (n *Node) Status() Status {
 	s.Refusal = n.survey.activeRefusal()
 	n.addServers(&s)
 	return s
+}
+
+// reportedState returns the value of Status.State.
+func (r *raftNode) reportedState() string {
+	state := r.State()
+	if state != raft.Shutdown && r.isStalled() {
+		state = raft.Follower // It sends no messages, so it neither leads nor asks for votes.
+	}
+	return strings.ToLower(state.String())
 }
 
 // addServers sets the fields of s that depend on the servers of the cluster.
@@ -155,10 +166,11 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	}
 	toAsk := slices.Collect(maps.Keys(alive))
 	answers := askAll[peerStatus](ctx, n.peers, toAsk, askStatus, nil)
+	leader := n.lookups.reportedLeader()
 	members := []Member{}
 	for _, id := range n.raft.serverIDs(toAsk...) {
 		m := Member{Name: nameOf(id), ID: id, Address: cmp.Or(alive[id].Address, n.peers.address(id)), Role: n.raft.role(id),
-			Leader: id == n.raft.leaderID(), Alive: Failed, Version: alive[id].Version, Zone: n.peers.zone(id),
+			Leader: id == leader, Alive: Failed, Version: alive[id].Version, Zone: n.peers.zone(id),
 			AppliedIndex: answers[id].value.AppliedIndex, Fault: n.report.Load().Faults[id]}
 		if _, there := alive[id]; there && !nodeIsGone(answers[id].err) {
 			m.Alive = Alive

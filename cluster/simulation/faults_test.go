@@ -225,6 +225,50 @@ func TestLookups_FullDisk(t *testing.T) {
 	})
 }
 
+// TestStatus_FullDisk ensures that nodes whose raft waits for the disk report the leader that the others have elected since, and
+// that a former leader no longer claims to be in contact with one.
+func TestStatus_FullDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 5, voters: 5}, func(w *world) {
+		disks := w.foundOnFaultyDisks()
+		w.checker.awaitConvergence()
+		former := w.leader()
+		full := []*agent{w.followers()[0], former}
+		for _, a := range full {
+			disks[a.name].Fail(syscall.ENOSPC)
+			w.run(2 * time.Second)
+		}
+		w.run(15 * time.Second)
+
+		var leaders []string
+		for _, a := range w.running() {
+			if a.node.Status().State == "leader" {
+				leaders = append(leaders, a.name)
+			}
+		}
+		if len(leaders) != 1 || leaders[0] == former.name {
+			w.t.Fatalf("%v claim to lead", leaders)
+		}
+		for _, a := range full {
+			status := a.node.Status()
+			if status.Leader != leaders[0] || status.Staleness < 15*time.Second || status.Staleness > 20*time.Second {
+				w.t.Errorf("%s names the leader %q, with the last contact %v ago", a, status.Leader, status.Staleness)
+			}
+			if warnings := warningsOf(a); strings.Contains(warnings, "not receiving") {
+				w.t.Errorf("%s blames the others: %s", a, warnings)
+			}
+			members, err := a.node.Members(w.t.Context())
+			if err != nil || slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Leader != (m.Name == leaders[0]) }) {
+				w.t.Errorf("%s lists %+v, %v", a, members, err)
+			}
+		}
+		for _, a := range full {
+			disks[a.name].Heal()
+		}
+		w.checker.awaitConvergence()
+	})
+}
+
 // TestStatus_UnresolvedJoinName ensures that a join name without an address is reported, although the node does not need it.
 func TestStatus_UnresolvedJoinName(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,15 @@ func (d *Disk) Err() error {
 	return d.explain("disk failure", d.Health())
 }
 
+// FailingFor returns for how long the failure has lasted that Err reports.
+func (d *Disk) FailingFor() time.Duration {
+	h := d.Health()
+	if h.Failing != nil {
+		return time.Since(h.Since)
+	}
+	return h.Busy
+}
+
 // SnapshotErr returns why this node cannot save snapshots, or nil if it can.
 func (d *Disk) SnapshotErr() error {
 	return d.explain("snapshot failure", d.Snapshots.Disk.Health())
