@@ -133,7 +133,9 @@ func memoryLimit(root string) int64 {
 		controller, group := fields[1], path.Clean(fields[2])
 		switch controller {
 		case "":
-			limit = min(limit, cgroupLimit(filepath.Join(root, "sys/fs/cgroup"), group, "memory.max"))
+			// Above memory.high the process is not killed, but throttled so much that lookups time out.
+			mount := filepath.Join(root, "sys/fs/cgroup")
+			limit = min(limit, cgroupLimit(mount, group, "memory.max"), cgroupLimit(mount, group, "memory.high"))
 		case "memory":
 			limit = min(limit, cgroupLimit(filepath.Join(root, "sys/fs/cgroup/memory"), group, "memory.limit_in_bytes"))
 		}

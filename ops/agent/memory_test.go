@@ -25,6 +25,12 @@ func TestMemoryLimit(t *testing.T) {
 			"proc/meminfo": meminfo, "proc/self/cgroup": "0::/mail.slice/postraft.service\n",
 			"sys/fs/cgroup/mail.slice/postraft.service/memory.max": "max\n", "sys/fs/cgroup/mail.slice/memory.max": "419430400\n",
 		}, 400 << 20, "100M"},
+		{"memory.high of a slice, below memory.max", map[string]string{
+			"proc/meminfo": meminfo, "proc/self/cgroup": "0::/mail.slice/postraft.service\n",
+			"sys/fs/cgroup/mail.slice/postraft.service/memory.max":  "838860800\n",
+			"sys/fs/cgroup/mail.slice/postraft.service/memory.high": "max\n",
+			"sys/fs/cgroup/mail.slice/memory.high":                  "419430400\n",
+		}, 400 << 20, "100M"},
 		{"cgroup v1", map[string]string{
 			"proc/meminfo": meminfo, "proc/self/cgroup": "5:cpu:/x\n4:memory:/a/b\n0::/\n",
 			"sys/fs/cgroup/memory/a/b/memory.limit_in_bytes": "419430400\n",
