@@ -13,7 +13,8 @@ import (
 type Counts struct {
 	Services []ServiceCounts // sorted by name
 	Lookup   Latency
-	Write    Latency // of updates and deletes
+	Write    Latency  // of updates and deletes
+	Denials  []Denial // of the tables that have not been served since, oldest first; their number is limited
 }
 
 // ServiceCounts are the sums over all services of one name.
@@ -162,7 +163,7 @@ func (s *Server) Counts() Counts {
 	c.mu.Lock()
 	services := maps.Clone(c.services)
 	c.mu.Unlock()
-	all := Counts{Lookup: c.lookup.load(), Write: c.write.load()}
+	all := Counts{Lookup: c.lookup.load(), Write: c.write.load(), Denials: s.denials.list()}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		all.Services = append(all.Services, services[name].load(name))
 	}

@@ -120,6 +120,43 @@ func TestCounts_Asked(t *testing.T) {
 	}
 }
 
+// TestCounts_Denials ensures that each table which a client cannot open is listed with the reason, until the service opens it, and
+// that clients cannot make the list grow without limit.
+func TestCounts_Denials(t *testing.T) {
+	h := serve(t, proxy.Config{}, func(s *proxy.Service) {
+		s.Write = false
+		s.Approve(proxy.ParseApproval("proxy:raft:t proxy:hash:/x"))
+	})
+	c := h.dial()
+	open := func(tables ...string) (reasons []string) {
+		for _, name := range tables {
+			c.send("request|open|table|" + name + "|flags|0||")
+			c.list()
+		}
+		for _, denial := range h.server.Counts().Denials {
+			reasons = append(reasons, denial.Reason)
+		}
+		return reasons
+	}
+
+	reasons := open("raft:t", "raft:late", "hash:/x", "raft:a/b", "raft:late")
+	for _, want := range []string{"list proxy:raft:late in main.cf:proxy_read_maps", "no passthrough", "invalid name"} {
+		if len(reasons) != 3 || !strings.Contains(fmt.Sprint(reasons), want) {
+			t.Errorf("want three denials, one with %q: %q", want, reasons)
+		}
+	}
+	h.svc.Approve(proxy.ParseApproval("proxy:raft:late"))
+	if reasons := open("raft:late"); len(reasons) != 2 || strings.Contains(fmt.Sprint(reasons), "raft:late") {
+		t.Errorf("after the approval: %q", reasons)
+	}
+	for i := range 100 {
+		reasons = open(fmt.Sprint("raft:t", i))
+	}
+	if len(reasons) > 20 || !strings.Contains(fmt.Sprint(reasons), "raft:t99") {
+		t.Errorf("after 100 more tables: %q", reasons)
+	}
+}
+
 // TestCounts_WhileServing ensures that nothing is lost or counted twice while connections come, work and go and
 // somebody keeps looking, and that no count ever falls.
 func TestCounts_WhileServing(t *testing.T) {

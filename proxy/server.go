@@ -106,6 +106,7 @@ type Server struct {
 	cursors  cursors
 	warnings *throttle.Throttle
 	counters counters
+	denials  denials
 	loop     sharedLoop
 
 	headerBuffers sync.Pool // of *[headerBufferSize]byte
@@ -122,6 +123,7 @@ func New(cfg Config) *Server {
 		cursors:  cursors{byKey: map[cursorKey]*list.Element{}},
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}},
+		denials:  denials{byKey: map[denialKey]Denial{}},
 		patterns: patterns{file: cfg.PatternsFile}}
 	s.patterns.load()
 	s.SetAliases(nil)

@@ -27,6 +27,9 @@ func (c *conn) table(name []byte) *table {
 	}
 	t := &table{name: dict.TrimProxy(string(name))}
 	c.fillTable(t)
+	if !t.invalid && !t.denied {
+		c.s.denials.remove(denialKeyOf(c.svc, t.name))
+	}
 	if t.raftName != "" && (!t.denied || c.exists(t)) {
 		t.counters = c.counters.table(t.raftName)
 	} else {
@@ -55,14 +58,14 @@ func (c *conn) fillTable(t *table) {
 	parsed, err := dict.ParseName(t.name)
 	if err != nil {
 		t.invalid = true
-		c.warn("name", "", "invalid table name %q", shortened(t.name))
+		c.refuse(t, "name", "invalid table name %q", shortened(t.name))
 		return
 	}
 	raft, isRaft := c.aliases.resolve(parsed)
 	if isRaft {
 		if err := dict.CheckTableName(raft); err != nil {
 			t.invalid = true
-			c.warn("name", "", "invalid name of a raft table, %q: %v", shortened(t.name), err)
+			c.refuse(t, "name", "invalid name of a raft table, %q: %v", shortened(t.name), err)
 			return
 		}
 		t.raftName, t.handle = raft, c.s.cfg.Tables.Table(raft)
@@ -77,24 +80,24 @@ func (c *conn) exists(t *table) bool {
 	return err == nil
 }
 
-// deny logs a denied table. Its log lines are those of proxymap(8), so that existing log filters match. It returns
+// deny reports a denied table. Its log lines are those of proxymap(8), so that existing log filters match. It returns
 // false if the connection must end without a reply, because main.cf is about to be read again.
 func (c *conn) deny(t *table) bool {
 	name := shortened(t.name)
 	parameter, access := c.svc.parameter()
 	if c.approved.Allows(t.name) {
-		c.warn("passthrough", t.name, "table %q is not a raft table and there is no passthrough: %s", name, c.svc.Hint)
+		c.refuse(t, "passthrough", "table %q is not a raft table and there is no passthrough: %s", name, c.svc.Hint)
 		return true
 	}
 	if c.approved.allowsAllRaft() && t.raftName == "" { // no list would help
-		c.warn("deny", t.name, "only raft tables are approved: replace proxy:%s by %s in main.cf "+
+		c.refuse(t, "deny", "only raft tables are approved: replace proxy:%s by %s in main.cf "+
 			"(request for unapproved table: %q)", name, name, name)
 		return true
 	}
 	if c.svc.RefreshApproval != nil && c.svc.RefreshApproval() {
 		return false
 	}
-	c.warn("deny", t.name, "to approve this table for %s access, list proxy:%s in %s (request for unapproved table: %q)",
+	c.refuse(t, "deny", "to approve this table for %s access, list proxy:%s in %s (request for unapproved table: %q)",
 		access, name, parameter, name)
 	return true
 }

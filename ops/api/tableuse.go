@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// missingTableWarningPeriod is how long a missing table is reported after Postfix last used it.
-	missingTableWarningPeriod = time.Hour
+	// tableWarningPeriod is how long a missing or denied table is reported after Postfix last requested it.
+	tableWarningPeriod = time.Hour
 
 	// tableUsePeriod is how long a lookup counts as a use of its table.
 	tableUsePeriod = dict.Day
@@ -52,9 +52,14 @@ func LocalTableUses(node, table string, counts proxy.Counts) []TableUse {
 }
 
 // AddProxymap adds the statistics of the proxymap server to the status, and a warning for each
-// table that Postfix has recently used but that does not exist.
+// table that Postfix has recently requested but that is denied or does not exist.
 func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
 	s.Proxymap = counts
+	for _, denial := range counts.Denials {
+		if time.Since(denial.Last) <= tableWarningPeriod {
+			s.AddWarning(deniedTableWarning(denial))
+		}
+	}
 	if !s.Ready {
 		// A node that is catching up may not know about a new table yet.
 		return
@@ -63,12 +68,25 @@ func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
 	lastUse := lastUseByTable(counts)
 	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
 		_, exists := state.Table(name)
-		if exists || time.Since(lastUse[name]) > missingTableWarningPeriod {
+		if exists || time.Since(lastUse[name]) > tableWarningPeriod {
 			continue
 		}
 		s.Missing = append(s.Missing, name)
 		s.AddWarning(missingTableWarning(n, name, lastUse[name]))
 	}
+}
+
+// deniedTableWarning returns the warning about a table that Postfix cannot open.
+func deniedTableWarning(denial proxy.Denial) Warning {
+	service := denial.Service
+	if denial.Instance != "" {
+		service += " of " + denial.Instance
+	}
+	warning := newWarning(WarnDeniedTable, "the service %s denies a table, so the Postfix daemons that need it exit (last at %s)",
+		service, denial.Last.Format(time.TimeOnly))
+	warning.Since = denial.First
+	warning.Cause = denial.Reason
+	return warning
 }
 
 // lastUseByTable returns the time of the last request for each table, over all services.

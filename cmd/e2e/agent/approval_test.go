@@ -9,8 +9,8 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestSockets_Denial ensures that the log names the setting that decides about a table on the agent's own sockets. That is not
-// main.cf where the agent has a list of its own, as in a container.
+// TestSockets_Denial ensures that the log and the status name the setting that decides about a table on the agent's own sockets.
+// That is not main.cf where the agent has a list of its own, as in a container.
 func TestSockets_Denial(t *testing.T) {
 	t.Parallel()
 	const ignored = "approve_all_raft lets Postfix use every raft table"
@@ -34,6 +34,7 @@ func TestSockets_Denial(t *testing.T) {
 				t.Errorf("the table is not denied: %s", got)
 			}
 			testkit.Eventually(t, "the log says what to do", func() error { return n.Said(c.warns) })
+			clitest.Has(t, n.OK("status"), "WARNING: the service proxymap denies a table", c.warns)
 			if warned := n.Said(ignored) == nil; warned != c.listsIgnored {
 				t.Errorf("warning that the lists have no effect: %v", warned)
 			}
