@@ -137,20 +137,17 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	log := logging.logger
 	warnings := &task.Warnings{Logger: log}
 	a := &agent{
-		options:  options,
-		settings: settings,
-		logging:  logging,
-		log:      log,
-		warnings: warnings,
-		monitor:  monitor.New(monitor.Config{Version: options.Version, Logger: log}),
-		keyring: &keyring.Ring{
-			File:      settings.secretFile,
-			StateFile: store.Dir(settings.Node.DataDir).Path(store.KeyringFile),
-			Logger:    log,
-		},
+		options:        options,
+		settings:       settings,
+		logging:        logging,
+		log:            log,
+		warnings:       warnings,
+		monitor:        monitor.New(monitor.Config{Version: options.Version, Logger: log}),
+		keyring:        settings.newKeyring(),
 		serviceReadyCh: make(chan struct{}),
 		failedCh:       make(chan error, 1),
 	}
+	a.keyring.Logger = log
 	a.budget = a.newBudget()
 	a.sources = sourcesync.New(sourcesync.Config{
 		Tables:           settings.sourceTables(),

@@ -19,7 +19,6 @@ import (
 	"postraft/cluster/trust"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/keyring"
 )
 
 // A Report is the result of Check.
@@ -58,10 +57,7 @@ func Check(ctx context.Context, settings *Settings, loadErr error) *Report {
 	if loadErr == nil && c.unit.user != "" {
 		c.checkConfigReadable()
 	}
-	c.checkCredentials()
-	c.checkDirectories()
-	c.checkRequiredPaths()
-	c.checkListenAddresses()
+	c.checkStart()
 	c.checkNodeAddresses(ctx)
 	c.checkSockets(ctx)
 	c.checkVoters()
@@ -110,17 +106,11 @@ func (c *checker) listSettings() {
 	})
 }
 
-// checkCredentials checks the secret file and the node's certificates.
-func (c *checker) checkCredentials() {
-	secrets, err := keyring.ReadFile(c.settings.secretFile)
-	if err != nil {
-		c.add(err)
-		// Any secret will do to check the certificates.
-		secrets = trust.Secrets{trust.NewSecret()}
-	}
+// checkCertificates checks the node's certificates.
+func (c *checker) checkCertificates() {
 	identity, err := trust.New(trust.Config{
 		ID:      c.settings.Node.Name + "/check",
-		Secrets: secrets,
+		Secrets: trust.Secrets{trust.NewSecret()}, // Any secret will do.
 		Files:   c.settings.Node.Certificates,
 	})
 	if err != nil {
@@ -140,21 +130,23 @@ func (c *checker) checkCredentials() {
 func (c *checker) checkDirectories() {
 	dataDir := c.settings.Node.DataDir
 	c.checkCreatable("data_dir", dataDir)
-	_, err := store.Dir(dataDir).ReadID(c.settings.Node.Name)
-	if !errors.Is(err, fs.ErrPermission) { // checkCreatable has reported that
-		c.add(err)
-	}
-
-	runDir := c.settings.runDir
-	c.checkCreatable("run_dir", runDir)
-	if _, err := os.Stat(runDir); err == nil {
-		c.add(checkRunDirOwner(runDir))
-	}
-
+	c.checkServerID(store.Dir(dataDir))
+	c.checkCreatable("run_dir", c.settings.runDir)
 	if c.settings.snapshotDir != "" {
 		c.checkWritable("snapshot_dir", c.settings.snapshotDir)
 	}
-	c.add(RefuseFormat0(dataDir))
+}
+
+// checkServerID checks that the data directory belongs to this node. Once the node has had the tables, it must have an ID.
+func (c *checker) checkServerID(dir store.Dir) {
+	readID := dir.ReadID
+	if dir.Has(store.ReadyMark) && !c.settings.reset {
+		readID = dir.RequireID
+	}
+	_, err := readID(c.settings.Node.Name)
+	if !errors.Is(err, fs.ErrPermission) { // checkCreatable has reported that
+		c.add(err)
+	}
 }
 
 // checkCreatable checks that the agent can write to dir, or can create it.

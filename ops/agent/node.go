@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,35 +42,47 @@ const (
 	diskErrorsPerLog  = 120
 )
 
-// openNode starts the node. It does not touch a data directory that has a newer format.
+// openNode starts the node. checkDataFormat must have accepted the data directory.
 func (a *agent) openNode(ctx context.Context) error {
-	dir := a.settings.Node.DataDir
-	writer := a.options.Version
-	format := 0
-	if !a.settings.reset {
-		if err := RefuseFormat0(dir); err != nil {
-			return err
-		}
-		// Without a readable file, the defaults above apply.
-		text, _ := os.ReadFile(filepath.Join(dir, versionFile))
-		fmt.Sscan(string(text), &writer, &format)
-	}
-
-	if format > dataFormat {
-		return a.newerDataError(writer)
-	}
+	writer, format := a.settings.dataVersion()
 	a.formatAtStart = max(format, plainFormat)
 	err := a.openNodeWhenDiskWorks(ctx)
 	if errors.Is(err, fsm.ErrUnreadable) {
-		return a.newerDataError(writer)
+		return newerDataError(a.settings.Node.DataDir, cmp.Or(writer, a.options.Version), a.options.Version)
 	}
 	return err
 }
 
-// newerDataError returns the error for data that only the release writer can read.
-func (a *agent) newerDataError(writer string) error {
-	err := configError("postraft %s wrote the data in %s, and this version (%s) cannot read it",
-		writer, a.settings.Node.DataDir, a.options.Version)
+// dataVersion returns the release and the format that last wrote the data directory. Both are zero if they are unknown, or if the
+// data is to be discarded.
+func (s *Settings) dataVersion() (writer string, format int) {
+	if s.reset {
+		return "", 0
+	}
+	text, _ := os.ReadFile(filepath.Join(s.Node.DataDir, versionFile))
+	fmt.Sscan(string(text), &writer, &format)
+	return writer, format
+}
+
+// checkDataFormat returns an error if the data directory is too old or too new for this program. version may be empty.
+func (s *Settings) checkDataFormat(version string) error {
+	if s.reset {
+		return nil
+	}
+	writer, format := s.dataVersion()
+	if format > dataFormat {
+		return newerDataError(s.Node.DataDir, writer, version)
+	}
+	return RefuseFormat0(s.Node.DataDir)
+}
+
+// newerDataError returns the error for data that only the release writer can read. version is that of this program, or empty.
+func newerDataError(dir, writer, version string) error {
+	reader := "this version"
+	if version != "" {
+		reader += " (" + version + ")"
+	}
+	err := configError("postraft %s wrote the data in %s, and %s cannot read it", writer, dir, reader)
 	return err.Advise("reinstall %s, or see UPGRADING AND DOWNGRADING in postraft-operations(7)", writer)
 }
 

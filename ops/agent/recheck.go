@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+
 	"github.com/spf13/pflag"
 )
 
@@ -14,7 +16,7 @@ func (s *Settings) mirroredTables() map[string]string {
 }
 
 // fileChecker returns a function that reports the errors with which the agent would fail to start, with the same command
-// line and environment and the current configuration file. The function does not touch s, so any goroutine may call it.
+// line and environment and the current files. The function does not touch s, so any goroutine may call it.
 func (s *Settings) fileChecker() func() []error {
 	environ := s.environ
 	commandLine := map[string]string{}
@@ -35,6 +37,7 @@ func (s *Settings) fileChecker() func() []error {
 			return append(c.Errors, joined.Unwrap()...)
 		}
 		c.add(err)
+		c.Errors = append(c.Errors, restartErrors(context.Background(), c.settings)...) // Each of its waits has a time limit.
 		for _, table := range c.settings.sources {
 			c.add(table.Source.Check())
 		}

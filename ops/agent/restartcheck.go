@@ -39,41 +39,14 @@ func CheckRestart(ctx context.Context, pid int) error {
 	if err := settings.Load(process.environ); err != nil {
 		return restartError(err)
 	}
-
-	// An agent runs without these, and warns.
-	settings.http = ""
-	settings.api = ""
-	settings.snapshotDir = ""
-
-	c := &checker{
-		Report:   Report{User: userName()},
-		settings: settings,
-		unit:     readSystemdUnit(ctx, settings),
-	}
-	c.checkCredentials()
-	c.checkDirectories()
-	c.checkRequiredPaths()
-	c.checkListenAddresses()
-	c.checkUsableAddress(ctx)
-	_, err = settings.postfixInstance(ctx)
-	c.add(err)
-	if len(c.Errors) > 0 {
-		return restartError(errors.Join(c.Errors...))
+	if errs := restartErrors(ctx, settings); len(errs) > 0 {
+		return restartError(errors.Join(errs...))
 	}
 	return nil
 }
 
 func restartError(cause error) error {
 	return configError("the agent would not start again: %s", strings.ReplaceAll(cause.Error(), "\n", "; "))
-}
-
-// checkUsableAddress checks that the node has an address, even if it is not the configured one.
-func (c *checker) checkUsableAddress(ctx context.Context) {
-	node := c.settings.Node
-	err := setAddress(ctx, &node)
-	if node.GossipIP == nil {
-		c.add(err)
-	}
 }
 
 // A process describes how a running program was started.

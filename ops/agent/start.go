@@ -14,7 +14,6 @@ import (
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/keyring"
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -32,8 +31,8 @@ const (
 // open starts the node and opens the sockets in the run directory. It accepts no connections yet.
 // The caller must call close, even after an error.
 func (a *agent) open(ctx context.Context) error {
-	if _, err := keyring.ReadFile(a.settings.secretFile); err != nil {
-		return configError("%v", err)
+	if errs := a.settings.startErrors(a.options.Version); len(errs) > 0 {
+		return errs[0]
 	}
 	if err := makeRunDir(a.settings.runDir); err != nil {
 		return err

@@ -176,3 +176,9 @@ func (r *Ring) Warning() string {
 func updateAdvice(key string) string {
 	return "copy the file from an updated host, or run as root on its host: postraft keyring rotate " + key
 }
+
+// CheckState returns the error with which Load would fail because of StateFile. Unlike Load, it never writes that file.
+func (r *Ring) CheckState() error {
+	_, err := r.readOverride()
+	return err
+}

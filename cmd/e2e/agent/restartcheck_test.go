@@ -1,14 +1,17 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
+	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
@@ -77,6 +80,72 @@ func TestBadConfiguration(t *testing.T) {
 			t.Errorf("%s: exit %d, want %d and %q: %s", test.name, code, want, test.cause, output)
 		}
 		reload(test.cause)
+	}
+}
+
+// TestStartChecks_Agree ensures that "check", --check-restart and --check-config report each fault with which the start then fails.
+// As root, it runs the agent as another user.
+func TestStartChecks_Agree(t *testing.T) {
+	t.Parallel()
+	const nobody = 65534
+	dir := clitest.ShortDir(t)
+	secret, data, run := filepath.Join(dir, "secret"), filepath.Join(dir, "data"), filepath.Join(dir, "run")
+	replaceFile(t, secret, trust.NewSecret())
+	must := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(os.Chmod(dir, 0o755), os.Mkdir(data, 0o700), os.Mkdir(run, 0o755))
+
+	type fault struct {
+		cause         string
+		apply, revert func() error
+	}
+	chmod := func(path string, mode os.FileMode) func() error {
+		return func() error { return os.Chmod(path, mode) }
+	}
+	chown := func(path string, uid int) func() error {
+		return func() error { return os.Chown(path, uid, uid) }
+	}
+	state := filepath.Join(data, store.KeyringFile)
+	faults := []fault{
+		{cause: "accessible to other users", apply: chmod(secret, 0o644), revert: chmod(secret, 0o600)},
+		{cause: "world-writable", apply: chmod(run, 0o777), revert: chmod(run, 0o755)},
+		{
+			cause:  state + " is damaged",
+			apply:  func() error { return os.WriteFile(state, []byte("{"), 0o644) },
+			revert: func() error { return os.Remove(state) },
+		},
+	}
+	if os.Geteuid() == 0 {
+		must(chown(secret, nobody)(), chown(data, nobody)(), chown(run, nobody)())
+		faults = append(faults, fault{cause: "must be able to read it", apply: chown(secret, 0), revert: chown(secret, nobody)})
+	}
+
+	node := clitest.StartAgentIn(t, dir, "--bootstrap-expect", "1")
+	start := []string{"agent", "--config", os.DevNull, "--name", "n1", "--data-dir", data, "--run-dir", run, "--secret-file", secret,
+		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", ""}
+	for _, fault := range faults {
+		must(fault.apply())
+		if r := node.Run("check"); r.Code == cli.ExitOK || !strings.Contains(r.Out+r.Err, fault.cause) {
+			t.Errorf("check does not report %q: %+v", fault.cause, r)
+		}
+		for _, args := range [][]string{
+			{"agent", "--check-restart", strconv.Itoa(node.Cmd.Process.Pid)},
+			append(slices.Clone(start), "--check-config"),
+			start,
+		} {
+			child := clitest.StartChild(t, nil, args...)
+			if code := child.Exit(); code != cli.ExitConfig || child.Said(fault.cause) != nil {
+				t.Errorf("%v: exit %d, want %q: %s", args, code, fault.cause, child.Out.String())
+			}
+		}
+		must(fault.revert())
+	}
+	if r := node.Run("check"); r.Code != cli.ExitOK {
+		t.Errorf("without a fault, check gives %+v", r)
 	}
 }
 
