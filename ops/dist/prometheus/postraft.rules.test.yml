@@ -38,6 +38,8 @@ tests:
         values: 1x20
       - series: 'postraft_denials_total{job="postraft", instance="mx1", service="proxymap", table="t"}'
         values: 3x20
+      - series: 'postraft_warnings{job="postraft", instance="mx1"}'
+        values: 0x20
     promql_expr_test:
       - expr: &firing 'group by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 5m
@@ -289,6 +291,35 @@ tests:
         exp_samples:
           - {labels: '{alertname="PostraftTaskFails", instance="mx1"}', value: 1}
           - {labels: '{alertname="PostraftSnapshotTooOld", instance="mx1"}', value: 1}
+
+  - name: one clock is an hour slow, and another two seconds fast
+    interval: 1m
+    input_series:
+      - series: 'postraft_clock_offset_seconds{job="postraft", instance="mx1"}'
+        values: -3600x10
+      - series: 'postraft_clock_offset_seconds{job="postraft", instance="mx2"}'
+        values: 2x10
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PostraftClockWrong", instance="mx1"}', value: 1}
+
+  - name: mx1 has a warning for five minutes, and mx2 only during a restart
+    interval: 1m
+    input_series:
+      - series: 'postraft_warnings{job="postraft", instance="mx1"}'
+        values: 1x4 0x5
+      - series: 'postraft_warnings{job="postraft", instance="mx2"}'
+        values: 0x2 2x1 0x5
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="PostraftWarnings", instance="mx1"}', value: 1}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples: []
 
   # This alert fires after a day, which would take long to evaluate.
   - name: an upgrade is left unfinished

@@ -184,6 +184,15 @@ groups:
           summary: 'A background task for the setting {{ $labels.setting }} is failing on {{ $labels.instance }}'
           description: 'For the cause and the remedy, run postraft status on that host.'
 
+      # Some warnings last only five minutes after their cause, so this alert must not wait that long.
+      - alert: PostraftWarnings
+        expr: postraft_warnings > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: 'postraft status on {{ $labels.instance }} shows {{ $value }} warnings'
+          description: 'For their causes and remedies, run postraft status on that host or see /readyz.'
+
       - alert: PostraftVersionsDiffer
         expr: count without (instance, version, goversion) (count without (instance, goversion) (postraft_build_info)) > 1
         for: 1d
