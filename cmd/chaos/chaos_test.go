@@ -103,7 +103,11 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if len(violations) > 0 {
 		t.Logf("seed %d, the steps were:\n%s", set.seed, strings.Join(steps, "\n"))
 	}
+	if l.expiries.checked == 0 && set.duration > shortRun && len(set.faults) == 0 && !t.Failed() {
+		t.Error("no temporary entry was seen to end")
+	}
 	summary := listCounts(faults, counts)
+	summary += fmt.Sprintf("chaos: the end of %d temporary entries was checked\n", l.expiries.checked)
 	summary += fmt.Sprintf("chaos: seed %d, %v: %d operations, %d faults, %d checks, ", set.seed, rec.now().Round(time.Second),
 		rec.operations.Load(), rec.faults.Load(), rec.checks.Load()) +
 		fmt.Sprintf("%d histories too long to check, slowest recovery %v, %d violations", rec.unknown,

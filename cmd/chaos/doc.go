@@ -32,6 +32,7 @@
 //	I14  a node that was down never answers "not found" for what was written meanwhile: it answers RETRY until it has caught up
 //	I15  a node that the leader reaches never answers "not found" for what was written more than 4.5 s ago
 //	I16  a node that the leader reaches becomes ready and answers lookups, even while the fault lasts
+//	I17  with at most one wrong clock, a temporary entry ends no more than 1 s early, or 4 s late while the cluster can commit
 //
 // I15 and I16 are checked during the lasting faults (faults_lasting_test.go): slow disks, closed ports, quick restarts, a stopped
 // leader, two silent hosts and new addresses.

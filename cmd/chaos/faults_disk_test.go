@@ -93,22 +93,3 @@ func diskFaults() []fault {
 	addDiskFault("hung-sync", 4, func(*rand.Rand) (string, diskBehavior) { return "fsyncs hang", diskBehavior{hang: true} })
 	return faults
 }
-
-func clockFaults() []fault {
-	return []fault{{"clock", ofClock, 5, func(r *rand.Rand) act {
-		scale := []time.Duration{10 * time.Second, time.Hour, 36 * time.Hour, 60 * 24 * time.Hour, 3 * 365 * 24 * time.Hour}[r.IntN(5)]
-		by := randomDuration(r, -scale, scale).Truncate(time.Second)
-		who, d := randomNodes(r, 1+r.IntN(2)*r.IntN(nodeCount)), randomDuration(r, time.Second, 10*time.Second)
-		return act{fmt.Sprintf("%s wrong by %v for %v", namesOf(who), by, d), func(ctx context.Context, l *load) error {
-			var errs []error
-			for _, n := range l.pick(who) {
-				errs = append(errs, n.clock.set(by))
-			}
-			sleep(ctx, d)
-			for _, n := range l.pick(who) {
-				errs = append(errs, n.clock.set(0))
-			}
-			return errors.Join(errs...)
-		}}
-	}}}
-}

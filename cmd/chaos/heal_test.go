@@ -68,6 +68,7 @@ func (l *load) healed(ctx context.Context, whole bool) {
 	took := time.Since(began)
 	l.s.record.recovered(took)
 	l.s.record.step("healed after %v", took.Round(time.Millisecond))
+	l.expiries.resume()
 	l.s.gate.Lock()
 	defer l.s.gate.Unlock()
 	if err := until(ctx, settleTimeout, func() error { return l.equal(ctx) }); err != nil {

@@ -18,6 +18,8 @@ const (
 	linTable    = "lin"    // a few keys, which many workers write and read
 	importTable = "import" // replaced by imports
 	savedTable  = "photo"  // restored from snapshots
+
+	temporaryTable = "temporary" // entries that expire after some seconds
 )
 
 const constKeys = 1000
@@ -33,6 +35,8 @@ type load struct {
 	lin     *history
 	imports *imports
 	digests *digests
+
+	expiries expiries
 }
 
 // prepare creates the tables before the first fault.
@@ -46,7 +50,7 @@ func prepare(ctx context.Context, s *site) (*load, error) {
 	}); err != nil {
 		return nil, fmt.Errorf("create table %s: %w", constTable, err)
 	}
-	for _, name := range []string{logTable, seqTable, linTable, importTable, savedTable} {
+	for _, name := range []string{logTable, seqTable, linTable, importTable, savedTable, temporaryTable} {
 		if err := api.ChangeTable(ctx, &fsm.Create{Table: name, Type: "hash"}); err != nil {
 			return nil, fmt.Errorf("create table %s: %w", name, err)
 		}
@@ -75,6 +79,9 @@ func (l *load) run(ctx context.Context) {
 	}
 	for i := range 6 {
 		workers.Go(func() { l.useSharedKeys(ctx, i) })
+	}
+	for i := range 3 {
+		workers.Go(func() { l.useTemporaryEntries(ctx, i) })
 	}
 	workers.Go(func() { l.writeOrder(ctx) })
 	workers.Go(func() { l.readOrderConsistently(ctx) })
