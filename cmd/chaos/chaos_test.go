@@ -92,7 +92,11 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if err != nil {
 		t.Fatalf("no cluster forms: %v; logs: %s", err, logs)
 	}
-	counts := run(ctx, l, newPlan(set.seed, faults), set.duration)
+	end := set.duration
+	if set.duration > shortRun {
+		end += rec.now() // The build with clock faults can take minutes, which would leave no time for any fault.
+	}
+	counts := run(ctx, l, newPlan(set.seed, faults), end)
 	violations, steps := rec.report()
 	for _, v := range violations {
 		t.Error(v)
@@ -103,7 +107,7 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if len(violations) > 0 {
 		t.Logf("seed %d, the steps were:\n%s", set.seed, strings.Join(steps, "\n"))
 	}
-	if l.expiries.checked == 0 && set.duration > shortRun && len(set.faults) == 0 && !t.Failed() {
+	if l.expiries.checked == 0 && set.duration > shortRun && counts["clocks"] == 0 && !t.Failed() {
 		t.Error("no temporary entry was seen to end")
 	}
 	summary := listCounts(faults, counts)
@@ -128,9 +132,9 @@ func listCounts(faults []fault, counts map[string]int) (lines string) {
 	return lines
 }
 
-// run runs the load and the steps of the plan. It returns after this duration, or when an invariant was violated.
+// run runs the load and the steps of the plan. It returns at the time end of the record, or when an invariant was violated.
 // counts says how often each fault came, by name.
-func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts map[string]int) {
+func run(ctx context.Context, l *load, p *plan, end time.Duration) (counts map[string]int) {
 	counts = map[string]int{}
 	rec := l.s.record
 	working, stop := context.WithCancel(ctx)
@@ -139,7 +143,7 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts 
 	defer workers.Wait()
 	defer stop()
 	l.healed(ctx, true)
-	for i := 1; ctx.Err() == nil && rec.now() < duration; i++ {
+	for i := 1; ctx.Err() == nil && rec.now() < end; i++ {
 		s := p.next()
 		if !sleep(ctx, s.calm) {
 			break
