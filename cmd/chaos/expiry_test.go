@@ -93,7 +93,8 @@ func (c *session) putTemporary(ctx context.Context, key string) *temporaryEntry 
 	details := api.EntryDetails{Expires: lifetime.String()}
 	sent := time.Now()
 	var out outcome
-	c.timed(updateLimit, operation{what: "put for", table: temporaryTable, key: key, value: details.Expires}, func() string {
+	limit := 2 * updateLimit // The client first asks whether the agent knows temporary entries.
+	c.timed(limit, operation{what: "put for", table: temporaryTable, key: key, value: details.Expires}, func() string {
 		err := c.api.PutWithDetails(ctx, temporaryTable, []byte(key), []byte("REJECT"), details, false)
 		out = outcomeOfAPI(err)
 		return answer(out, err)
