@@ -16,7 +16,6 @@ import (
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/keyring"
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -40,8 +39,8 @@ const (
 // open starts the node and opens the sockets in the run directory. It accepts no connections yet.
 // The caller must call close, even after an error.
 func (a *agent) open(ctx context.Context) error {
-	if _, err := keyring.ReadFile(a.settings.secretFile); err != nil {
-		return configError("%v", err)
+	if errs := a.settings.startErrors(a.options.Version); len(errs) > 0 {
+		return errs[0]
 	}
 	if err := makeRunDir(a.settings.runDir); err != nil {
 		return err
@@ -102,7 +101,7 @@ func (a *agent) createJobs() {
 		a.jobs = append(a.jobs, m.Run)
 	}
 	for _, file := range a.settings.watchFiles {
-		a.jobs = append(a.jobs, a.newFileWatcher(file).Run)
+		a.jobs = append(a.jobs, func(ctx context.Context) { a.newFileWatcher(ctx, file).Run(ctx) })
 	}
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
