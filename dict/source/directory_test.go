@@ -187,6 +187,33 @@ func TestLDAP_GroupCycles(t *testing.T) {
 	}
 }
 
+// TestLDAP_LargeDynamicGroup ensures that a group above the server's size limit has all its members, or else a notice, and that the
+// other entries are read in either case.
+func TestLDAP_LargeDynamicGroup(t *testing.T) {
+	t.Parallel()
+	const users = 600
+	d := newDirectory()
+	for i := range users {
+		d.add(fmt.Sprint("u", i), fmt.Sprintf("mail: u%d@x", i), fmt.Sprintf("forward: u%d@y", i), "l: staff")
+	}
+	d.add("guest", "mail: guest@x")
+	d.add("nested", "l: staff", members("guest"))
+	d.add("all", "mail: all@x", "memberURL: ldap:///cn=site,o=x??one?(l=staff)")
+	fill := d.start(t)
+
+	const special = "query_filter = (mail=%s)\nspecial_result_attribute = member, memberURL\n"
+	entries, reading := readSite(t, fill, special+"result_attribute =\nleaf_result_attribute = mail")
+	if count := strings.Count(entries["all@x"], "@"); count != users+1 || len(reading.Notices) > 0 {
+		t.Errorf("the group has %d members, want %d; notices %q", count, users+1, reading.Notices)
+	}
+
+	// The server cannot search for substrings of forward.
+	entries, reading = readSite(t, fill, special)
+	if entries["u599@x"] != "u599@y" || entries["all@x"] == "" || !strings.Contains(strings.Join(reading.Notices, ""), "lacks members") {
+		t.Errorf("a user is %q, and the group has %d bytes; notices %q", entries["u599@x"], len(entries["all@x"]), reading.Notices)
+	}
+}
+
 // TestLDAP_Probe ensures that the test keys for a comparison include those that the source itself misses.
 func TestLDAP_Probe(t *testing.T) {
 	t.Parallel()

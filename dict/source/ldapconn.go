@@ -77,7 +77,8 @@ func (c *ldapConn) search(query ldapQuery, controls ...ldap.Control) (*ldap.Sear
 }
 
 // searchAll returns all entries of a query. It uses pages only if it has to, because slapd may order a paged result differently
-// from the one that Postfix gets.
+// from the one that Postfix gets. If the server limits pages too, entries without any of the query's attributes may be left out.
+// With errIncomplete, it returns the entries that it could get.
 func (c *ldapConn) searchAll(query ldapQuery) ([]*ldap.Entry, error) {
 	result, err := c.search(query)
 	if err == nil {
@@ -90,7 +91,7 @@ func (c *ldapConn) searchAll(query ldapQuery) ([]*ldap.Entry, error) {
 	c.pagingMu.Lock()
 	defer c.pagingMu.Unlock()
 	var entries []*ldap.Entry
-	err = c.scan(query, nil, func(entry *ldap.Entry) error {
+	err = c.scan(query, query.attributes, func(entry *ldap.Entry) error {
 		entries = append(entries, entry)
 		return nil
 	})

@@ -137,6 +137,11 @@ func (g *groupExpander) resolve(reference string) ([]*ldapResult, error) {
 	case ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidDNSyntax, ldap.LDAPResultReferral, ldap.ErrorFilterCompile):
 		g.skip(reference, err)
 		return nil, nil
+	case errors.Is(err, errIncomplete):
+		// Without the group, its mail would bounce. With an error, no other entry would be synchronized.
+		g.conn.file.notice("a group lacks members, because the server does not return them all, whereas Postfix defers its mail: "+
+			"%s; postraft source check names the group's URL", limitAdvice)
+		g.conn.file.remark("the server returns only %d of the members in %q", len(entries), reference)
 	case err != nil:
 		return nil, fmt.Errorf("read the members of a group: %w", err)
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -160,8 +161,12 @@ func (s *ldapScan) search(query ldapQuery, controls ...ldap.Control) (*ldap.Sear
 	return result, searchErr
 }
 
+// errIncomplete means that no way around a limit of the server has worked.
+var errIncomplete = errors.New("the server does not return all entries")
+
+const limitAdvice = `remove its size limit for bind_dn, in slapd with limits dn.exact="BIND_DN" size.prtotal=unlimited`
+
 // withLimitAdvice explains a server limit. It does not wrap the error, because callers must not try to work around it again.
 func withLimitAdvice(err error) error {
-	return fmt.Errorf("the server does not return all entries (%v): remove its size limit for bind_dn, "+
-		"in slapd with limits dn.exact=\"BIND_DN\" size.prtotal=unlimited", err)
+	return fmt.Errorf("%w (%v): %s", errIncomplete, err, limitAdvice)
 }

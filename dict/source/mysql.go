@@ -128,31 +128,12 @@ func defaultMySQLSocket() string {
 // addRows adds all rows of a query. Keys lose their trailing spaces if the server ignores those in comparisons, because Postfix
 // then finds the row without them.
 func (f *file) addRows(ctx context.Context, db *sql.DB, query string, add addFunc) error {
-	rows, err := db.QueryContext(ctx, query)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	if err != nil {
-		return err
-	}
-	if len(columns) < 2 {
-		return errOneColumn
-	}
+	var columns int
+	ignoresSpaces := sync.OnceValues(func() (bool, error) { return ignoresTrailingSpaces(ctx, db, query, columns) })
 
-	row := make([]sql.RawBytes, len(columns))
-	destinations := make([]any, len(columns))
-	for i := range row {
-		destinations[i] = &row[i]
-	}
-	ignoresSpaces := sync.OnceValues(func() (bool, error) { return ignoresTrailingSpaces(ctx, db, query, len(columns)) })
-
-	for rows.Next() {
-		if err := rows.Scan(destinations...); err != nil {
-			return err
-		}
-		key := []byte(row[0])
+	return f.queryText(ctx, db, query, func(row [][]byte) error {
+		columns = len(row)
+		key := row[0]
 		if bytes.HasSuffix(key, []byte(" ")) {
 			ignored, err := ignoresSpaces()
 			if err != nil {
@@ -167,13 +148,8 @@ func (f *file) addRows(ctx context.Context, db *sql.DB, query string, add addFun
 				return err
 			}
 		}
-	}
-
-	// This also uncovers the error of a procedure that fails after its rows.
-	for rows.NextResultSet() {
-		f.notice(severalResults)
-	}
-	return rows.Err()
+		return nil
+	})
 }
 
 // ignoresTrailingSpaces reports whether the server ignores trailing spaces when it compares the first column of a query. That

@@ -75,9 +75,9 @@ func (f *file) addResults(results *pgconn.MultiResultReader, add addFunc) error 
 
 // pgsqlConfig returns what a word of hosts means: a URI, a host, or a directory with a socket.
 func (f *file) pgsqlConfig(host string) (*pgx.ConnConfig, error) {
-	config, err := pgx.ParseConfig(f.connectionString(host))
+	config, err := parseConnectionString(f.connectionString(host))
 	if err != nil {
-		return nil, errors.New("cannot parse hosts, user, password or dbname") // err may have the password
+		return nil, err
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	// pgx sends the keywords of libpq that it does not know to the server, which refuses them by name. These change no answer.
@@ -105,19 +105,25 @@ func (f *file) connectionString(host string) string {
 	}
 	for _, setting := range [][2]string{{"host", name}, {"port", port}, {"user", f.settings["user"]},
 		{"password", f.settings["password"]}, {"dbname", dbname}} {
-		switch keyword, value := setting[0], setting[1]; {
-		case value == "":
-		case isPgURI(text):
-			separator := "?"
-			if strings.Contains(text, "?") {
-				separator = "&"
-			}
-			text += separator + keyword + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
-		default:
-			text += " " + keyword + "='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value) + "'"
-		}
+		text = withKeyword(text, setting[0], setting[1])
 	}
 	return text
+}
+
+// withKeyword returns a connection string in which a keyword has the given value, unless that is empty.
+func withKeyword(text, keyword, value string) string {
+	switch {
+	case value == "":
+		return text
+	case isPgURI(text):
+		separator := "?"
+		if strings.Contains(text, "?") {
+			separator = "&"
+		}
+		return text + separator + keyword + "=" + strings.ReplaceAll(url.QueryEscape(value), "+", "%20")
+	default:
+		return text + " " + keyword + "='" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value) + "'"
+	}
 }
 
 // isUnconvertible reports whether the client's encoding lacks a character of a row.

@@ -139,6 +139,15 @@ func TestSource_MySQLParameters(t *testing.T) {
 		{lines: "user = strict", refused: "requires TLS, since the server does not offer it"},
 	}...)
 
+	f.exec("CREATE TABLE box (id INT(4) ZEROFILL, big BIGINT(9) ZEROFILL, f FLOAT, fixed DOUBLE(9,3), y YEAR, d DECIMAL(5,2))",
+		"INSERT INTO box VALUES (42, 7, 16777216, 1.5, 0, 2.5)",
+		"CREATE PROCEDURE boxes() SELECT id, big FROM box")
+	f.compare(t, []sqlCase{
+		{lines: both("'1024' * 1048576, 1e15, 1e14, 1e-5, -1.5e-20, ROUND(1e0, 2), ~0, NULL, TRUE")},
+		{lines: "query = SELECT * FROM box WHERE '%s' = 'bare'\ndump_query = SELECT 'bare', box.* FROM box"},
+		{lines: "dump_query = CALL boxes()", want: "0042\t000000007"},
+	}...)
+
 	ca := testkit.NewCA(t)
 	cert, key := f.certificate(ca)
 	signer, err := os.ReadFile(ca.Issue("any", nil).CA)
@@ -211,7 +220,9 @@ func TestSource_PgSQLParameters(t *testing.T) {
 		"CREATE DATABASE ascii ENCODING SQL_ASCII TEMPLATE template0",
 		"CREATE FUNCTION find(text) RETURNS SETOF text LANGUAGE sql AS 'SELECT goto FROM alias WHERE address = $1 ORDER BY 1'")
 	f.compare(t, f.common()...)
-	uri := "postgresql://" + url.UserPassword("mail", clitest.ServerPassword).String() + "@" + f.address
+	login := url.UserPassword("mail", clitest.ServerPassword).String()
+	uri := "postgresql://" + login + "@" + f.address
+	hostless := "postgresql://" + login + "@/postgres?port=" + f.port()
 	const bytes = "\nquery = SELECT E'\\303\\251' WHERE 'bare' = '%s'\ndump_query = SELECT 'bare', E'\\303\\251'"
 	f.compare(t, []sqlCase{
 		{lines: "dbname = ascii" + bytes},
@@ -225,6 +236,11 @@ func TestSource_PgSQLParameters(t *testing.T) {
 		{lines: "dbname = " + uri + "/postgres\nuser =\npassword ="},
 		{lines: "hosts = unix:" + f.dir + "\ndbname = dbname=postgres port=" + f.port()},
 		{lines: "hosts = " + uri + "/latin " + uri + "/postgres"}, // the query fails on the first
+		{lines: "hosts = " + uri + "/postgres?hostaddr=127.0.0.1"},
+		{lines: "hosts = " + hostless + "&host=" + f.dir + "/none&hostaddr=127.0.0.1"},
+		{lines: "hosts = " + hostless + "&host=" + f.dir + "/a%2C" + f.dir + "/b&hostaddr=127.0.0.1%2C127.0.0.1"},
+		{lines: "hosts = unix:" + f.dir + "/none\ndbname = dbname=postgres hostaddr=127.0.0.1 port=" + f.port()},
+		{lines: "hosts = " + uri + "/postgres?hostaddr=none", refused: "hostaddr"},
 		{lines: "query =\nselect_function = find"},
 		{lines: "dump_query = SET search_path = public; SELECT address, goto FROM alias"},
 		{lines: "dump_query = SELECT 'a', 'b'; SELECT 'c', 'd'", notice: "several", want: "a\tb"},
