@@ -43,6 +43,8 @@ type Node struct {
 	tasks     sync.WaitGroup
 	done      chan struct{} // closed when the node has ended
 
+	watched atomic.Pointer[[]WatchedFile] // of this node
+
 	leaderIndex *leaderIndex // for CatchUp
 	agreed      atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it
 }
@@ -78,6 +80,7 @@ func Open(cfg Config) (*Node, error) {
 	p.report.Store(&report{AllWatched: cfg.WatchedFiles})
 	p.ctx, p.cancel = context.WithCancelCause(context.Background())
 	n := &Node{nodeBase: p, done: make(chan struct{})}
+	n.SetWatchedFiles(cfg.WatchedFiles)
 	err := n.start()
 	context.AfterFunc(n.ctx, n.shutdown) // Close waits for it
 	if err != nil {

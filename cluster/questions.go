@@ -19,6 +19,7 @@ const (
 	TopicUses    Topic = 18
 	TopicBoard   Topic = 19
 	TopicRelay   Topic = 20
+	TopicSources Topic = 21
 )
 
 // An Answerer returns the answer of the node n to a question, in JSON. from is the name of the node that asks.
@@ -58,6 +59,11 @@ func (n *Node) Servers() []Server {
 // ID returns the server id of the node.
 func (n *Node) ID() string {
 	return n.id
+}
+
+// ClusterID returns a random text that all nodes of the cluster share, or "" until a leader has told it.
+func (n *Node) ClusterID() string {
+	return n.disk.ClusterID()
 }
 
 // AskLeader returns what the leader, which may be this node, answers to a question of TopicLeader.

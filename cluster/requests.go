@@ -173,7 +173,7 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Releases:     n.bootstrap.releasesPledges(),
 		LeaderSilent: n.survey.isSilent(leader),
 		Cluster:      n.disk.ClusterID(),
-		Watched:      n.cfg.WatchedFiles,
+		Watched:      *n.watched.Load(),
 		Uptime:       n.uptime(),
 		Term:         n.raft.CurrentTerm(),
 		Statement:    n.lookups.statement(),

@@ -177,6 +177,9 @@ type WatchedFile struct {
 // WatchedFiles returns the watched files of all servers, as the leader has last reported them.
 func (n *Node) WatchedFiles() []WatchedFile { return n.report.Load().AllWatched }
 
+// SetWatchedFiles replaces Config.WatchedFiles. The slice must not be modified afterwards.
+func (n *Node) SetWatchedFiles(files []WatchedFile) { n.watched.Store(&files) }
+
 // Names of the events that a node counts.
 const (
 	EventDiskFailing    = event.DiskFailing    // writes began to fail

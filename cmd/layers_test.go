@@ -70,7 +70,7 @@ var layers = map[string]layerRule{
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
 	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
 
-	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/service", "internal/task"}, forbidden: web},
+	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/board", "internal/service", "internal/task"}, forbidden: web},
 	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/adopted":  {ops: []string{"api"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},

@@ -55,7 +55,7 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case exitErr != nil:
-		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, lastLine(string(stderr.tail)))
+		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, s.hideArguments(lastLine(string(stderr.tail))))
 	case looksLikeCSV:
 		return nil, fmt.Errorf("%w: output of %s: %w; the command must print postmap source text, with the line %q if it already does",
 			ErrData, s.program(), parseErr, dict.TextDirective)

@@ -27,7 +27,7 @@ func (t *Table) IsKept() bool { return t.Conflict != nil && t.Conflict.Kept }
 
 // isUnsettled reports whether the operator has yet to say which entries count.
 func (p *Plan) isUnsettled(t *Table) bool {
-	return t.Conflict != nil && !t.Conflict.Kept && !p.Options.Replace
+	return p.hasUnsettledSource(t) || t.Conflict != nil && !t.Conflict.Kept && !p.Options.Replace
 }
 
 // Compare sets the State of each shared table, and the Conflict of those that differ.
@@ -35,8 +35,11 @@ func (p *Plan) Compare(ctx context.Context, agent *client.Client) error {
 	if err := p.setStates(ctx, agent); err != nil {
 		return err
 	}
+	if err := p.compareSources(ctx, agent); err != nil {
+		return err
+	}
 	for _, t := range p.Shared() {
-		if t.State != Differs {
+		if t.State != Differs || p.hasUnsettledSource(t) {
 			continue
 		}
 		c, err := findConflict(ctx, agent, t)
@@ -117,6 +120,8 @@ func (p *Plan) CheckConflicts() error {
 		case t.State == OtherType:
 			return api.Errorf(api.Exists, "%s: the raft table %s already exists with a different type", t.Name, t.Raft).
 				Advise("nothing was changed; give it another name with --name %s=NAME", t.Name)
+		case p.hasUnsettledSource(t):
+			return api.Errorf(api.Exists, "%s: %s", t.Name, t.otherSource).Advise("nothing was changed; %s", t.otherSourceAdvice())
 		case p.isUnsettled(t):
 			return api.Errorf(api.Exists, "%s: the raft table %s has different entries: an import would add %d, change %d, remove %d: %s",
 				t.Name, t.Raft, t.Counts.Added, t.Counts.Changed, t.Counts.Removed, strings.Join(t.describeDifferences(3), "; ")).

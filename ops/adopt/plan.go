@@ -65,6 +65,8 @@ type Table struct {
 
 	chosenByName bool // the operator chose it by name, not by its parameter
 	aliases      bool // Export writes an alias file
+
+	otherSource string // set by Compare if the raft table is synchronized with another definition; describes that source
 }
 
 // Proxied reports whether all uses of the table, or some of them, have the prefix "proxy:".

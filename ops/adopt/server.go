@@ -10,9 +10,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
@@ -51,10 +54,12 @@ func sourceOfCopy(name dict.Name) (source.Source, error) {
 
 // readServer reads the entries of a source, and derives further test keys from the original file, which Postfix uses.
 func readServer(ctx context.Context, postfix proxy.Postfix, from, original source.Source) (*Source, error) {
+	start := time.Now()
 	reading, err := from.Read(ctx, dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}
+	readTime := time.Since(start)
 	probe, err := original.Probe(ctx, reading.Content)
 	if err != nil {
 		return nil, err
@@ -70,6 +75,8 @@ func readServer(ctx context.Context, postfix proxy.Postfix, from, original sourc
 		Bytes:     reading.Bytes(),
 		note:      strings.Join(deviations, "; "),
 		copy:      from.Text,
+		server:    from,
+		readTime:  readTime,
 		extraKeys: probe.Keys,
 		notices:   slices.Concat(deviations, probe.Remarks),
 		all:       reading.All(),
@@ -106,12 +113,55 @@ func writeForGroup(path, text string, group int) error {
 	return os.Chmod(path, 0o640)
 }
 
-// addSources adds the lines for postraft.cf that synchronize raft tables from their servers.
+func (t *Table) isOnServer() bool {
+	return t.Source != nil && t.Source.Kind == SourceServer
+}
+
+// compareSources notices the raft tables that are already synchronized with another query. Equal entries prove nothing for these: a query
+// with the id of its relay may return other rows tomorrow.
+func (p *Plan) compareSources(ctx context.Context, agent *client.Client) error {
+	if !slices.ContainsFunc(p.Shared(), (*Table).isOnServer) {
+		return nil
+	}
+	states, err := agent.SourceStates(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range p.Shared() {
+		i := slices.IndexFunc(states, func(state api.SourceState) bool { return state.Table == t.Raft })
+		if i < 0 || !t.isOnServer() {
+			continue
+		}
+		differs, err := sourcesync.Table{Table: t.Raft, Source: t.Source.server}.Differs(states[i])
+		if err != nil {
+			return fmt.Errorf("compare %s with the source of the raft table %s: %w", t.Name, t.Raft, err)
+		}
+		if differs {
+			t.otherSource = fmt.Sprintf("the raft table %s is synchronized from %s on %s, which selects its entries differently",
+				t.Raft, states[i].Source, states[i].Reader)
+			t.Notes = append(t.Notes, t.otherSource+"; "+t.otherSourceAdvice())
+		}
+	}
+	return nil
+}
+
+// hasUnsettledSource reports whether the raft table has another source, which the operator has not accepted.
+func (p *Plan) hasUnsettledSource(t *Table) bool {
+	return t.otherSource != "" && !p.Options.Keep
+}
+
+func (t *Table) otherSourceAdvice() string {
+	return fmt.Sprintf("give this table another name with --name %s=NAME, or let Postfix use the entries of that source with --keep", t.Name)
+}
+
+// addSources adds the lines for postraft.cf that synchronize raft tables from their servers, and says how soon they do.
 func addSources(s *Steps, tables []*Table) {
-	var lines []string
+	var lines, delays []string
 	for _, t := range tables {
-		if t.Source != nil && t.Source.Kind == SourceServer {
+		if t.isOnServer() && t.otherSource == "" {
 			lines = append(lines, "    "+t.Raft+"="+t.Name.Type+":"+t.Source.File)
+			delay := sourcesync.IntervalFor(t.Source.readTime) + t.Source.readTime.Round(time.Second)
+			delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.Raft))
 		}
 	}
 	if lines == nil {
@@ -119,5 +169,9 @@ func addSources(s *Steps, tables []*Table) {
 	}
 	s.PostraftCF = append(s.PostraftCF, "source =")
 	s.PostraftCF = append(s.PostraftCF, lines...)
-	s.Notes = append(s.Notes, "if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
+	s.Notes = append(s.Notes,
+		"if postraft.cf already has a source line, add these tables to it: only the last one takes effect",
+		"one relay with the source line is enough; others that have it take over when that one fails",
+		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+
+			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))
 }

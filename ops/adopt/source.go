@@ -11,9 +11,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/dict/source"
 	"postraft/proxy"
 )
 
@@ -37,6 +39,9 @@ type Source struct {
 
 	note string // for the operator
 	copy string // text of File, which does not exist yet; only for SourceServer
+
+	server   source.Source // as the agent will read it; only for SourceServer
+	readTime time.Duration // of the server
 
 	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
 	notices  []string // see source.Reading

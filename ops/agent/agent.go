@@ -25,7 +25,6 @@ import (
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/monitor"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
@@ -71,6 +70,8 @@ type agent struct {
 	sources  *sourcesync.Syncer
 	postfix  postfix.Host
 
+	tableJobs *tableJobs
+
 	// These are set by open. After a failed open, some are still zero.
 	formatAtStart int // of the data directory
 	node          tables.Node
@@ -78,14 +79,14 @@ type agent struct {
 	adopted       *adopted.Tracker
 	board         *board.Board
 	service       *service.Service
+	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server
 	certificate   apicert.Certificate // of the HTTPS API
 	proxy         *proxy.Server
 	handoff       net.Listener // accepts front ends
 	frontEnds     *master.FrontEnds
 	sockets       []*socketService
-	instance      proxy.Instance // the last answer of postconf(1)
-	mirrors       []*mirror.Mirror
+	instance      proxy.Instance  // the last answer of postconf(1)
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 
@@ -150,6 +151,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 			StateFile: store.Dir(settings.Node.DataDir).Path(store.KeyringFile),
 			Logger:    log,
 		},
+		tableJobs:      newTableJobs(settings),
 		serviceReadyCh: make(chan struct{}),
 		failedCh:       make(chan error, 1),
 	}

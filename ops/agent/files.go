@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/private"
 	"postraft/ops/api"
@@ -27,13 +28,13 @@ const adoptedCheckInterval = 2 * time.Second
 
 // newFileWatcher returns the watcher for one watch_file. It keeps the digest of its last import in
 // the data directory.
-func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
+func (a *agent) newFileWatcher(settings *Settings, file watchedFile, warnings *task.Warnings) *filewatch.Watcher {
 	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
 	digest, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
 	}
-	format, _ := a.settings.watchFormat(file.table) // validated by Load
+	format, _ := settings.watchFormat(file.table) // validated by Load
 	return &filewatch.Watcher{
 		Table:   file.table,
 		Path:    file.path,
@@ -43,11 +44,11 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 		Budget:  a.budget,
 		To: client.ChangeLimit{
 			Importer: a.service.Session(service.Job()),
-			Percent:  a.settings.watchMaxChange,
+			Percent:  settings.watchMaxChange,
 		},
 		Poll:     a.options.WatchPoll,
 		Logger:   a.log,
-		Warnings: a.warnings,
+		Warnings: warnings,
 
 		// The migration counts as an import, so a change since then is not mistaken for an outdated copy.
 		ImportedDigest: cmp.Or(string(digest), a.adopted.Digest(file.table, file.path)),
@@ -55,12 +56,21 @@ func (a *agent) newFileWatcher(file watchedFile) *filewatch.Watcher {
 	}
 }
 
+// clusterWatchedFiles returns the watched files as the node of the given name reports them to the others.
+func (s *Settings) clusterWatchedFiles(node string) []cluster.WatchedFile {
+	var files []cluster.WatchedFile
+	for _, file := range s.watchFiles {
+		files = append(files, cluster.WatchedFile{Node: node, Table: file.table, Path: file.path})
+	}
+	return files
+}
+
 func (a *agent) openAdoptedFiles() *adopted.Tracker {
 	return adopted.Open(adopted.Config{
 		StateFile:   filepath.Join(a.settings.Node.DataDir, "adopted.json"),
 		Logger:      a.log,
 		TableDigest: a.tableDigest,
-		IsManaged:   a.settings.managesFile,
+		IsManaged:   func(file api.AdoptedFile) bool { return a.tableJobs.currentSettings().managesFile(file) },
 	})
 }
 

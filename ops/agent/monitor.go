@@ -46,9 +46,7 @@ func (a *agent) Status() api.Status {
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {
 		status.Aliases = append(status.Aliases, api.Alias{Name: name, Table: aliases[name]})
 	}
-	for _, mirror := range a.mirrors {
-		status.Mirrors = append(status.Mirrors, mirror.State())
-	}
+	status.Mirrors = a.tableJobs.mirrorStates()
 	status.Sources = a.sources.States()
 	if a.autosave != nil {
 		state := a.autosave.State()

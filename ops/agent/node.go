@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"time"
 
@@ -139,7 +138,7 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 	config.Secrets = secrets
 	config.Version = a.options.Version
 	config.Logger = a.log
-	config.Lead = a.lead
+	config.Lead = tables.Leader{}.Lead
 	config.Answerers = map[cluster.Topic]cluster.Answerer{
 		cluster.TopicKeyring: a.keyring.Answer,
 		cluster.TopicLeader:  a.sources.Answer,
@@ -147,10 +146,10 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 	}
 	config.Handlers = map[cluster.Topic]cluster.Handler{
 		cluster.TopicBoard: a.onceOpen(func() cluster.Handler { return a.board.Answer }),
+
+		cluster.TopicSources: a.onceOpen(func() cluster.Handler { return a.coordinator.Answer }),
 	}
-	for _, file := range a.settings.watchFiles {
-		config.WatchedFiles = append(config.WatchedFiles, cluster.WatchedFile{Node: config.Name, Table: file.table, Path: file.path})
-	}
+	config.WatchedFiles = a.settings.clusterWatchedFiles(config.Name)
 	return config
 }
 
@@ -187,20 +186,6 @@ func isDiskError(err error) bool {
 		return false
 	}
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
-// lead runs the leader's jobs until ctx ends with the leadership.
-func (a *agent) lead(ctx context.Context, node *cluster.Node) {
-	var jobs sync.WaitGroup
-	jobs.Go(func() { tables.Leader{}.Lead(ctx, node) })
-
-	// The node can win an election before cluster.Open has returned.
-	select {
-	case <-a.serviceReadyCh:
-		a.sources.Lead(ctx, a.service)
-	case <-ctx.Done():
-	}
-	jobs.Wait()
 }
 
 // answerTableUses tells another node which Postfix services on this relay use a table.

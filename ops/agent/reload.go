@@ -11,6 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/task"
+	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 
@@ -22,10 +23,20 @@ type reloadable struct {
 	readMaps      string
 	writeMaps     string
 	approveRaft   bool
+
+	watchFiles      []watchedFile
+	watchOptions    []watchOption
+	watchMaxChange  float64 // percent; 0 means no limit
+	mirrors         []mirrorSetting
+	sources         []sourcesync.Table
+	sourceIntervals []sourceInterval
 }
 
 // reloadableFlags names the flags of the fields of reloadable.
-var reloadableFlags = []string{"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft"}
+var reloadableFlags = []string{
+	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft",
+	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval",
+}
 
 // reload handles SIGHUP. After an error, the previous values stay in effect, and the status has a
 // warning until a reload succeeds.
@@ -93,6 +104,10 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 		SocketApproval: settings.ownReadApproval(),
 	})
 	a.approveTables(settings)
+
+	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
+	a.tableJobs.configure(settings)
+	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
 }
 
 // reload returns new settings from the same command line and environment, and from the current

@@ -11,7 +11,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/apicert"
-	"postraft/ops/sourcesync"
 )
 
 // Settings are the settings of an agent, as postraft.cf(5) describes them. Each one is a flag in
@@ -38,13 +37,6 @@ type Settings struct {
 	passthroughRead   string
 	passthroughWrite  string
 	mailVersion       string
-
-	watchFiles      []watchedFile
-	watchOptions    []watchOption
-	watchMaxChange  float64 // percent; 0 means no limit
-	mirrors         []mirrorSetting
-	sources         []sourcesync.Table
-	sourceIntervals []sourceInterval
 
 	http           string // ADDR:PORT; empty means off
 	api            string // ADDR:PORT; empty means off
@@ -186,7 +178,7 @@ func (s *Settings) addTableFlags() {
 	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:PATH", parseSource), "source",
 		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
-		"interval between syncs of all sources, or of the source of TABLE (default: 1m; repeatable)")
+		"interval between syncs of all sources, or of the source of TABLE (default: 1m, and down to 2s for SQL and LDAP; repeatable)")
 }
 
 func (s *Settings) addPostfixFlags() {

@@ -11,7 +11,6 @@ import (
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
@@ -63,9 +62,10 @@ func (a *agent) open(ctx context.Context) error {
 		Adopted: a.adopted,
 		Budget:  a.budget,
 
-		Mirrors:       a.settings.mirroredTables(),
+		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		CheckSettings: a.settings.fileChecker(),
 	})
+	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)
 
 	a.reportReload()
@@ -78,24 +78,8 @@ func (a *agent) open(ctx context.Context) error {
 
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
-	a.jobs = append(a.jobs, func(ctx context.Context) { a.sources.Run(ctx, a.node.Node) })
 	a.jobs = append(a.jobs, a.board.Run, a.checkAdoptedFiles)
-	for _, setting := range a.settings.mirrors {
-		m := &mirror.Mirror{
-			Table:     setting.table,
-			Target:    setting.target,
-			Aliases:   setting.aliases,
-			Node:      mirror.NodeSource{Node: a.node},
-			ConfigDir: a.settings.postfixConfig,
-			Logger:    a.log,
-			Warnings:  a.warnings,
-		}
-		a.mirrors = append(a.mirrors, m)
-		a.jobs = append(a.jobs, m.Run)
-	}
-	for _, file := range a.settings.watchFiles {
-		a.jobs = append(a.jobs, a.newFileWatcher(file).Run)
-	}
+	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
 			Dir:      a.settings.snapshotDir,

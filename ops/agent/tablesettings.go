@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -18,8 +19,6 @@ import (
 
 // This file parses the settings that connect raft tables to something else: alias, mirror,
 // watch_file, watch_option, source and source_interval.
-
-const defaultSourceInterval = time.Minute
 
 // splitPair splits NAME=VALUE at the "=" that find returns, which is strings.Index or
 // strings.LastIndex. The word may be in braces, and may then contain white space.
@@ -189,17 +188,16 @@ func parseSourceInterval(word string) (sourceInterval, error) {
 
 // sourceTables returns the tables that are synchronized from a source, with their intervals.
 func (s *Settings) sourceTables() []sourcesync.Table {
-	intervals := map[string]time.Duration{"": defaultSourceInterval}
+	intervals := map[string]time.Duration{}
 	for _, interval := range s.sourceIntervals {
 		intervals[interval.table] = interval.every
 	}
 	tables := slices.Clone(s.sources)
 	for i := range tables {
-		every, hasOwn := intervals[tables[i].Table]
-		if !hasOwn {
-			every = intervals[""]
-		}
-		tables[i].Every = every
+		every := cmp.Or(intervals[tables[i].Table], intervals[""])
+		tables[i].Every = cmp.Or(every, sourcesync.DefaultInterval)
+		// The time that a command takes says little about its cost: it may call a service with a quota.
+		tables[i].IsAdaptive = every == 0 && tables[i].Source.IsServer()
 	}
 	return tables
 }

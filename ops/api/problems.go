@@ -23,6 +23,7 @@ const (
 	UnapprovedTable     ProblemKind = "unapproved-table"      // proxy_read_maps or proxy_write_maps lacks the table
 	UnusableTable       ProblemKind = "unusable-table"        // a daemon cannot use the table where main.cf names it
 	InvalidConfig       ProblemKind = "invalid-config"        // any other fault of postraft.cf, main.cf or master.cf
+	FailingSource       ProblemKind = "failing-source"        // a table is not synchronized, or nodes disagree about its source
 )
 
 // A Problem is a fault in the tables or the configuration that makes mail bounce, wait or escape a rule.

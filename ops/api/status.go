@@ -91,10 +91,13 @@ type SourceState struct {
 	Table   string    `json:"table"`
 	Source  string    `json:"source"`
 	Every   string    `json:"every"`          // interval between syncs
-	Since   time.Time `json:"since"`          // when the node became the leader
-	Read    time.Time `json:"read,omitzero"`  // start of this leader's last successful sync
+	Since   time.Time `json:"since"`          // since when the node follows the state; on the leader, since its election
+	Read    time.Time `json:"read,omitzero"`  // start of the reader's last successful sync
 	Entries int       `json:"entries"`        // number of entries in that sync
 	Error   string    `json:"error,omitzero"` // why later syncs have failed
+
+	Reader     string `json:"reader,omitzero"`     // name of the node that reads the source
+	Definition string `json:"definition,omitzero"` // an opaque digest of the definition in effect
 }
 
 // SnapshotState describes the automatic snapshots of a node.

@@ -137,7 +137,7 @@ func importQuery(opts tables.ImportOptions) url.Values {
 	return query
 }
 
-// SourceStates returns the leader's view of all tables that are synchronized from a source.
+// SourceStates returns the state of all tables that are synchronized from a source.
 func (c *Client) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	return call[[]api.SourceState](ctx, c, request{path: apiPath("sources")})
 }

@@ -7,7 +7,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -22,69 +21,63 @@ const (
 
 // A loss is a sync that has removed more than lossPercent of a table.
 type loss struct {
-	table   string
-	failure task.Failure
-	at      time.Time
+	result tables.ImportResult
+	until  time.Time
 }
 
-// A lossTracker maintains the warnings about losses. It is safe for concurrent use.
+// A lossTracker remembers the recent losses. The zero value has none, and it is safe for concurrent use.
 //
 // It keeps at most two per table: the newest, and the oldest, whose previous version still has the
 // entries from before all losses.
 type lossTracker struct {
-	warnings *task.Warnings
-
 	mu     sync.Mutex // guards losses
 	losses []loss     // oldest first
 }
 
-// record adds a warning if the import of a sync was a loss.
+func entriesBefore(result tables.ImportResult) int {
+	return result.Removed + result.Changed + result.Unchanged
+}
+
+// record remembers the import of a sync if it was a loss.
 func (t *lossTracker) record(result tables.ImportResult) {
-	entriesBefore := result.Removed + result.Changed + result.Unchanged
-	if result.Removed*100 <= entriesBefore*lossPercent {
+	if result.Removed*100 <= entriesBefore(result)*lossPercent {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	earlierLosses := 0
-	t.removeLocked(func(earlier loss) bool {
-		if earlier.table != result.Table {
-			return false
-		}
-		earlierLosses++
-		return earlierLosses > 1
-	})
-
-	// The failure has no Setting, because the source itself is still being synchronized.
-	failure := task.Failure{Effect: fmt.Sprintf("table %s has lost entries in version %d", result.Table, result.Version)}
-	t.losses = append(t.losses, loss{table: result.Table, failure: failure, at: time.Now()})
-
-	cause := api.Errorf(api.BadData, "a sync from its source removed %d of %d entries", result.Removed, entriesBefore).
-		Advise("if this was not intended, fix the source; to restore them until the next sync: "+
-			"postraft table restore %s --at-version %d --force", result.Table, result.Was)
-	t.warnings.Report(failure, cause)
-}
-
-// expire clears the warnings that are older than lossWarningPeriod.
-func (t *lossTracker) expire() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.removeLocked(func(l loss) bool {
-		return time.Since(l.at) >= lossWarningPeriod
-	})
-}
-
-// removeLocked calls shouldRemove once for each loss, oldest first, and removes the selected losses
-// together with their warnings.
-func (t *lossTracker) removeLocked(shouldRemove func(loss) bool) {
 	var kept []loss
-	for _, l := range t.losses {
-		if shouldRemove(l) {
-			t.warnings.Report(l.failure, nil)
-		} else {
-			kept = append(kept, l)
+	hasOldest := false
+	for _, earlier := range t.losses {
+		isSameTable := earlier.result.Table == result.Table
+		if time.Now().Before(earlier.until) && !(isSameTable && hasOldest) {
+			kept = append(kept, earlier)
+			hasOldest = hasOldest || isSameTable
 		}
 	}
-	t.losses = kept
+	t.losses = append(kept, loss{result: result, until: time.Now().Add(lossWarningPeriod)})
+}
+
+// faults returns the losses of the last lossWarningPeriod, which have occurred on the named node.
+func (t *lossTracker) faults(node string) []fault {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var faults []fault
+	for _, l := range t.losses {
+		if !time.Now().Before(l.until) {
+			continue
+		}
+		result := l.result
+		cause := api.Errorf(api.BadData, "a sync from its source removed %d of %d entries", result.Removed, entriesBefore(result)).
+			Advise("if this was not intended, fix the source; to restore them until the next sync: "+
+				"postraft table restore %s --at-version %d --force", result.Table, result.Was)
+		// The fault has no Setting, because the source itself is still being synchronized.
+		faults = append(faults, fault{
+			Table:  result.Table,
+			Effect: fmt.Sprintf("table %s has lost entries in version %d", result.Table, result.Version),
+			Cause:  onNode(node, cause),
+			Until:  l.until,
+		})
+	}
+	return faults
 }

@@ -1,13 +1,11 @@
 package sourcesync
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -15,17 +13,16 @@ import (
 func TestSources_LossLastsADay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &lossTracker{warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
+		s := &lossTracker{}
 		for was := range uint64(3) {
 			s.record(tables.ImportResult{Table: "t", Removed: 11, Unchanged: 89, Was: was, Version: was + 1})
 			time.Sleep(time.Hour)
 		}
 		time.Sleep(20 * time.Hour)
 		for _, want := range []string{"0 --force2 --force", "2 --force", ""} {
-			s.expire()
 			got := ""
-			for _, text := range s.warnings.Texts() {
-				_, version, _ := strings.Cut(text, "--at-version ")
+			for _, loss := range s.faults("n1") {
+				_, version, _ := strings.Cut(loss.Cause.Next, "--at-version ")
 				got += version
 			}
 			if got != want {

@@ -1,10 +1,8 @@
 package sourcesync
 
 import (
-	"log/slog"
 	"testing"
 
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -21,9 +19,9 @@ func TestLossTracker_Threshold(t *testing.T) {
 		{result: tables.ImportResult{Removed: 10, Unchanged: 89, Added: 100}, want: true},
 	}
 	for _, test := range tests {
-		tracker := &lossTracker{warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
+		tracker := &lossTracker{}
 		tracker.record(test.result)
-		if got := len(tracker.warnings.List()) > 0; got != test.want {
+		if got := len(tracker.faults("n1")) > 0; got != test.want {
 			t.Errorf("%+v: got %v", test.result, got)
 		}
 	}

@@ -3,8 +3,6 @@ package sourcesync
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +12,6 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
@@ -32,29 +29,24 @@ func (t Table) syncTimeout() time.Duration {
 	return max(minSyncTimeout, t.Every)
 }
 
-// Sync implements service.Sources. It works on every node.
-func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, opts tables.ImportOptions,
+// syncHere reads a source on this node, and imports its content.
+func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
-	index := slices.IndexFunc(s.config.Tables, func(table Table) bool { return table.Table == name })
-	if index < 0 {
-		return service.Result{}, api.Errorf(api.NotFound, "the postraft.cf of this node names no source of table %s", name).
-			Advise("see: postraft source list")
-	}
-
 	for range maxSyncAttempts {
-		result, err := s.syncOnce(ctx, svc, s.config.Tables[index], opts, rows)
+		result, err := s.syncOnce(ctx, svc, own, opts, rows)
 		if !errors.Is(err, tables.ErrChanged) {
 			return result, err
 		}
 	}
 	return service.Result{}, api.Errorf(api.Retry, "the table was modified concurrently during each of %d sync attempts", maxSyncAttempts).
-		Advise("to see by whom, run: postraft history %s", name)
+		Advise("to see by whom, run: postraft history %s", own.table.Table)
 }
 
 // syncOnce reads the source once and imports its content. The error is tables.ErrChanged if another sync has
 // finished since the read started, because that may have read newer content.
-func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table, opts tables.ImportOptions,
+func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
+	table := own.table
 	timeout := table.syncTimeout()
 	tooSlow := api.Errorf(api.Retry, "timed out after %v", timeout).Advise("increase source_interval to allow more time")
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, tooSlow)
@@ -79,19 +71,19 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, table Table
 
 	opts.Type = node.TypeOf(table.Table, table.Type)
 	start := time.Now()
-	content, err := s.read(ctx, table, opts.Type, rows)
+	content, err := s.read(ctx, own, opts.Type, rows)
 	if err != nil {
 		return service.Result{}, ClassifyError(err)
 	}
-	s.reportNotices(table, content.Notices)
+	own.recordRead(time.Since(start), content.Notices)
 
 	entries := content.All()
 	if exists && table.Source.IsServer() {
-		entries, err = s.orders[table.Table].settle(ctx, orderCheck{
+		entries, err = own.order.settle(ctx, orderCheck{
 			table:    current.Permanent(),
 			reading:  content,
 			readTime: time.Since(start),
-			reread:   func() (dict.Content, error) { return s.read(ctx, table, opts.Type, new(atomic.Int64)) },
+			reread:   func() (dict.Content, error) { return s.read(ctx, own, opts.Type, new(atomic.Int64)) },
 			thorough: opts.NewVersion,
 		})
 		if err != nil {
@@ -126,8 +118,9 @@ func isSync(event tables.Event) bool {
 }
 
 // read reads the whole source of a table.
-func (s *Syncer) read(ctx context.Context, table Table, typ string, rows *atomic.Int64) (*source.Reading, error) {
-	finder := PostmapFinder(proxy.Commands(s.config.PostfixConfigDir))
+func (s *Syncer) read(ctx context.Context, own *ownSource, typ string, rows *atomic.Int64) (*source.Reading, error) {
+	table := own.table
+	finder := PostmapFinder(proxy.Commands(own.postfixConfigDir))
 	memory := s.config.Budget.NewReservation("")
 	defer memory.Release()
 	table.Source.Memory = memory
@@ -193,17 +186,4 @@ func ClassifyError(err error) error {
 	default:
 		return api.Errorf(api.Retry, "%v", err)
 	}
-}
-
-// reportNotices sets or clears the warning about settings of a source that could not be honoured. Only the
-// leader sets it, because on another node no later sync would clear it.
-func (s *Syncer) reportNotices(table Table, notices []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var err error
-	if len(notices) > 0 && s.states != nil {
-		err = api.Errorf(api.Config, "%s", strings.Join(notices, "; ")).Advise("fix that, or remove the setting from the source's file")
-	}
-	effect := "table " + table.Table + " is synchronized from " + table.Source.String() + ", but not with all of its settings"
-	s.config.Warnings.Report(task.Failure{Effect: effect}, err)
 }

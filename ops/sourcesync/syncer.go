@@ -1,31 +1,34 @@
-// Package sourcesync keeps tables equal to external sources: SQL and LDAP servers, the output of
-// commands, and tables of other postraft clusters.
+// Package sourcesync keeps tables equal to external sources: SQL and LDAP servers, the output of commands, and tables of other postraft
+// clusters.
 //
-// Only the leader synchronizes on a schedule, so a source is queried once per cluster. An operator can
-// request a sync on any node. A sync never overwrites a change that was made after it started to read;
-// it reads the source again instead. A failed sync leaves the last good version in place.
+// A sync never overwrites a change that was made after it started to read; it reads the source again instead. A failed sync leaves the
+// last good version in place.
+//
+// # Who reads a source
+//
+// A source belongs to the nodes that define it, and only one of them, its reader, synchronizes it.
+//
+//  1. Each node posts a record on the board (site.go): a digest of each definition, and how reading goes. A sync that goes as the
+//     previous one did changes no record.
+//  2. The board's hub, which is usually the leader, assigns a reader (assign.go). Every node repeats the assignments in its own record, so
+//     they outlast the hub.
+//  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader.
+//  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).
+//
+// A Syncer does the work of one node, and its Coordinator talks to the others. For nodes of earlier releases, see earlier.go.
 package sourcesync
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/tables"
 )
-
-// remoteInterval is the longest time between two steps from another cluster.
-const remoteInterval = time.Second
 
 // A Table configures the source of one table.
 type Table struct {
@@ -33,18 +36,20 @@ type Table struct {
 	Type   string // used if the table does not exist yet; empty means hash
 	Source source.Source
 
-	// Setting is the source as written in postraft.cf, including the arguments of a command. Nodes
-	// compare it to detect differing configurations.
+	// Setting is the source as written in postraft.cf, including the arguments of a command. It must not leave the host.
 	Setting string
 
 	Every time.Duration // interval between syncs
+
+	// IsAdaptive makes Every the longest interval. A source that is cheap to read is then read more often; see IntervalFor.
+	IsAdaptive bool
 }
 
 // Config is the configuration of a Syncer.
 type Config struct {
 	Tables   []Table
 	Logger   *slog.Logger
-	Warnings *task.Warnings
+	Warnings *task.Warnings // receives the faults of all sources in the cluster
 
 	// Budget limits the memory for reading sources. Nil means no limit.
 	Budget *budget.Budget
@@ -53,151 +58,63 @@ type Config struct {
 	// the default instance.
 	PostfixConfigDir string
 
-	// CompareEvery is the interval between comparisons of the nodes' configurations. Zero means ten
-	// seconds.
+	// CompareEvery is the interval at which definitions are read again, and other nodes are asked for their progress. Zero means one
+	// second.
 	CompareEvery time.Duration
 }
 
 // A Syncer synchronizes tables from their sources. It implements service.Sources and is safe for
 // concurrent use.
 type Syncer struct {
-	config Config
-	reads  readTracker
-	losses lossTracker
-	orders map[string]*orderTracker // by table
+	config      Config // Tables and PostfixConfigDir are only the initial values
+	reads       readTracker
+	losses      lossTracker
+	earlier     earlierNodes
+	coordinator atomic.Pointer[Coordinator] // nil without one
 
-	mu           sync.Mutex        // guards the fields below
-	states       []api.SourceState // parallel to config.Tables while this node leads; otherwise nil
-	leaderStates []api.SourceState // as last reported by the leader
-	peerSettings map[string]string // the configurations that other nodes have reported, by node name
+	own atomic.Pointer[map[string]*ownSource] // by table; the map is never modified
+
+	configureMu sync.Mutex // serializes Configure
 }
 
-// New returns a Syncer. It does nothing until Run and Lead are called.
+// New returns a Syncer. It synchronizes only on request, until the Coordinator from Join runs.
 func New(config Config) *Syncer {
-	orders := map[string]*orderTracker{}
-	for _, table := range config.Tables {
-		orders[table.Table] = &orderTracker{}
-	}
-	return &Syncer{
-		config:       config,
-		orders:       orders,
-		losses:       lossTracker{warnings: config.Warnings},
-		peerSettings: map[string]string{},
-	}
+	s := &Syncer{config: config}
+	s.own.Store(&map[string]*ownSource{})
+	s.Configure(config.Tables, config.PostfixConfigDir)
+	return s
 }
 
-// Lead synchronizes all tables on their schedules. It must be called when the node becomes the leader,
-// and returns when ctx ends with the leadership.
-func (s *Syncer) Lead(ctx context.Context, svc *service.Service) {
-	s.setStates(s.initialStates())
-	defer s.resign()
-	if err := svc.Node().WaitReady(ctx); err != nil {
-		return
-	}
-
-	var followers sync.WaitGroup
-	for i := range s.config.Tables {
-		followers.Go(func() { s.follow(ctx, svc, i) })
-	}
-	followers.Wait()
-
-	// A leader without sources must still count as the leader when configurations are compared.
-	<-ctx.Done()
-}
-
-// resign clears the leader's state and warnings. The next leader reports its own.
-func (s *Syncer) resign() {
-	s.setStates(nil)
-	for _, table := range s.config.Tables {
-		s.config.Warnings.Report(syncFailure(table), nil)
-		s.reportNotices(table, nil)
-	}
-}
-
-// follow synchronizes the table at an index of config.Tables until ctx ends.
-func (s *Syncer) follow(ctx context.Context, svc *service.Service, index int) {
-	table := s.config.Tables[index]
-	if table.Source.IsRemote() {
-		copier := &remoteCopier{syncer: s, service: svc, table: table}
-		copier.run(ctx, func(start time.Time, result tables.ImportResult, err error) {
-			s.recordSync(index, start, result, err)
-		})
-		return
-	}
-
-	for ctx.Err() == nil {
-		start := time.Now()
-		result, err := s.Sync(ctx, svc, table.Table, tables.ImportOptions{}, new(atomic.Int64))
-		if ctx.Err() != nil {
-			return
+// Configure replaces Config.Tables and Config.PostfixConfigDir. A source that is unchanged keeps its schedule.
+func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
+	s.configureMu.Lock()
+	defer s.configureMu.Unlock()
+	next := map[string]*ownSource{}
+	for _, table := range tables {
+		own := s.ownSources()[table.Table]
+		if own == nil || own.table != table || own.postfixConfigDir != postfixConfigDir {
+			own = &ownSource{table: table, postfixConfigDir: postfixConfigDir}
 		}
-		s.recordSync(index, start, result.Import, err)
-		task.Sleep(ctx, time.Until(start.Add(table.Every)))
+		next[table.Table] = own
 	}
+	s.own.Store(&next)
 }
 
-// recordSync publishes the outcome of a scheduled sync as the table's state and warning.
-func (s *Syncer) recordSync(index int, start time.Time, result tables.ImportResult, err error) {
-	s.config.Warnings.Report(syncFailure(s.config.Tables[index]), err)
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	state := &s.states[index]
-	if err != nil {
-		state.Error = task.Describe(err)
-		return
-	}
-	state.Error = ""
-	state.Read = start
-	state.Entries = result.Imported()
-}
-
-func syncFailure(table Table) task.Failure {
-	return task.Failure{
-		Setting: "source",
-		Effect:  fmt.Sprintf("table %s is not synchronized from %s", table.Table, table.Source),
-	}
-}
-
-// initialStates returns the state of each table before its first sync.
-func (s *Syncer) initialStates() []api.SourceState {
-	states := []api.SourceState{} // not nil, even without tables
-	for _, table := range s.config.Tables {
-		interval := table.Every
-		if table.Source.IsRemote() {
-			interval = remoteInterval
-		}
-		states = append(states, api.SourceState{
-			Table:  table.Table,
-			Source: table.Source.String(),
-			Every:  dict.FormatDuration(interval),
-			Since:  time.Now(),
-		})
-	}
-	return states
-}
-
-func (s *Syncer) setStates(states []api.SourceState) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.states = states
-}
-
-// States returns the state of each table, or nil if this node is not the leader.
-func (s *Syncer) States() []api.SourceState {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.states)
+// ownSources returns the sources that this node defines, by table.
+func (s *Syncer) ownSources() map[string]*ownSource {
+	return *s.own.Load()
 }
 
 // SourceOf implements service.Sources.
 func (s *Syncer) SourceOf(table string) (api.SourceState, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, state := range slices.Concat(s.initialStates(), s.leaderStates) {
-		if state.Table == table {
-			return state, true
+	if c := s.coordinator.Load(); c != nil {
+		if shared, isDefined := c.site.Load().sources[table]; isDefined {
+			return shared.describe(), true
 		}
 	}
-	return api.SourceState{}, false
+	if own := s.ownSources()[table]; own != nil {
+		return own.report().describe(table), true
+	}
+	state, isDefined := s.earlier.leaderSources()[table]
+	return state, isDefined
 }

@@ -251,6 +251,24 @@ func TestAdopt_Server(t *testing.T) {
 
 	follower := clitest.StartAgent(t, "--source", "alias=pgsql:"+whole+".postraft")
 	follower.Finds("alias", "two@example.com", "b@x,a@x")
+	clitest.Has(t, follower.OK("adopt", "--config-dir", site), "    alias=pgsql:"+whole, "with the next sync", "s for alias")
+
+	// Another relay has a query that returns the same rows today.
+	elsewhere := newSite(t)
+	own := filepath.Join(elsewhere, "alias.cf")
+	clitest.WriteFile(t, own, append(clitest.ReadFile(t, whole), "query = SELECT goto FROM alias WHERE address = '%s' AND active AND 2 = 2\n"...))
+	mainCF := filepath.Join(elsewhere, "main.cf")
+	clitest.WriteFile(t, mainCF, append(clitest.ReadFile(t, mainCF), "relocated_maps = pgsql:"+own+"\n"...))
+	adopt := []string{"adopt", "--config-dir", elsewhere, "--only", "pgsql:" + own}
+	for _, flags := range [][]string{{"--yes"}, {"--yes", "--replace"}} {
+		if r := follower.Run(append(adopt, flags...)...); r.Code == cli.ExitOK || !strings.Contains(r.Err, "selects its entries differently") {
+			t.Errorf("%s: %+v", flags, r)
+		}
+	}
+	if out := follower.OK(append(adopt, "--keep")...); strings.Contains(out, "source =") || !strings.Contains(out, "= proxy:raft:alias") {
+		t.Errorf("with --keep: %s", out)
+	}
+	clitest.Has(t, follower.OK(append(adopt, "--name", "pgsql:"+own+"=own")...), "    own=pgsql:"+own)
 }
 
 // TestAdopt_ServerBlanks ensures that the answers are compared for keys as Postfix asks for them: without the blanks with which

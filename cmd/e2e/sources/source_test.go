@@ -313,15 +313,3 @@ func TestSource_TLS(t *testing.T) {
 		n.Warns()
 	}
 }
-
-// TestSource_OthersDiffer ensures that the leader names voters with other sources, and that each node tells the leader's sync state.
-func TestSource_OthersDiffer(t *testing.T) {
-	t.Parallel()
-	first := clitest.StartAgent(t, "--source", "t={command:/bin/echo a b}")
-	second := clitest.JoinAgent(t, first, "--name", "n2")
-	first.Warns("the postraft.cf of n2 lists different sources than the leader's", "same sources")
-	if out := second.OK("source", "list"); !strings.Contains(out, "command:/bin/echo") {
-		t.Errorf("list at n2: %s", out)
-	}
-	second.Fails(cli.ExitNotFound, []string{"no source of table t"}, "source", "sync", "t")
-}

@@ -286,7 +286,7 @@ func (c *adoptCommand) printSteps(m *migration) {
 		c.printBlankLine()
 		c.printf("Nothing was changed. --yes %s and verifies them. The following steps come after that.", action)
 	}
-	c.printSection("Add this to postraft.cf on each relay, then reload its agent (restart it for a source):", steps.PostraftCF)
+	c.printSection("Add this to postraft.cf on each relay, then reload its agent:", steps.PostraftCF)
 	c.printSection("To switch Postfix to "+target+" (--lines change prints only these commands):", change)
 	if steps.Verify != "" {
 		c.printSection("To verify the lookups afterwards:", []string{steps.Verify})

@@ -24,7 +24,7 @@ func newSourceCommand(a *app) *cobra.Command {
 		Use:   "source",
 		Short: "Inspect and synchronize tables that come from a source",
 		Long: `A source is an SQL or LDAP server, another cluster or a program from which a table is synchronized. Sources are configured
-with "source" in postraft.cf, and the leader synchronizes them periodically.`,
+with "source" in postraft.cf, on one or more nodes. One of those, the reader, synchronizes the table periodically.`,
 		Example: "  postraft source list",
 		Args:    exactArgs(0),
 		RunE:    showHelp,
@@ -52,13 +52,13 @@ func (a *app) runSourceList(ctx context.Context, _ []string) error {
 		return a.printJSON(states)
 	}
 
-	g := newGrid("TABLE", "SOURCE", "EVERY", "READ", "ENTRIES", "STATE")
+	g := newGrid("TABLE", "SOURCE", "EVERY", "READ", "ENTRIES", "READER", "STATE")
 	for _, state := range states {
 		lastSync := dash
 		if !state.Read.IsZero() {
 			lastSync = time.Since(state.Read).Round(time.Second).String() + " ago"
 		}
-		g.add(state.Table, state.Source, state.Every, lastSync, state.Entries, describeSourceState(state))
+		g.add(state.Table, state.Source, state.Every, lastSync, state.Entries, textOrDash(state.Reader), describeSourceState(state))
 	}
 	a.printGrid(g)
 	return nil
@@ -86,8 +86,8 @@ func newSourceSyncCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sync TABLE",
 		Short: "Synchronize a table from its source now",
-		Long: `Reads the source of a table on this host, and imports the result as "table import" does. The source must be configured
-in this host's postraft.cf.`,
+		Long: `Makes the node that reads the source of a table do so now, and imports the result as "table import" does. It works on
+every node.`,
 		Example:           "  postraft source sync virtual_alias --dry-run",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,

@@ -8,9 +8,11 @@
 //
 // # Protocol
 //
-// Two nodes make their boards equal in an exchange (exchange.go). A node exchanges with the leader when it starts, when it has posted,
-// and when the leader changes. The leader exchanges with every server when its own board has changed, and otherwise now and then. Of two
+// Two nodes make their boards equal in an exchange (exchange.go). A node exchanges with the hub when it starts, when it has posted, and
+// when the leader changes. The hub exchanges with every server when its own board has changed, and otherwise now and then. Of two
 // versions of a record, the higher serial number wins.
+//
+// The hub is the leader. If that runs an earlier release, the hub is the first node by name that has a board.
 package board
 
 import (
@@ -23,6 +25,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/cluster"
@@ -59,6 +62,8 @@ type Board struct {
 
 	currentCh   chan struct{} // see WaitCurrent
 	markCurrent func()        // closes currentCh; it may be called repeatedly
+
+	lastRound atomic.Pointer[round] // see Hub; nil while there is no leader
 
 	mu        sync.Mutex // guards the fields below
 	records   map[key]record

@@ -125,33 +125,64 @@ func (b *Board) Run(ctx context.Context) {
 // A round records a successful exchange. The zero value makes the next one due.
 type round struct {
 	leader  string // server id
-	servers int    // how many were alive
+	hub     cluster.Server
+	servers int // how many were alive
 	at      time.Time
 }
 
 // nextRound makes the exchanges that are due, and returns the newest successful round.
 func (b *Board) nextRound(ctx context.Context, last round) round {
 	servers := slices.DeleteFunc(b.node.Servers(), func(server cluster.Server) bool { return !server.IsAlive })
-	position := slices.IndexFunc(servers, func(server cluster.Server) bool { return server.IsLeader })
+	position := slices.IndexFunc(servers, isLeader)
 	if position < 0 || !slices.ContainsFunc(servers, b.isSelf) {
+		b.lastRound.Store(nil)
 		return round{}
 	}
 	leader := servers[position]
 	this := round{leader: leader.ID, servers: len(servers), at: time.Now()}
 
-	switch {
-	case b.isSelf(leader) && (last.leader != this.leader || last.servers != this.servers || time.Since(last.at) >= idleInterval):
-		b.exchangeWithAll(ctx, servers)
-	case !b.isSelf(leader) && last.leader != this.leader:
-		// A leader of an earlier release refuses, and has nothing to tell.
-		if err := b.exchange(ctx, leader.ID); err != nil && !errors.Is(err, cluster.ErrRefused) {
-			return round{}
-		}
-	default:
+	// A leader tells its followers of changes. Another hub may be replaced without an election, so its followers look for themselves.
+	isPassive := last.hub.IsLeader && !b.isSelf(last.hub)
+	if last.leader == this.leader && (isPassive || last.servers == this.servers && time.Since(last.at) < idleInterval) {
 		return last
 	}
+	hub, err := b.exchangeThroughHub(ctx, leader, servers)
+	if err != nil {
+		return round{}
+	}
+	this.hub = hub
+	b.lastRound.Store(&this)
 	b.markCurrent()
 	return this
+}
+
+func isLeader(server cluster.Server) bool {
+	return server.IsLeader
+}
+
+// exchangeThroughHub exchanges with the hub, or as the hub with all servers. Nodes of earlier releases refuse an exchange.
+func (b *Board) exchangeThroughHub(ctx context.Context, leader cluster.Server, servers []cluster.Server) (cluster.Server, error) {
+	for _, hub := range append([]cluster.Server{leader}, slices.DeleteFunc(slices.Clone(servers), isLeader)...) {
+		if b.isSelf(hub) {
+			b.exchangeWithAll(ctx, servers)
+			return hub, nil
+		}
+		if err := b.exchange(ctx, hub.ID); !errors.Is(err, cluster.ErrRefused) {
+			return hub, err
+		}
+	}
+	return cluster.Server{}, errors.New("this node is not a server")
+}
+
+// Hub returns the server through which the records pass. ok is false unless this board has been compared with the hub's, or as the hub
+// with all others, since the present leader was elected.
+func (b *Board) Hub() (hub cluster.Server, ok bool) {
+	last := b.lastRound.Load()
+	if last == nil {
+		return cluster.Server{}, false
+	}
+	isCurrent := slices.ContainsFunc(b.node.Servers(), func(server cluster.Server) bool { return server.IsLeader && server.ID == last.leader })
+	return last.hub, isCurrent
 }
 
 // exchangeWithAll ignores failures, because the next round tries again.
@@ -163,7 +194,7 @@ func (b *Board) exchangeWithAll(ctx context.Context, servers []cluster.Server) {
 	exchanges.Wait()
 }
 
-// WaitCurrent returns once the board has been compared with the leader's since it was opened, or when ctx ends.
+// WaitCurrent returns once the board has been compared with the hub's since it was opened, or when ctx ends.
 func (b *Board) WaitCurrent(ctx context.Context) {
 	select {
 	case <-b.currentCh:

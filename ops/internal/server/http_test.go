@@ -133,7 +133,7 @@ func testBadInput(t *testing.T, _ *localClient, r *remote) {
 		`{"value":"x","value_base64":[]}`: "request: the field value_base64 has a JSON array",
 		`["x"]`:                           "request: the body has a JSON array instead of an object",
 		`{"value":"x"} {"value":"y"}`:     "continues after",
-		`{"value":"x"},{"value":"y"}`: "continues after",
+		`{"value":"x"},{"value":"y"}`:     "continues after",
 		`{"value_base64":"?"}`:            "value_base64",
 		`{"valeu":"x"}`:                   `json: unknown field \"valeu\"`,
 		``:                                "empty or ends too early",

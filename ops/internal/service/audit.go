@@ -163,7 +163,7 @@ func (s *Service) openRaftUsers(ctx context.Context) ([]*postfix.Instance, error
 	defer cancel()
 
 	start := time.Now()
-	instances, err := s.postfix.OpenRaftUsers(limited, slices.Collect(maps.Keys(s.mirrors)))
+	instances, err := s.postfix.OpenRaftUsers(limited, slices.Collect(maps.Keys(s.mirrors())))
 	if err != nil && len(instances) == 0 && ctx.Err() == nil {
 		s.configFailure.record(err, min(time.Since(start)*failurePauseFactor, maxFailurePause))
 	}
@@ -178,7 +178,7 @@ func (s *Service) raftTableBehind(instance *postfix.Instance, table string) stri
 		return name
 	}
 	// A mirror lags behind its table, so reading the file would miss a recipient that has just been added.
-	mirrored, isMirror := s.mirrors[bare]
+	mirrored, isMirror := s.mirrors()[bare]
 	if isMirror {
 		return mirrored
 	}

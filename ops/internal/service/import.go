@@ -176,7 +176,7 @@ func (s *Session) SyncSource(ctx context.Context, table string, opts tables.Impo
 	return s.service.sources.Sync(ctx, s.service, table, opts, rows)
 }
 
-// SourceStates returns the leader's view of all sources.
+// SourceStates returns the state of all sources in the cluster.
 func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	if err := s.Require(OperatorOnly, ""); err != nil {
 		return nil, err

@@ -36,14 +36,17 @@ import (
 // Sources manages the tables that are synchronized from external sources. Its methods are called
 // concurrently.
 type Sources interface {
-	// SourceOf returns the source of a table, as configured on this node or on the leader.
+	// SourceOf returns the source of a table, as configured on any node.
 	SourceOf(table string) (source api.SourceState, ok bool)
 
 	// Sync synchronizes a table now, and adds the number of rows read to rows as it goes.
 	Sync(ctx context.Context, s *Service, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error)
 
-	// LeaderStates returns the leader's view of all sources.
+	// LeaderStates returns the state of all sources in the cluster.
 	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
+
+	// Problems returns the current faults of all sources in the cluster, without blocking. A message may quote entries of its table.
+	Problems() api.Problems
 }
 
 // Config is the configuration of a Service. Node, Sources and Logger are required.
@@ -67,8 +70,8 @@ type Config struct {
 	// RequestLimits bound the parallel requests of tokens. The zero value means DefaultRequestLimits.
 	RequestLimits RequestLimits
 
-	// Mirrors has the raft table of each mirror, by its type:path.
-	Mirrors map[string]string
+	// Mirrors returns the raft table of each mirror, by its type:path. It may be nil.
+	Mirrors func() map[string]string
 
 	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
 	CheckSettings func() []error
@@ -88,7 +91,7 @@ type Service struct {
 	started  time.Time
 
 	// These fields serve the search for problems.
-	mirrors          map[string]string
+	mirrors          func() map[string]string
 	checkSettings    func() []error
 	auditSlotCh      chan struct{} // is full while an audit runs
 	configFailure    recentFailure
@@ -119,6 +122,9 @@ func New(config Config) *Service {
 	}
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
+	}
+	if s.mirrors == nil {
+		s.mirrors = func() map[string]string { return nil }
 	}
 	if s.postfix == nil {
 		s.postfix = &postfix.Host{}

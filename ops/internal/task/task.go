@@ -49,8 +49,22 @@ type Failure struct {
 type Warnings struct {
 	Logger *slog.Logger
 
-	mu     sync.Mutex    // guards active
+	mu     sync.Mutex    // guards the fields below
 	active []api.Warning // oldest first
+	scopes []*Warnings
+}
+
+// Scope returns the Warnings for a task that may be stopped. List includes them until remove is called.
+func (w *Warnings) Scope() (scope *Warnings, remove func()) {
+	scope = &Warnings{Logger: w.Logger}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.scopes = append(w.scopes, scope)
+	return scope, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.scopes = slices.DeleteFunc(w.scopes, func(other *Warnings) bool { return other == scope })
+	}
 }
 
 // Report records the outcome of a task's latest attempt. A non-nil err adds or updates the warning
@@ -107,7 +121,12 @@ func Describe(err error) string {
 func (w *Warnings) List() []api.Warning {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Clone(w.active)
+	list := slices.Clone(w.active)
+	for _, scope := range w.scopes {
+		list = append(list, scope.List()...)
+	}
+	slices.SortStableFunc(list, func(a, b api.Warning) int { return a.Since.Compare(b.Since) })
+	return list
 }
 
 // Texts returns the current warnings as lines for an operator, oldest first.

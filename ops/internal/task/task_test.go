@@ -63,3 +63,31 @@ func TestWarnings_Report(t *testing.T) {
 		}
 	})
 }
+
+// TestJobs_Reconcile ensures that only changed jobs are restarted, and that a job starts after its slow predecessor has ended.
+func TestJobs_Reconcile(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		eventCh := make(chan string, 10)
+		run := func(ctx context.Context, settings string) {
+			eventCh <- "+" + settings
+			<-ctx.Done()
+			time.Sleep(time.Second)
+			eventCh <- "-" + settings
+		}
+		var jobs task.Jobs[string]
+		for _, wanted := range []map[string]string{{"a": "a1"}, {"a": "a1", "b": "b1"}, {"a": "a1", "b": "b2"}, {"b": "b2"}} {
+			jobs.Reconcile(t.Context(), wanted, run)
+			time.Sleep(time.Minute)
+		}
+		jobs.Stop()
+		close(eventCh)
+
+		var events []string
+		for event := range eventCh {
+			events = append(events, event)
+		}
+		if got := strings.Join(events, " "); got != "+a1 +b1 -b1 +b2 -a1 -b2" {
+			t.Errorf("the events are %s", got)
+		}
+	})
+}

@@ -54,7 +54,7 @@ func operateKeyring(r *gate.Request) ([]keyring.Member, error) {
 	return r.Session.Keyring(r.Context(), r.Query("do"), r.Query("fingerprint"))
 }
 
-// listSources returns the leader's view of the tables that are synchronized from a source.
+// listSources returns the state of the tables that are synchronized from a source.
 func listSources(r *gate.Request) ([]api.SourceState, error) {
 	return r.Session.SourceStates(r.Context())
 }

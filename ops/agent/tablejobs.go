@@ -1,0 +1,144 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/task"
+)
+
+// tableJobs runs the mirrors and the watchers of files. A reload adds, replaces and removes them, and leaves the others undisturbed. The
+// jobs of sources are managed in the same way, by package sourcesync.
+type tableJobs struct {
+	changedCh chan struct{} // has an element if settings has changed
+
+	mu       sync.Mutex                       // guards the fields below
+	settings *Settings                        // has only the reloadable settings, and is never modified
+	mirrors  map[mirrorSetting]*mirror.Mirror // those that are running
+}
+
+// A mirrorJob has all the settings of one mirror.
+type mirrorJob struct {
+	mirrorSetting
+	postfixConfig string
+}
+
+// A watchJob has all the settings of one watched file.
+type watchJob struct {
+	watchedFile
+	options   string // only to notice a change; see Settings.watchFormat
+	maxChange float64
+}
+
+func newTableJobs(settings *Settings) *tableJobs {
+	jobs := &tableJobs{changedCh: make(chan struct{}, 1), mirrors: map[mirrorSetting]*mirror.Mirror{}}
+	jobs.configure(settings)
+	return jobs
+}
+
+// configure takes a copy of the settings, and lets runTableJobs act on them.
+func (j *tableJobs) configure(settings *Settings) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.settings = &Settings{reloadable: settings.reloadable}
+	select {
+	case j.changedCh <- struct{}{}:
+	default:
+	}
+}
+
+func (j *tableJobs) currentSettings() *Settings {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.settings
+}
+
+// runTableJobs keeps the running jobs equal to the settings until ctx ends.
+func (a *agent) runTableJobs(ctx context.Context) {
+	var mirrors task.Jobs[mirrorJob]
+	defer mirrors.Stop()
+	var watchers task.Jobs[watchJob]
+	defer watchers.Stop()
+	for {
+		select {
+		case <-a.tableJobs.changedCh:
+		case <-ctx.Done():
+			return
+		}
+		settings := a.tableJobs.currentSettings()
+		mirrors.Reconcile(ctx, settings.mirrorJobs(), a.runMirror)
+		watchers.Reconcile(ctx, settings.watchJobs(), func(ctx context.Context, job watchJob) {
+			warnings, clearWarnings := a.warnings.Scope()
+			defer clearWarnings()
+			a.newFileWatcher(settings, job.watchedFile, warnings).Run(ctx)
+		})
+	}
+}
+
+// mirrorJobs returns the mirrors by their paths.
+func (s *Settings) mirrorJobs() map[string]mirrorJob {
+	jobs := map[string]mirrorJob{}
+	for _, m := range s.mirrors {
+		jobs[m.target.Map] = mirrorJob{mirrorSetting: m, postfixConfig: s.postfixConfig}
+	}
+	return jobs
+}
+
+// watchJobs returns the watched files by their tables and paths.
+func (s *Settings) watchJobs() map[string]watchJob {
+	jobs := map[string]watchJob{}
+	for _, file := range s.watchFiles {
+		options := slices.DeleteFunc(slices.Clone(s.watchOptions), func(option watchOption) bool { return option.table != file.table })
+		jobs[file.table+"="+filepath.Clean(file.path)] = watchJob{watchedFile: file, options: fmt.Sprint(options), maxChange: s.watchMaxChange}
+	}
+	return jobs
+}
+
+func (a *agent) runMirror(ctx context.Context, job mirrorJob) {
+	warnings, clearWarnings := a.warnings.Scope()
+	defer clearWarnings()
+	m := &mirror.Mirror{
+		Table:     job.table,
+		Target:    job.target,
+		Aliases:   job.aliases,
+		Node:      mirror.NodeSource{Node: a.node},
+		ConfigDir: job.postfixConfig,
+		Logger:    a.log,
+		Warnings:  warnings,
+	}
+	a.tableJobs.addMirror(job.mirrorSetting, m)
+	defer a.tableJobs.removeMirror(job.mirrorSetting)
+	m.Run(ctx)
+}
+
+func (j *tableJobs) addMirror(setting mirrorSetting, m *mirror.Mirror) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.mirrors[setting] = m
+}
+
+func (j *tableJobs) removeMirror(setting mirrorSetting) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	delete(j.mirrors, setting)
+}
+
+// mirrorStates returns the state of each configured mirror, including those that have yet to start.
+func (j *tableJobs) mirrorStates() []api.MirrorState {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	states := []api.MirrorState{}
+	for _, setting := range j.settings.mirrors {
+		state := api.MirrorState{Table: setting.table, Target: setting.target.String()}
+		if running := j.mirrors[setting]; running != nil {
+			state = running.State()
+		}
+		states = append(states, state)
+	}
+	return states
+}

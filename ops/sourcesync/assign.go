@@ -1,0 +1,86 @@
+package sourcesync
+
+import (
+	"slices"
+)
+
+// An assignment says who reads a source, and which definition is in effect. The zero value assigns nobody.
+type assignment struct {
+	Generation uint64  `json:"generation"`        // grows with each change
+	Reader     string  `json:"reader"`            // server id
+	Digest     string  `json:"digest,omitempty"`  // empty until a sync has succeeded
+	Trouble    trouble `json:"trouble,omitempty"` // why the standbys should try to read
+}
+
+// A trouble is a lasting reason to look for another reader.
+type trouble string
+
+const (
+	noTrouble     trouble = ""
+	readerFailing trouble = "failing"
+	readerDown    trouble = "down"
+)
+
+// allows reports whether a node with the given definition may become the reader.
+func (a assignment) allows(digest string) bool {
+	return a.Digest == "" || a.Digest == digest
+}
+
+// reassign returns the assignment that a source should have, given the trouble of its present reader. These are the invariants:
+//
+//   - A reader is replaced only by a node that has just read the source, or when it no longer defines the source.
+//   - The definition in effect changes only when the reader has read with a new one, or when the reader is gone and no node has it.
+func (s sharedSource) reassign(current trouble) assignment {
+	next := s.assignment
+	reader, isAssigned := s.reader()
+	if isAssigned {
+		next.Trouble = current
+		if reader.HasRead {
+			next.Digest = reader.Digest
+		}
+		standbys := s.standbys()
+		volunteer := slices.IndexFunc(standbys, func(d definer) bool { return d.CanTakeOver && next.allows(d.Digest) })
+		if current != noTrouble && volunteer >= 0 {
+			next.Reader = standbys[volunteer].ID
+			next.Trouble = noTrouble
+		}
+	} else {
+		next = s.assignAfresh()
+	}
+
+	if next != s.assignment {
+		next.Generation = s.assignment.Generation + 1
+	}
+	return next
+}
+
+// assignAfresh chooses a reader for a source without one. If that node cannot read, it is replaced like any other.
+func (s sharedSource) assignAfresh() assignment {
+	candidates := slices.DeleteFunc(slices.Clone(s.definers), definer.isPending)
+	digest := s.assignment.Digest
+	hasDigest := func(d definer) bool { return digest != "" && d.Digest == digest }
+	switch {
+	case slices.ContainsFunc(candidates, hasDigest):
+		candidates = slices.DeleteFunc(candidates, func(d definer) bool { return !hasDigest(d) })
+	case len(candidates) == 0, digest != "" && len(candidates) < len(s.definers):
+		return s.assignment // A node that has just started may have the definition in effect.
+	default:
+		digest = ""
+	}
+	best := slices.MaxFunc(candidates, func(a, b definer) int { return a.suitability() - b.suitability() })
+	return assignment{Reader: best.ID, Digest: digest}
+}
+
+// suitability ranks the candidates. The leader is preferred because earlier releases read on the leader, so an upgrade changes nothing.
+func (d definer) suitability() int {
+	switch {
+	case d.Unusable != nil:
+		return 0
+	case !d.IsAlive:
+		return 1
+	case !d.IsLeader:
+		return 2
+	default:
+		return 3
+	}
+}

@@ -1,0 +1,195 @@
+package sourcesync
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/internal/board"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/task"
+)
+
+const (
+	// stepInterval is how soon a node acts on a new hub, a reload or the outcome of a sync.
+	stepInterval = 200 * time.Millisecond
+
+	defaultCompareInterval = time.Second
+
+	// troubleDelay is how long a reader may fail or be down before another one is sought. It covers a quick restart of the agent.
+	troubleDelay = 3 * time.Second
+)
+
+// A Coordinator agrees with the other nodes on who reads each source, and runs this node's share.
+type Coordinator struct {
+	syncer  *Syncer
+	service *service.Service
+	node    *cluster.Node
+	board   *board.Board
+	hub     func() (cluster.Server, bool) // see board.Board.Hub
+
+	site      atomic.Pointer[site] // never nil
+	readers   readerStates
+	forwarded forwardedSyncs
+
+	mu           sync.Mutex // serializes update, and guards the fields below
+	records      siteReader
+	troubleSince map[string]time.Time // by table and reader; only on the hub
+	shown        map[task.Failure]bool
+}
+
+// Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
+func (s *Syncer) Join(svc *service.Service, b *board.Board) *Coordinator {
+	return s.join(svc, b, b.Hub)
+}
+
+func (s *Syncer) join(svc *service.Service, b *board.Board, hub func() (cluster.Server, bool)) *Coordinator {
+	c := &Coordinator{
+		syncer:  s,
+		service: svc,
+		node:    svc.Node().Node,
+		board:   b,
+		hub:     hub,
+		records: siteReader{board: b},
+	}
+	c.site.Store(c.records.read())
+	s.coordinator.Store(c)
+	return c
+}
+
+// Run synchronizes the sources that are assigned to this node, until ctx ends.
+func (c *Coordinator) Run(ctx context.Context) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	asking.Go(func() { task.Every(ctx, c.syncer.compareInterval(), func() { c.askOthers(ctx) }) })
+	defer c.forwarded.stop()
+
+	var definitions task.Jobs[*ownSource]
+	defer definitions.Stop()
+	var duties task.Jobs[duty]
+	defer duties.Stop()
+	for ctx.Err() == nil {
+		changedCh := c.board.Changed()
+		definitions.Reconcile(ctx, c.syncer.ownSources(), c.watchDefinition)
+		c.update()
+		duties.Reconcile(ctx, c.duties(), c.perform)
+		select {
+		case <-changedCh:
+		case <-time.After(stepInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Syncer) compareInterval() time.Duration {
+	return cmp.Or(s.config.CompareEvery, defaultCompareInterval)
+}
+
+// askOthers fetches what is not on the board. After a failure, the previous answers remain.
+func (c *Coordinator) askOthers(ctx context.Context) {
+	hub, isKnown := c.hub()
+	switch {
+	case !isKnown:
+		return
+	case hub.IsLeader:
+		c.syncer.earlier.forgetLeader()
+	default:
+		c.syncer.askEarlierLeader(ctx, c.node)
+	}
+	if hub.ID == c.node.ID() {
+		c.askReaders(ctx)
+	} else {
+		c.readers.forgetAnswers()
+	}
+}
+
+// update posts this node's record, and brings the site and the warnings up to date.
+func (c *Coordinator) update() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.records.read()
+	own := record{
+		Sources:     map[string]sourceReport{},
+		Assignments: c.assignmentsLocked(known),
+		Faults:      append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
+	}
+	for table, source := range c.syncer.ownSources() {
+		own.Sources[table] = source.report()
+	}
+	if err := board.Post(c.board, subject, own); err != nil {
+		c.syncer.config.Logger.Error("cannot publish the state of the sources", "err", err)
+	}
+	c.site.Store(c.records.read())
+	c.showLocked(c.faults())
+}
+
+// assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the hub.
+func (c *Coordinator) assignmentsLocked(known *site) map[string]assignment {
+	hub, isSettled := c.settledHub()
+	isHub := isSettled && hub.ID == c.node.ID()
+	assignments := map[string]assignment{}
+	troubleSince := map[string]time.Time{}
+	for table, shared := range known.sources {
+		assignments[table] = shared.assignment
+		if !isHub || c.syncer.earlier.leaderReads(table) {
+			continue
+		}
+
+		current := c.troubleOf(shared)
+		if current != noTrouble && shared.assignment.Trouble == noTrouble {
+			key := table + " " + shared.assignment.Reader
+			troubleSince[key] = cmp.Or(c.troubleSince[key], time.Now())
+			if time.Since(troubleSince[key]) < troubleDelay {
+				current = noTrouble
+			}
+		}
+		assignments[table] = shared.reassign(current)
+	}
+	c.troubleSince = troubleSince
+	return assignments
+}
+
+// troubleOf returns what is wrong with the reader of a source at this moment.
+func (c *Coordinator) troubleOf(shared sharedSource) trouble {
+	reader, _ := shared.reader()
+	hasAnswered, wasAsked := c.readers.hasAnswered(reader.ID)
+	switch {
+	case !wasAsked:
+		return shared.assignment.Trouble
+	case !hasAnswered:
+		return readerDown
+	case reader.cannotRead():
+		return readerFailing
+	case reader.Failure != nil && shared.assignment.Digest == "":
+		return readerFailing // No sync has succeeded yet, so the definition of another node may be the right one.
+	default:
+		return noTrouble
+	}
+}
+
+// settledHub returns the hub, if this node knows all that it needs to act: the current assignments, and what a leader of an earlier
+// release reads itself.
+func (c *Coordinator) settledHub() (hub cluster.Server, isSettled bool) {
+	hub, isKnown := c.hub()
+	if !isKnown {
+		return cluster.Server{}, false
+	}
+	if hub.IsLeader {
+		c.syncer.earlier.forgetLeader()
+		return hub, true
+	}
+	return hub, c.syncer.earlier.hasAsked(leaderOf(c.node).ID)
+}
+
+// leaderOf returns the leader that a node knows, or the zero value.
+func leaderOf(node *cluster.Node) cluster.Server {
+	for _, server := range node.Servers() {
+		if server.IsLeader {
+			return server
+		}
+	}
+	return cluster.Server{}
+}

@@ -1,0 +1,63 @@
+package sourcesync
+
+import (
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// digestBytes is enough to tell the definitions of one table apart.
+const digestBytes = 8
+
+// digestKey returns the key for digests, or "" until the node knows its cluster. The key comes from the id of the cluster, not from its
+// secret, so that a node which is down during a rotation keeps a comparable digest.
+func (c *Coordinator) digestKey() string {
+	id := c.node.ClusterID()
+	if id == "" {
+		return ""
+	}
+	return keyedDigest(id, "definitions of sources")
+}
+
+// digestOf returns the digest of a source's definition; see source.Source.Definition.
+func digestOf(table Table, key string) (string, error) {
+	definition, err := table.Source.Definition(table.Table)
+	if err != nil {
+		return "", err
+	}
+	return keyedDigest(key, fmt.Sprintln(table.Table, cmp.Or(table.Type, dict.TypeHash), definition)), nil
+}
+
+func keyedDigest(key, text string) string {
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte(text))
+	return hex.EncodeToString(mac.Sum(nil)[:digestBytes])
+}
+
+// definitionID returns the value of api.SourceState.Definition.
+func definitionID(key, digest string) string {
+	if key == "" || digest == "" {
+		return ""
+	}
+	return key + "." + digest
+}
+
+// Differs reports whether a source is defined differently from the one that a cluster has for its table. That is unknown, and the result
+// false, if the cluster has not told its definition.
+func (t Table) Differs(existing api.SourceState) (bool, error) {
+	key, theirs, isKnown := strings.Cut(existing.Definition, ".")
+	if !isKnown {
+		return false, nil
+	}
+	ours, err := digestOf(t, key)
+	if err != nil {
+		return false, ClassifyError(err)
+	}
+	return ours != theirs, nil
+}

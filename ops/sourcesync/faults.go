@@ -1,0 +1,166 @@
+package sourcesync
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/task"
+)
+
+// sourceSetting is the task.Failure.Setting of a fault that keeps, or may keep, a table from being synchronized.
+const sourceSetting = "source"
+
+// A fault is a warning about a source. Every node shows the faults of all.
+type fault struct {
+	Table   string     `json:"table"`
+	Setting string     `json:"setting,omitempty"` // see task.Failure
+	Effect  string     `json:"effect"`
+	Cause   *api.Error `json:"cause"`
+	Until   time.Time  `json:"until,omitzero"` // when it expires, even if its node is down; zero means never
+}
+
+// faults returns the current faults of the cluster.
+func (c *Coordinator) faults() []fault {
+	known := c.site.Load()
+	faults := c.syncer.earlier.leaderFaults(known)
+	for _, table := range slices.Sorted(maps.Keys(known.sources)) {
+		if !c.syncer.earlier.leaderReads(table) {
+			faults = append(faults, known.sources[table].readerFaults()...)
+		}
+		faults = append(faults, known.sources[table].standbyFaults()...)
+	}
+	for _, posted := range known.faults {
+		if posted.Cause != nil && (posted.Until.IsZero() || time.Now().Before(posted.Until)) {
+			faults = append(faults, posted)
+		}
+	}
+	return faults
+}
+
+// failure returns why a source is not synchronized, or nil.
+func (s sharedSource) failure() *api.Error {
+	reader, isAssigned := s.reader()
+	switch {
+	case !isAssigned:
+		return nil
+	case s.assignment.Trouble == readerDown:
+		return api.Errorf(api.Config, "%s, which reads it, does not answer, and no other node has taken over", reader.Name).
+			Advise("the table keeps its entries; start that agent, or define the same source on a node that can read it")
+	case reader.Failure != nil:
+		return onNode(reader.Name, reader.Failure)
+	default:
+		return nil
+	}
+}
+
+func (s sharedSource) readerFaults() []fault {
+	reader, _ := s.reader()
+	var faults []fault
+	if cause := s.failure(); cause != nil {
+		faults = append(faults, syncFault(s.table, reader.Source, cause))
+	}
+	if reader.Notices != "" {
+		cause := api.Errorf(api.Config, "%s", reader.Notices).Advise("fix that, or remove the setting from the source's file")
+		faults = append(faults, fault{
+			Table:  s.table,
+			Effect: fmt.Sprintf("table %s is synchronized from %s, but not with all of its settings", s.table, reader.Source),
+			Cause:  onNode(reader.Name, cause),
+		})
+	}
+	return faults
+}
+
+// standbyFaults reports the nodes that define a source, but could never take over.
+func (s sharedSource) standbyFaults() []fault {
+	reader, isAssigned := s.reader()
+	if !isAssigned {
+		return nil
+	}
+	var faults []fault
+	var differing []string
+	for _, d := range s.definers {
+		switch {
+		case d.ID == reader.ID, d.isPending():
+		case d.Unusable != nil:
+			faults = append(faults, fault{
+				Table:   s.table,
+				Setting: sourceSetting,
+				Effect:  fmt.Sprintf("%s cannot use its source of table %s", d.Name, s.table),
+				Cause:   d.Unusable,
+			})
+		case !s.assignment.allows(d.Digest):
+			differing = append(differing, d.Name)
+		}
+	}
+	if len(differing) == 0 {
+		return faults
+	}
+	return append(faults, fault{
+		Table:   s.table,
+		Setting: sourceSetting,
+		Effect:  fmt.Sprintf("the source of table %s is defined differently on %s", s.table, strings.Join(differing, ", ")),
+		Cause: api.Errorf(api.Config, "the query, command or other selection of entries differs from that of %s, which reads %s for all relays",
+			reader.Name, reader.Source).
+			Advise("make the definitions equal, remove the others, or give each its own table"),
+	})
+}
+
+func syncFault(table, source string, cause *api.Error) fault {
+	return fault{
+		Table:   table,
+		Setting: sourceSetting,
+		Effect:  fmt.Sprintf("table %s is not synchronized from %s", table, source),
+		Cause:   cause,
+	}
+}
+
+// onNode returns a copy of an error that says where it has occurred.
+func onNode(name string, err *api.Error) *api.Error {
+	located := *err
+	located.Text = "on " + name + ": " + err.Text
+	return &located
+}
+
+// showLocked makes the faults the warnings of this node.
+func (c *Coordinator) showLocked(faults []fault) {
+	shown := map[task.Failure]bool{}
+	for _, f := range faults {
+		failure := task.Failure{Setting: f.Setting, Effect: f.Effect}
+		if !shown[failure] {
+			shown[failure] = true
+			c.syncer.config.Warnings.Report(failure, f.Cause)
+		}
+	}
+	for failure := range c.shown {
+		if !shown[failure] {
+			c.syncer.config.Warnings.Report(failure, nil)
+		}
+	}
+	c.shown = shown
+}
+
+// Problems implements service.Sources. Losses and notices are no problems, because their tables are synchronized.
+func (s *Syncer) Problems() api.Problems {
+	c := s.coordinator.Load()
+	if c == nil {
+		return nil
+	}
+	var problems api.Problems
+	for _, f := range c.faults() {
+		if f.Setting != sourceSetting {
+			continue
+		}
+		problems = append(problems, api.Problem{
+			Kind:    api.FailingSource,
+			Table:   f.Table,
+			Message: f.Effect + ": " + strings.ReplaceAll(f.Cause.Text, "\n", "; "),
+			Hint:    cmp.Or(f.Cause.Next, "fix the source; until then the table keeps its entries"),
+		})
+	}
+	return problems
+}

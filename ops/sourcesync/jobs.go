@@ -1,0 +1,141 @@
+package sourcesync
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"postraft/ops/internal/task"
+	"postraft/ops/tables"
+)
+
+// trialSpacing is the time between the first dry runs of two standbys. The first success usually ends the search, so sixty relays do not
+// query a struggling server at once.
+const trialSpacing = time.Second
+
+// A duty is what this node does about one of its sources.
+type duty struct {
+	source *ownSource
+	role   role
+}
+
+type role int
+
+const (
+	reading role = iota + 1 // the node is the reader
+	trying                  // the node is a standby, and the reader is in trouble
+)
+
+// duties returns what this node should be doing, by table. Without a leader that is nothing, because no sync could commit.
+func (c *Coordinator) duties() map[string]duty {
+	duties := map[string]duty{}
+	if _, isSettled := c.settledHub(); !isSettled {
+		return duties
+	}
+	known := c.site.Load()
+	for table, own := range c.syncer.ownSources() {
+		shared := known.sources[table]
+		switch {
+		case c.syncer.earlier.leaderReads(table), own.report().isPending():
+		case shared.assignment.Reader == c.node.ID():
+			duties[table] = duty{source: own, role: reading}
+		case shared.assignment.Trouble != noTrouble && slices.ContainsFunc(shared.standbys(), c.isSelf):
+			duties[table] = duty{source: own, role: trying}
+		}
+	}
+	return duties
+}
+
+func (c *Coordinator) isSelf(d definer) bool {
+	return d.ID == c.node.ID()
+}
+
+// perform carries out a duty until ctx ends.
+func (c *Coordinator) perform(ctx context.Context, d duty) {
+	defer d.source.forgetOutcomes()
+	switch {
+	case d.role == trying:
+		c.tryReading(ctx, d.source)
+	case d.source.table.Source.IsRemote():
+		c.followCluster(ctx, d.source)
+	default:
+		c.follow(ctx, d.source)
+	}
+}
+
+// follow synchronizes a table on its schedule.
+func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
+	c.waitReady(ctx)
+	for ctx.Err() == nil {
+		began := own.begin()
+		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{}, new(atomic.Int64))
+		if ctx.Err() != nil {
+			return
+		}
+		own.recordSync(began, result.Import, err)
+
+		interval := own.intervalAfter(began, err)
+		if c.service.Node().SettingsOf(own.table.Table).ExpireAfter > 0 {
+			interval = own.table.Every // Each sync of such a table is a write.
+		}
+		own.setInterval(interval)
+		task.Sleep(ctx, time.Until(began.start.Add(interval)))
+	}
+}
+
+// followCluster keeps a table equal to that of another cluster.
+func (c *Coordinator) followCluster(ctx context.Context, own *ownSource) {
+	c.waitReady(ctx)
+	copier := &remoteCopier{syncer: c.syncer, service: c.service, table: own.table}
+	copier.run(ctx, func(start time.Time, result tables.ImportResult, err error) {
+		began := own.begin()
+		began.start = start
+		own.recordSync(began, result, err)
+	})
+}
+
+// waitReady gives a node that is catching up a moment. If that is not enough, its sync fails, and a standby can take over.
+func (c *Coordinator) waitReady(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, troubleDelay)
+	defer cancel()
+	c.node.WaitReady(ctx)
+}
+
+// tryReading makes dry runs, to find out whether this node could take over. All standbys together read as often as one reader.
+func (c *Coordinator) tryReading(ctx context.Context, own *ownSource) {
+	standbys := c.site.Load().sources[own.table.Table].standbys()
+	task.Sleep(ctx, time.Duration(slices.IndexFunc(standbys, c.isSelf))*trialSpacing)
+	for ctx.Err() == nil {
+		began := own.begin()
+		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{DryRun: true}, new(atomic.Int64))
+		if err == nil {
+			err = result.Refusal
+		}
+		own.recordTrial(began, err)
+		task.Sleep(ctx, time.Duration(max(1, len(standbys)))*own.intervalAfter(began, err))
+	}
+}
+
+// watchDefinition keeps the digest of a source current, because its file may be edited at any time.
+func (c *Coordinator) watchDefinition(ctx context.Context, own *ownSource) {
+	for ctx.Err() == nil {
+		key := c.digestKey()
+		if key == "" {
+			task.Sleep(ctx, stepInterval)
+			continue
+		}
+		digest, err := runAbandonable(ctx, &c.syncer.reads, own.table.Table, func() (*string, error) {
+			digest, err := digestOf(own.table, key)
+			return &digest, err
+		})
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			own.setDigest("", ClassifyError(err))
+		default:
+			own.setDigest(*digest, nil)
+		}
+		task.Sleep(ctx, c.syncer.compareInterval())
+	}
+}

@@ -1,0 +1,64 @@
+package sourcesync
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"postraft/cluster"
+)
+
+// A question is a request of cluster.TopicSources. The zero value asks for the progress.
+type question struct {
+	Start *syncRequest `json:"start,omitempty"` // begins a sync
+	Await string       `json:"await,omitempty"` // the id of a sync that has begun
+}
+
+// An answer has one of its fields.
+type answer struct {
+	Progress map[string]progress `json:"progress,omitempty"` // by table
+	Sync     syncStatus          `json:"sync,omitzero"`
+}
+
+// Answer is the cluster.Handler for cluster.TopicSources.
+func (c *Coordinator) Answer(ctx context.Context, _ string, encoded []byte) ([]byte, error) {
+	var asked question
+	if err := json.Unmarshal(encoded, &asked); err != nil {
+		return nil, fmt.Errorf("decode a question about sources: %w", err)
+	}
+	return json.Marshal(c.answer(ctx, asked))
+}
+
+func (c *Coordinator) answer(ctx context.Context, asked question) answer {
+	switch {
+	case asked.Start != nil:
+		return answer{Sync: c.forwarded.await(ctx, c.startForwarded(*asked.Start))}
+	case asked.Await != "":
+		return answer{Sync: c.forwarded.await(ctx, asked.Await)}
+	}
+	byTable := map[string]progress{}
+	for table, own := range c.syncer.ownSources() {
+		byTable[table] = own.currentProgress()
+	}
+	return answer{Progress: byTable}
+}
+
+// ask returns the answer of a server, which may be this node.
+func (c *Coordinator) ask(ctx context.Context, id string, asked question) (*answer, error) {
+	if id == c.node.ID() {
+		return new(c.answer(ctx, asked)), nil
+	}
+	encoded, err := json.Marshal(asked)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err = c.node.Ask(ctx, id, cluster.TopicSources, encoded)
+	if err != nil {
+		return nil, err
+	}
+	var answered answer
+	if err := json.Unmarshal(encoded, &answered); err != nil {
+		return nil, fmt.Errorf("decode an answer about sources: %w", err)
+	}
+	return &answered, nil
+}

@@ -1,0 +1,168 @@
+package sourcesync
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/board"
+)
+
+const subject board.Subject = "sources"
+
+// A record is what one node posts on the board. It has no password, no query and no argument of a command.
+type record struct {
+	Sources     map[string]sourceReport `json:"sources,omitempty"`     // that the node defines, by table
+	Assignments map[string]assignment   `json:"assignments,omitempty"` // the newest that the node knows, by table
+	Faults      []fault                 `json:"faults,omitempty"`      // that others cannot derive from the records
+}
+
+// A sourceReport is what a node says about a source that it defines.
+type sourceReport struct {
+	Source string `json:"source"`
+	Every  string `json:"every"` // the longest interval
+
+	// Digest identifies the definition. Unusable says why it cannot be read at the moment. Both are empty right after a start.
+	Digest   string     `json:"digest,omitempty"`
+	Unusable *api.Error `json:"unusable,omitempty"`
+
+	HasRead     bool       `json:"has_read,omitempty"`      // a sync by the node has succeeded with this definition
+	Failure     *api.Error `json:"failure,omitempty"`       // of the reader's last sync
+	Notices     string     `json:"notices,omitempty"`       // see source.Reading
+	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
+}
+
+// isPending reports whether the node has yet to look at its definition.
+func (r sourceReport) isPending() bool {
+	return r.Digest == "" && r.Unusable == nil
+}
+
+// cannotRead reports whether the last sync has failed in a way that another node may avoid. Entries that the table refuses are the same
+// wherever they are read.
+func (r sourceReport) cannotRead() bool {
+	return r.Failure != nil && !slices.Contains([]api.Kind{api.BadData, api.Refused, api.Full}, r.Failure.Kind)
+}
+
+func (r sourceReport) describe(table string) api.SourceState {
+	return api.SourceState{Table: table, Source: r.Source, Every: r.Every}
+}
+
+// A site is what the records of all nodes say together. It is not modified once it is in use.
+type site struct {
+	sources map[string]sharedSource // by table
+	faults  []fault                 // from record.Faults
+	earlier []string                // names of the servers without a record
+}
+
+// A sharedSource is the source of one table, as the cluster knows it.
+type sharedSource struct {
+	table      string
+	definers   []definer // at least one, sorted by name
+	assignment assignment
+}
+
+// A definer is a node that defines a source.
+type definer struct {
+	cluster.Server
+	sourceReport
+}
+
+// reader returns the assigned node. ok is false if there is none, or if it no longer defines the source.
+func (s sharedSource) reader() (reader definer, ok bool) {
+	return s.definer(s.assignment.Reader)
+}
+
+func (s sharedSource) definer(id string) (found definer, ok bool) {
+	for _, d := range s.definers {
+		if d.ID == id {
+			return d, true
+		}
+	}
+	return definer{}, false
+}
+
+// standbys returns the nodes that may take over from the reader.
+func (s sharedSource) standbys() []definer {
+	var standbys []definer
+	for _, d := range s.definers {
+		if d.ID != s.assignment.Reader && d.IsAlive && d.Unusable == nil && !d.isPending() && s.assignment.allows(d.Digest) {
+			standbys = append(standbys, d)
+		}
+	}
+	return standbys
+}
+
+// describe returns the state without progress and error.
+func (s sharedSource) describe() api.SourceState {
+	reader, isAssigned := s.reader()
+	if !isAssigned {
+		return s.definers[0].describe(s.table)
+	}
+	state := reader.describe(s.table)
+	state.Reader = reader.Name
+	return state
+}
+
+// A siteReader builds sites from the board. It decodes each record once.
+type siteReader struct {
+	board   *board.Board
+	decoded map[string]decodedRecord // by server id
+}
+
+type decodedRecord struct {
+	serial uint64
+	record record
+}
+
+func (r *siteReader) read() *site {
+	s := &site{sources: map[string]sharedSource{}}
+	assignments := map[string]assignment{}
+	decoded := map[string]decodedRecord{}
+	for _, entry := range r.board.Read(subject) {
+		if entry.Content == nil {
+			s.earlier = append(s.earlier, entry.Name)
+			continue
+		}
+		decoded[entry.ID] = r.decode(entry)
+		posted := decoded[entry.ID].record
+		for table, report := range posted.Sources {
+			definers := append(s.sources[table].definers, definer{Server: entry.Server, sourceReport: report})
+			s.sources[table] = sharedSource{table: table, definers: definers}
+		}
+		for table, known := range posted.Assignments {
+			if compareAssignments(known, assignments[table]) > 0 {
+				assignments[table] = known
+			}
+		}
+		s.faults = append(s.faults, posted.Faults...)
+	}
+	r.decoded = decoded
+
+	for table, shared := range s.sources {
+		shared.assignment = assignments[table]
+		s.sources[table] = shared
+	}
+	return s
+}
+
+func (r *siteReader) decode(entry board.Entry) decodedRecord {
+	if known, ok := r.decoded[entry.ID]; ok && known.serial == entry.Serial {
+		return known
+	}
+	decoded := decodedRecord{serial: entry.Serial}
+	// The board holds valid JSON. If a later release has changed the type of a field, the other fields are still decoded.
+	_ = json.Unmarshal(entry.Content, &decoded.record)
+	return decoded
+}
+
+// compareAssignments orders assignments by age. Two hubs may have used the same generation, and all nodes must then choose alike.
+func compareAssignments(a, b assignment) int {
+	return cmp.Or(
+		cmp.Compare(a.Generation, b.Generation),
+		cmp.Compare(a.Digest, b.Digest),
+		cmp.Compare(a.Reader, b.Reader),
+		cmp.Compare(a.Trouble, b.Trouble),
+	)
+}
