@@ -138,7 +138,7 @@ func Warnings(warnings []api.Warning) []string {
 // Hint returns the way out of a problem.
 func Hint(problem api.Problem) string {
 	switch problem.Kind {
-	case api.MissingTable, api.UnapprovedTable, api.UnusableTable, api.InvalidConfig:
+	case api.MissingTable, api.UnapprovedTable, api.UnusableTable, api.InvalidConfig, api.FailingSource:
 		// These hints are about configuration files and commands.
 		return askOperator
 	default:
