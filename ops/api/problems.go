@@ -30,6 +30,7 @@ const (
 	InvalidValue    ProblemKind = "invalid-value"     // a value is malformed for its role, or means something else than it seems
 	DomainNotHosted ProblemKind = "domain-not-hosted" // no relay accepts mail for the domain of an entry
 	ShadowedRule    ProblemKind = "shadowed-rule"     // an earlier rule matches everything that this one does
+	FailingSource   ProblemKind = "failing-source"    // a table is not synchronized, or nodes disagree about its source
 	Unchecked       ProblemKind = "unchecked"         // something could not be checked; no policy refuses a change for that
 )
 
@@ -38,7 +39,7 @@ func ProblemKinds() []ProblemKind {
 	return []ProblemKind{
 		UnknownRecipient, AliasLoop, InvalidAddress, InvalidAction, IneffectiveKey, UnknownTransport, DomainClassConflict, MissingTable,
 		UnapprovedTable, UnusableTable, InvalidConfig, MailLost, MailDiverted, InvalidNextHop, InvalidValue, DomainNotHosted, ShadowedRule,
-		Unchecked,
+		FailingSource, Unchecked,
 	}
 }
 

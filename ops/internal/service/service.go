@@ -42,14 +42,17 @@ import (
 // Sources manages the tables that are synchronized from external sources. Its methods are called
 // concurrently.
 type Sources interface {
-	// SourceOf returns the source of a table, as configured on this node or on the leader.
+	// SourceOf returns the source of a table, as configured on any node.
 	SourceOf(table string) (source api.SourceState, ok bool)
 
 	// Sync synchronizes a table now, and adds the number of rows read to rows as it goes.
 	Sync(ctx context.Context, s *Service, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error)
 
-	// LeaderStates returns the leader's view of all sources.
+	// LeaderStates returns the state of all sources in the cluster.
 	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
+
+	// Problems returns the current faults of all sources in the cluster, without blocking. A message may quote entries of its table.
+	Problems() api.Problems
 }
 
 // Config is the configuration of a Service. Node, Sources and Logger are required.

@@ -32,7 +32,30 @@ func (s *Session) Check(ctx context.Context, names []string) (api.Review, error)
 	if err := s.rights.RequireReadable(names...); err != nil {
 		return api.Review{}, err
 	}
-	return s.service.reviewer.Check(ctx, s.viewer(), names, s.service.checkHost)
+	found, err := s.service.reviewer.Check(ctx, s.viewer(), names, s.service.checkHost)
+	if err != nil {
+		return api.Review{}, err
+	}
+	found.Problems = append(found.Problems, s.sourceProblems(names)...)
+	return found, nil
+}
+
+// sourceProblems returns the failing sources of the named tables, or of all.
+func (s *Session) sourceProblems(names []string) api.Problems {
+	var problems api.Problems
+	for _, problem := range s.service.sources.Problems() {
+		isAsked := len(names) == 0 || slices.Contains(names, problem.Table)
+		if !isAsked || !s.rights.CanSeeTable(problem.Table) {
+			continue
+		}
+		if s.rights.IsRestricted() {
+			// The cause may quote entries and name servers.
+			problem.Message = "the table is not synchronized with its source"
+			problem.Hint = "tell an administrator"
+		}
+		problems = append(problems, problem)
+	}
+	return problems
 }
 
 // checkHost returns the problems that only this node can find: those of its settings and its files.
