@@ -25,7 +25,8 @@ var (
 	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
 
 	// The front ends reach tables only through service. They import tables for the types of its requests and results.
-	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role", "internal/task"}
+	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role", "internal/task",
+		"internal/auth"}
 )
 
 // layers has a rule for each package below ops, except the deprecated ones.
@@ -50,26 +51,39 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":     {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
-			"internal/tenant", "internal/listing", "internal/domains", "internal/bans"},
+			"internal/tenant", "internal/listing", "internal/domains", "internal/bans", "internal/auth", "internal/board",
+			"internal/review", "internal/site"},
 		forbidden: slices.Concat(web, flags),
 	},
+	"internal/review": {
+		ops:       []string{"api", "check", "tables", "route", "internal/auth", "internal/postfix", "internal/site"},
+		forbidden: slices.Concat(web, flags),
+	},
+	"internal/site": {
+		ops:       []string{"api", "route", "route/conf", "internal/board", "internal/postfix", "internal/role", "internal/task"},
+		forbidden: slices.Concat(web, flags),
+	},
+	"internal/auth":  {ops: []string{"api", "tables", "internal/role"}, forbidden: slices.Concat(web, flags)},
+	"internal/board": {ops: []string{"internal/task"}, forbidden: slices.Concat(web, flags)},
+
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
 		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
-	"internal/server/gate":  {ops: []string{"api", "internal/service"}},
+	"internal/server/gate":  {ops: []string{"api", "internal/auth", "internal/service"}},
 	"internal/server/apiv0": {ops: frontEnd},
 	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/bans"})},
 	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/listing", "internal/domains", "internal/theme",
-		"internal/server/console/upload", "internal/server/console/wording"})},
+		"internal/site", "internal/server/console/upload", "internal/server/console/wording"})},
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
 	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
 
-	"sourcesync":        {ops: []string{"api", "client", "tables", "internal/board", "internal/service", "internal/task"}, forbidden: web},
+	"sourcesync": {ops: []string{"api", "client", "tables", "internal/auth", "internal/board", "internal/service", "internal/task"},
+		forbidden: web},
 	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/adopted":  {ops: []string{"api"}, forbidden: web},
 	"internal/bans":     {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
@@ -92,7 +106,7 @@ var layers = map[string]layerRule{
 	"adopt":   {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror"}},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
-		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans"}},
+		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.

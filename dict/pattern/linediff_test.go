@@ -58,7 +58,7 @@ func TestDiffLines_LongTextChangedAtBothEnds(t *testing.T) {
 func TestRestoreNetwork(t *testing.T) {
 	const (
 		before = "10.0.0.0/8 OK\n"
-		rule   = "192.0.2.0/24 REJECT\n"
+		rule   = "192.0.2.0/24\tREJECT\n"
 		after  = "192.0.0.0/16 OK\n"
 		other  = "172.16.0.0/12 OK\n"
 	)

@@ -177,7 +177,7 @@ func (c *Client) Changes(ctx context.Context, filter tables.Filter) ([]fsm.Table
 	return call[[]fsm.TableRecord](ctx, c, request{path: apiPath("history"), query: query})
 }
 
-// Route reports what the Postfix instance on the agent's host would do with a message.
+// Route reports what a relay's Postfix would do with a message.
 func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, error) {
 	query := url.Values{
 		"address": {mail.To},
@@ -189,6 +189,7 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 		"login":      mail.Login,
 		"service":    mail.Service,
 		"config_dir": mail.ConfigDir,
+		"on":         mail.Node,
 	}
 	hasOptions := false
 	for name, value := range options {
@@ -202,6 +203,10 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 		path:  apiPath("route"),
 		query: query,
 	})
+	if err == nil && mail.Node != "" && result.Node == "" {
+		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace on another relay").
+			Advise("upgrade the agent, or run the command on that relay")
+	}
 	if err != nil || result.Result != "" {
 		return result, err
 	}
@@ -222,4 +227,9 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 		})
 	}
 	return result, nil
+}
+
+// Relays groups the relays by their Postfix configuration.
+func (c *Client) Relays(ctx context.Context) (api.Relays, error) {
+	return call[api.Relays](ctx, c, request{path: apiPath("relays")})
 }

@@ -43,7 +43,7 @@ func TestInstance_RedirectedTables(t *testing.T) {
 			return fmt.Appendf(nil, "non_bdb_migration_level = %s\n%s", tc.level, types), "", nil
 		}
 
-		exists := instance.Tracer(t.Context(), RaftTables{}).Exists
+		exists := instance.Tracer(t.Context()).Exists
 		if got := exists(tc.table + filepath.Join(dir, "table")); got != tc.want {
 			t.Errorf("%+v: got %t", tc, got)
 		}

@@ -188,7 +188,7 @@ func TestConsole_Purposes(t *testing.T) {
 		{"virtual lists", []string{"a@example.com\nb@bücher.example", `"Berg, A" <a@example.com>`, "@example.org"},
 			[]string{"a.example.com", "a@example.com\nb@", "REJECT"}},
 		{"local", []string{"root\n\"|/bin/x a,b\""}, []string{"a@"}},
-		{"t blocks", []string{"OK", "reject go, away", "550 5.7.1 no", "REDIRECT a@example.com", "FILTER smtp:[::1]:25", "strict"},
+		{"t blocks", []string{"OK", "reject go, away", "550 5.7.1 no", "REDIRECT a@example.com", "FILTER smtp:[::1]:10024", "strict"},
 			[]string{"REJCT", "550", "REDIRECT", "a@example.com"}},
 		{"transport ways", []string{":", "smtp:[a.example]:25, b.example", "error:no more", "smtp:inside.example"},
 			[]string{"mail.example.com", "smtp:[a", "[a.example]:25"}},

@@ -284,7 +284,7 @@ func TestProblems_OtherTables(t *testing.T) {
 func TestProblems_Mirror(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "relay_recipient_maps = hash:/nonexistent/mirror\n")
-	s.service.mirrors = func() map[string]string { return map[string]string{"hash:/nonexistent/mirror": "recipients"} }
+	s.mirrors["hash:/nonexistent/mirror"] = "recipients"
 	if got := summarize(s.must(s.write("recipients dave@example.com", false)).Review); got != unknown("partner@other.example") {
 		t.Errorf("got %q", got)
 	}

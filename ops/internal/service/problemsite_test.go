@@ -18,6 +18,7 @@ import (
 
 // A testSite is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
 type testSite struct {
+	mirrors map[string]string
 	*Session
 	t    testing.TB
 	node tables.Node
@@ -55,12 +56,13 @@ secret@other.example OK`,
 func newSite(t testing.TB, moreMainCF string) *testSite {
 	host := &postfix.Host{}
 	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
-	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}}
+	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}, mirrors: map[string]string{}}
 	s.Session = New(Config{
 		Node:    s.node.Node,
 		Sources: noSources{},
 		Logger:  slog.New(slog.NewTextHandler(s.log, nil)),
 		Postfix: host,
+		Mirrors: func() map[string]string { return s.mirrors },
 	}).Session(auth.Operator())
 
 	types := map[string]string{"clients": dict.TypeCIDR, "headers": dict.TypePCRE}

@@ -43,7 +43,7 @@ smtp unix - - n - - smtp
 `
 
 // newRelaySession returns the operator's session on a relay with that configuration and 10,000 aliases of two members.
-func newRelaySession(t testing.TB) *Session {
+func newRelaySession(t testing.TB) (*Session, *postfix.Host) {
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("NOT RUN: route without Postfix")
 	}
@@ -70,19 +70,19 @@ func newRelaySession(t testing.TB) *Session {
 
 	host := &postfix.Host{}
 	host.Configure(postfix.Settings{ConfigDir: dir})
-	return New(Config{Node: node.Node, Postfix: host}).Session(auth.Operator())
+	return New(Config{Node: node.Node, Postfix: host}).Session(auth.Operator()), host
 }
 
 // BenchmarkRoute measures a trace through a content filter to two recipients: as a whole request, which also checks
 // whether the configuration has changed, and with a loaded configuration.
 func BenchmarkRoute(b *testing.B) {
-	session := newRelaySession(b)
-	instance, err := session.service.postfix.Open(b.Context())
+	session, host := newRelaySession(b)
+	instance, err := host.Open(b.Context())
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer instance.Close()
-	tracer := session.newTracer(b.Context(), instance)
+	tracer := session.viewer().Tracer(instance.Setup, instance.Tracer(b.Context()))
 	brief := tracer
 	brief.Brief = true
 

@@ -28,6 +28,8 @@ import (
 // noSources is the Sources of a node without any.
 type noSources struct{ Sources }
 
+func (noSources) Problems() api.Problems { return nil }
+
 func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceState{}, false }
 
 // newService returns a service of a node with additional guards.
@@ -252,7 +254,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 	t.Parallel()
 	node := opstest.NewNode(t, nil)
 	s := newService(node.Node)
-	callers := map[string]Caller{"anonymous": {}}
+	callers := map[string]auth.Caller{"anonymous": {}}
 	for _, token := range []api.Token{
 		{Name: "reader", Admin: true},
 		{Name: "other-table", Write: true, Tables: []string{"u"}},

@@ -8,6 +8,7 @@ package site
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -93,7 +94,9 @@ func (s *Site) publish(ctx context.Context, when refresh) {
 	if err != nil {
 		s.pauseUntil = time.Now().Add(min(time.Since(start)*failurePauseFactor, maxFailurePause))
 	}
-	isSame := func(instance *postfix.Instance, posted postfix.Setup) bool { return instance.Config == posted.Config }
+	isSame := func(instance *postfix.Instance, posted postfix.Setup) bool {
+		return instance.Config == posted.Config && maps.Equal(instance.Mirrors, posted.Mirrors)
+	}
 	if when == ifConfigChanged && err == nil && s.posted != nil && slices.EqualFunc(instances, s.posted, isSame) {
 		return
 	}

@@ -69,6 +69,7 @@ func endpoints() map[string]endpoint {
 		"POST /v1/undo":                  {anyToken.WithDryRun(), withResult(undoChange)},
 
 		"GET /v1/route":    {anyTokenFresh, withResult(traceRoute)},
+		"GET /v1/relays":   {anyToken, withResult(listRelays)},
 		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
 		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},

@@ -1,6 +1,7 @@
 package apiv1
 
 import (
+	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
 	"postraft/ops/route"
@@ -43,7 +44,7 @@ func replaceRecipient(r *gate.Request) (replaceReply, error) {
 	return replaceReply{Replaced: result.Replaced, Review: result.Review}, nil
 }
 
-// traceRoute reports what this relay's Postfix would do with a message.
+// traceRoute reports what a relay's Postfix would do with a message.
 func traceRoute(r *gate.Request) (route.Result, error) {
 	r.SetWarnings(r.Session.AdoptedFileWarnings())
 	return r.Session.Route(r.Context(), route.Mail{
@@ -54,5 +55,10 @@ func traceRoute(r *gate.Request) (route.Result, error) {
 		Login:     r.Query("login"),
 		Service:   r.Query("service"),
 		ConfigDir: r.Query("config_dir"),
+		Node:      r.Query("on"),
 	})
+}
+
+func listRelays(r *gate.Request) (api.Relays, error) {
+	return r.Session.Relays(r.Context())
 }
