@@ -219,6 +219,8 @@ func (c *checker) reportHarm(group *sampleGroup, victims []harmed) {
 		message = fmt.Sprintf("mail for %d existing addresses no longer reaches them", len(victims))
 	case len(victims) == 1:
 		message = "mail for " + shorten(first.key) + " " + first.what
+	case len(victims) == 2 && len(examples) == 2:
+		message = fmt.Sprintf("mail for %s %s, and %s is affected too", shorten(first.key), first.what, shorten(examples[1]))
 	default:
 		message = fmt.Sprintf("mail for %s %s, and %d more addresses are affected, such as %s",
 			shorten(first.key), first.what, len(victims)-1, listOf(examples[min(1, len(examples)-1):]))

@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/route/conf"
 )
 
 // This file lets an audit treat the tables that stayed local like raft tables. Such a table is loaded from its source text, and is named
@@ -129,29 +130,42 @@ func (f *files) load(inst *instance, u use) {
 		return
 	}
 
-	typ, _, _ := strings.Cut(name, ":")
-	if !dict.IsPattern(typ) {
-		typ = dict.TypeHash
-	}
-	opts := dict.SourceOptions{Lenient: true, Verbatim: true, Aliases: u.role == roleLocalAliases || isAliasDatabase(inst, name)}
-	content, skipped, err := pattern.Load(bytes.NewReader(source.Text), typ, opts)
-	var entries *packed.Table
-	if err == nil {
-		entries, err = packed.Build(content.All())
-	}
+	table, skipped, err := parseSource(source, name, inst.config)
 	if err != nil {
 		f.skip(inst, u, err, "correct the file")
 		return
 	}
-	f.byTable[name] = &file{Source: source, table: fsm.DraftTable(entries, typ, dict.Settings{})}
+	f.byTable[name] = &file{Source: source, table: table}
 	for _, line := range skipped {
 		f.skipped = append(f.skipped, lineProblem(name, source.Path, line).OnNodes(inst.nodes()...))
 	}
 }
 
-// isAliasDatabase reports whether a table has the format of aliases(5). local_recipient_maps names those tables too.
-func isAliasDatabase(inst *instance, name string) bool {
-	return slices.ContainsFunc(dict.Words(inst.config.Value("alias_maps")), func(table string) bool { return dict.TrimProxy(table) == name })
+// parseSource reads the source text of the table type:path as Postfix does, and also returns the lines that it skips.
+func parseSource(source Source, name string, config *conf.Config) (*fsm.Table, []dict.Problem, error) {
+	typ, _, _ := strings.Cut(name, ":")
+	// postalias(1) compiles an alias database, but local(8) reads the text of any other type itself.
+	isAliases := dict.DatabaseSuffix(typ) != "" && isAliasDatabase(config, name)
+	if !dict.IsPattern(typ) {
+		typ = dict.TypeHash
+	}
+	opts := dict.SourceOptions{Lenient: true, Verbatim: true, Aliases: isAliases}
+	content, skipped, err := pattern.Load(bytes.NewReader(source.Text), typ, opts)
+	if err != nil {
+		return nil, nil, err
+	}
+	entries, err := packed.Build(content.All())
+	if err != nil {
+		return nil, nil, err
+	}
+	return fsm.DraftTable(entries, typ, dict.Settings{}), skipped, nil
+}
+
+// isAliasDatabase reports whether a table is in alias_maps. local_recipient_maps names those tables too.
+func isAliasDatabase(config *conf.Config, name string) bool {
+	return slices.ContainsFunc(config.UsedServices(), func(service *conf.Service) bool {
+		return slices.ContainsFunc(dict.Words(service.Value("alias_maps")), func(table string) bool { return bareName(table) == name })
+	})
 }
 
 // lineProblem describes a line that Postfix skips with a warning.

@@ -150,3 +150,17 @@ func (c *checker) reportUndecided() {
 		c.found.add(problem.OnNodes(c.nodes()...))
 	}
 }
+
+// NotChecked returns the problem that a table was not checked. The empty name stands for the site.
+func NotChecked(table, why, hint string) api.Problem {
+	return api.Problem{Kind: api.Unchecked, Table: table, Message: "not checked, because " + why, Hint: hint}
+}
+
+// LeftOut returns the problem that an audit has left out some entries, unless their count is 0.
+func LeftOut(count int) api.Problems {
+	if count == 0 {
+		return nil
+	}
+	why := fmt.Sprintf("there are too many problems or entries; %d entries are left", count)
+	return api.Problems{NotChecked("", why, "correct those above, or name fewer tables")}
+}

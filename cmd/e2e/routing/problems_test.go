@@ -130,6 +130,10 @@ func (e *experiment) judge(edits []edit, before, after map[string]experience) st
 	if e.review.Unchecked > 0 || len(e.review.Notices) > 0 {
 		return "the review is incomplete"
 	}
+	// This site's client may relay, so it cannot see a domain go. TestEffects_LikePostfix judges that.
+	if edits[0].table == "domains" && edits[0].value == "" {
+		return ""
+	}
 	reported := map[string]bool{}
 	for _, problem := range e.review.Problems {
 		reported[problem.Key] = true

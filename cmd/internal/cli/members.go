@@ -27,16 +27,24 @@ type (
 )
 
 func newMembersCommand(a *app) *cobra.Command {
-	return &cobra.Command{
+	var byPostfix bool
+	cmd := &cobra.Command{
 		Use:     "members",
 		Short:   "List the members of the cluster",
-		Example: "  postraft members",
+		Example: "  postraft members\n  postraft members --postfix",
 		Args:    exactArgs(0),
-		RunE:    a.runE(a.runMembers),
+		RunE: a.runE(func(ctx context.Context, _ []string) error {
+			if byPostfix {
+				return a.runRelays(ctx)
+			}
+			return a.runMembers(ctx)
+		}),
 	}
+	cmd.Flags().BoolVar(&byPostfix, "postfix", false, "group the relays by their Postfix configuration, and show what differs")
+	return cmd
 }
 
-func (a *app) runMembers(ctx context.Context, _ []string) error {
+func (a *app) runMembers(ctx context.Context) error {
 	members, err := a.client().Members(ctx)
 	if err != nil {
 		return err

@@ -57,12 +57,6 @@ func (a *app) printResult(document any, format string, args ...any) error {
 	return nil
 }
 
-// An indexResult is the JSON result of a change. A script can pass the index to status
-// --wait-index, to wait until other nodes have applied the change.
-type indexResult struct {
-	Index uint64 `json:"index"`
-}
-
 // A listPrinter prints a list of any length one item at a time, as lines of text or as a JSON array.
 type listPrinter[T any] struct {
 	out       *bufio.Writer

@@ -1,82 +1,17 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"time"
-
-	"github.com/spf13/cobra"
 
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
 
-const (
-	// checkTimeout replaces the default timeout for an audit, which may have to ask a directory about every alias.
-	checkTimeout = 10 * time.Minute
-
-	// maxWarnedProblems is how many problems of a change are printed on standard error.
-	maxWarnedProblems = 20
-)
-
-// checkCommand implements "postraft check".
-type checkCommand struct {
-	*app
-}
-
-func newCheckCommand(a *app) *cobra.Command {
-	c := &checkCommand{app: a}
-	cmd := &cobra.Command{
-		Use:   "check [TABLE...]",
-		Short: "Find entries and settings that break mail; exit 1 if there are any",
-		Long: `Prints one line for each problem in the tables that this relay's Postfix uses: aliases that lead to an unknown recipient
-or form a loop, invalid actions, keys that cannot match, unknown transports, and domains in two address classes. It also checks
-that every Postfix instance can use the raft tables that it names and, without TABLE, that postraft.cf is valid.
-
-Without a problem it prints nothing and exits 0, which suits cron. Run it before an upgrade.`,
-		Example: `  postraft check
-  postraft check virtual_alias --json`,
-		ValidArgsFunction: func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			return a.completeTable(cmd, nil, prefix)
-		},
-		RunE: a.runE(c.run),
-	}
-	a.addLocalFlag(cmd)
-	return cmd
-}
-
-func (c *checkCommand) run(ctx context.Context, tables []string) error {
-	if !c.timeoutGiven {
-		c.timeout = checkTimeout
-	}
-	review, err := c.client().Check(ctx, tables)
-	if err != nil {
-		return err
-	}
-
-	if c.json {
-		if err := c.printJSON(review); err != nil {
-			return err
-		}
-	} else {
-		for _, problem := range review.Problems {
-			c.printf("%s", oneLine(problem.String()))
-		}
-	}
-	for _, notice := range review.Notices {
-		c.warnf("%s", notice)
-	}
-	if review.Unchecked > 0 {
-		c.warnf("too many problems: %s left unchecked", formatEntryCount(review.Unchecked))
-	}
-	if len(review.Problems) > 0 {
-		return silentExit(ExitNotFound)
-	}
-	return nil
-}
+// maxWarnedProblems is how many problems of a change are printed on standard error.
+const maxWarnedProblems = 20
 
 // A changeResult is the JSON result of a change that has no other details.
 type changeResult struct {

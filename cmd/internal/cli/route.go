@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/ops/api"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -17,12 +18,20 @@ import (
 // maxListedCopies is how many destinations route prints without --verbose.
 const maxListedCopies = 10
 
+// The values of --expect that are not addresses.
+const (
+	expectDelivered = "delivered"
+	expectRejected  = "rejected"
+)
+
 // routeCommand implements "postraft route".
 type routeCommand struct {
 	*app
 	mail       route.Mail
 	verbose    bool
 	assumePass bool
+	expected   string
+	offline    offlineFlags
 }
 
 func newRouteCommand(a *app) *cobra.Command {
@@ -30,10 +39,14 @@ func newRouteCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "route ADDRESS",
 		Short: "Trace how Postfix would handle a recipient",
-		Long: `Traces how this relay's Postfix would handle a message for ADDRESS: restrictions, address rewriting, aliases and transports.
-No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 75 if it is deferred or the outcome is unknown.`,
+		Long: `Traces how a relay's Postfix would handle a message for ADDRESS: restrictions, address rewriting, aliases and transports.
+No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 75 if it is deferred or the outcome is unknown.
+
+With --expect it is a test, which exits 0 if the result is the expected one, given that the checks pass that it cannot evaluate, and
+otherwise 1. With --offline it reads plain files, as "postraft check" does.`,
 		Example: `  postraft route info@example.com
-  postraft route info@example.com --from bob@example.net --client 192.0.2.7`,
+  postraft route info@example.com --from bob@example.net --client 192.0.2.7 --on mx2
+  postraft route info@example.com --offline --expect ann@example.com`,
 		Args: exactArgs(1),
 		RunE: a.runE(c.run),
 	}
@@ -45,6 +58,9 @@ No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 
 	flags.StringVar(&c.mail.Login, "login", "", "SASL login `name` of the client (default: not logged in)")
 	flags.StringVar(&c.mail.Service, "service", "", "`name` of a service in master.cf, such as submission (default: port 25)")
 	flags.StringVar(&c.mail.ConfigDir, "config-dir", "", "configuration `directory` of the Postfix instance (default: the agent's)")
+	flags.StringVar(&c.mail.Node, "on", "", "trace on this `node` (default: this one, or another if this one has no Postfix)")
+	flags.StringVar(&c.expected, "expect", "", "exit 0 only for this `result`: delivered, rejected, or an address that gets the message")
+	c.offline.addTo(flags)
 	flags.BoolVar(&c.assumePass, "assume-pass", false, "choose the exit code as if all checks that were not evaluated pass")
 	flags.BoolVarP(&c.verbose, "verbose", "v", false, "also show lookups without a result, and every member of a large alias")
 	return cmd
@@ -52,6 +68,9 @@ No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 
 
 func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
+	if c.expected != "" && c.expected != expectDelivered && c.expected != expectRejected && !strings.Contains(c.expected, "@") {
+		return api.Errorf(api.Usage, "--expect is %q, but must be delivered, rejected or an address", c.expected)
+	}
 	if c.mail.ConfigDir != "" {
 		dir, err := filepath.Abs(c.mail.ConfigDir)
 		if err != nil {
@@ -60,7 +79,7 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.mail.ConfigDir = dir
 	}
 
-	trace, err := c.client().Route(ctx, c.mail)
+	trace, err := c.trace(ctx)
 	if err != nil {
 		return err
 	}
@@ -72,6 +91,13 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.printTrace(trace)
 	}
 
+	if c.expected != "" {
+		if !isExpected(trace, c.expected) {
+			c.warnf("%s: expected %s, but: %s", oneLine(c.mail.To), oneLine(c.expected), oneLine(trace.Verdict))
+			return silentExit(ExitNotFound)
+		}
+		return nil
+	}
 	outcome := trace.Outcome
 	if c.assumePass {
 		outcome = trace.Result
@@ -84,6 +110,43 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 	default:
 		return errUndecided
 	}
+}
+
+func (c *routeCommand) trace(ctx context.Context) (route.Result, error) {
+	switch {
+	case !c.offline.isSet && c.offline.dirs.Tables != "":
+		return route.Result{}, api.Errorf(api.Usage, "--tables needs --offline")
+	case !c.offline.isSet:
+		return c.client().Route(ctx, c.mail)
+	case c.mail.Node != "":
+		return route.Result{}, api.Errorf(api.Usage, "--on needs an agent, so it does not go with --offline")
+	}
+
+	c.offline.dirs.Config = c.mail.ConfigDir
+	site, err := c.offline.open(ctx)
+	if err != nil {
+		return route.Result{}, err
+	}
+	trace, err := site.Trace(c.mail)
+	c.stateAssumptions(site)
+	return trace, err
+}
+
+// isExpected reports whether a trace has the result in --expect. "delivered" needs every copy to arrive.
+func isExpected(trace route.Result, expected string) bool {
+	if expected == expectRejected {
+		return trace.Result == route.Rejected
+	}
+	if trace.Result != route.Accepted || len(trace.Destinations) == 0 {
+		return false
+	}
+	fails := func(dest route.Destination) bool { return dest.Status != route.StatusDelivered || dest.Cause != "" }
+	if expected == expectDelivered {
+		return !slices.ContainsFunc(trace.Destinations, fails)
+	}
+	return slices.ContainsFunc(trace.Destinations, func(dest route.Destination) bool {
+		return strings.EqualFold(dest.Address, expected) && !fails(dest)
+	})
 }
 
 // printTrace prints the verdict, followed by its explanation.

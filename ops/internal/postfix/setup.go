@@ -65,6 +65,23 @@ func (s Setup) RaftTableUses() map[string][]Use {
 	return uses
 }
 
+// FirstParameters returns the first parameter that needs each raft table. A daemon creates its cache itself.
+func (s Setup) FirstParameters() map[string]string {
+	first := map[string]string{}
+	for table, uses := range s.RaftTableUses() {
+		var parameters []string
+		for _, use := range uses {
+			if !strings.Contains(use.Parameter, "_cache_") && use.Parameter != "address_verify_map" {
+				parameters = append(parameters, use.Parameter)
+			}
+		}
+		if len(parameters) > 0 {
+			first[table] = slices.Min(parameters)
+		}
+	}
+	return first
+}
+
 func (s Setup) addUses(uses map[string][]Use, parameters map[string]string) {
 	for _, parameter := range slices.Sorted(maps.Keys(parameters)) {
 		value := parameters[parameter]

@@ -69,22 +69,15 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 			return api.Review{}, fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
 		}
 		if len(opened.instances) > 0 && !opened.Checks(name) && !isReported {
-			found.Problems = append(found.Problems, unchecked(name, "no relay uses it in a known role", "name it in main.cf"))
+			found.Problems = append(found.Problems, check.NotChecked(name, "no relay uses it in a known role", "name it in main.cf"))
 		}
 	}
 	if len(opened.instances) == 0 {
-		found.Problems = append(found.Problems, unchecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
+		found.Problems = append(found.Problems, check.NotChecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
 	}
-	if found.Unchecked > 0 {
-		why := fmt.Sprintf("there are too many problems or entries; %d entries are left", found.Unchecked)
-		found.Problems = append(found.Problems, unchecked("", why, "correct those above, or name fewer tables"))
-	}
+	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
 	found.Problems = namingRelays(found.Problems, opened.view)
 	return found, nil
-}
-
-func unchecked(table, why, hint string) api.Problem {
-	return api.Problem{Kind: api.Unchecked, Table: table, Message: "not checked, because " + why, Hint: hint}
 }
 
 // checkHosts returns what each node finds on its own host.

@@ -73,7 +73,7 @@ func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
 		instance := check.Instance{
 			Tracer:    v.restrict(group.Members[0].Setup, reader.Tracer()),
 			RaftTable: group.Members[0].RaftTableBehind,
-			Mentions:  func() map[string]string { return mentionsOf(group.Uses) },
+			Mentions:  group.Members[0].FirstParameters,
 			Batch:     reader.Batch,
 			Addresses: reader.Addresses,
 		}
@@ -96,24 +96,6 @@ func (o *openedSite) close() {
 	for _, reader := range o.readers {
 		reader.Close()
 	}
-}
-
-// mentionsOf returns the first parameter that names each raft table.
-func mentionsOf(all map[string][]postfix.Use) map[string]string {
-	mentions := map[string]string{}
-	for table, uses := range all {
-		var parameters []string
-		for _, use := range uses {
-			// A daemon creates its cache when it needs one.
-			if !strings.Contains(use.Parameter, "_cache_") && use.Parameter != "address_verify_map" {
-				parameters = append(parameters, use.Parameter)
-			}
-		}
-		if len(parameters) > 0 {
-			mentions[table] = slices.Min(parameters)
-		}
-	}
-	return mentions
 }
 
 // unknownRelays says for each node whose configuration is not known that it was left out.

@@ -17,8 +17,9 @@ var problemCases = []struct{ change, want, hint string }{
 	{"aliases new@example.com Ann <ann+x@EXAMPLE.com.>", "", ""},
 	{"aliases new@example.com list@example.com", "", ""},
 	{"aliases ann@example.com ann@example.com, bob@example.com", "", ""},
-	{"aliases @other.example ann@example.com", "", ""},
-	{"aliases @older.example @example.com", "", ""},
+	{"aliases @other.example ann@example.com", "mail-diverted @other.example", "alias to itself"},
+	{"aliases @alias.example @example.com", "", ""},
+	{"aliases @older.example @example.com", "domain-not-hosted @older.example", ""},
 	{"aliases second.example anything", "", ""},
 	{"aliases new@example.com bbo@example.com", unknown("new@example.com"), "bob@example.com"},
 	{"aliases new@example.com ann@example.com,caroll+x@example.com", unknown("new@example.com"), "carol@example.com"},
@@ -26,7 +27,7 @@ var problemCases = []struct{ change, want, hint string }{
 	{"aliases new@example.com nobody@alias.example", unknown("new@example.com"), "add the address"},
 	{"aliases new@example.com nobody", unknown("new@example.com"), ""},
 	{"aliases new@example.com new@example.com", unknown("new@example.com"), ""},
-	{"aliases @other.example nobody@example.com", unknown("@other.example"), ""},
+	{"aliases @other.example nobody@example.com", "mail-lost @other.example, " + unknown("@other.example"), ""},
 	{"aliases sales@example.com nobody@example.com", unknown("all@alias.example", "sales@example.com", "team@example.com"), ""},
 	{"aliases dave@example.com nobody@example.com", unknown("dave@example.com", "partner@other.example"), ""},
 	{"aliases sales@example.com", unknown("all@alias.example", "team@example.com"), ""},
@@ -37,7 +38,7 @@ var problemCases = []struct{ change, want, hint string }{
 	{"aliases new@example.com ,", "invalid-address new@example.com", ""},
 	{"aliases *@example.com ann@example.com", "ineffective-key *@example.com", "write @example.com"},
 	{"aliases Upper@example.com ann@example.com", "ineffective-key Upper@example.com", ""},
-	{"aliases other.example anything", "domain-class-conflict other.example", ""},
+	{"aliases other.example anything", "domain-class-conflict other.example, mail-lost other.example", ""},
 
 	{"recipients unused@example.com", "", ""},
 	{"recipients new@example.com OK", "", ""},
@@ -49,14 +50,14 @@ var problemCases = []struct{ change, want, hint string }{
 	{"recipients erin@example.com", unknown("moved@example.com"), ""},
 
 	{"domains new.example OK", "", ""},
-	{"domains other.example", "", ""},
+	{"domains other.example", "mail-lost other.example", ""},
 	{"domains @new.example OK", "ineffective-key @new.example", "write new.example"},
 	{"domains *.new.example OK", "ineffective-key *.new.example", ""},
 	{"domains alias.example OK", "domain-class-conflict alias.example", ""},
 
 	{"transport far.example error:gone", "", ""},
 	{"transport .far.example :[gateway]", "", ""},
-	{"transport * smtp:[gateway]", "", ""},
+	{"transport * smtp:[gateway]", "mail-diverted *", ""},
 	{"transport example.com", "", ""},
 	{"transport far.example smpt:[gateway]", "unknown-transport far.example", "smtp?"},
 	{"transport far.example [gateway]", "unknown-transport far.example", "transport:nexthop"},
@@ -103,7 +104,8 @@ func TestProblems_OfOneChange(t *testing.T) {
 		}
 		for _, c := range problemCases {
 			review := s.must(s.write(c.change, true)).Review
-			if got := summarize(review); got != c.want || review.Unchecked != 0 || len(review.Notices) != 0 {
+			// Only a large site may say that it has traced a sample.
+			if got := summarize(review); got != c.want || review.Unchecked != 0 || len(review.Notices) > min(filler, 1) {
 				t.Errorf("with %d more aliases, %q gives %+v, want %q", filler, c.change, review, c.want)
 			} else if c.hint != "" && !strings.Contains(review.Problems[0].Hint, c.hint) {
 				t.Errorf("with %d more aliases, %q has the hint %q, want %q", filler, c.change, review.Problems[0].Hint, c.hint)
@@ -272,7 +274,7 @@ func TestProblems_OtherTables(t *testing.T) {
 	for change, want := range map[string]string{
 		"aliases new@example.com extra@example.com": "",
 		"aliases new@example.com extro@example.com": unknown("new@example.com"),
-		"aliases new@example.com any@boxes.example": "",
+		"aliases new@example.com any@boxes.example": "unchecked",
 	} {
 		if got := summarize(s.must(s.write(change, true)).Review); got != want {
 			t.Errorf("%q gives %q, want %q", change, got, want)
@@ -284,7 +286,7 @@ func TestProblems_OtherTables(t *testing.T) {
 func TestProblems_Mirror(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "relay_recipient_maps = hash:/nonexistent/mirror\n")
-	s.mirrors["hash:/nonexistent/mirror"] = "recipients"
+	s.mirrors = map[string]string{"hash:/nonexistent/mirror": "recipients"}
 	if got := summarize(s.must(s.write("recipients dave@example.com", false)).Review); got != unknown("partner@other.example") {
 		t.Errorf("got %q", got)
 	}

@@ -1,8 +1,13 @@
 package apiv1
 
 import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"io"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
@@ -51,6 +56,23 @@ func bodyFormat(r *gate.Request) (tablefile.Options, error) {
 func hasEntryStream(r *gate.Request) bool {
 	mediaType, _ := bodyType(r)
 	return mediaType == api.EntriesMediaType
+}
+
+// beginsLikeEntryStream reports whether the first NUL byte of the body ends the first key of an entry stream, or an empty one. Earlier
+// releases took the body of a diff for such a stream, whatever its type.
+func beginsLikeEntryStream(r *gate.Request) bool {
+	buffered := bufio.NewReaderSize(r.Body, dict.MaxKeyLen+binary.MaxVarintLen64)
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{buffered, r.Body}
+
+	start, _ := buffered.Peek(buffered.Size()) // A failure to read recurs when the body is read.
+	length, size := binary.Uvarint(start)
+	if length == 0 {
+		return bytes.Equal(start, []byte{0, 0})
+	}
+	return size > 0 && length <= dict.MaxKeyLen+1 && bytes.IndexByte(start, 0) == size+int(length)-1
 }
 
 // exportFormat returns the format that the query or else the Accept header asks for. It is

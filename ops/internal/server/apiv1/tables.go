@@ -174,7 +174,7 @@ func readEntryStream(ctx context.Context, body io.Reader) (context.Context, iter
 // diffTable returns the changes that importing the body would make. It answers an entry stream without
 // annotations with a stream, and anything else with JSON.
 func diffTable(r *gate.Request) error {
-	if !hasEntryStream(r) {
+	if !hasEntryStream(r) && !beginsLikeEntryStream(r) {
 		return diffText(r)
 	}
 	body, annotations, err := readAnnotations(r)

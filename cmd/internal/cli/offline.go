@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"postraft/ops/api"
+	"postraft/ops/check"
+)
+
+// offlineFlags make check and route read plain files instead of asking an agent.
+type offlineFlags struct {
+	isSet bool
+	dirs  check.OfflineDirs
+}
+
+func (o *offlineFlags) addTo(flags *pflag.FlagSet) {
+	flags.BoolVar(&o.isSet, "offline", false, "read main.cf and the source text of its tables, without an agent")
+	flags.StringVar(&o.dirs.Tables, "tables", "", "with --offline: a `directory` as for apply, which stands for the raft tables")
+}
+
+func (o *offlineFlags) open(ctx context.Context) (*check.Offline, error) {
+	site, err := check.OpenOffline(ctx, o.dirs)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("check the directories in --config-dir and --tables")
+	}
+	return site, err
+}
+
+// stateAssumptions prints on standard error what an offline result takes for granted.
+func (a *app) stateAssumptions(site *check.Offline) {
+	fmt.Fprintf(a.config.Stderr, "assumed: %s\n", oneLine(strings.Join(site.Assumed(), " ")))
+}
