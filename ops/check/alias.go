@@ -181,7 +181,9 @@ func (c *checker) trace(cand *candidate) verdict {
 	if slices.ContainsFunc(after.faults, func(f fault) bool { return f.kind == api.AliasLoop }) {
 		result.loop = c.screen.findLoop(cand.key, cand.members)
 	}
-	if len(after.faults) == 0 || cand.origin == added {
+	// The trace of a list starts at its members, so it would find the faults of new members in the old tables too.
+	hasNewMembers := cand.origin == modified && cand.kind == recipientList
+	if len(after.faults) == 0 || cand.origin == added || hasNewMembers {
 		return result
 	}
 

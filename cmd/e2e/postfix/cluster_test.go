@@ -127,6 +127,12 @@ func newSecret(t *testing.T, dir string, of account) string {
 // newCluster starts three agents and waits until all of them vote and are ready.
 func newCluster(t *testing.T) []*node {
 	t.Helper()
+	return newClusterWith(t, func(*node) {})
+}
+
+// newClusterWith is newCluster with a function that may change each node before it starts.
+func newClusterWith(t *testing.T, prepare func(*node)) []*node {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "pc")
 	if err != nil {
 		t.Fatal(err)
@@ -158,6 +164,7 @@ func newCluster(t *testing.T) []*node {
 		} else {
 			n.args = append(n.args, "--join", seed)
 		}
+		prepare(n)
 		nodes = append(nodes, n)
 	}
 	for _, n := range nodes {

@@ -54,8 +54,7 @@ func TestEffects_LikePostfix(t *testing.T) {
 	t.Logf("%v", e.seen)
 	if t.Failed() {
 		e.lab.dump()
-	}
-	if min(e.seen["harmless"], e.seen["harmful"]) < total/10 {
+	} else if min(e.seen["harmless"], e.seen["harmful"]) < total/10 {
 		t.Errorf("the changes are too one-sided: %v", e.seen)
 	}
 }

@@ -90,7 +90,7 @@ func (s *changingSite) wish() wish {
 		{name: "remove an alias", edit: edit{"aliases", alias, ""}, ends: alias},
 		{name: "forward", edit: edit{"aliases", mailbox, s.pick("friend@far.test", mailbox+", friend@far.test")}, ends: mailbox},
 		{name: "alias in a typo domain", edit: edit{"aliases", "info@realy.test", mailbox}, delivers: "info@realy.test"},
-		{name: "catch-all", edit: edit{"aliases", "@" + domain, "friend@far.test"}},
+		{name: "catch-all", edit: edit{"aliases", "@" + domain, "friend@far.test"}, delivers: "whoever@" + domain},
 		{name: "remove a domain", edit: edit{"domains", domain, ""}},
 		{name: "relocate", edit: edit{"relocated", mailbox, "elsewhere@far.test"}, ends: mailbox},
 		{name: "error transport", edit: edit{"transport", mailbox, "error:5.1.1 gone"}, ends: mailbox},

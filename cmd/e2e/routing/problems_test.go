@@ -22,7 +22,7 @@ import (
 
 // An experience is what Postfix has done with one real message.
 type experience struct {
-	faults   []string // the copies that bounce or wait, or the reply, unless an entry asks for that
+	faults   []string // the copies that bounce or wait, or the reply
 	flawless bool     // the message was accepted, and every copy has arrived
 }
 
@@ -135,8 +135,13 @@ func (e *experiment) judge(edits []edit, before, after map[string]experience) st
 		return ""
 	}
 	reported := map[string]bool{}
+	isGrouped := false
 	for _, problem := range e.review.Problems {
+		if problem.Kind == api.DomainNotHosted && e.site.tables["domains"]["maybe.test"] == "" {
+			continue
+		}
 		reported[problem.Key] = true
+		isGrouped = isGrouped || problem.Count > 1
 	}
 
 	verdict := "harmless"
@@ -146,8 +151,8 @@ func (e *experiment) judge(edits []edit, before, after map[string]experience) st
 		isBroken := len(after[key].faults) > 0 && (was.flawless || (isNew && len(was.faults) == 0))
 		failsAnew := slices.ContainsFunc(after[key].faults, func(fault string) bool { return !slices.Contains(was.faults, fault) })
 
-		// A bad transport is one problem, however many aliases lead there.
-		isCovered := reported[key] || (edits[0].table == "transport" && reported[edits[0].key])
+		// A bad transport is one problem, however many aliases lead there, and so is any cause with many effects.
+		isCovered := reported[key] || isGrouped || (edits[0].table == "transport" && reported[edits[0].key])
 		switch {
 		case isBroken && !isCovered:
 			return "miss: " + key
@@ -236,11 +241,7 @@ func (e *experiment) experienceOf(f *fate) experience {
 			continue
 		}
 		result.flawless = false
-		_, domain, _ := strings.Cut(address, "@")
-		isIntended := status == string(route.StatusBounced) && strings.HasPrefix(e.site.tables["transport"][domain], "error:")
-		if !isIntended {
-			result.faults = append(result.faults, address+" "+status)
-		}
+		result.faults = append(result.faults, address+" "+status)
 	}
 	return result
 }

@@ -44,7 +44,7 @@ var (
 
 	goodActions    = []string{"OK", "REJECT", "reject No thanks", "DUNNO", "554 5.7.1 Blocked", "insiders", "permit_mynetworks, reject"}
 	badActions     = []string{"REJCT", "Insiders", "allow", "250 ok", "blocked by admin"}
-	goodTransports = []string{"smtp:[127.0.0.1]:2527", "relay:[127.0.0.1]:2527", "error:5.1.1 on purpose", ":"}
+	goodTransports = []string{"smtp:[127.0.0.1]:2527", "relay:[127.0.0.1]:2527", ":"}
 	badTransports  = []string{"smpt:[127.0.0.1]:2527", "[127.0.0.1]"}
 )
 

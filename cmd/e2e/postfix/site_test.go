@@ -1,0 +1,185 @@
+package postfix
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// relayPassword is in the main.cf of the outbound relay, and must stay on that host.
+const relayPassword = "correct-horse-battery"
+
+// A mixedSite has an MX on n1, an outbound relay with another main.cf on n2, and no Postfix on n3.
+type mixedSite struct {
+	t        *testing.T
+	nodes    []*node
+	mx       *postfix
+	outbound *postfix
+	sink     *sink
+}
+
+func newMixedSite(t *testing.T) *mixedSite {
+	needPostfix(t)
+	s := &mixedSite{t: t, sink: newSink(t)}
+	s.nodes = newClusterWith(t, func(n *node) {
+		configDir := filepath.Join(n.dir, "no-postfix")
+		if n.name != "n3" {
+			configDir = s.addPostfix(n).config()
+		}
+		// The agents need no sockets of their own.
+		n.args = slices.Delete(n.args, slices.Index(n.args, "--proxymap-socket"), slices.Index(n.args, "--proxy-write-maps")+2)
+		n.args = append(n.args, "--postfix-config", configDir)
+	})
+	for table, text := range map[string]string{
+		"virtual":    "alias@alias.test box@relay.test\n",
+		"recipients": "box@relay.test x\nother@relay.test x\n",
+		"transport":  "far.test smtp:\n",
+	} {
+		s.nodes[2].must(text, "table", "import", table, "-")
+		s.nodes[2].must("", "table", "set", table, "--on-problem", "refuse")
+	}
+	s.mx.start()
+	return s
+}
+
+func (s *mixedSite) addPostfix(n *node) *postfix {
+	p := newPostfix(s.t, n.runDir(), s.sink.port)
+	p.settings["transport_maps"] = "proxy:raft:transport"
+	for _, unused := range []string{"smtpd_sender_restrictions", "relocated_maps", "proxy_write_maps"} {
+		delete(p.settings, unused)
+	}
+	if n.name == "n1" {
+		s.mx = p
+	} else {
+		s.outbound = p
+		for _, inbound := range []string{"virtual_alias_domains", "virtual_alias_maps", "relay_domains", "relay_recipient_maps"} {
+			p.settings[inbound] = ""
+		}
+		p.settings["smtp_sasl_password_maps"] = "static:relay:" + relayPassword
+		p.master.Extra = "slow unix - - n - 1 smtp"
+	}
+	p.configure()
+	return p
+}
+
+// verdict returns the problems that a dry run of a change reports on a node.
+func (s *mixedSite) verdict(n *node, change []string) string {
+	s.t.Helper()
+	out, _ := n.run("", append(change, "--dry-run", "--json")...)
+	var review api.Review
+	if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&review); err != nil {
+		s.t.Fatalf("%q on %s: %v: %s", change, n.name, err, out)
+	}
+	var problems []string
+	for _, problem := range review.Problems {
+		problems = append(problems, fmt.Sprint(problem.Kind, " ", problem.Key, " ", problem.NodeNames()))
+	}
+	return strings.Join(problems, "; ")
+}
+
+func randomChange(random *rand.Rand) []string {
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	switch random.IntN(4) {
+	case 0:
+		return []string{"delete", "recipients", pick("box", "other") + "@relay.test"}
+	case 1:
+		return []string{"put", "transport", pick("relay.test", "far.test", "*"), pick("slow:", "smtp:[next.test]", "smpt:", "smtp:[a]25")}
+	default:
+		return []string{"put", "virtual", pick("alias@alias.test", "new@alias.test", "@relay.test"),
+			pick("box@relay.test", "bxo@relay.test", "none@alias.test", "friend@far.test")}
+	}
+}
+
+// TestSite_SameVerdict ensures that a change is judged against all relays wherever it is submitted, also while one of them is down.
+func TestSite_SameVerdict(t *testing.T) {
+	t.Parallel()
+	s := newMixedSite(t)
+	mx, outbound, bare := s.nodes[0], s.nodes[1], s.nodes[2]
+
+	random := rand.New(rand.NewPCG(1, 1))
+	var changes [][]string
+	var verdicts []string
+	for range testkit.Size(12, 300) {
+		change := randomChange(random)
+		want := s.verdict(mx, change)
+		for _, n := range []*node{outbound, bare} {
+			if got := s.verdict(n, change); got != want {
+				t.Errorf("%q has the problems %q on the MX, but %q on %s", change, want, got, n.name)
+			}
+		}
+		changes = append(changes, change)
+		verdicts = append(verdicts, want)
+	}
+	if !slices.Contains(verdicts, "") || len(slices.Compact(slices.Sorted(slices.Values(verdicts)))) < 3 {
+		t.Errorf("the verdicts are too much alike: %q", verdicts)
+	}
+
+	s.confirm(outbound, []string{"put", "virtual", "typo@alias.test", "none@alias.test"}, "User unknown in virtual alias table")
+	s.confirm(outbound, []string{"put", "transport", "other@relay.test", "slow:"}, "mail transport unavailable")
+	s.describesSite(bare)
+
+	mx.end(syscall.SIGKILL)
+	leader(t, s.nodes[1:])
+	for i, change := range changes {
+		for _, n := range []*node{outbound, bare} {
+			if got := s.verdict(n, change); got != verdicts[i] {
+				t.Errorf("%q had the problems %q, but has %q on %s while the MX is down", change, verdicts[i], got, n.name)
+			}
+		}
+	}
+}
+
+// confirm ensures that a put is refused because of the MX, and that the MX indeed logs a failure once it has been forced.
+func (s *mixedSite) confirm(n *node, put []string, failure string) {
+	s.t.Helper()
+	if out, status := n.run("", put...); status == 0 || !strings.Contains(out, "(on n1)") {
+		s.t.Errorf("%q on %s: exit status %d: %s", put, n.name, status, out)
+	}
+	n.must("", append(put, "--force")...)
+	table, key := put[1], put[2]
+	s.nodes[0].must("", "get", table, key)
+	if out, status := s.nodes[2].run("", "check"); status != 1 || !strings.Contains(out, "(on n1)") {
+		s.t.Errorf("check after %q: exit status %d: %s", put, status, out)
+	}
+
+	s.mx.send(key, "probe") // The log shows the failure, whether or not the message is accepted.
+	s.mx.logged(failure)
+	n.must("", "delete", table, key)
+}
+
+// describesSite ensures that a node without Postfix traces mail on the relays and shows how they differ, but learns no password.
+func (s *mixedSite) describesSite(n *node) {
+	s.t.Helper()
+	for _, c := range []struct {
+		args []string
+		want []string
+	}{
+		{args: []string{"route", "alias@alias.test", "--expect", "box@relay.test"}, want: []string{"relay n1"}},
+		{args: []string{"route", "alias@alias.test", "--on", "n2", "--assume-pass"}, want: []string{"relay n2"}},
+		{args: []string{"members", "--postfix"}, want: []string{"without Postfix: n3", "relay_domains\n", "(n1): relay.test", "slow/unix"}},
+	} {
+		out, status := n.run("", c.args...)
+		isMissing := func(text string) bool { return !strings.Contains(out, text) }
+		if slices.ContainsFunc(c.want, isMissing) || strings.Contains(out, relayPassword) || (status != 0 && !slices.Contains(c.args, "--on")) {
+			s.t.Errorf("%q: exit status %d, want %q in:\n%s", c.args, status, c.want, out)
+		}
+	}
+
+	filepath.WalkDir(filepath.Join(n.dir, "data"), func(path string, _ fs.DirEntry, _ error) error {
+		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(relayPassword)) {
+			s.t.Errorf("%s has the password of another host", path)
+		}
+		return nil
+	})
+}
