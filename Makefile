@@ -130,7 +130,7 @@ test:
 	@$(MAKE) --no-print-directory --keep-going -j 2 -o build without-race with-race installation
 
 with-race: build
-	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
+	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
 
 without-race: build
 	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $(filter-out $(WITH_RACE:%=postraft/%),$(shell $(GO) list ./...))
@@ -155,7 +155,7 @@ staticcheck:
 lint: vet cross staticcheck
 
 race: postfix build
-	@sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
+	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
 
 # Stages all packages. Then installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
 installation: build

@@ -299,5 +299,5 @@ func (s *survey) logWarnings() {
 			"members", refusal.By, "err", refusal.Cause)
 		return
 	}
-	s.logger.Warn("no leader: writes are deferred until a quorum of voters is running and connected")
+	s.logger.Warn("no leader: writes fail until a quorum of voters is running and connected")
 }

@@ -13,11 +13,12 @@ import (
 
 // ForOperator classifies a non-nil err and fills in Error.Next, unless it is already set.
 func ForOperator(err error) *Error {
-	classified := Classify(err)
-	if classified.Next != "" {
-		return classified
+	described := *Classify(err)
+	described.Text = plainText(described.Text)
+	if described.Next == "" {
+		described.Next = errorAdvice(described.Reason, described.Subject)
 	}
-	return classified.Advise("%s", errorAdvice(classified.Reason, classified.Subject))
+	return &described
 }
 
 // fixedAdvice has the advice for the reasons that do not depend on a subject.

@@ -52,14 +52,14 @@ func membershipWarnings(status cluster.Status) []Warning {
 	case len(status.Voters) == 0:
 		return []Warning{newWarning(WarnNoCluster, "this node has not joined a cluster yet")}
 	case status.Leader == "":
-		return []Warning{newWarning(WarnNoLeader, "no leader: writes are deferred")}
+		return []Warning{newWarning(WarnNoLeader, "no leader: writes fail")}
 	}
 	return nil
 }
 
 // refusalWarning reports the members with which this node cannot authenticate.
 func refusalWarning(refusal cluster.Refusal) Warning {
-	effect := "there is no leader, and writes are deferred"
+	effect := "there is no leader, and writes fail"
 	if refusal.LockedOut {
 		effect = "this node gets no changes, and defers mail"
 	}

@@ -70,8 +70,8 @@ func (a *app) printComparison(name, original string, check *adopt.Check, limit i
 		return
 	}
 	if check.Equal() {
-		a.printf("%s: %d keys asked of both, %d of them made to be absent: all answers are equal, %d of them a value",
-			name, check.Keys, check.Absent, check.Found)
+		a.printf("%s: %d keys asked of both: all answers are equal, %d of them a value (%d keys were invented to test \"not found\")",
+			name, check.Keys, check.Found, check.Absent)
 		return
 	}
 	if check.Error != "" {

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -44,12 +45,22 @@ func isSilent(err error) bool {
 // A commandError is the failure of a command that has started to run. Any other error that cobra
 // returns is about the command line.
 type commandError struct {
-	subject string // the name of the command and its first argument
-	err     error
+	command  string
+	argument string // the first one, if there is any
+	err      error
 }
 
 func (e *commandError) Error() string {
-	return e.subject + ": " + e.err.Error()
+	return e.withSubject(e.err.Error())
+}
+
+// withSubject puts the command and its argument before a text, which may itself begin by naming them.
+func (e *commandError) withSubject(text string) string {
+	subject := strings.TrimSpace(e.command + " " + e.argument)
+	for _, repeated := range []string{subject, e.command, "table " + e.argument, e.argument} {
+		text = strings.TrimPrefix(text, repeated+": ")
+	}
+	return subject + ": " + text
 }
 
 func (e *commandError) Unwrap() error {
@@ -73,7 +84,7 @@ func describeError(cmd *cobra.Command, err error) (message string, code int) {
 	if described.Next == "" {
 		described.Next = defaultAdvice(described.Kind)
 	}
-	return fmt.Sprintf("postraft: %s: %v", failure.subject, &described), exitCode(described.Kind)
+	return "postraft: " + failure.withSubject(described.Error()), exitCode(described.Kind)
 }
 
 func describeUsageError(cmd *cobra.Command, err error) string {

@@ -29,7 +29,9 @@ func newHistoryCommand(a *app) *cobra.Command {
 With only a table, lists its previous versions: one for each import, restore, rename or drop. It also prints the index from
 which every version is available. "postraft table restore" can restore all of these.
 
-Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.`,
+Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
+
+WAY is how a change has arrived, such as by a command, the API, the console, a source or a watched file.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),

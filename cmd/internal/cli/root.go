@@ -17,6 +17,9 @@ import (
 const (
 	defaultTimeout = 10 * time.Second
 
+	// maxTypos is the edit distance within which a command is suggested for an unknown one.
+	maxTypos = 2
+
 	// completionTimeout is short, because the user's shell hangs meanwhile.
 	completionTimeout = time.Second
 )
@@ -52,7 +55,13 @@ Exit codes:
 		SilenceUsage:      true,
 		Args:              exactArgs(0),
 		PersistentPreRunE: a.checkGlobalFlags,
-		RunE:              showHelp,
+	}
+	wantsVersion := root.Flags().Bool("version", false, "print the version of this program")
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if *wantsVersion {
+			return a.runVersion(cmd.Context(), args)
+		}
+		return cmd.Help()
 	}
 	root.SetIn(config.Stdin)
 	root.SetOut(config.Stdout)
@@ -136,7 +145,7 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 	help.Args = func(_ *cobra.Command, args []string) error {
 		cmd, rest, err := root.Find(args)
 		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
-			return unknownCommandError(strings.Join(args, " "))
+			return unknownCommandError(root, strings.Join(args, " "))
 		}
 		return nil
 	}
@@ -159,6 +168,7 @@ func showHelp(cmd *cobra.Command, _ []string) error {
 // reports a failure to write the result.
 func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		args = withBareTableNames(cmd, args)
 		err := run(cmd.Context(), args)
 		a.reportReview(err)
 		if a.stdout.err != nil && (err == nil || isSilent(err)) {
@@ -167,11 +177,11 @@ func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cob
 		if err == nil {
 			return nil
 		}
-		subject := commandName(cmd)
+		failure := &commandError{command: commandName(cmd), err: err}
 		if len(args) > 0 {
-			subject += " " + args[0]
+			failure.argument = args[0]
 		}
-		return &commandError{subject: subject, err: err}
+		return failure
 	}
 }
 
@@ -190,7 +200,7 @@ func exactArgs(n int) cobra.PositionalArgs {
 func rangeArgs(minimum, maximum int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && cmd.HasSubCommands() {
-			return unknownCommandError(args[0])
+			return unknownCommandError(cmd, args[0])
 		}
 		if len(args) < minimum || len(args) > maximum {
 			return fmt.Errorf("wrong number of arguments (%d); usage: %s", len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
@@ -199,7 +209,11 @@ func rangeArgs(minimum, maximum int) cobra.PositionalArgs {
 	}
 }
 
-func unknownCommandError(name string) error {
+func unknownCommandError(parent *cobra.Command, name string) error {
+	parent.SuggestionsMinimumDistance = maxTypos
+	if similar := parent.SuggestionsFor(name); len(similar) > 0 {
+		return fmt.Errorf("unknown command %q (did you mean %s?)", name, strings.Join(similar, " or "))
+	}
 	return fmt.Errorf("unknown command %q", name)
 }
 

@@ -62,7 +62,7 @@ otherwise 1. With --offline it reads plain files, as "postraft check" does.`,
 	flags.StringVar(&c.expected, "expect", "", "exit 0 only for this `result`: delivered, rejected, or an address that gets the message")
 	c.offline.addTo(flags)
 	flags.BoolVar(&c.assumePass, "assume-pass", false, "choose the exit code as if all checks that were not evaluated pass")
-	flags.BoolVarP(&c.verbose, "verbose", "v", false, "also show lookups without a result, and every member of a large alias")
+	flags.BoolVarP(&c.verbose, "verbose", "v", false, "explain every step and assumption, and list every member of a large alias")
 	return cmd
 }
 
@@ -149,9 +149,9 @@ func isExpected(trace route.Result, expected string) bool {
 	})
 }
 
-// printTrace prints the verdict, followed by its explanation.
+// printTrace prints the verdict, the destinations and the entries that decided them. With --verbose it explains every step.
 func (c *routeCommand) printTrace(trace route.Result) {
-	c.printLine("%s", trace.Verdict)
+	c.printLine("%s", headline(trace))
 	if trace.Reply != "" && !strings.HasPrefix(trace.Reply, "2") {
 		c.printLine("    %s", trace.Reply)
 	}
@@ -160,14 +160,61 @@ func (c *routeCommand) printTrace(trace route.Result) {
 		c.printBlankLine()
 		c.printLine("%s", remark)
 	}
-	c.printConditions(trace.Conditions)
 	c.printProblems(trace.Problems)
-	c.printSteps(trace.Steps)
 
 	// The last line has the strict outcome, which decides the exit code and which scripts look for.
+	if !c.verbose {
+		c.printEntries(trace.Steps)
+		c.printBlankLine()
+		c.printLine("%s: %s-v shows every step", trace.Outcome, describeConditions(trace.Conditions))
+		return
+	}
+	c.printConditions(trace.Conditions)
+	c.printSteps(trace.Steps)
 	c.printBlankLine()
 	c.printLine("%s", trace.Assumes)
 	c.printLine("%s: %s", trace.Outcome, trace.Summary)
+}
+
+// headline returns the verdict, but not as a certainty if the strict outcome is unknown.
+func headline(trace route.Result) string {
+	if trace.Outcome != route.Unknown || trace.Result == route.Unknown || trace.Verdict == "" {
+		return trace.Verdict
+	}
+	return "If the checks pass that only a real message can show: " + strings.ToLower(trace.Verdict[:1]) + trace.Verdict[1:]
+}
+
+// describeConditions returns a clause that names the checks which were not evaluated, with its punctuation.
+func describeConditions(conditions []route.Condition) string {
+	var checks []string
+	for _, condition := range conditions {
+		if !slices.Contains(checks, condition.Check) {
+			checks = append(checks, condition.Check)
+		}
+	}
+	if len(checks) == 0 {
+		return ""
+	}
+	return "unless " + strings.Join(checks, " or ") + " decides otherwise; "
+}
+
+// printEntries prints each entry that has changed the way of the message once. A list of valid domains or recipients has not.
+func (c *routeCommand) printEntries(steps []route.Step) {
+	var printed []string
+	for _, step := range steps {
+		isList := step.Parameter == "mydestination" || strings.HasSuffix(step.Parameter, "_domains") ||
+			strings.HasSuffix(step.Parameter, "_recipient_maps")
+		line := fmt.Sprintf("%s: %s, %s", step.Parameter, step.Table, describeStepMatch(step))
+		if !step.Found || step.Detail || isList && !step.Decisive || slices.Contains(printed, line) {
+			continue
+		}
+		if len(printed) == 0 {
+			c.printBlankLine()
+			c.printLine("Decided by:")
+		}
+		printed = append(printed, line)
+		c.printLine("    %s", line)
+	}
 }
 
 // printDestinations lists the copies. The verdict has given the reason if there is only one.
@@ -238,21 +285,15 @@ func (c *routeCommand) printProblems(problems []conf.Problem) {
 }
 
 func (c *routeCommand) printSteps(steps []route.Step) {
-	number := 0
-	for _, step := range steps {
-		if step.Detail && !c.verbose {
-			continue
-		}
-		if number == 0 {
-			c.printBlankLine()
-		}
-		number++
-
+	if len(steps) > 0 {
+		c.printBlankLine()
+	}
+	for i, step := range steps {
 		explanation := step.Why
 		if step.Parameter != "" {
 			explanation = step.Parameter + ": " + step.Why
 		}
-		c.printLine("%2d. %s", number, explanation)
+		c.printLine("%2d. %s", i+1, explanation)
 		if step.Found {
 			c.printLine("      %s, %s", step.Table, describeStepMatch(step))
 		}

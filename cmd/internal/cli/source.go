@@ -37,6 +37,7 @@ func newSourceListCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List the tables that have a source, and the state of each sync",
+		Long: `Lists the tables that have a source. READER is the node that reads it. The state "follows" means that the last sync has succeeded.`,
 		Example: "  postraft source list",
 		Args:    exactArgs(0),
 		RunE:    a.runE(a.runSourceList),

@@ -36,7 +36,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The cluster has no leader'
-          description: 'Lookups continue, but writes are deferred until a quorum of voters is running and connected. Run postraft members.'
+          description: 'Lookups continue, but writes fail until a quorum of voters is running and connected. Run postraft members.'
 
       - alert: PostraftStale
         expr: postraft_staleness_seconds > 60

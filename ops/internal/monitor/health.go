@@ -34,7 +34,7 @@ func unhealthyReasons(status api.Status) []string {
 		reasons = append(reasons, "lookups are deferred: "+status.NotReady)
 	}
 	if status.Leader == "" {
-		reasons = append(reasons, fmt.Sprintf("no leader for %v: lookups continue, writes are deferred", status.Staleness.Round(time.Second)))
+		reasons = append(reasons, fmt.Sprintf("no leader for %v: lookups continue, writes fail", status.Staleness.Round(time.Second)))
 	}
 	if status.Behind > maxHealthyLag {
 		reasons = append(reasons, fmt.Sprintf("behind by %d entries", status.Behind))

@@ -166,7 +166,7 @@ func TestReadyz_Reasons(t *testing.T) {
 	a.status.Faults, a.status.Warnings = map[string]string{"n3/1": "n3 is not receiving log entries"}, []string{"n3 is not receiving log entries"}
 	code, body := get(t, s, "/readyz")
 	want := `lookups are deferred: node has had no contact with a leader for longer than max-staleness
-no leader for 1m30s: lookups continue, writes are deferred
+no leader for 1m30s: lookups continue, writes fail
 behind by 12345 entries
 disk failure: this node cannot write
 warning: n3 is not receiving log entries
