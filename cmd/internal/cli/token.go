@@ -128,7 +128,7 @@ func describeScope(names []string) string {
 func newTokenRevokeCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "revoke NAME",
-		Short:   "Revoke a token immediately on all relays",
+		Short:   "Revoke a token; other relays refuse it once the change has reached them",
 		Example: "  postraft token revoke help-desk",
 		Args:    exactArgs(1),
 		RunE:    a.runE(a.runTokenRevoke),
