@@ -31,7 +31,7 @@ which every version is available. "postraft table restore" can restore all of th
 
 Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
 
-WAY is how a change has arrived, such as by a command, the API, the console, a source or a watched file.`,
+WAY says how a change was made: by a command, an import, a restore, an expiry, a source or Postfix itself.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
