@@ -329,7 +329,7 @@ func TestSIGHUP_PostconfFails(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	postconf(`printf '%s\n' 3.7.11 yes proxy:raft:a "" proxywrite postfix /var/spool/postfix /etc/postfix ""` + "\n")
+	postconf(`printf '%s = %s\n' mail_version 3.7.11 smtputf8_enable yes proxy_read_maps proxy:raft:a mail_owner postfix` + "\n")
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)

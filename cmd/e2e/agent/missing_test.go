@@ -44,17 +44,10 @@ func TestMissingTable_IsTold(t *testing.T) {
 		"dropped":  `table restore dropped --at-version \d+`,
 		"renamed":  `table rename second renamed`,
 		"misspelt": `table import misspelt FILE`,
-		"denied":   "",
 	} {
 		postfix.Ask("request", "lookup", "table", "raft:"+table, "flags", "0", "key", "a")
 		said := missingWarning.FindStringSubmatch(n.OK("status"))
 		ready, metrics := clitest.Fetch(t, "http://"+address+"/readyz"), clitest.Fetch(t, "http://"+address+"/metrics")
-		if command == "" {
-			if said != nil || ready != "ready\n" || strings.Contains(metrics, "postraft_table_missing") {
-				t.Errorf("a table that is not approved is told: %q %s", said, ready)
-			}
-			continue
-		}
 		if said == nil || said[1] != table || !regexp.MustCompile("^"+command+"$").MatchString(said[2]) {
 			t.Errorf("status does not tell of table %s: %q", table, said)
 			continue
@@ -74,6 +67,11 @@ func TestMissingTable_IsTold(t *testing.T) {
 		if ready := clitest.Fetch(t, "http://"+address+"/readyz"); ready != "ready\n" {
 			t.Errorf("/readyz after that: %s", ready)
 		}
+	}
+
+	postfix.Ask("request", "lookup", "table", "raft:denied", "flags", "0", "key", "a")
+	if status := n.OK("status"); missingWarning.MatchString(status) || !strings.Contains(status, "list proxy:raft:denied") {
+		t.Errorf("a table that is not approved must be told as such, and not as missing:\n%s", status)
 	}
 }
 

@@ -31,7 +31,7 @@ func within(t *testing.T, limit time.Duration, what string, ok func() error) {
 // command runs a program and returns what it printed and its exit status.
 func command(t *testing.T, stdin string, name string, args ...string) (out string, status int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.LongPatience) // "postfix start" alone runs hundreds of programs.
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = strings.NewReader(stdin)
@@ -43,7 +43,7 @@ func command(t *testing.T, stdin string, name string, args ...string) (out strin
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
-		t.Fatalf("%s %s: no end within 30 s\n%s", name, strings.Join(args, " "), both.String())
+		t.Fatalf("%s %s: it does not end\n%s", name, strings.Join(args, " "), both.String())
 	case errors.As(err, &exit):
 		return both.String(), exit.ExitCode()
 	case err != nil && !errors.Is(err, exec.ErrWaitDelay):

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // smallSite has a policy service, an alias in a plain hash table, and a socketmap in the queue directory.
@@ -49,15 +51,17 @@ func TestRoute_Command(t *testing.T) {
 	expect(0, bounces, stopped, "has nothing", "old@alias.test", "--assume-pass")
 
 	l.startPostfix()
-	expect(75, bounces, "\nunknown: Postfix accepts the mail", stopped, "old@alias.test")
-	expect(75, bounces, "has nothing for leaver@local.test", stopped, "old@alias.test", "-v", "--config-dir", l.path("etc"))
+	const mayBounce = "If the checks pass that only a real message can show: accepted, then bounces: leaver@local.test is not a local user.\n"
+	expect(75, mayBounce, "\nunknown: unless check_policy_service", stopped, "old@alias.test")
+	expect(75, mayBounce, "has nothing for leaver@local.test", stopped, "old@alias.test", "-v", "--config-dir", l.path("etc"))
 	expect(1, "Rejected: typo@alias.test is not a known address.\n    550 ", "check_policy_service", stopped, "typo@alias.test")
 	expect(75, `Deferred: master.cf has no service "submission"`, "one of pickup, smtp", stopped,
 		"old@alias.test", "--service", "submission", "--assume-pass")
 
-	// The command's own time limit applies. With one run of postmap(1) for each key, the trace would exceed it.
+	// With one run of postmap(1) for each key, the trace would exceed the time limit.
 	began := time.Now()
-	out := expect(0, "Accepted, then bounces for 2 of 500 copies", "and 491 more: 491 delivered", "m99@", "all@alias.test", "--assume-pass")
+	out := expect(0, "Accepted, then bounces for 2 of 500 copies", "and 491 more: 491 delivered", "m99@", "all@alias.test", "--assume-pass",
+		"--timeout", testkit.Limit(10*time.Second).String())
 	t.Logf("an alias of 500 members takes %v and %d lines", time.Since(began), strings.Count(out, "\n"))
 	if strings.Count(out, "\n") > 40 {
 		t.Errorf("the output is too long:\n%s", out)

@@ -142,7 +142,9 @@ func snapshotDigests(file []byte) []string {
 	}
 	var digests []string
 	for _, table := range snapshot.State.Tables() {
-		digests = append(digests, table.Name+" "+table.Digest)
+		// A single network is ranked by the index of its write, which differs between runs. The listing has only their order.
+		content, _ := snapshot.State.Table(table.Name)
+		digests = append(digests, table.Name+" "+content.Listing().Digest().String())
 	}
 	return digests
 }

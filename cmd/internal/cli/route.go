@@ -151,7 +151,7 @@ func isExpected(trace route.Result, expected string) bool {
 
 // printTrace prints the verdict, the destinations and the entries that decided them. With --verbose it explains every step.
 func (c *routeCommand) printTrace(trace route.Result) {
-	c.printLine("%s", headline(trace))
+	c.printLine("%s", c.headline(trace))
 	if trace.Reply != "" && !strings.HasPrefix(trace.Reply, "2") {
 		c.printLine("    %s", trace.Reply)
 	}
@@ -177,8 +177,8 @@ func (c *routeCommand) printTrace(trace route.Result) {
 }
 
 // headline returns the verdict, but not as a certainty if the strict outcome is unknown.
-func headline(trace route.Result) string {
-	if trace.Outcome != route.Unknown || trace.Result == route.Unknown || trace.Verdict == "" {
+func (c *routeCommand) headline(trace route.Result) string {
+	if c.assumePass || c.expected != "" || trace.Outcome != route.Unknown || trace.Result == route.Unknown || trace.Verdict == "" {
 		return trace.Verdict
 	}
 	return "If the checks pass that only a real message can show: " + strings.ToLower(trace.Verdict[:1]) + trace.Verdict[1:]
