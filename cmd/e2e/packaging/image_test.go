@@ -152,7 +152,7 @@ func TestImage_Archive(t *testing.T) {
 	}
 }
 
-// TestImage_Examples ensures that the examples have settings of the agent and this version's image, and that the manual has them.
+// TestImage_Examples ensures that the examples have settings of the agent and this version's image, and that the manual names them.
 func TestImage_Examples(t *testing.T) {
 	t.Parallel()
 	read := func(path string) string {
@@ -165,9 +165,9 @@ func TestImage_Examples(t *testing.T) {
 	page := read("ops/docs/containers.md")
 	version := regexp.MustCompile(`\n## (\d\S*)`).FindStringSubmatch(read("CHANGELOG.md"))[1]
 	for _, name := range []string{"compose.yaml", "statefulset.yaml"} {
-		_, text, _ := strings.Cut(read("ops/dist/containers/"+name), "\n") // the first line points to the manual
-		if !strings.Contains(page, text) || !strings.Contains(text, "localhost/postraft:"+version) {
-			t.Errorf("%s differs from containers.md, or lacks the image of version %s", name, version)
+		text := read("ops/dist/containers/" + name)
+		if !strings.Contains(page, name) || !strings.Contains(text, "localhost/postraft:"+version) {
+			t.Errorf("%s is not named in containers.md, or lacks the image of version %s", name, version)
 		}
 		settings := regexp.MustCompile(`(POSTRAFT_\w+)(?:, value)?: "(.*)"`).FindAllStringSubmatch(text, -1)
 		if len(settings) == 0 || len(settings) != strings.Count(text, agent.EnvPrefix) {

@@ -47,9 +47,9 @@ var manPages = []manPage{
 		volume:  "Miscellaneous",
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
-			"concepts.md", "guarantees.md", "limits.md", "installation.md", "postfix.md", "migration.md", "adopt.md", "nodes.md",
+			"concepts.md", "tutorial.md", "guarantees.md", "limits.md", "installation.md", "migration.md", "adopt.md", "nodes.md",
 			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
-			"reverse-proxy.md", "troubleshooting.md", "benchmarks.md", "platforms.md",
+			"reverse-proxy.md", "second-mx.md", "faq.md", "troubleshooting.md", "benchmarks.md",
 		},
 	},
 	{
@@ -71,7 +71,7 @@ var manPages = []manPage{
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"front-end.md"},
+		pages:   []string{"postfix.md"},
 	},
 }
 

@@ -18,6 +18,7 @@ services:
     volumes:
       - data:/var/lib/postraft
       - sockets:/sockets
+    # Podman 4.3 ignores the health check of an OCI image, so it is repeated here.
     healthcheck:
       test: [CMD, postraft, status, --ready]
       interval: 10s

@@ -4,6 +4,7 @@ kind: Service
 metadata: {name: relays}
 spec:
   clusterIP: None
+  # No pod is ready until three have found each other, so they need these addresses and must start in parallel.
   publishNotReadyAddresses: true
   selector: {app: relay}
   ports: [{name: gossip, port: 7951}]
@@ -29,6 +30,7 @@ spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
+        # This group gets the socket, the secret and the volumes. OnRootMismatch spares the queue while its top directory is unchanged.
         fsGroup: 101 # yours: id -g postfix
         fsGroupChangePolicy: OnRootMismatch
       topologySpreadConstraints:
@@ -36,6 +38,7 @@ spec:
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector: {matchLabels: {app: relay}}
+      # As a sidecar, the agent starts before Postfix and stops after it.
       initContainers:
       - name: postraft
         image: localhost/postraft:1.1.0 # yours
