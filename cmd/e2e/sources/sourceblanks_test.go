@@ -90,7 +90,14 @@ func TestSource_Blanks(t *testing.T) {
 		})
 		for _, key := range []string{"plain@x", "only@x", "both@x", `"in ner"@x`, "case@x", "none@x"} {
 			want, _ := exec.Command(proxy.PostfixCommand("postmap"), "-c", site, "-q", key, genuine).Output()
-			if got := n.Run("get", table, key); got.Out != string(want) {
+			var got clitest.Result
+			testkit.Eventually(t, "an answer", func() error {
+				if got = n.Run("get", table, key); got.Code == cli.ExitTempFail {
+					return errors.New(got.Err)
+				}
+				return nil
+			})
+			if got.Out != string(want) {
 				t.Errorf("%s: %s is %q %s, and %q in Postfix", table, key, got.Out, got.Err, want)
 			}
 		}

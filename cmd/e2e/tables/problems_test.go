@@ -194,11 +194,13 @@ func TestProblems_WithoutPostfix(t *testing.T) {
 		{"put aliases a@example.com b@example.com", 1},
 		{"put aliases c@example.com d@example.com", 0},
 		{"delete aliases a@example.com --dry-run", 1},
-		{"check", 1},
 	} {
 		r := n.Run(strings.Fields(step.args)...)
 		if r.Code != 0 || strings.Count(r.Err, "could not check") != step.notices {
 			t.Errorf("%s gives %+v, want %d notices", step.args, r, step.notices)
 		}
+	}
+	if r := n.Run("check"); r.Code != 1 || !strings.HasSuffix(r.Out, "[unchecked]\n") {
+		t.Errorf("check must not pass without having checked anything: %+v", r)
 	}
 }

@@ -123,7 +123,7 @@ func sameBody(e exchange, body []byte, varying []string) bool {
 	case e.Reply.Text == "null\n":
 		// The command ignores this reply, which may now say whether anything has changed.
 		return json.Valid(body)
-	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json"):
+	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json") || json.Valid(e.Reply.body()):
 		var got, want any
 		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&
 			includesJSON(got, want, varying)

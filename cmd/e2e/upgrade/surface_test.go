@@ -141,7 +141,7 @@ func (s surface) addSource(t *testing.T) {
 		"exit":      regexp.MustCompile(`\tExit\w+ += (\d+)`),
 		"field":     regexp.MustCompile(`json:"(\w+)`),
 		"path":      regexp.MustCompile(`"([A-Z]+ /v1/[^"]*)":`),
-		"parameter": regexp.MustCompile(`(?:r\.Query\(|r\.Flag\(|r\.field\(|Query\(\)\.Get\(|(?:Param|Number)\(r, )"(\w+)"`),
+		"parameter": regexp.MustCompile(`(?:r\.Query\(|r\.Flag\(|r\.field\(|Query\(\)\.Get\(|(?:Param|Number|Option)\(r, )"(\w+)"`),
 	}
 	source := os.DirFS("../../..")
 	for _, dir := range []string{"cmd/internal", "ops", "cluster", "fsm", "dict", "proxy"} {

@@ -82,6 +82,18 @@ func (h *Host) OpenInstances(ctx context.Context, scope Scope, mirrors map[strin
 	return instances, hasMore, errors.Join(errs...)
 }
 
+// OpenRaftUsers returns the instances that use raft tables, or the mirrors with the given type:path.
+//
+// Deprecated: Use OpenInstances. Package ops exports this method.
+func (h *Host) OpenRaftUsers(ctx context.Context, mirrors []string) ([]*Instance, error) {
+	tables := map[string]string{}
+	for _, mirror := range mirrors {
+		tables[mirror] = ""
+	}
+	instances, _, err := h.OpenInstances(ctx, InUse, tables)
+	return instances, err
+}
+
 // isPrimaryOf reports whether the instance in one directory manages the one in another, as postmulti(1) sets it up. An
 // unrelated default instance may belong to another agent.
 func isPrimaryOf(primaryDir, dir string) bool {
