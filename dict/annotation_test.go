@@ -98,12 +98,46 @@ func TestLoadSource_Notes(t *testing.T) {
 	}
 }
 
+func TestLoadSource_CommentedOutEntryIsNoNote(t *testing.T) {
+	for comment, want := range map[string]string{
+		"#bob@example.com carol@example.com":                  "",
+		"# left in May\n# bob@example.com carol":              "",
+		"# all@example.com a@example.com,\n#   b@example.com": "",
+		"# bob@example.com carol\n# ticket 7":                 "ticket 7",
+		"# spam.example REJECT go away":                       "",
+		"## 192.0.2 550 no":                                   "",
+		"# 2001:db8::1 OK":                                    "",
+		"# example.org smtp:[mx.example.org]":                 "",
+		"# postmaster\troot":                                  "",
+		"#info ann@example.com":                               "",
+		"# ann@example.com asked for this":                    "ann@example.com asked for this",
+		"# contact ann@example.com":                           "contact ann@example.com",
+		"#ticket 4711":                                        "ticket 4711",
+		"# example.org: see ticket 7":                         "example.org: see ticket 7",
+		"# nocheck:  mail-lost":                               "nocheck: mail-lost",
+		"# see https://tickets.example.com/7":                 "see https://tickets.example.com/7",
+	} {
+		if got := loadNotes(t, comment+"\nnext@x a\n")["next@x"]; got != want {
+			t.Errorf("%q gives the note %q, want %q", comment, got, want)
+		}
+	}
+
+	text := "#old: ann, bob\nroot: ann\n# ticket: 7\nabuse: ann\n# nocheck: mail-lost\nwww: ann\n"
+	source, _, err := dict.LoadSource(strings.NewReader(text), dict.SourceOptions{Notes: true, Aliases: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if notes := source.Annotations(); len(notes) != 2 || notes[0].Note != "ticket: 7" || notes[1].Note != "nocheck: mail-lost" {
+		t.Errorf("the aliases have the notes %q", notes)
+	}
+}
+
 // TestSourceWriter_Notes ensures that notes survive an export, even where it has to write directives.
 func TestSourceWriter_Notes(t *testing.T) {
-	want := map[string]string{"a,b": "looks like CSV", "Capital": "needs a directive", "plain": "#1 of 2"}
+	want := map[string]string{"a,b": "looks like CSV", "Capital": "needs a directive", "plain": "#1 of 2", "x": "a@x b@x", "y": "?!"}
 	var text bytes.Buffer
 	writer := dict.NewSourceWriter(&text)
-	for _, key := range []string{"a,b", "Capital", "without", "plain"} {
+	for _, key := range []string{"a,b", "Capital", "without", "plain", "x", "y"} {
 		if err := writer.EntryWithNote([]byte(key), []byte("c"), want[key]); err != nil {
 			t.Fatal(err)
 		}

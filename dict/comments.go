@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -14,13 +15,15 @@ import (
 // LogicalLines yields an entry only when the next one begins, which is after the comments between the two. So the tracker keeps
 // the blocks of comments until the entry below them arrives.
 type commentTracker struct {
-	blocks []commentBlock // in the order of the text
+	isAliases bool           // the text has the format of aliases(5)
+	blocks    []commentBlock // in the order of the text
 }
 
 // A commentBlock is a run of adjacent comment lines.
 type commentBlock struct {
 	lastLine int
 	text     []byte
+	inEntry  bool // the last line belongs to a commented-out entry
 }
 
 // observe must be called with each line, after noteAbove.
@@ -32,7 +35,8 @@ func (t *commentTracker) observe(line LogicalLine) {
 		return
 	}
 	last := len(t.blocks) - 1
-	if bytes.HasPrefix(line.Text, []byte(directivePrefix)) {
+	quotedNote, hasQuotedNote := parseNoteDirective(line.Text)
+	if !hasQuotedNote && bytes.HasPrefix(line.Text, []byte(directivePrefix)) {
 		// An export may put this directive between a note and its entry.
 		if string(line.Text) == TextDirective && last >= 0 && t.blocks[last].lastLine == line.Line-1 {
 			t.blocks[last].lastLine++
@@ -46,8 +50,15 @@ func (t *commentTracker) observe(line LogicalLine) {
 	block := &t.blocks[last]
 	block.lastLine = line.Line
 
-	text := bytes.Trim(bytes.TrimLeft(bytes.TrimLeft(line.Text, Blanks), "#"), Blanks)
+	comment := bytes.TrimLeft(bytes.TrimLeft(line.Text, Blanks), "#")
+	text := bytes.Trim(comment, Blanks)
+	block.inEntry = !hasQuotedNote && (looksLikeEntry(comment, t.isAliases) || block.inEntry && looksLikeContinuation(comment))
 	switch {
+	case hasQuotedNote:
+		block.text = []byte(quotedNote)
+	case block.inEntry:
+		// The comments above a commented-out entry are about that entry.
+		block.text = nil
 	case !bytes.ContainsFunc(text, isWordCharacter):
 		// An empty comment or a ruler ends a paragraph, such as the heading of a section.
 		block.text = nil
@@ -86,4 +97,22 @@ func noteFromComment(comment []byte) string {
 		note = strings.ToValidUTF8(note[:MaxNoteLen-len(ellipsis)], "") + ellipsis
 	}
 	return note
+}
+
+// parseNoteDirective returns the note in a comment that noteComment has quoted.
+func parseNoteDirective(comment []byte) (note string, ok bool) {
+	quoted, isDirective := bytes.CutPrefix(comment, []byte(noteDirective))
+	if !isDirective {
+		return "", false
+	}
+	note, _, ok = cutQuoted(string(quoted))
+	return note, ok
+}
+
+// noteComment returns the comment line for a note. It quotes a note that would not be read back from an ordinary comment.
+func noteComment(note string, opts SourceOptions) string {
+	if strings.ContainsFunc(note, isWordCharacter) && !looksLikeEntry([]byte(" "+note), opts.Aliases) {
+		return "# " + note + "\n"
+	}
+	return noteDirective + " " + strconv.Quote(note) + "\n"
 }

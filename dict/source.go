@@ -19,6 +19,9 @@ const (
 	// entryDirective starts a comment that holds an entry; see the package comment.
 	entryDirective = directivePrefix + "entry"
 
+	// noteDirective starts a comment that holds a quoted note.
+	noteDirective = directivePrefix + "note"
+
 	// TemporaryComment starts a comment with which an export mentions a temporary entry. An import ignores it.
 	TemporaryComment = directivePrefix + "temporary"
 )
@@ -67,7 +70,7 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 		r = Clean(r)
 	}
 	var csv csvTally
-	var comments commentTracker
+	comments := commentTracker{isAliases: opts.Aliases}
 	for line, err := range LogicalLines(r) {
 		if err != nil {
 			return commented, err
@@ -270,7 +273,7 @@ func (s *SourceWriter) Entry(key, value []byte) error {
 // EntryWithNote writes one entry below a comment with its note, which must pass CheckNote. An empty note has no comment.
 func (s *SourceWriter) EntryWithNote(key, value []byte, note string) error {
 	if note != "" {
-		if _, err := io.WriteString(s.w, "# "+note+"\n"); err != nil {
+		if _, err := io.WriteString(s.w, noteComment(note, s.Options)); err != nil {
 			return err
 		}
 	}

@@ -149,6 +149,8 @@ const (
 	WayExpiry     = history.WayExpiry
 	WayRename     = history.WayRename
 	WayServer     = history.WayServer
+	WayApply      = history.WayApply
+	WayUndo       = history.WayUndo
 )
 
 // Undo returns a table as it was before the changes in records. now is the table after them.

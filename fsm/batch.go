@@ -157,7 +157,7 @@ func (e *editor) record(c Change, way Way) {
 	e.b.f.history.Add(e.name, previous, Record{
 		Index:    e.b.index,
 		Time:     e.b.time,
-		Origin:   Origin{Node: e.b.origin.Node, Way: way, Token: e.b.origin.Token},
+		Origin:   Origin{Node: e.b.origin.Node, Way: way, Token: e.b.origin.Token, User: e.b.origin.User},
 		Change:   diff.Clone(c),
 		Together: e.b.together,
 	})

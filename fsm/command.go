@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm/internal/history"
 	"postraft/fsm/internal/wire"
 )
 
@@ -134,7 +135,7 @@ type compactBody interface {
 
 // Size estimates the length of the encoded command in bytes.
 func (c *Command) Size() int {
-	size := 64 + len(c.Origin.Node) + len(c.Origin.Token)
+	size := 64 + len(c.Origin.Node) + len(c.Origin.Author())
 	if body, ok := c.Body.(compactBody); ok {
 		size += body.size()
 	}
@@ -146,7 +147,7 @@ func EncodeCommand(c *Command) []byte {
 	number := slices.IndexFunc(bodies[:], func(b Body) bool { return reflect.TypeOf(b) == reflect.TypeOf(c.Body) })
 	dst := append(make([]byte, 0, c.Size()), entryVersion, byte(number))
 	dst = binary.AppendUvarint(append(dst, c.ID.Session[:]...), c.ID.Seq)
-	node := strings.TrimSuffix(c.Origin.Node+"/"+c.Origin.Token, "/")
+	node := strings.TrimSuffix(c.Origin.Node+"/"+history.EncodeAuthor(c.Origin), "/")
 	dst = append(wire.AppendBytes(dst, node), byte(c.Origin.Way))
 	if body, ok := c.Body.(compactBody); ok {
 		return body.encode(dst)
@@ -167,7 +168,9 @@ func DecodeCommand(entry []byte) (c Command, err error) {
 	}
 	copy(c.ID.Session[:], d.Take(uint64(len(c.ID.Session))))
 	c.ID.Seq = d.Uint()
-	c.Origin.Node, c.Origin.Token, _ = strings.Cut(string(d.Bytes()), "/")
+	node, author, _ := strings.Cut(string(d.Bytes()), "/")
+	c.Origin.Node = node
+	c.Origin.Token, c.Origin.User = history.DecodeAuthor(author)
 	c.Origin.Way = Way(d.Byte())
 	c.Body = reflect.New(reflect.TypeOf(bodies[number]).Elem()).Interface().(Body)
 	if body, ok := c.Body.(compactBody); ok {

@@ -33,12 +33,15 @@ const (
 
 	// ActionRestore replaces or creates the table, with the staged type and settings.
 	ActionRestore Action = "restore"
+
+	// ActionDrop removes the table. Its staged parts are empty.
+	ActionDrop Action = "drop"
 )
 
 // UnmarshalText implements encoding.TextUnmarshaler. An unknown action makes the command unreadable, because a newer node applies it.
 func (a *Action) UnmarshalText(text []byte) error {
 	*a = Action(text)
-	if !slices.Contains([]Action{ActionEdit, ActionImport, ActionMerge, ActionText, ActionRestore}, *a) {
+	if !slices.Contains([]Action{ActionEdit, ActionImport, ActionMerge, ActionText, ActionRestore, ActionDrop}, *a) {
 		return fmt.Errorf("unknown action %q", text)
 	}
 	return nil
@@ -119,6 +122,8 @@ func (c *Commit) applyStage(b *batch) Result {
 	b.together = uint32(len(effective))
 	for _, update := range effective {
 		switch {
+		case update.Action == ActionDrop:
+			b.replace(update.name, b.table(update.name), nil)
 		case update.Action != ActionEdit:
 			b.install(update.Action, update.staged, update.edit.Items)
 		case historyBytes > maxEditHistory:
@@ -182,6 +187,8 @@ func (u tableUpdate) checkAction(t *Table) Result {
 		// The stage decides the type.
 	case t == nil:
 		return noTable(name)
+	case u.Action == ActionDrop:
+		return Result{}
 	case u.Action == ActionEdit:
 		typ = t.Type
 		editsOnlyItems := u.edit.Items != nil && u.edit.Items.Len() == u.edit.Len()

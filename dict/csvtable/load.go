@@ -136,7 +136,10 @@ func (l *loader) addHeldRows(report *Report) error {
 	now := sync.OnceValue(l.opts.now)
 	for _, row := range l.datedRows {
 		expires, err := parseExpiry(row.Expires, order, now())
+		_, durationErr := dict.ParseDuration(row.Expires)
 		switch {
+		case l.opts.NoDurations && durationErr == nil:
+			l.found.Warn(row.Line, "the expiry %.40q would start again with each run; write a date such as 2030-01-31", row.Expires)
 		case errors.Is(err, dict.ErrExpired):
 			report.skip(row.Line, skipExpired)
 		case err != nil:

@@ -49,6 +49,9 @@ type Options struct {
 	NoUTF8  bool
 	Memory  *budget.Reservation
 	Clock   dict.Clock
+
+	// NoDurations refuses an expiry such as 7d, with which the same file would give another table each time.
+	NoDurations bool
 }
 
 // OptionNames returns the names that Set accepts.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/csvtable"
 )
 
 // A DirFile is a file in a directory of tables, as "postraft apply" reads it. Its name is that of its table, with at most one ending
@@ -46,6 +47,26 @@ func ParseFileName(name string) (DirFile, error) {
 		return DirFile{}, fmt.Errorf("file %s: table %s belongs to postraft itself; remove the file: %w", name, file.Table, dict.ErrBadSource)
 	}
 	return file, nil
+}
+
+// FileFor returns the file in which an export keeps a table. That is source text, unless the name would then mean something else.
+func FileFor(table, typ string) (DirFile, error) {
+	names := []string{table + "." + typ}
+	if typ == dict.TypeHash {
+		names = []string{table, table + ".csv"}
+	}
+	for _, name := range names {
+		file, err := ParseFileName(name)
+		if err == nil && file.Table == table && !IsIgnored(name) && (name != table || !file.IsCSV()) {
+			return file, nil
+		}
+	}
+	return DirFile{}, fmt.Errorf("a file for table %s would be ignored because of its name; rename the table: %w", table, dict.ErrBadSource)
+}
+
+// IsCSV reports whether the file is read as CSV.
+func (f DirFile) IsCSV() bool {
+	return Options{}.IsCSV(f.Name)
 }
 
 // ParseFileNames returns the files that are not ignored, sorted by table. Two files for one table are a dict.ErrBadSource.
@@ -99,5 +120,5 @@ func ListDir(dir string) ([]DirFile, error) {
 // Load reads the content of the file. Comments are notes. Even after an error, the result may have Problems.
 func (f DirFile) Load(r io.Reader, text dict.SourceOptions) (File, error) {
 	text.Aliases = f.isAliases
-	return Load(r, f.Name, f.Type, text, Options{Notes: true})
+	return Load(r, f.Name, f.Type, text, Options{Notes: true, CSV: csvtable.Options{NoDurations: true}})
 }

@@ -46,6 +46,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonChangeLimit:     "nothing was changed; if the text is correct, import it with --force",
 	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
 	ReasonProblems:        "nothing was changed; correct the change, or make it anyway with --force",
+	ReasonDrift:           "nothing was changed; copy their changes into the files, or revert them with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 
 	ReasonJoinUnconfirmed:    "check the address and the firewall; to see whether this node has joined, run: postraft status",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"postraft/dict"
+	"postraft/ops/tables"
 )
 
 // A Kind groups errors by what the caller can do about them. It determines the HTTP status and the
@@ -79,6 +80,7 @@ const (
 	ReasonEmptyAlias     // a replacement would leave an alias without recipients
 	ReasonUpgradeNeeded  // some nodes are too old for the change
 	ReasonProblems       // the change would break mail, and the policy of Subject.Table is to refuse that
+	ReasonDrift          // an apply would revert the changes of others
 
 	// These say how to check a command whose outcome is unknown.
 	ReasonJoinUnconfirmed
@@ -110,6 +112,9 @@ type Error struct {
 
 	// Review is nil unless a change is refused for its problems. Unlike Text, it quotes entries.
 	*Review
+
+	// Drift is nil unless an apply is refused for reverting the changes of others. It quotes entries too.
+	*tables.Drift
 
 	Reason  Reason  `json:"-"`
 	Subject Subject `json:"-"`

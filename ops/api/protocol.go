@@ -49,6 +49,9 @@ const (
 
 	// FeatureNotes means that the agent knows notes and temporary entries.
 	FeatureNotes = "notes"
+
+	// FeatureApply means that the agent can apply a directory of tables.
+	FeatureApply = "apply"
 )
 
 // EntriesMediaType is the media type of an entry stream, as written by fsm.WriteChanges.

@@ -42,6 +42,7 @@ func (p *Plan) commit(ctx context.Context) error {
 	p.result.Index = result.Index
 	p.result.Replaced.Index = result.Index
 	p.result.Undone.Index = result.Index
+	p.result.Applied.Index = result.Index
 	p.result.Import.Version = result.Index
 	if result.PreviousVersion != 0 {
 		p.result.Import.Was = result.PreviousVersion
@@ -96,7 +97,7 @@ func (p *Plan) commitStaged(ctx context.Context) (fsm.Result, error) {
 	}
 
 	// Some node is too old for the command.
-	if !stage.isUnconditional() {
+	if !stage.isUnconditional() && !p.dropsTable() {
 		stage, err = p.oldestStage()
 		if err != nil {
 			return fsm.Result{}, err
@@ -115,10 +116,19 @@ func (p *Plan) commitStaged(ctx context.Context) (fsm.Result, error) {
 // profitsFromNarrowReads reports whether a condition on the versions of the tables would fail more often than the plan's own, or
 // whether only an fsm.Commit spares the sending of whole tables. Without temporary values, every write changes a permanent value.
 func (p *Plan) profitsFromNarrowReads() bool {
-	return p.mixesActions() || slices.ContainsFunc(p.Tables, func(table *TableChange) bool {
+	return p.needsCommitCommand() || slices.ContainsFunc(p.Tables, func(table *TableChange) bool {
 		setsItemsAgain := p.attempt == afterConflict && table.action != fsm.ActionEdit && hasAny(table.stored)
 		return p.Peek(table.Name).HasMetadata() || setsItemsAgain
 	})
+}
+
+// needsCommitCommand reports whether the actions of the plan call for an fsm.Commit, whatever its conditions are.
+func (p *Plan) needsCommitCommand() bool {
+	return p.mixesActions() || p.dropsTable()
+}
+
+func (p *Plan) dropsTable() bool {
+	return slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.action == fsm.ActionDrop })
 }
 
 func (p *Plan) mixesActions() bool {
@@ -169,7 +179,7 @@ func (p *Plan) releaseEntries() {
 
 // newStage returns the commands for the plan, with the conditions that it has now.
 func (p *Plan) newStage() (*stage, error) {
-	isReleased := !p.mixesActions() && !slices.ContainsFunc(p.Tables, (*TableChange).hasNarrowReads)
+	isReleased := !p.needsCommitCommand() && !slices.ContainsFunc(p.Tables, (*TableChange).hasNarrowReads)
 	if isReleased && p.Tables[0].action != fsm.ActionEdit || p.dropsOthers {
 		return p.wholeStage(), nil
 	}
@@ -238,7 +248,7 @@ func (t *TableChange) parts() ([]part, error) {
 	}
 	entries := part{table: t.Name, typ: dict.TypeHash, entries: keys.written, items: keys.items}
 	switch t.action {
-	case fsm.ActionEdit:
+	case fsm.ActionEdit, fsm.ActionDrop:
 	case fsm.ActionRestore:
 		entries = restoredPart(t.Name, t.after, t.plan.now)
 	default:

@@ -99,6 +99,7 @@ type Result struct {
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
 	Undone   Undone       // UndoChange
+	Applied  Applied      // ApplyDirectory
 
 	Restored []RestoredTable // LoadSnapshot
 }

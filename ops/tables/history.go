@@ -30,6 +30,7 @@ type Version struct {
 	Way   string `json:"way,omitempty"`
 	Node  string `json:"node,omitempty"`
 	Token string `json:"token,omitempty"`
+	User  string `json:"user,omitempty"`
 }
 
 // History returns the history of a table and of one key. Without a key, it also lists the
@@ -77,6 +78,7 @@ func versionBefore(record fsm.Record, version uint64, entries int) Version {
 		Way:     record.Way.String(),
 		Node:    record.Node,
 		Token:   record.Token,
+		User:    record.User,
 	}
 }
 
@@ -116,7 +118,7 @@ const listedChangeBytes = 80
 type Filter struct {
 	Table    string
 	Key      []byte        // requires Table
-	By       string        // the name of a token or a node
+	By       string        // the name of a token, a user or a node
 	Since    time.Duration // the maximum age
 	NoCaches bool          // see fsm.Record.ByCache
 	Limit    uint          // the maximum number of changes, counted from the newest
@@ -124,7 +126,7 @@ type Filter struct {
 
 // matches applies the fields By, Since and NoCaches.
 func (f Filter) matches(record *fsm.Record, now time.Time) bool {
-	if f.By != "" && f.By != record.Token && f.By != record.Node {
+	if f.By != "" && f.By != record.Author() && f.By != record.Node {
 		return false
 	}
 	if f.Since != 0 && now.Sub(record.Time) > f.Since {

@@ -35,6 +35,8 @@ type ImportTable struct {
 
 	loaded *packed.Table // Entries, once they have been read
 	step   *Step         // if not nil, the import also copies the temporary values of this step
+
+	hasAllNotes bool // a permanent value of a hash table loses its note unless an annotation has one
 }
 
 // Targets implements Operation.
@@ -83,6 +85,12 @@ func (op *ImportTable) load(ctx context.Context, n Node) error {
 	if err != nil {
 		return err
 	}
+	return op.checkLoaded(n)
+}
+
+// checkLoaded returns an error unless the loaded entries suit the type of the table, and belong to the caller.
+func (op *ImportTable) checkLoaded(n Node) error {
+	var err error
 	opts := op.Options
 	if dict.IsPattern(opts.Type) {
 		err = pattern.CheckEntriesWithin(n.Memory, opts.Type, op.loaded.All())
@@ -161,14 +169,19 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, er
 	if before != nil && before.Type == dict.TypeCIDR && imported != before {
 		keepRuleNotes(editor, imported, before)
 	}
+	if op.hasAllNotes && imported.Type == dict.TypeHash {
+		op.removeOtherNotes(editor, imported)
+	}
 	values := op.loaded.Len()
 	// If a file repeats a key, its first line counts.
 	for _, annotation := range slices.Backward(op.Options.Annotations) {
 		if annotation.Value != nil {
 			values++
 		}
-		if annotation.Value == nil || annotation.Expires.After(now) {
-			editor.Set(annotation.Key, annotation.Apply(editor.Item(annotation.Key)))
+		item := editor.Item(annotation.Key)
+		annotated := annotation.Apply(item)
+		if !annotated.Equal(item) && (annotation.Value == nil || annotation.Expires.After(now)) {
+			editor.Set(annotation.Key, annotated)
 		}
 	}
 	for _, key := range op.Options.Keep {
@@ -205,6 +218,25 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, er
 		wanted.merged = op.loaded
 	}
 	return wanted, nil
+}
+
+// removeOtherNotes removes the notes of the permanent values that have no annotation. editor edits the imported table.
+func (op *ImportTable) removeOtherNotes(editor *fsm.ItemEditor, imported *fsm.Table) {
+	if !imported.HasMetadata() {
+		return
+	}
+	isNoted := make(map[string]bool, len(op.Options.Annotations))
+	for _, annotation := range op.Options.Annotations {
+		if annotation.Value == nil {
+			isNoted[string(annotation.Key)] = true
+		}
+	}
+	for key, item := range imported.AnnotatedItems() {
+		if item.Permanent.Note != "" && !isNoted[string(key)] {
+			item.Permanent.Note = ""
+			editor.Set(key, item)
+		}
+	}
 }
 
 // withEntries returns a table as the state machine leaves it after an import of the bare entries. before may be nil.

@@ -124,6 +124,14 @@ func (t *TableChange) CheckMaxEntries() error {
 		"the table would have %d entries, and its max-entries is %d", t.limits.entriesAfter, limit)
 }
 
+// CheckDrift returns what an apply would revert of the changes of others. It returns nil if that is nothing, or if the apply is forced.
+func (p *Plan) CheckDrift() *Drift {
+	if p.Forced || p.result.Applied.Drift.Len() == 0 {
+		return nil
+	}
+	return new(p.result.Applied.Drift)
+}
+
 // CheckEmptyAliases refuses a replacement that leaves an alias without recipients. A forced
 // replacement passes, and deletes such aliases.
 func (p *Plan) CheckEmptyAliases() error {

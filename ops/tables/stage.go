@@ -116,9 +116,9 @@ func (n Node) applyIf(ctx context.Context, way fsm.Way, versions map[string]uint
 func (n Node) writeOne(ctx context.Context, write fsm.Op, versions map[string]uint64) (fsm.Result, error) {
 	var result fsm.Result
 	var err error
-	if n.Token == "" && len(versions) == 0 {
+	if n.Token == "" && n.User == "" && len(versions) == 0 {
 		// Write merges the writes of concurrent callers into one command. That command can
-		// carry neither their tokens nor their conditions.
+		// carry neither their names nor their conditions.
 		result, err = n.Write(ctx, write)
 	} else {
 		result, err = n.applyIf(ctx, fsm.WayUnknown, versions, &fsm.Write{Ops: []fsm.Op{write}})

@@ -45,6 +45,9 @@ type Node struct {
 	// Token is the name of the caller's token, which the history records. It is empty for an operator.
 	Token string
 
+	// User is the login name of an operator, which the history records. It is empty if it is unknown.
+	User string
+
 	// Domains, unless empty, restricts entries, pages, explanations, histories, watches, diffs,
 	// imports and restores to the keys of these domains. It does not restrict State, Tables or the
 	// methods of a Table.
@@ -54,9 +57,10 @@ type Node struct {
 	Memory *budget.Reservation
 }
 
-// Apply adds the token to a command and calls cluster.Node.Apply.
+// Apply adds the token and the user to a command and calls cluster.Node.Apply.
 func (n Node) Apply(ctx context.Context, command *fsm.Command) (fsm.Result, error) {
 	command.Origin.Token = n.Token
+	command.Origin.User = n.User
 	return n.Node.Apply(ctx, command)
 }
 

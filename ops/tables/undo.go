@@ -53,6 +53,7 @@ func (op *UndoEntry) plan(p *Plan) error {
 	}
 	event := *op.event
 	p.result.Reverted = event
+	p.way = fsm.WayUndo
 
 	// The history of a cidr table has the rule in the text only for a change of that text.
 	changedText := event.Whole && table.Type == dict.TypeCIDR
@@ -155,8 +156,8 @@ func (n Node) whoChanged(table string, key []byte, index uint64) string {
 	if who == "" {
 		who = "an unknown node"
 	}
-	if last.Token != "" {
-		who = last.Token + " on " + who
+	if last.Author() != "" {
+		who = last.Author() + " on " + who
 	}
 	return fmt.Sprintf("last by %s (%s) at %s, index %d", who, last.Way, last.Time.UTC().Format(time.RFC3339), last.Index)
 }

@@ -94,10 +94,21 @@ func (p tablePart) isStructural() bool {
 	return before.Type != p.after.Type || before.Settings.NoUTF8 != p.after.Settings.NoUTF8
 }
 
+// isAlwaysRevertible reports whether the change can be undone even if it is large or has created the table. An apply promises that,
+// because its tables depend on each other. So does an undo.
+func (p tablePart) isAlwaysRevertible() bool {
+	way := p.records[0].Way
+	return way == fsm.WayApply || way == fsm.WayUndo
+}
+
 // isUntouchedSince reports whether the table is still as a change of the whole table left it.
 func (p tablePart) isUntouchedSince() bool {
 	if p.current == nil || p.after == nil {
 		return p.current == p.after
+	}
+	if p.before() == nil {
+		// The table is to be dropped, which would lose later notes and networks too.
+		return p.current.Type == p.after.Type && !hasAny(fsm.DiffItems(p.after, p.current))
 	}
 	return p.current.Digest() == p.after.Digest()
 }
@@ -148,6 +159,11 @@ func (p tablePart) planRevert(plan *Plan) {
 	}
 
 	plan.Forced = true
+	if p.before() == nil {
+		plan.addWhole(p.name, fsm.ActionDrop, nil)
+		plan.Read(p.name)
+		return
+	}
 	after := p.revertedTable(plan.now)
 	if p.current == nil || p.current.Type != after.Type || !dict.IsPattern(after.Type) {
 		plan.addWhole(p.name, fsm.ActionRestore, after)

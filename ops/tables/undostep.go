@@ -31,7 +31,7 @@ type Guard struct {
 }
 
 // UndoChange is the Operation that atomically reverts everything that one log entry has changed: a
-// batch, a replacement, an import or a single entry. Changes of caches are left out.
+// batch, a replacement, an import, an apply or a single entry. Changes of caches are left out.
 //
 // If an entry has changed again since, the operation fails with an ErrChanged that says who
 // changed it, unless KeepModified is set. If the history lacks a part of the change, it fails with ErrForgotten.
@@ -72,19 +72,16 @@ func (op *UndoChange) plan(p *Plan) error {
 		return fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
 	}
 
-	if slices.ContainsFunc(parts, tablePart.isWhole) && (len(parts) == 1 || slices.ContainsFunc(parts, tablePart.isStructural)) {
-		p.way = fsm.WayRestore
-	}
+	p.way = fsm.WayUndo
 	if op.canRestore(p, parts, undone.Entries) {
 		p.Forced = true
-		p.way = fsm.WayRestore
 		for _, part := range parts {
 			p.addWhole(part.name, fsm.ActionRestore, part.before())
 			p.Read(part.name)
 		}
 		return nil
 	}
-	if len(parts) > 1 && undone.Entries > MaxEdits {
+	if len(parts) > 1 && undone.Entries > MaxEdits && !parts[0].isAlwaysRevertible() {
 		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
 	}
 	for _, part := range parts {
@@ -206,7 +203,7 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	if err := op.Guard.Key(part.name, nil); err != nil {
 		return err
 	}
-	if part.before() == nil {
+	if part.before() == nil && !part.isAlwaysRevertible() {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
 		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,12 +18,13 @@ import (
 type exportCommand struct {
 	*app
 	format tablefile.Options
+	all    bool
 }
 
 func newExportCommand(a *app) *cobra.Command {
 	c := &exportCommand{app: a}
 	cmd := &cobra.Command{
-		Use:   "export NAME",
+		Use:   "export NAME | --all DIR",
 		Short: "Print a table as postmap source text or CSV",
 		Long: `Prints a table as postmap source text. Importing that text gives the same table. Entries that source text cannot express,
 such as keys with capital letters, are written as comments that postmap(1) ignores and "postraft table import" reads.
@@ -30,8 +32,12 @@ For a pattern table, it prints the text that was imported, after any networks th
 permanent values. Temporary ones are only mentioned in comments at its end, so that an import cannot make them permanent.
 
 With --format csv, it prints CSV that also imports to the same table, with notes and temporary entries. A cell that a spreadsheet
-would take for a formula, such as @example.com, starts with an apostrophe.`,
-		Example:           "  postraft table export virtual_alias --format csv >aliases.csv",
+would take for a formula, such as @example.com, starts with an apostrophe.
+
+With --all, it writes a file for each table into DIR, in the form that "postraft apply" reads, and replaces files of the same names.
+Caches and tables that are synchronized from a source are left out.`,
+		Example: `  postraft table export virtual_alias --format csv >aliases.csv
+  postraft table export --all tables`,
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
@@ -40,14 +46,19 @@ would take for a formula, such as @example.com, starts with an apostrophe.`,
 	addFormatFlag(cmd, &c.format, "format", "`format` of the output: text or csv (default: text)")
 	addFormatFlag(cmd, &c.format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: comma)")
 	cmd.Flags().BoolVar(&c.format.Notes, "notes", false, "text: print each note as a comment above its entry")
+	cmd.Flags().BoolVar(&c.all, "all", false, "write all tables into the directory DIR, with their notes")
+	cmd.MarkFlagsMutuallyExclusive("all", "format")
+	cmd.MarkFlagsMutuallyExclusive("all", "separator")
 	return cmd
 }
 
 func (c *exportCommand) run(ctx context.Context, args []string) error {
 	name := args[0]
 	switch {
+	case c.all:
+		return c.exportAll(ctx, args[0])
 	case c.format.IsCSV(""):
-		return c.exportCSV(ctx, name)
+		return c.exportCSV(ctx, name, c.stdout)
 	case c.format.Notes:
 		return c.client().ExportWithNotes(ctx, name, c.stdout)
 	default:
@@ -56,7 +67,7 @@ func (c *exportCommand) run(ctx context.Context, args []string) error {
 }
 
 // exportCSV writes the CSV itself, so that it also works with an agent of an earlier version.
-func (c *exportCommand) exportCSV(ctx context.Context, name string) error {
+func (c *exportCommand) exportCSV(ctx context.Context, name string, out io.Writer) error {
 	table, err := c.client().Table(ctx, name)
 	if err != nil {
 		return err
@@ -74,5 +85,5 @@ func (c *exportCommand) exportCSV(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return csvtable.Write(c.stdout, slices.Values(rows), c.format.CSV.Separator)
+	return csvtable.Write(out, slices.Values(rows), c.format.CSV.Separator)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -39,7 +40,7 @@ Without a table, or with --by, --since, --no-caches or --limit, lists changes, n
 	a.addLocalFlag(cmd)
 	addNoFoldFlag(cmd, &c.noFold)
 	c.flags = cmd.Flags()
-	c.flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token or node with this `name`")
+	c.flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token, user or node with this `name`")
 	c.flags.Func("since", "show only changes within this `duration`, such as 7d", c.setSince)
 	c.flags.BoolVar(&c.filter.NoCaches, "no-caches", false, "omit writes by Postfix, and removals by expire-after and max-entries")
 	c.flags.UintVar(&c.filter.Limit, "limit", 0, "show at most this `number` of changes")
@@ -117,7 +118,7 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY", "BEFORE", "AFTER")
 	for _, change := range changes {
 		g.add(change.Index, timeOrDash(change.Time), change.Op,
-			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Token),
+			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Author()),
 			change.Table, textOrDash(formatField(change.Key)), itemOrDash(change.OldItem()), itemOrDash(change.NewItem()))
 	}
 	c.printGrid(g)
@@ -129,7 +130,7 @@ func (c *historyCommand) printEvents(history tables.History) {
 	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "BEFORE", "AFTER")
 	for _, event := range history.Events {
 		g.add(event.Index, timeOrDash(event.Time), event.Op(),
-			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Token),
+			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()),
 			itemOrDash(event.OldItem()), itemOrDash(event.NewItem()))
 	}
 	c.printGrid(g)
@@ -148,7 +149,7 @@ func (c *historyCommand) printVersions(history tables.History) {
 	g := newGrid("VERSION", "ENTRIES", "UNTIL", "WAY", "NODE")
 	for _, version := range history.Versions {
 		g.add(version.Version, version.Entries, timeOrDash(version.Until),
-			textOrDash(version.Way), formatAuthor(version.Node, version.Token))
+			textOrDash(version.Way), formatAuthor(version.Node, cmp.Or(version.Token, version.User)))
 	}
 	c.printGrid(g)
 	c.printf("table restore can bring these back, and what the table was at any index from %d on", history.From)

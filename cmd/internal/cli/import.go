@@ -18,16 +18,8 @@ import (
 	"postraft/ops/tables"
 )
 
-const (
-	// importRetryInterval is the pause between two attempts of an import.
-	importRetryInterval = 250 * time.Millisecond
-
-	// minAttemptTimeout gives the last attempt of an import a chance to complete.
-	minAttemptTimeout = time.Second
-
-	// progressStep is the number of entries between two updates of the progress bar.
-	progressStep = 1024
-)
+// progressStep is the number of entries between two updates of the progress bar.
+const progressStep = 1024
 
 // importCommand implements "postraft table import".
 type importCommand struct {
@@ -118,7 +110,9 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 		c.options.Digest = packed.DigestOf(content.All()).String()
 	}
 
-	result, err := c.importWithRetries(ctx, name, content)
+	result, _, err := retryBulk(ctx, c.bulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
+		return c.importOnce(ctx, name, content, timeout)
+	})
 	if err != nil {
 		return err
 	}
@@ -145,50 +139,6 @@ func (c *importCommand) adaptOptions(current fsm.TableInfo) {
 	c.options.Type, c.textOptions = c.textOptions.ForType(c.options.Type)
 	c.options.NoUTF8 = c.textOptions.NoUTF8
 	c.textOptions.NoUTF8 = c.options.TakesBytes(current.Settings.Settings)
-}
-
-// importWithRetries repeats an import across restarts and failovers until the timeout. That is safe because an import is
-// idempotent. Once the outcome of an attempt is unknown, so is that of the command, unless a later attempt succeeds.
-func (c *importCommand) importWithRetries(ctx context.Context, name string, content dict.Content) (tables.ImportResult, error) {
-	deadline := time.Now().Add(c.bulkTimeout(content.Bytes()))
-	var reported *api.Error // the first unknown outcome, or else the first failure
-	for {
-		result, err := c.importOnce(ctx, name, content, max(time.Until(deadline), minAttemptTimeout))
-		if err == nil {
-			return result, nil
-		}
-		failure := api.Classify(err)
-		wasUnknown := reported != nil && reported.Kind == api.UnknownOutcome
-		if ctx.Err() != nil || !isRetryable(failure.Kind, reported != nil) {
-			if wasUnknown {
-				return result, reported
-			}
-			return result, err
-		}
-
-		if failure.Kind == api.UnknownOutcome && !wasUnknown {
-			reported = failure.Advise("it is safe to repeat the import")
-		}
-		if reported == nil {
-			reported = failure
-		}
-		if !time.Now().Before(deadline) || !sleep(ctx, importRetryInterval) {
-			return result, reported
-		}
-	}
-}
-
-// isRetryable reports whether another attempt may succeed. An unreachable agent is only waited for
-// if it has answered before, since it is then probably restarting.
-func isRetryable(kind api.Kind, agentHasAnswered bool) bool {
-	switch kind {
-	case api.Retry, api.UnknownOutcome:
-		return true
-	case api.NoAgent:
-		return agentHasAnswered
-	default:
-		return false
-	}
 }
 
 func (c *importCommand) importOnce(ctx context.Context, name string, content dict.Content,

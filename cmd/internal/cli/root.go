@@ -66,7 +66,7 @@ Exit codes:
 	addGroup(root, "table", "Tables:",
 		newTableCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a),
 		newWatchCommand(a), newHistoryCommand(a), newUndoCommand(a), newFindCommand(a), newReplaceCommand(a),
-		newBanCommand(a), newUnbanCommand(a),
+		newApplyCommand(a), newBanCommand(a), newUnbanCommand(a),
 		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a), newCheckCommand(a))
 	addGroup(root, "run", "Operation:",
 		newAgentCommand(a), newDevCommand(a), newKeygenCommand(a), newKeyringCommand(a), newRecoverCommand(a),

@@ -49,7 +49,7 @@ func newUndoCommand(a *app) *cobra.Command {
 		Use:   "undo [TABLE KEY]",
 		Short: "Revert a change",
 		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
-the whole change: a replace, batch, import, restore or drop.
+the whole change: a replace, batch, import, apply, restore or drop.
 
 Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
 With --keep-modified, such entries keep their newer values, and the rest of the change is reverted.`,
@@ -103,7 +103,7 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 		return c.printDryRun(result)
 	}
 	err = c.printResult(result, "%s: undid change %d of %s: %s %s again",
-		table, event.Index, formatAuthor(event.Node, event.Token), formatField(key), state)
+		table, event.Index, formatAuthor(event.Node, event.Author()), formatField(key), state)
 	if err != nil {
 		return err
 	}

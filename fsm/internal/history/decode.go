@@ -100,7 +100,7 @@ func (d *decoder) record(t *decodedTable) Record {
 	r.Time = time.Unix(int64(seconds), int64(nanoseconds))
 	r.Way = Way(d.uint())
 	r.Node = d.name()
-	r.Token = d.name()
+	r.Token, r.User = DecodeAuthor(d.name())
 	r.Key = d.textIf(flags&hasKey != 0)
 	r.Old = d.textIf(flags&hasOld != 0)
 	r.New = d.textIf(flags&hasNew != 0)

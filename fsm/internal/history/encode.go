@@ -128,7 +128,7 @@ func appendRecord(dst []byte, r *Record) []byte {
 	dst = binary.AppendUvarint(dst, uint64(r.Time.Nanosecond()))
 	dst = binary.AppendUvarint(dst, uint64(r.Way))
 	dst = wire.AppendBytes(dst, r.Node)
-	dst = wire.AppendBytes(dst, r.Token)
+	dst = wire.AppendBytes(dst, EncodeAuthor(r.Origin))
 	for _, text := range [][]byte{r.Key, r.Old, r.New} {
 		if text != nil {
 			dst = wire.AppendBytes(dst, text)

@@ -19,6 +19,7 @@ type recordJSON struct {
 	Op    string    `json:"op"` // see Record.Op and TableRecord.Op
 	Node  string    `json:"node,omitempty"`
 	Token string    `json:"token,omitempty"`
+	User  string    `json:"user,omitempty"`
 	Way   string    `json:"way,omitempty"` // in words
 	Whole bool      `json:"whole,omitempty"`
 	Key   string    `json:"key"`
@@ -80,6 +81,7 @@ func (r Record) marshal(name, op string) ([]byte, error) {
 		Op:           op,
 		Node:         r.Node,
 		Token:        r.Token,
+		User:         r.User,
 		Way:          r.Way.String(),
 		Whole:        r.Whole,
 		Key:          after.Key,
@@ -105,7 +107,7 @@ func (r *Record) UnmarshalJSON(text []byte) error {
 	*r = Record{
 		Index:  j.Index,
 		Time:   j.Time,
-		Origin: Origin{Node: j.Node, Token: j.Token, Way: Way(max(0, slices.Index(wayNames[:], j.Way)))},
+		Origin: Origin{Node: j.Node, Token: j.Token, User: j.User, Way: Way(max(0, slices.Index(wayNames[:], j.Way)))},
 		Change: diff.Change{Key: entryjson.ToBytes(j.Key, j.KeyBase64)},
 		Whole:  j.Whole,
 	}

@@ -1,6 +1,9 @@
 package history
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // A Way says who or what made a change. The numbers are written to the log. An unknown number comes from a newer
 // version and is kept as it is.
@@ -17,12 +20,14 @@ const (
 	WayExpiry     Way = 6 // a temporary value has ended, or expire-after or max-entries has removed the entry
 	WayRename     Way = 7 // the table got another name
 	WayServer     Way = 8 // read from the SQL or LDAP server or command that the table follows
+	WayApply      Way = 9 // from a directory of tables
+	WayUndo       Way = 10
 )
 
 // imports are the ways that change many entries at once.
-var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer}
+var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer, WayApply}
 
-var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source"}
+var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source", "apply", "undo"}
 
 // String returns the name that the history shows. It is empty for WayUnknown.
 func (w Way) String() string {
@@ -38,4 +43,33 @@ type Origin struct {
 	Node  string // name of the node that accepted the change; empty if it is not known
 	Way   Way
 	Token string // name of the token that allowed it, if the request came from another host
+	User  string // login name of the operator, if the request came from this host and the system knows it
+}
+
+// userMark precedes the name of a user in the place of a token's name, which cannot contain it. Earlier releases therefore keep the
+// user, and show it like a token.
+const userMark = "~"
+
+// Author returns the name of the token or of the user, or "" if there is neither.
+func (o Origin) Author() string {
+	if o.Token != "" {
+		return o.Token
+	}
+	return o.User
+}
+
+// EncodeAuthor returns the token or the user as the log and snapshots have it.
+func EncodeAuthor(o Origin) string {
+	if o.Token == "" && o.User != "" {
+		return userMark + o.User
+	}
+	return o.Token
+}
+
+// DecodeAuthor is the inverse of EncodeAuthor.
+func DecodeAuthor(encoded string) (token, user string) {
+	if user, isUser := strings.CutPrefix(encoded, userMark); isUser {
+		return "", user
+	}
+	return encoded, ""
 }

@@ -22,11 +22,22 @@ type Caller struct {
 	kind  callerKind
 	token api.Token // of a tokenHolder
 	hash  []byte    // of that token; tells it from a later token with the same name
+	user  string    // login name of an operator; may be empty
 }
 
 // Operator returns the caller for a local user whose identity the server has verified.
 func Operator() Caller {
 	return Caller{kind: operator}
+}
+
+// OperatorNamed is Operator for a person with a login name, which the history records.
+func OperatorNamed(user string) Caller {
+	return Caller{kind: operator, user: user}
+}
+
+// User returns the login name of an operator, or "" if it is unknown.
+func (c Caller) User() string {
+	return c.user
 }
 
 // Job returns the caller for a background task of the agent.

@@ -319,7 +319,8 @@ func versionOf(table *fsm.Table) uint64 {
 // that part has to be checked now. ok is false if there is none.
 func (s *Search) coveredChange(plan *tables.Plan, change check.Change) (covered check.Change, ok bool) {
 	imported, isImport := s.Op.(*tables.ImportTable)
-	mayAddTemporary := isImport && len(imported.Options.Annotations) > 0
+	_, isApply := s.Op.(*tables.ApplyDirectory)
+	mayAddTemporary := isApply || isImport && len(imported.Options.Annotations) > 0
 
 	covered.Entries = map[string]iter.Seq[fsm.Change]{}
 	before := map[string]*fsm.Table{}

@@ -103,6 +103,8 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/batch":                             {"/v1/batch", batchOf(`"table":"m","key":"a@my.org","delete":true`), apiWriteKey},
 	"POST /v1/replace":                           {"/v1/replace?table=m", `{"old":"x@y.org","new":"z@y.org"}`, apiWriteTable},
 
+	"POST /v1/apply": {"/v1/apply?force", multipartFile("m", "a@my.org REJECT new\n"), "401 401  403 200  403 200  403 200 403  403 403 403"},
+
 	"POST /v1/tables/{table}/ban": {"/v1/tables/m/ban?key=a@my.org", `{"jail":"j","host":"h","value":"REJECT","duration":"1h"}`,
 		apiWriteKey},
 	"POST /v1/tables/{table}/unban": {"/v1/tables/m/unban?key=a@my.org", `{"host":"h"}`, apiWriteKey},
@@ -359,6 +361,9 @@ func (m *matrix) send(caller, method string, row matrixRow) (status int, reply s
 	header := []string{"Authorization", "Bearer " + m.secrets[caller]}
 	if !strings.HasPrefix(row.target, "/v1/") {
 		header = form(m.sessions[caller])
+	}
+	if strings.HasPrefix(row.body, "--"+partBoundary) {
+		header = append(header, "Content-Type", multipartType)
 	}
 	target, body := m.expand(caller, row.target), m.expand(caller, row.body)
 	if strings.HasSuffix(target, "/watch") || strings.HasSuffix(target, "/steps") {

@@ -41,7 +41,9 @@ func (s *Session) admitTable(change submission, table string) error {
 	if err := s.authorizeTable(change, table); err != nil {
 		return err
 	}
-	if change.OverrideSource || mayKeepPermanentValue(change.op) {
+	// The plan of an apply leaves out the tables that equal their files.
+	_, isApply := change.op.(*tables.ApplyDirectory)
+	if change.OverrideSource || isApply || mayKeepPermanentValue(change.op) {
 		return nil
 	}
 	return s.service.checkNotSourceOwned(table)
@@ -59,6 +61,11 @@ func (s *Session) authorizeOperation(change submission) error {
 	switch change.op.(type) {
 	case *tables.AlterTable, *tables.LoadSnapshot, *tables.ApplyStep:
 		return s.Require(auth.OperatorOnly, "")
+	case *tables.ApplyDirectory:
+		// An apply of some domains would count as the last apply of the whole table, and hide the changes of others.
+		if s.rights.HasDomains() {
+			return auth.Denied("the token %s is limited to domains, so it can import tables but not apply a directory", s.rights.Name())
+		}
 	}
 	if isSearchPreview(change) {
 		return s.Require(auth.Authenticated, "")

@@ -33,6 +33,7 @@ func standardGuards() []guard {
 	return []guard{
 		guardTenant,
 		guardSourceOwnership,
+		guardDrift,
 		guardChangeLimit,
 		guardLimits,
 		guardProblems,
@@ -60,6 +61,21 @@ func guardSourceOwnership(r *inspection) error {
 		}
 		return r.session.service.checkNotSourceOwned(table.Name)
 	})
+}
+
+// guardDrift refuses an apply that would revert what others have changed since the last one.
+func guardDrift(r *inspection) error {
+	drift := r.plan.CheckDrift()
+	if drift == nil {
+		return nil
+	}
+	what := fmt.Sprintf("%d entries", drift.Len())
+	if drift.Len() == 1 {
+		what = "1 entry"
+	}
+	refusal := api.Errorf(api.Changed, "it would revert %s that others have changed since the last apply", what).Because(api.ReasonDrift)
+	refusal.Drift = drift
+	return refusal
 }
 
 // guardChangeLimit enforces WriteOptions.MaxChangePercent.

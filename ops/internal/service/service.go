@@ -24,6 +24,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -105,6 +106,9 @@ type Service struct {
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
+
+	board   *board.Board
+	marksMu sync.Mutex // serializes the updates of this node's marks on the board
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -139,6 +143,7 @@ func New(config Config) *Service {
 	if siteConfig.Mirrors == nil {
 		siteConfig.Mirrors = func() map[string]string { return nil }
 	}
+	s.board = siteConfig.Board
 	s.site = site.New(siteConfig)
 	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s
@@ -172,6 +177,7 @@ func (s *Service) Session(caller auth.Caller) *Session {
 		node: tables.Node{
 			Node:    s.node.Node,
 			Token:   caller.Name(),
+			User:    caller.User(),
 			Domains: caller.Domains(),
 		},
 	}

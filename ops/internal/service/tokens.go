@@ -86,6 +86,7 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 // history still attributes its changes to the caller.
 func (s *Session) tokenWriter() *Session {
 	writer := s.service.Session(auth.Job())
-	writer.node.Token = s.rights.Name()
+	writer.node.Token = s.node.Token
+	writer.node.User = s.node.User
 	return writer
 }

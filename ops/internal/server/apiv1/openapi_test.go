@@ -132,6 +132,7 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/route":                              {reply: route.Result{}},
 		"GET /v1/find":                               {reply: tables.Found{}},
 		"POST /v1/replace":                           {request: tables.Replacement{}, reply: replaceReply{}},
+		"POST /v1/apply":                             {reply: api.ApplyReply{}},
 		"POST /v1/batch":                             {request: api.BatchRequest{}, reply: api.BatchReply{}},
 		"GET /v1/tokens":                             {reply: []api.Token{}},
 		"POST /v1/tokens":                            {request: createTokenBody{}},
@@ -211,7 +212,7 @@ func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 		Index:  1,
 		Time:   time.Now(),
 		Whole:  true,
-		Origin: fsm.Origin{Node: "n", Token: "t", Way: fsm.WayImport},
+		Origin: fsm.Origin{Node: "n", Token: "t", User: "u", Way: fsm.WayImport},
 		Change: fsm.NewChange(binary, item, item),
 	}
 	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {

@@ -26,6 +26,7 @@ func endpoints() map[string]endpoint {
 	var (
 		anyToken       = gate.Policy{Needs: auth.Authenticated}
 		anyTokenFresh  = gate.Policy{Needs: auth.Authenticated, Fresh: true}
+		anyUpload      = gate.Policy{Needs: auth.WriteSomething, Stream: true}
 		searchKeys     = gate.Policy{Needs: auth.Authenticated, Fresh: true, AboutKeys: true}
 		replaceKeys    = gate.Policy{Needs: auth.Authenticated, AboutKeys: true}
 		reader         = gate.Policy{Needs: auth.ReadTable, Fresh: true}
@@ -73,6 +74,7 @@ func endpoints() map[string]endpoint {
 		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
 		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
+		"POST /v1/apply":   {anyUpload.WithDryRun(), withResult(applyDirectory)},
 		"POST /v1/batch":   {anyToken.WithDryRun(), withResult(applyBatch)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
@@ -120,7 +122,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
-		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes)
+		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply)
 		r := g.NewRequest(w, httpReq)
 		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
 		if err != nil {

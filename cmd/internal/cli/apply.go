@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// applyCommand implements "postraft apply".
+type applyCommand struct {
+	*app
+	dryRun bool
+	force  bool
+}
+
+// A driftResult is the JSON result of an apply that was refused for reverting the changes of others.
+type driftResult struct {
+	Changed bool   `json:"changed"`
+	Refused string `json:"refused"`
+	tables.Drift
+}
+
+func newApplyCommand(a *app) *cobra.Command {
+	c := &applyCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "apply DIR",
+		Short: "Make the tables equal to a directory of files",
+		Long: `Imports each file of DIR into the table of its name, as one atomic change that "postraft undo --index" reverts. The endings
+.cidr, .regexp, .pcre, .aliases and .csv give the type or the format, and are not part of the name. Hidden files, subdirectories,
+*.md and README* are ignored. The comment above an entry is its note. Temporary entries and tables without a file stay.
+
+If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
+and exits 1. The limits of "postraft table import" apply too.`,
+		Example: `  postraft apply tables --dry-run
+  postraft apply tables`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
+	}
+	a.addWaitAllFlag(cmd)
+	addDryRunFlag(cmd, &c.dryRun)
+	cmd.Flags().BoolVar(&c.force, "force", false, "revert the changes of others, and override what table import --force overrides")
+	return cmd
+}
+
+func (c *applyCommand) run(ctx context.Context, args []string) error {
+	dir := args[0]
+	names, size, err := listTableFiles(dir)
+	if err != nil {
+		return err
+	}
+	reply, wasUnknown, err := retryBulk(ctx, c.bulkTimeout(size), "apply", func(timeout time.Duration) (api.ApplyReply, error) {
+		agent := c.changeClient(c.dryRun).WithTimeout(timeout)
+		return agent.Apply(ctx, os.DirFS(dir), names, c.force)
+	})
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Drift != nil {
+		c.warnOfDrift(*refusal.Drift)
+		if c.json {
+			c.printJSON(driftResult{Refused: refusal.Text, Drift: *refusal.Drift}) // The refusal matters more than a failure to print.
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	if wasUnknown && !reply.Changed {
+		c.warnf("an interrupted attempt may have made the change; see: postraft history --limit 10")
+	}
+	if err := c.print(reply); err != nil || reply.Index == 0 {
+		return err
+	}
+	return c.waitAllIfRequested(ctx, reply.Index)
+}
+
+// listTableFiles returns the names of the files to apply, and their total size.
+func listTableFiles(dir string) (names []string, size int64, err error) {
+	files, err := tablefile.ListDir(dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(files) == 0 {
+		return nil, 0, api.Errorf(api.BadData, "the directory has no file of a table").
+			Advise("to start from the present tables, run: postraft table export --all %s", tablefile.ShellQuote(dir))
+	}
+	for _, file := range files {
+		info, err := os.Stat(filepath.Join(dir, file.Name))
+		if err != nil {
+			return nil, 0, err
+		}
+		names = append(names, file.Name)
+		size += info.Size()
+	}
+	return names, size, nil
+}
+
+func (c *applyCommand) print(reply api.ApplyReply) error {
+	for _, warning := range reply.Warnings {
+		c.warnf("%s", warning)
+	}
+	c.warnOfDrift(reply.Drift)
+	c.warnOfRefusal()
+	if c.json {
+		return c.printJSON(reply)
+	}
+
+	for _, line := range reply.Summary {
+		c.printf("%s", oneLine(line))
+	}
+	c.writePreviewEntries(c.stdout)
+	c.writePreviewRoutes(c.stdout)
+	for _, table := range reply.Tables {
+		c.printf("%s: %s", table.Table, describeApplied(table))
+	}
+	if len(reply.WithoutFile) > 0 {
+		c.printf("left alone, because they have no file: %s", strings.Join(reply.WithoutFile, ", "))
+	}
+	switch {
+	case !reply.Changed:
+		c.printf("no changes: the tables already equal the directory")
+	case c.dryRun:
+		c.printf("dry run: nothing was changed")
+	default:
+		c.printf("applied; to revert it: postraft undo --index %d", reply.Index)
+	}
+	return nil
+}
+
+func describeApplied(table tables.AppliedTable) string {
+	if !table.Modified {
+		return "unchanged"
+	}
+	counts := formatCounts(tables.ImportResult{Added: table.Added, Changed: table.Changed, Removed: table.Removed, Unchanged: table.Unchanged})
+	if table.Created {
+		return "created, " + counts
+	}
+	return counts
+}
+
+// warnOfDrift lists the changes of others that the files revert.
+func (c *applyCommand) warnOfDrift(drift tables.Drift) {
+	for _, reversal := range drift.Reverts {
+		c.warnf("%s: %s", reversal.Table, describeReversal(reversal))
+	}
+	if drift.MoreReverts > 0 {
+		c.warnf("and %d more changes of others", drift.MoreReverts)
+	}
+}
+
+func describeReversal(r tables.Reversal) string {
+	subject := "a rule"
+	if r.Key != "" {
+		subject = formatField([]byte(r.Key))
+	}
+	values := fmt.Sprintf("the table has %s, the file has %s", previewValue(r.Now, "none"), previewValue(r.File, "none"))
+	if r.Now != nil && r.File != nil && *r.Now == *r.File {
+		values = "the file has another note or expiry"
+	}
+	if r.Index == 0 {
+		return fmt.Sprintf("%s may have been changed by others, which the history no longer shows: %s", subject, values)
+	}
+	author := formatAuthor(r.Node, cmp.Or(r.Token, r.User))
+	return fmt.Sprintf("%s was changed by %s at %s (%s, index %d): %s", subject, author, timeOrDash(r.Time), r.Way, r.Index, values)
+}

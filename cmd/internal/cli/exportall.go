@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
+)
+
+// An exportAllResult is the JSON result of "postraft table export --all".
+type exportAllResult struct {
+	Files   []string `json:"files"`
+	LeftOut []string `json:"left_out"` // caches, and tables with a source
+}
+
+// exportAll writes a directory that applies without a change.
+func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
+	files, leftOut, err := c.filesToExport(ctx)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	if err := c.checkOtherFiles(dir, files); err != nil {
+		return err
+	}
+
+	result := exportAllResult{Files: []string{}, LeftOut: leftOut}
+	for _, file := range files {
+		err := replaceFile(filepath.Join(dir, file.Name), func(out io.Writer) error {
+			if file.IsCSV() {
+				return c.exportCSV(ctx, file.Table, out)
+			}
+			return c.client().ExportWithNotes(ctx, file.Table, out)
+		})
+		if err != nil {
+			return err
+		}
+		result.Files = append(result.Files, file.Name)
+	}
+	if len(leftOut) > 0 && !c.json {
+		c.printf("left out, because they are caches or have a source: %s", strings.Join(leftOut, ", "))
+	}
+	return c.printResult(result, "%s: wrote %s", dir, strings.Join(result.Files, ", "))
+}
+
+// filesToExport returns a file for each table that people maintain, and the names of the other tables.
+func (c *exportCommand) filesToExport(ctx context.Context) (files []tablefile.DirFile, leftOut []string, err error) {
+	infos, err := c.client().Tables(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	// Only an operator may list the sources, and only with a leader. An apply refuses to change their tables in any case.
+	sources, _ := c.client().SourceStates(ctx)
+
+	leftOut = []string{}
+	for _, info := range infos {
+		hasSource := slices.ContainsFunc(sources, func(source api.SourceState) bool { return source.Table == info.Name })
+		isCache := info.Settings.IsCache() || info.Settings.WriteDeadline == dict.CacheWriteDeadline
+		switch {
+		case dict.IsReserved(info.Name):
+		case hasSource || isCache:
+			leftOut = append(leftOut, info.Name)
+		default:
+			file, err := tablefile.FileFor(info.Name, info.Type)
+			if err != nil {
+				return nil, nil, err
+			}
+			files = append(files, file)
+		}
+	}
+	if len(files) == 0 {
+		return nil, nil, api.Errorf(api.NotFound, "there is no table to export").Because(api.ReasonUnknownTable)
+	}
+	return files, leftOut, nil
+}
+
+// checkOtherFiles refuses a directory that would have two files for one table, and warns of the files that the export does not replace.
+func (c *exportCommand) checkOtherFiles(dir string, files []tablefile.DirFile) error {
+	existing, err := tablefile.ListDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, old := range existing {
+		i := slices.IndexFunc(files, func(file tablefile.DirFile) bool { return file.Table == old.Table })
+		if i < 0 {
+			c.warnf("%s is not from this export, and an apply would import it", filepath.Join(dir, old.Name))
+		} else if files[i].Name != old.Name {
+			return api.Errorf(api.Exists, "table %s already has the file %s, and would get %s too", old.Table, old.Name, files[i].Name).
+				Advise("nothing was written; remove that file, or export into another directory")
+		}
+	}
+	return nil
+}
+
+// replaceFile gives a file the content that write produces, or leaves it as it is. It keeps the mode of an existing file.
+func replaceFile(path string, write func(io.Writer) error) error {
+	mode := os.FileMode(0o666)
+	if info, err := os.Stat(path); err == nil {
+		mode = info.Mode().Perm()
+	}
+	// An apply ignores the hidden file, also if it is left behind.
+	hidden := filepath.Join(filepath.Dir(path), ".export-"+rand.Text())
+	file, err := os.OpenFile(hidden, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(hidden)
+	writeErr := write(file)
+	if err := errors.Join(writeErr, file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(hidden, path)
+}

@@ -1,0 +1,216 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"iter"
+	"maps"
+
+	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/board"
+	"postraft/ops/tables"
+)
+
+const (
+	// marksSubject is the record in which a node has the tables.Mark of each table that was applied through it.
+	marksSubject board.Subject = "applied"
+
+	// maxPlanEntries is the number of entries that the dry run of an apply lists.
+	maxPlanEntries = 1000
+)
+
+// A Directory yields the files to apply.
+type Directory interface {
+	// Next returns the name and the content of the next file, or io.EOF itself after the last one. The content is valid until the
+	// next call.
+	Next() (name string, content io.Reader, err error)
+}
+
+// An ApplyRequest says how to apply a directory.
+type ApplyRequest struct {
+	DryRun bool
+	Force  bool // override all guards that an import can override, and revert the changes of others
+}
+
+// Apply atomically makes the tables equal to the files of a directory; see tables.ApplyDirectory.
+func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (api.ApplyReply, []api.Warning, error) {
+	op := &tables.ApplyDirectory{Force: req.Force}
+	opts := WriteOptions{DryRun: req.DryRun, OverrideSource: req.Force, AcceptProblems: req.Force}
+	// The files may be large, so a hopeless request is rejected before they are read.
+	if err := s.admit(submission{op: op, WriteOptions: opts}); err != nil {
+		return api.ApplyReply{}, nil, err
+	}
+	if err := s.Barrier(ctx); err != nil {
+		return api.ApplyReply{}, nil, err
+	}
+	reading, err := s.readDirectory(ctx, dir, op)
+	if err != nil {
+		return api.ApplyReply{}, nil, err
+	}
+
+	op.Marks = s.service.newestMarks()
+	result, err := s.Submit(ctx, op, opts)
+	if err != nil {
+		return api.ApplyReply{}, nil, err
+	}
+	if req.DryRun {
+		err = s.listPlan(result.Review.Preview, result.Preview)
+	} else {
+		s.service.recordApply(result)
+	}
+	return api.ApplyReply{
+		Changed:     result.Changed,
+		DryRun:      req.DryRun,
+		Applied:     result.Applied,
+		WithoutFile: s.tablesBesides(op.Targets()),
+		Reading:     reading,
+		Review:      result.Review,
+	}, result.Warnings, err
+}
+
+// readDirectory adds the files that are not ignored to the operation.
+func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.ApplyDirectory) (api.Reading, error) {
+	if err := s.Memory().Reserve(BufferBytes); err != nil {
+		return api.Reading{}, err
+	}
+	var all api.Reading
+	for {
+		name, content, err := dir.Next()
+		if err == io.EOF {
+			return all, nil
+		}
+		if err != nil {
+			return api.Reading{}, err
+		}
+		if tablefile.IsIgnored(name) {
+			continue
+		}
+		reading, err := s.readDirFile(ctx, name, content, op)
+		if err != nil {
+			return api.Reading{}, err
+		}
+		for _, line := range reading.Summary {
+			all.Summary = append(all.Summary, name+": "+line)
+		}
+		for _, line := range reading.Warnings {
+			all.Warnings = append(all.Warnings, name+": "+line)
+		}
+	}
+}
+
+func (s *Session) readDirFile(ctx context.Context, name string, content io.Reader, op *tables.ApplyDirectory) (api.Reading, error) {
+	file, err := tablefile.ParseFileName(name)
+	if err != nil {
+		return api.Reading{}, err
+	}
+	if err := s.Require(auth.WriteTable, file.Table); err != nil {
+		return api.Reading{}, err
+	}
+	text, err := file.Load(content, dict.SourceOptions{NoUTF8: s.node.SettingsOf(file.Table).NoUTF8, Memory: s.Memory(), Clock: s})
+	if err == nil {
+		err = op.Add(ctx, s.node, tables.DirectoryFile{Table: file.Table, Type: file.Type, Content: text.Content, Annotations: text.Annotations})
+	}
+	if refusal := s.Memory().Err(); refusal != nil {
+		return api.Reading{}, refusal
+	}
+	if err != nil && ctx.Err() != nil {
+		return api.Reading{}, context.Cause(ctx)
+	}
+	if err != nil {
+		return api.Reading{}, invalidFileError(file, err)
+	}
+	return api.ReadingOf(text), nil
+}
+
+// invalidFileError names the file that cannot be read. A directory has no options, so only the file or its name can be corrected.
+func invalidFileError(file tablefile.DirFile, err error) error {
+	invalid := api.Errorf(api.BadData, "%s: %v", file.Name, err)
+	_, looksLikeRules := errors.AsType[*dict.RulesError](err)
+	_, hasOtherFormat := errors.AsType[*dict.FormatError](err)
+	badLines, hasBadLines := errors.AsType[*dict.SourceError](err)
+	switch {
+	case looksLikeRules:
+		return invalid.Advise("nothing was changed; give a file of rules the ending .cidr, .regexp or .pcre")
+	case hasBadLines && badLines.IsAliasFile():
+		return invalid.Advise("nothing was changed; rename the file to %s.aliases", file.Table)
+	case hasOtherFormat && file.IsCSV():
+		return invalid.Advise("nothing was changed; give the file one row for each key, and only the columns key, value, note and expires")
+	case hasOtherFormat:
+		return invalid.Advise("nothing was changed; correct the file, or give it the ending of its format, such as .csv")
+	default:
+		return invalid.Because(api.ReasonInvalidText)
+	}
+}
+
+// listPlan gives the preview of an apply more entries than that of other changes, because people review a deployment by it.
+func (s *Session) listPlan(preview *api.Preview, changes iter.Seq2[string, fsm.Change]) error {
+	total := len(preview.Entries) + preview.MoreEntries
+	preview.Entries = []api.PreviewEntry{}
+	for table, change := range changes {
+		if len(preview.Entries) == maxPlanEntries {
+			break
+		}
+		if err := s.Memory().ReserveReply(change.Key, change.Old, change.New); err != nil {
+			return err
+		}
+		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+	}
+	preview.MoreEntries = total - len(preview.Entries)
+	return nil
+}
+
+// tablesBesides returns the tables that the caller may read, without the targets.
+func (s *Session) tablesBesides(targets []tables.Target) []string {
+	isTarget := map[string]bool{}
+	for _, target := range targets {
+		isTarget[target.Table] = true
+	}
+	others := []string{}
+	for _, table := range s.node.FSM().State().Tables() {
+		if !isTarget[table.Name] && !dict.IsReserved(table.Name) && s.rights.CanSeeTable(table.Name) {
+			others = append(others, table.Name)
+		}
+	}
+	return others
+}
+
+// newestMarks returns the newest mark that any node has for each table. A mark that is late or lost only makes an apply more cautious.
+func (s *Service) newestMarks() map[string]tables.Mark {
+	newest := map[string]tables.Mark{}
+	for _, entry := range s.board.Read(marksSubject) {
+		var marks map[string]tables.Mark
+		if json.Unmarshal(entry.Content, &marks) != nil {
+			continue
+		}
+		for table, mark := range marks {
+			if mark.Index > newest[table].Index {
+				newest[table] = mark
+			}
+		}
+	}
+	return newest
+}
+
+// recordApply logs an apply, and publishes its marks.
+func (s *Service) recordApply(result Result) {
+	if result.Changed {
+		s.logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
+	}
+	s.marksMu.Lock()
+	defer s.marksMu.Unlock()
+	marks := s.newestMarks()
+	maps.Copy(marks, result.Applied.Marks())
+	maps.DeleteFunc(marks, func(name string, _ tables.Mark) bool {
+		_, exists := s.node.FSM().State().Table(name)
+		return !exists
+	})
+	if err := board.Post(s.board, marksSubject, marks); err != nil {
+		s.logger.Warn("cannot publish which tables were applied", "err", err)
+	}
+}

@@ -1,0 +1,173 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are
+// missing. Each table changes as by an import, except that its file also has all notes. Tables that are as wanted are not written.
+type ApplyDirectory struct {
+	// Force allows what ImportOptions.Force allows, and to revert the changes of others.
+	Force bool
+
+	// Marks says when each table was last known to equal its file, by table name. Without a mark, only the history tells.
+	Marks map[string]Mark
+
+	files []*ImportTable
+}
+
+// A DirectoryFile is the content of one file for ApplyDirectory.
+type DirectoryFile struct {
+	Table       string
+	Type        string
+	Content     dict.Content
+	Annotations []dict.Annotation
+}
+
+// Applied describes what an ApplyDirectory has done, or would do.
+type Applied struct {
+	Index  uint64         `json:"index"`  // of the change, by which it can be undone; 0 if nothing was committed
+	Tables []AppliedTable `json:"tables"` // those with a file, in the order of the files
+	Drift
+}
+
+// An AppliedTable is the effect of one file.
+type AppliedTable struct {
+	Table     string `json:"table"`
+	Created   bool   `json:"created"`
+	Modified  bool   `json:"modified"` // the table is not as it was
+	Added     int    `json:"added"`
+	Changed   int    `json:"changed"`
+	Removed   int    `json:"removed"`
+	Unchanged int    `json:"unchanged"`
+
+	version   uint64 // before the change
+	signature string // fsm.Table.PermanentSignature after the change
+}
+
+// Marks returns the marks for the next ApplyDirectory. The operation must not have been a dry run.
+func (a Applied) Marks() map[string]Mark {
+	marks := map[string]Mark{}
+	for _, table := range a.Tables {
+		mark := Mark{Index: table.version, Signature: table.signature}
+		if table.Modified {
+			mark.Index = a.Index
+		}
+		marks[table.Table] = mark
+	}
+	return marks
+}
+
+// Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
+func (op *ApplyDirectory) Add(ctx context.Context, n Node, file DirectoryFile) error {
+	if slices.ContainsFunc(op.files, func(other *ImportTable) bool { return other.Table == file.Table }) {
+		return fmt.Errorf("%w: two files are for table %s", dict.ErrBadSource, file.Table)
+	}
+	imported := &ImportTable{
+		Table: file.Table,
+		Options: ImportOptions{
+			Type:        file.Type,
+			MayBeEmpty:  !file.Content.IsBlank(),
+			Annotations: file.Annotations,
+		},
+		hasAllNotes: true,
+	}
+	if err := imported.validate(); err != nil {
+		return err
+	}
+	loaded, err := n.build(ctx, file.Content.All())
+	if err != nil {
+		return err
+	}
+	imported.loaded = loaded
+
+	// A table that has this content already has passed the checks, or was forced past them.
+	current, _ := n.FSM().State().Table(file.Table)
+	if current == nil || current.Type != file.Type || current.Permanent().Digest() != loaded.Digest() {
+		imported.Options.Force = op.Force
+		if err := imported.checkLoaded(n); err != nil {
+			return err
+		}
+	}
+	op.files = append(op.files, imported)
+	return nil
+}
+
+// Targets implements Operation.
+func (op *ApplyDirectory) Targets() []Target {
+	var targets []Target
+	for _, file := range op.files {
+		targets = append(targets, Target{Table: file.Table})
+	}
+	return targets
+}
+
+func (op *ApplyDirectory) validate() error {
+	if len(op.files) == 0 {
+		return fmt.Errorf("%w: there is no file of a table", dict.ErrBadSource)
+	}
+	return nil
+}
+
+func (op *ApplyDirectory) plan(p *Plan) error {
+	p.Forced = op.Force
+	p.way = fsm.WayApply
+	imported := 0
+	for _, file := range op.files {
+		if err := op.planFile(p, file); err != nil {
+			return err
+		}
+		imported += p.result.Import.Imported()
+	}
+	p.result.Import = ImportResult{Unchanged: imported}
+	return nil
+}
+
+func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
+	before := p.Peek(file.Table)
+	if before != nil && before.Type != file.Options.Type {
+		return fmt.Errorf("%w: %s is of type %s, but the name of its file means %s; change the ending of the file, or drop the table first",
+			fsm.ErrExists, file.Table, before.Type, file.Options.Type)
+	}
+	wanted, err := file.contentFor(before, p.now)
+	if err != nil {
+		return err
+	}
+	wanted.isAbsolute = false // It must not replace what somebody else writes meanwhile.
+	table, changed, err := p.addContent(wanted)
+	if err != nil {
+		return err
+	}
+	applied := &p.result.Applied
+	applied.Tables = append(applied.Tables, AppliedTable{
+		Table:     file.Table,
+		Created:   before == nil,
+		Modified:  table.writes(),
+		Added:     changed.added,
+		Changed:   changed.changed,
+		Removed:   changed.removed,
+		Unchanged: p.result.Import.Unchanged,
+		version:   versionOf(before),
+		signature: wanted.after.PermanentSignature(),
+	})
+	if !table.writes() {
+		p.Tables = p.Tables[:len(p.Tables)-1]
+		return nil
+	}
+
+	table.limits = newImportLimits(file.Options, before, file.loaded, changed)
+	if before.HasMetadata() {
+		p.readPermanent(file.Table) // Bans that come and go must not starve the commit.
+	} else {
+		p.Read(file.Table)
+	}
+	if before != nil {
+		p.findDrift(table, op.Marks[file.Table])
+	}
+	return nil
+}
