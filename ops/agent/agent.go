@@ -81,6 +81,7 @@ type agent struct {
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server
+	proxyLogin    *server.ProxyLogin  // nil unless it is configured
 	certificate   apicert.Certificate // of the HTTPS API
 	proxy         *proxy.Server
 	handoff       net.Listener // accepts front ends

@@ -63,6 +63,7 @@ func Check(ctx context.Context, settings *Settings, loadErr error) *Report {
 	c.checkVoters()
 	c.checkTableFiles()
 	c.checkAPICertificate()
+	c.checkProxyLogin()
 	c.checkSyslog(ctx)
 	return &c.Report
 }
@@ -314,6 +315,12 @@ func (c *checker) checkAPICertificate() {
 	}
 	_, err := c.settings.apiCertificate.Load()
 	c.add(err)
+}
+
+func (c *checker) checkProxyLogin() {
+	if login := c.settings.proxyLogin(); login != nil && c.settings.api != "" {
+		c.add(loadProxyLogin(login))
+	}
 }
 
 func (c *checker) checkSyslog(ctx context.Context) {

@@ -34,6 +34,7 @@ func (a *agent) serveRemoteAPI(ctx context.Context) {
 	if !a.settings.hasAPICertificate() {
 		a.renewSelfSigned(ctx)
 	}
+	a.keepProxySecretCurrent(ctx)
 
 	listen := func(ctx context.Context) (net.Listener, error) {
 		listener, err := server.ListenTLS(ctx, address, a.certificate)

@@ -38,9 +38,11 @@ type Settings struct {
 	passthroughWrite  string
 	mailVersion       string
 
-	http           string // ADDR:PORT; empty means off
-	api            string // ADDR:PORT; empty means off
-	apiCertificate apicert.Certificate
+	http               string // ADDR:PORT; empty means off
+	api                string // ADDR:PORT; empty means off
+	apiCertificate     apicert.Certificate
+	apiUserHeader      string
+	apiProxySecretFile string
 
 	logFormat string
 	syslog    bool
@@ -215,6 +217,10 @@ func (s *Settings) addHTTPFlags() {
 		"certificate for --api (default: self-signed by the agent)")
 	s.Flags.Var(single(&s.apiCertificate.Key, "FILE", "", text()), "api-key",
 		"private key for --api-cert")
+	s.Flags.Var(single(&s.apiUserHeader, "NAME", "", text(optional(checkHeaderName))), "api-user-header",
+		"header in which a reverse proxy names the person who has logged in (default: off)")
+	s.Flags.Var(single(&s.apiProxySecretFile, "FILE", "", text()), "api-proxy-secret-file",
+		"secret that the proxy must send for --api-user-header to count")
 }
 
 // addObsoleteFlags adds the hidden settings of releases before 1.0.

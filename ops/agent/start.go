@@ -106,7 +106,9 @@ func (a *agent) openAPI() error {
 	if !a.settings.hasAPICertificate() {
 		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
 	}
+	a.proxyLogin = a.settings.proxyLogin()
 	apiServer, err := server.Listen(server.Config{
+		Proxy:      a.proxyLogin,
 		SocketPath: filepath.Join(a.settings.runDir, api.AdminSocket),
 		Service:    a.service,
 		Logger:     a.log,

@@ -30,6 +30,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonUnknownTable:    "list the tables with: postraft table list",
 	ReasonOperatorOnly:    "run the command on a relay",
 	ReasonAdminOnly:       "use a token created with --admin, or run the command on a relay",
+	ReasonManagerOnly:     "use a token created with --write --manage, or run the command on a relay",
 	ReasonInvalidToken:    "create one on a relay with: postraft token create NAME",
 	ReasonUnknownToken:    "see: postraft token list",
 	ReasonTokenTable:      "see: postraft token --help",

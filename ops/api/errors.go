@@ -49,6 +49,7 @@ const (
 
 	ReasonOperatorOnly // no token allows the request
 	ReasonAdminOnly    // the request needs a token with Admin
+	ReasonManagerOnly  // the request needs a token with Manage
 	ReasonInvalidToken // the token is missing, wrong, expired or revoked
 	ReasonUnknownToken // the token to revoke does not exist
 	ReasonTokenExists  // Subject.Token is taken

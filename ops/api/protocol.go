@@ -36,6 +36,12 @@ const (
 	// spent receiving the body does not count. Zero asks for no limit.
 	TimeoutHeader = "Postraft-Timeout"
 
+	// UserHeader in a request on the admin socket names the person behind sudo. It counts where the system does not tell the agent.
+	UserHeader = "Postraft-User"
+
+	// ProxySecretHeader in a request proves that it comes from the reverse proxy that may name the person.
+	ProxySecretHeader = "Postraft-Proxy-Secret"
+
 	// WarningHeader in a reply says that the data may be stale, or that the change may be
 	// overwritten by a source or a watched file.
 	WarningHeader = "Postraft-Warning"

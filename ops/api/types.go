@@ -23,6 +23,12 @@ type Token struct {
 	Write bool `json:"write"`
 	Admin bool `json:"admin,omitempty"`
 
+	// Manage allows creating, configuring, renaming and dropping the token's tables. It needs Write, and excludes Domains.
+	Manage bool `json:"manage,omitempty"`
+
+	// LastUsed is only set in a list of tokens. It is zero if no node knows of a use.
+	LastUsed time.Time `json:"last_used,omitzero"`
+
 	Created time.Time `json:"created"`
 	By      string    `json:"by,omitempty"`     // the token that created this one; empty for an operator
 	Expires time.Time `json:"expires,omitzero"` // zero means never
@@ -30,6 +36,19 @@ type Token struct {
 	// Hash verifies the secret. It is stored in the table and never sent to a client.
 	Hash []byte `json:"hash,omitempty"`
 }
+
+// A TokenChange edits the rights of a token. The fields that are nil stay as they are.
+type TokenChange struct {
+	Tables  *[]string `json:"tables,omitempty"`
+	Domains *[]string `json:"domains,omitempty"`
+	Write   *bool     `json:"write,omitempty"`
+	Admin   *bool     `json:"admin,omitempty"`
+	Manage  *bool     `json:"manage,omitempty"`
+	Expires *string   `json:"expires,omitempty"` // a time as in RFC 3339, or NeverExpires
+}
+
+// NeverExpires is the TokenChange.Expires that removes the expiry.
+const NeverExpires = "never"
 
 // A Value is the result of looking up one key.
 type Value struct {
@@ -47,6 +66,8 @@ type BatchChange struct {
 	// These shadow the fields of Entry, and have the meaning that they have in EntryDetails.
 	Note    *string `json:"note,omitempty"`
 	Expires string  `json:"expires,omitempty"`
+
+	KeepTemporary bool `json:"keep_temporary,omitempty"` // see tables.Details
 
 	IfExists *bool   `json:"if_exists,omitempty"`
 	IfValue  *string `json:"if_value,omitempty"`

@@ -46,6 +46,10 @@ type Client struct {
 	// for its problems has them in api.Error.Review.
 	OnReview func(review api.Review)
 
+	// SudoUser is the user that sudo or doas names in the environment; it may be empty. On the admin socket, the history records it
+	// unless the system knows who has logged in.
+	SudoUser string
+
 	address string // socket path or URL, as shown in errors
 	baseURL string
 	token   string // empty for the admin socket
@@ -128,6 +132,7 @@ func (c *Client) WithTimeout(timeout time.Duration) *Client {
 		Warn:     c.Warn,
 		DryRun:   c.DryRun,
 		OnReview: c.OnReview,
+		SudoUser: c.SudoUser,
 		address:  c.address,
 		baseURL:  c.baseURL,
 		token:    c.token,

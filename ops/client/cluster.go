@@ -89,6 +89,19 @@ func (c *Client) CreateToken(ctx context.Context, token api.Token) (string, erro
 	return call[string](ctx, c, req)
 }
 
+// EditToken changes the rights of a token, and returns it as it is then.
+func (c *Client) EditToken(ctx context.Context, name string, change api.TokenChange) (api.Token, error) {
+	req := request{
+		method: http.MethodPatch,
+		path:   apiPath("tokens", name),
+		effect: changesTables,
+	}
+	if err := req.setJSON(change); err != nil {
+		return api.Token{}, err
+	}
+	return call[api.Token](ctx, c, req)
+}
+
 // RevokeToken invalidates a token on all nodes.
 func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	return c.exec(ctx, request{

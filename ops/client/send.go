@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/loginuser"
 )
 
 const (
@@ -121,6 +122,10 @@ func (c *Client) newHTTPRequest(ctx context.Context, req request, body io.ReadCl
 	}
 	if c.token != "" {
 		httpReq.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	// The sandbox of the agent's systemd unit hides this process from it.
+	if c.baseURL == socketBaseURL && req.effect != readsOnly {
+		httpReq.Header.Set(api.UserHeader, loginuser.Of(os.Getpid(), os.Geteuid(), c.SudoUser))
 	}
 	return httpReq, nil
 }

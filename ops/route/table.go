@@ -48,6 +48,7 @@ type Entry struct {
 	Changed time.Time `json:"changed,omitzero"`
 	Node    string    `json:"node,omitempty"`
 	Token   string    `json:"token,omitempty"`
+	User    string    `json:"user,omitempty"`
 }
 
 // The lookup budget bounds the time and memory of a trace. Each lookup, cached or not, costs lookupOverhead plus the

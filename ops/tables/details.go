@@ -23,16 +23,21 @@ type Details struct {
 
 	// OnlyTemporary makes a deletion end the temporary value early, and keep the permanent one.
 	OnlyTemporary bool
+
+	// KeepTemporary makes a write set the permanent value and its note underneath a temporary value, instead of ending that.
+	KeepTemporary bool
 }
 
 // IsZero reports whether the write is an ordinary one.
 func (d Details) IsZero() bool {
-	return d.Note == nil && d.Expires.IsZero() && !d.OnlyTemporary
+	return d.Note == nil && d.Expires.IsZero() && !d.OnlyTemporary && !d.KeepTemporary
 }
 
 // check validates the details of a write. value is nil for a deletion.
 func (d Details) check(key, value []byte) error {
 	switch {
+	case d.KeepTemporary && (value == nil || !d.Expires.IsZero()):
+		return fmt.Errorf("%w: only a permanent value can be written underneath a temporary one", dict.ErrBadSource)
 	case value == nil && (d.Note != nil || !d.Expires.IsZero()):
 		return fmt.Errorf("%w: a deletion takes neither a note nor an expiry", dict.ErrBadSource)
 	case value != nil && d.OnlyTemporary:
@@ -54,6 +59,12 @@ func (d Details) apply(item dict.Item, value []byte) dict.Item {
 	switch {
 	case d.OnlyTemporary:
 		return item.WithoutTemporary()
+	case d.KeepTemporary:
+		item = item.WithPermanent(value)
+		if d.Note != nil {
+			item.Permanent.Note = *d.Note
+		}
+		return item
 	case d.Expires.IsZero():
 		item = item.Put(value)
 	default:

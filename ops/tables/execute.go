@@ -91,8 +91,8 @@ type Result struct {
 	Index uint64
 
 	// The remaining fields are set by the operations named beside them.
-	Found    bool         // WriteEntry: the entry to delete existed
-	Tag      string       // WriteEntry: fsm.TagOf the new item
+	Found    bool         // WriteEntry: the entry to delete existed; EditMembers: the alias exists
+	Tag      string       // WriteEntry, EditMembers: fsm.TagOf the new item
 	Import   ImportResult // ImportTable, RestoreTable, ApplyStep
 	Lost     int          // ApplyStep: the removed entries that count toward max-removal
 	Lifted   int          // Unban: the keys on which a ban was lifted
@@ -130,7 +130,7 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 // isSmall reports whether an operation is cheap to plan twice, and makes its commit depend on everything that it has read.
 func isSmall(op Operation) bool {
 	switch op.(type) {
-	case *WriteEntry, *EditEntries, *AlterTable:
+	case *WriteEntry, *EditEntries, *EditMembers, *AlterTable:
 		return true
 	default:
 		return false

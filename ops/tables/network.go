@@ -99,6 +99,9 @@ func (op *WriteEntry) network() (netip.Prefix, error) {
 func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
 	isSameTemporary := bytes.Equal(before.Temporary.Value, after.Temporary.Value) && before.Expires.Equal(after.Expires)
 	switch {
+	case after.IsTemporary() && after.Permanent.Value != nil && before.Permanent.Value == nil:
+		after.Permanent.Rank = rank
+		after.Temporary.Rank = rank + 1 // It must still cover the new rule.
 	case after.IsTemporary() && isSameTemporary:
 		after.Temporary.Rank = before.Temporary.Rank
 	case after.IsTemporary():

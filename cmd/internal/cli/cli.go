@@ -6,6 +6,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -94,6 +95,7 @@ func (a *app) client() *client.Client {
 		agent = client.New(filepath.Join(a.runDir, api.AdminSocket), a.timeout)
 	}
 	agent.Local = a.local
+	agent.SudoUser = cmp.Or(a.getenv("SUDO_USER"), a.getenv("DOAS_USER"))
 	agent.Warn = func(text string) {
 		a.agentWarning.Do(func() { a.warnf("%s", text) })
 	}

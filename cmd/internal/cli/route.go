@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -285,5 +286,5 @@ func describeStepMatch(step route.Step) string {
 	if entry.Changed.IsZero() {
 		return match
 	}
-	return fmt.Sprintf("%s, changed %s on %s", match, timeOrDash(entry.Changed), formatAuthor(entry.Node, entry.Token))
+	return fmt.Sprintf("%s, changed %s on %s", match, timeOrDash(entry.Changed), formatAuthor(entry.Node, cmp.Or(entry.Token, entry.User)))
 }

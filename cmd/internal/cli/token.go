@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -26,13 +27,13 @@ func newTokenCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
 		Short: "Manage tokens for the API and the console",
-		Long: `Creates, lists and revokes tokens. A token gives people and scripts on other hosts access to the API and the console,
+		Long: `Creates, lists, edits and revokes tokens. A token gives people and scripts on other hosts access to the API and the console,
 within its rights. It is valid on all relays at once. The setting "api" in postraft.cf opens the port.`,
 		Example: "  postraft token list",
 		Args:    exactArgs(0),
 		RunE:    showHelp,
 	}
-	cmd.AddCommand(newTokenCreateCommand(a), newTokenListCommand(a), newTokenRevokeCommand(a))
+	cmd.AddCommand(newTokenCreateCommand(a), newTokenListCommand(a), newTokenSetCommand(a), newTokenRevokeCommand(a))
 	return cmd
 }
 
@@ -54,23 +55,37 @@ func newTokenCreateCommand(a *app) *cobra.Command {
 		RunE: a.runE(c.run),
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&c.rights.Tables, "table", nil, "restrict the token to the table with this `name` (repeatable)")
-	flags.StringArrayVar(&c.rights.Domains, "domain", nil, "restrict the token to keys of this `domain`, excluding subdomains (repeatable)")
-	flags.BoolVar(&c.rights.Write, "write", false, "allow changing tables")
-	flags.BoolVar(&c.rights.Admin, "admin", false, "allow listing, creating and revoking tokens with the same or fewer rights")
+	addRightsFlags(flags, &c.rights)
 	flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration`, such as 90d or 12h")
 	return cmd
+}
+
+func addRightsFlags(flags *pflag.FlagSet, rights *api.Token) {
+	flags.StringArrayVar(&rights.Tables, "table", nil, "restrict the token to the table with this `name` (repeatable)")
+	flags.StringArrayVar(&rights.Domains, "domain", nil, "restrict the token to keys of this `domain`, excluding subdomains (repeatable)")
+	flags.BoolVar(&rights.Write, "write", false, "allow changing tables")
+	flags.BoolVar(&rights.Manage, "manage", false, "with --write: allow creating, configuring, renaming and dropping tables")
+	flags.BoolVar(&rights.Admin, "admin", false, "allow listing, creating, editing and revoking tokens with the same or fewer rights")
+}
+
+// tokenExpiry returns the end of a lifetime that starts now.
+func (a *app) tokenExpiry(ctx context.Context, text string) (time.Time, error) {
+	lifetime, err := dict.ParseDuration(text)
+	if err != nil || lifetime == 0 {
+		return time.Time{}, api.Errorf(api.Usage, "--expires %s: want a duration such as 90d or 12h", text)
+	}
+	return a.client().Clock(ctx).Now().Add(lifetime).UTC().Truncate(time.Second), nil
 }
 
 func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 	token := c.rights
 	token.Name = args[0]
 	if c.lifetime != "" {
-		lifetime, err := dict.ParseDuration(c.lifetime)
-		if err != nil || lifetime == 0 {
-			return api.Errorf(api.Usage, "--expires %s: want a duration such as 90d or 12h", c.lifetime)
+		expires, err := c.tokenExpiry(ctx, c.lifetime)
+		if err != nil {
+			return err
 		}
-		token.Expires = c.client().Clock(ctx).Now().Add(lifetime).UTC().Truncate(time.Second)
+		token.Expires = expires
 	}
 	secret, err := c.client().CreateToken(ctx, token)
 	if err != nil {
@@ -82,7 +97,7 @@ func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 func newTokenListCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
-		Short:   "List the tokens and their rights",
+		Short:   "List the tokens, their rights and their last use",
 		Example: "  postraft token list",
 		Args:    exactArgs(0),
 		RunE:    a.runE(a.runTokenList),
@@ -97,10 +112,11 @@ func (a *app) runTokenList(ctx context.Context, _ []string) error {
 	if a.json {
 		return a.printJSON(tokens)
 	}
-	g := newGrid("TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY")
+	g := newGrid("TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY", "USED")
 	for _, token := range tokens {
 		g.add(token.Name, describeAccess(token), describeScope(token.Tables),
-			timeOrDash(token.Created), timeOrDash(token.Expires), describeScope(token.Domains), textOrDash(token.By))
+			timeOrDash(token.Created), timeOrDash(token.Expires), describeScope(token.Domains), textOrDash(token.By),
+			timeOrDash(token.LastUsed))
 	}
 	a.printGrid(g)
 	return nil
@@ -110,6 +126,9 @@ func describeAccess(token api.Token) string {
 	access := "read"
 	if token.Write {
 		access = "write"
+	}
+	if token.Manage {
+		access += ",manage"
 	}
 	if token.Admin {
 		access += ",admin"

@@ -55,13 +55,32 @@ func (v Verifier) Authenticate(ctx context.Context, secret string) (Caller, erro
 	})
 }
 
+// AuthenticatePerson returns the caller for a person whom a reverse proxy has authenticated. The person has the rights of the token of
+// that name. A mail address also matches in lower case, because login services keep it as it was typed.
+func (v Verifier) AuthenticatePerson(ctx context.Context, name string) (Caller, error) {
+	needsNoSecret := func(storedToken) bool { return true }
+	caller, err := v.verifyToken(ctx, name, needsNoSecret)
+	if errors.Is(err, ErrWrongToken) && strings.Contains(name, "@") && IsTokenName(name) && name != strings.ToLower(name) {
+		caller, err = v.verifyToken(ctx, strings.ToLower(name), needsNoSecret)
+	}
+	switch {
+	case errors.Is(err, ErrWrongToken):
+		return Caller{}, Denied("you are logged in as %.200q, but no token has that name", name).Because(api.ReasonInvalidToken)
+	case api.HasKind(err, api.NoToken):
+		// Asking for a token would not help, because the proxy's word counts.
+		return Caller{}, Denied("%v", err).Because(api.ReasonInvalidToken)
+	}
+	caller.isProxied = err == nil
+	return caller, err
+}
+
 // verifyToken returns the holder of the named token, if the proof holds for it.
 //
 // The token may have been created on another node a moment ago, so this node catches up before it
 // rejects one. Anybody can trigger that, which is why it must not be a barrier: that is a write. A
 // node without a leader decides from its own tables, as it does for lookups.
 func (v Verifier) verifyToken(ctx context.Context, name string, proof tokenProof) (Caller, error) {
-	if dict.CheckTableName(name) != nil {
+	if !IsTokenName(name) {
 		return Caller{}, ErrWrongToken
 	}
 	caller, err := v.verifyLocally(name, proof)
@@ -97,14 +116,17 @@ func (v Verifier) verifyLocally(name string, proof tokenProof) (Caller, error) {
 	return Caller{kind: tokenHolder, token: token.public(), hash: token.Hash}, nil
 }
 
-// Reauthenticate returns an error if the token of a caller has expired or been revoked since it was verified. Long-running streams call it
-// before they send anything.
+// Reauthenticate returns an error if the token of a caller has expired, been revoked or got other rights since it was verified.
+// Long-running streams call it before they send anything.
 func (v Verifier) Reauthenticate(caller Caller) error {
 	if caller.kind != tokenHolder {
 		return nil
 	}
-	_, err := v.verifyLocally(caller.token.Name, func(stored storedToken) bool {
+	current, err := v.verifyLocally(caller.token.Name, func(stored storedToken) bool {
 		return subtle.ConstantTimeCompare(stored.Hash, caller.hash) == 1
 	})
+	if err == nil && !haveSameRights(current.token, caller.token) {
+		return api.Errorf(api.NoToken, "the rights of the token %s have changed; repeat the request", caller.token.Name)
+	}
 	return err
 }

@@ -23,6 +23,8 @@ type Caller struct {
 	token api.Token // of a tokenHolder
 	hash  []byte    // of that token; tells it from a later token with the same name
 	user  string    // login name of an operator; may be empty
+
+	isProxied bool // a reverse proxy has authenticated the tokenHolder
 }
 
 // Operator returns the caller for a local user whose identity the server has verified.
@@ -68,6 +70,11 @@ func (c Caller) IsJob() bool {
 // Token returns the caller's token, without its hash. ok is false for callers that have none.
 func (c Caller) Token() (token api.Token, ok bool) {
 	return c.token, c.kind == tokenHolder
+}
+
+// IsProxied reports whether the caller has logged in at a reverse proxy, and so has no session here.
+func (c Caller) IsProxied() bool {
+	return c.isProxied
 }
 
 // IsAnonymous reports whether the caller has not authenticated.

@@ -19,12 +19,13 @@ type Right int
 // The rights. The zero value is the most restrictive, so that an operation that names no right is
 // closed to all tokens.
 const (
-	OperatorOnly   Right = iota // the cluster, snapshots, sources, and tables as a whole
+	OperatorOnly   Right = iota // the cluster, snapshots and sources
 	Authenticated               // any valid token; the operation filters its result
 	ReadTable                   // read one table, or the caller's part of it
 	WriteTable                  // change one table, or the caller's part of it
 	WriteSomething              // change anything at all; the operation checks the tables
-	ManageTokens                // list, create and revoke tokens
+	ManageTokens                // list, create, edit and revoke tokens
+	ManageTables                // create, configure, rename and drop one table, or any if none is named
 )
 
 // Rights are those of one caller on one node. They depend on the types and settings of its tables.
@@ -38,8 +39,8 @@ func RightsOf(caller Caller, node tables.Node) Rights {
 	return Rights{Caller: caller, node: node}
 }
 
-// Require returns an error unless the caller has a right. table is only used for ReadTable and
-// WriteTable.
+// Require returns an error unless the caller has a right. table is only used for ReadTable,
+// WriteTable and ManageTables.
 //
 // Every operation checks its own rights. A front end may call Require in addition, to reject a request
 // before it has received the body.
@@ -66,6 +67,8 @@ func (r Rights) Require(right Right, table string) error {
 			return nil
 		}
 		return Denied("the token %s may not manage tokens", token.Name).Because(api.ReasonAdminOnly)
+	case ManageTables:
+		return r.requireManage(table)
 	default:
 		return Denied("this operation is not available with a token").Because(api.ReasonOperatorOnly)
 	}
@@ -89,6 +92,16 @@ func (r Rights) requireWrite(table string) error {
 		return Denied("table %s has max-entries, so the token %s could evict keys of other domains", table, r.token.Name)
 	}
 	return nil
+}
+
+func (r Rights) requireManage(table string) error {
+	if !r.token.Manage || r.HasDomains() {
+		return Denied("the token %s may not create, configure or drop tables", r.token.Name).Because(api.ReasonManagerOnly)
+	}
+	if table == "" {
+		return r.RequireWriter()
+	}
+	return r.requireWrite(table)
 }
 
 // RequireWriter returns an error unless the caller may change anything at all.
@@ -173,6 +186,8 @@ func (r Rights) RequireCovered(other api.Token) error {
 	switch {
 	case other.Write && !own.Write:
 		limit = "is read-only"
+	case other.Manage && !own.Manage:
+		limit = "may not manage tables"
 	case !isWithin(other.Tables, own.Tables):
 		limit = "is restricted to the tables " + strings.Join(own.Tables, ", ")
 	case !isWithin(other.Domains, own.Domains):
@@ -180,7 +195,7 @@ func (r Rights) RequireCovered(other api.Token) error {
 	default:
 		return nil
 	}
-	return Denied("the token %s %s; the new token needs that restriction too", own.Name, limit)
+	return Denied("the token %s %s; the other token needs that restriction too", own.Name, limit)
 }
 
 // isWithin reports whether a token's list of tables or domains is at least as restrictive as another.

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"regexp"
 	"time"
 
 	"postraft/dict"
@@ -11,13 +12,15 @@ import (
 	"postraft/ops/internal/role"
 )
 
-// A storedToken is a value in dict.TokenTable, in JSON. Snapshots and other releases have it too, so its fields must not change.
+// A storedToken is a value in dict.TokenTable, in JSON. Snapshots and other releases have it too, so its fields must not change,
+// and a new one may only grant a right.
 type storedToken struct {
 	Name    string    `json:"name"`
 	Tables  []string  `json:"tables"`
 	Domains []string  `json:"domains,omitempty"`
 	Write   bool      `json:"write"`
 	Admin   bool      `json:"admin,omitempty"`
+	Manage  bool      `json:"manage,omitempty"`
 	Created time.Time `json:"created"`
 	By      string    `json:"by,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
@@ -32,6 +35,7 @@ func (t storedToken) public() api.Token {
 		Domains: t.Domains,
 		Write:   t.Write,
 		Admin:   t.Admin,
+		Manage:  t.Manage,
 		Created: t.Created,
 		By:      t.By,
 		Expires: t.Expires,
@@ -43,7 +47,10 @@ func (t storedToken) public() api.Token {
 // The hash of a token with domains is one byte longer. A relay that is too old to know about domains
 // therefore rejects such a token, instead of granting it all keys.
 func (t storedToken) hashOf(secret string) []byte {
-	hash := sha256.Sum256([]byte(secret))
+	return t.markedHash(sha256.Sum256([]byte(secret)))
+}
+
+func (t storedToken) markedHash(hash [sha256.Size]byte) []byte {
 	if len(t.Domains) > 0 {
 		return append(hash[:], 'd')
 	}
@@ -81,6 +88,7 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 		Domains: token.Domains,
 		Write:   token.Write,
 		Admin:   token.Admin,
+		Manage:  token.Manage,
 		Created: r.node.Now().UTC().Truncate(time.Second),
 		By:      r.Name(),
 		Expires: expires,
@@ -118,10 +126,21 @@ func (r Rights) limitExpiry(requested time.Time) (time.Time, error) {
 	}
 }
 
+// tokenName matches the name of a token, which may be a mail address.
+var tokenName = regexp.MustCompile(`^[\w.@+'-]{1,128}$`)
+
+// IsTokenName reports whether a token can have this name.
+func IsTokenName(name string) bool {
+	return tokenName.MatchString(name)
+}
+
 // validateToken checks the names of a token, its tables and its domains.
 func validateToken(token api.Token) error {
-	if dict.CheckTableName(token.Name) != nil {
-		return api.Errorf(api.BadData, "token name %.200q: want 1 to 128 of A-Z a-z 0-9 . _ -", token.Name)
+	if !IsTokenName(token.Name) {
+		return api.Errorf(api.BadData, "token name %.200q: want 1 to 128 of A-Z a-z 0-9 . _ - @ + '", token.Name)
+	}
+	if token.Manage && (!token.Write || len(token.Domains) > 0) {
+		return api.Errorf(api.Usage, "a token that manages tables needs the right to write, and cannot be limited to domains")
 	}
 	for _, table := range token.Tables {
 		if err := dict.CheckTableName(table); err != nil {

@@ -178,6 +178,7 @@ func (v Viewer) addLastChanges(steps []route.Step) {
 		entry.Changed = change.Time
 		entry.Node = change.Node
 		entry.Token = change.Token
+		entry.User = change.User
 	}
 }
 

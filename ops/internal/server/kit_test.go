@@ -35,6 +35,7 @@ type serverOptions struct {
 	MaxUpload int64
 	Silence   time.Duration
 	Requests  auth.RequestLimits
+	Proxy     *ProxyLogin
 }
 
 // A localClient is a client on the admin socket.
@@ -54,6 +55,7 @@ func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config
 		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),
 		Logger:     opts.Logger,
 		MaxUpload:  opts.MaxUpload,
+		Proxy:      opts.Proxy,
 		Silence:    opts.Silence,
 		Service: service.New(service.Config{
 			Node:    n.Node,

@@ -104,6 +104,11 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/batch":                             {"/v1/batch", batchOf(`"table":"m","key":"a@my.org","delete":true`), apiWriteKey},
 	"POST /v1/replace":                           {"/v1/replace?table=m", `{"old":"x@y.org","new":"z@y.org"}`, apiWriteTable},
 
+	"PATCH /v1/tables/{table}/entries/{key...}": {"/v1/tables/virtual/entries/a@my.org", `{"add":["c@y.org"]}`, apiWriteKey},
+
+	"PATCH /v1/tables/{table}":  {"/v1/tables/m", `{"max_removal_percent":10}`, apiOperator},
+	"DELETE /v1/tables/{table}": {"/v1/tables/m", "", apiOperator},
+
 	"POST /v1/apply": {"/v1/apply?force", multipartFile("m", "a@my.org REJECT new\n"), "401 401  403 200  403 200  403 200 403  403 403 403"},
 
 	"POST /v1/tables/{table}/ban": {"/v1/tables/m/ban?key=a@my.org", `{"jail":"j","host":"h","value":"REJECT","duration":"1h"}`,
@@ -112,6 +117,7 @@ var permissionMatrix = map[string]matrixRow{
 
 	"GET /v1/tokens":           {"/v1/tokens", "", apiAdmin},
 	"POST /v1/tokens":          {"/v1/tokens", `{"name":"made-by-$CALLER"}`, apiAdmin},
+	"PATCH /v1/tokens/{name}":  {"/v1/tokens/reader", `{"write":false}`, apiAdmin},
 	"DELETE /v1/tokens/{name}": {"/v1/tokens/$VICTIM", "", apiAdmin},
 
 	"GET /v1/tables/{table}/uses": {"/v1/tables/m/uses", "", apiOperator},
@@ -171,6 +177,8 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /replace":               {"/replace", "old=x@y.org&seen=$NOCHANGES", "403 403  403 303  403 303  403 303 303  403 303 303"},
 
 	"GET /people":         {"/people", "", pageAdmin},
+	"GET /people/edit":    {"/people/edit?name=reader", "", pageAdmin},
+	"POST /people/edit":   {"/people/edit?name=reader", "", "403 403  403 403  303 303  403 403 403  403 403 403"},
 	"GET /people/revoke":  {"/people/revoke?name=reader", "", pageAdmin},
 	"POST /people":        {"/people", "name=page-by-$CALLER", formAdmin},
 	"POST /people/revoke": {"/people/revoke?name=$VICTIM", "", formAdmin},
@@ -200,7 +208,20 @@ func TestPermissions_AllRoutesListed(t *testing.T) {
 // accepted must not change any table.
 func TestPermissions_Matrix(t *testing.T) {
 	t.Parallel()
+	newMatrix(t).checkStatuses()
+}
+
+// TestPermissions_MatrixBehindProxy ensures that a person whom the proxy names has exactly the rights of the token. The client
+// without a token names an administrator, but lacks the secret of the proxy.
+func TestPermissions_MatrixBehindProxy(t *testing.T) {
+	t.Parallel()
 	m := newMatrix(t)
+	m.isProxied = true
+	m.checkStatuses()
+}
+
+func (m *matrix) checkStatuses() {
+	t := m.t
 	for _, pattern := range slices.Sorted(maps.Keys(permissionMatrix)) {
 		row := permissionMatrix[pattern]
 		statuses := strings.Fields(row.statuses)
@@ -208,6 +229,9 @@ func TestPermissions_Matrix(t *testing.T) {
 			t.Fatalf("%s has %d statuses for %d callers", pattern, len(statuses), len(matrixCallers))
 		}
 		method, _, _ := strings.Cut(pattern, " ")
+		if m.isProxied && row.statuses != pagePublic && pattern != "POST /logout" {
+			statuses[1] = "403" // The login form would not help a person whose token has expired.
+		}
 		for i, caller := range matrixCallers {
 			status, reply, changed := m.send(caller.name, method, row)
 			if strconv.Itoa(status) != statuses[i] {
@@ -224,7 +248,7 @@ func TestPermissions_Matrix(t *testing.T) {
 func TestDryRun_ChangesNothing(t *testing.T) {
 	t.Parallel()
 	m := newMatrix(t)
-	rejected := []string{"POST /v1/tokens", "DELETE /v1/tokens/{name}"}
+	rejected := []string{"POST /v1/tokens", "PATCH /v1/tokens/{name}", "DELETE /v1/tokens/{name}"}
 	for pattern, row := range permissionMatrix {
 		method, path, _ := strings.Cut(pattern, " ")
 		if method == "GET" || isOperatorOnly(pattern) || path == "/logout" {
@@ -327,13 +351,18 @@ type matrix struct {
 	// The last change of the table has rewritten a@my.org at index. Before that, the table had the version before.
 	before, index uint64
 	victims       int
+
+	isProxied bool // the callers are named by a proxy, and send neither a token nor a session
 }
 
 func newMatrix(t *testing.T) *matrix {
 	node, edit, writeMainCF := newRelay(t)
 	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = $virtual_alias_maps", "")
 	m := &matrix{t: t, node: node, secrets: map[string]string{}, sessions: map[string]string{}}
-	m.local, m.remote = serveRemote(t, node, edit)
+	m.local, m.remote = serveRemote(t, node, func(opts *serverOptions) {
+		edit(opts)
+		opts.Proxy = newProxyLogin(t)
+	})
 	for _, caller := range matrixCallers {
 		if caller.token != nil {
 			wanted := *caller.token
@@ -362,6 +391,12 @@ func (m *matrix) send(caller, method string, row matrixRow) (status int, reply s
 	header := []string{"Authorization", "Bearer " + m.secrets[caller]}
 	if !strings.HasPrefix(row.target, "/v1/") {
 		header = form(m.sessions[caller])
+	}
+	if m.isProxied {
+		header = asPerson(caller, "Content-Type", "application/x-www-form-urlencoded")
+		if caller == "none" {
+			header = form("", userHeader, "admin-writer")
+		}
 	}
 	if strings.HasPrefix(row.body, "--"+partBoundary) {
 		header = append(header, "Content-Type", multipartType)

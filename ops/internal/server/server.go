@@ -51,11 +51,17 @@ const (
 	spareConnections = 32
 )
 
+// A ProxyLogin says how a reverse proxy names the person whom it has authenticated.
+type ProxyLogin = gate.ProxyLogin
+
 // Config is the configuration of a Server.
 type Config struct {
 	SocketPath string
 	Service    *service.Service
 	Logger     *slog.Logger
+
+	// Proxy lets a reverse proxy log people in. It may be nil.
+	Proxy *ProxyLogin
 
 	// MaxUpload limits the body of a remote request, in bytes. Zero means 256 MiB.
 	MaxUpload int64
@@ -83,6 +89,7 @@ func Listen(config Config) (*Server, error) {
 	g := gate.New(gate.Config{
 		Service:   config.Service,
 		Logger:    config.Logger,
+		Proxy:     config.Proxy,
 		MaxUpload: cmp.Or(config.MaxUpload, defaultMaxUpload),
 		Silence:   cmp.Or(config.Silence, defaultSilence),
 	})
@@ -90,8 +97,8 @@ func Listen(config Config) (*Server, error) {
 
 	local := newHTTPServer(apiv0.NewHandler(g, v1), config.Logger)
 	local.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		uid, _, _ := master.Peer(conn) // -1 on error, which the gate rejects
-		return gate.WithLocalUser(ctx, uid)
+		uid, pid, _ := master.Peer(conn) // -1 on error, which the gate rejects
+		return gate.WithLocalUser(ctx, gate.LocalUser{UID: uid, PID: pid})
 	}
 
 	mux := http.NewServeMux()

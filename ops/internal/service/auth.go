@@ -20,7 +20,12 @@ func (s *Service) verifier() auth.Verifier {
 
 // Authenticate returns the caller that holds a token; see auth.Verifier.
 func (s *Service) Authenticate(ctx context.Context, secret string) (auth.Caller, error) {
-	return s.verifier().Authenticate(ctx, secret)
+	return s.recordUse(s.verifier().Authenticate(ctx, secret))
+}
+
+// AuthenticatePerson returns the caller for a person whom a reverse proxy has authenticated; see auth.Verifier.
+func (s *Service) AuthenticatePerson(ctx context.Context, name string) (auth.Caller, error) {
+	return s.recordUse(s.verifier().AuthenticatePerson(ctx, name))
 }
 
 // LogIn exchanges the secret of a token for a session credential; see auth.Verifier.
@@ -30,12 +35,14 @@ func (s *Service) LogIn(ctx context.Context, secret string, lifetime time.Durati
 
 // AuthenticateSession returns the caller to whom LogIn has issued a credential; see auth.Verifier.
 func (s *Service) AuthenticateSession(ctx context.Context, credential string) (auth.Caller, error) {
-	return s.verifier().AuthenticateSession(ctx, credential)
+	return s.recordUse(s.verifier().AuthenticateSession(ctx, credential))
 }
 
 // reauthenticate returns an error if the caller's token has ended since the session began.
 func (s *Session) reauthenticate() error {
-	return s.service.verifier().Reauthenticate(s.rights.Caller)
+	// A token that keeps a stream open for weeks is in use.
+	_, err := s.service.recordUse(s.rights.Caller, s.service.verifier().Reauthenticate(s.rights.Caller))
+	return err
 }
 
 // Require returns an error unless the caller has a right; see auth.Rights.

@@ -59,7 +59,9 @@ func mayKeepPermanentValue(op tables.Operation) bool {
 // authorizeOperation returns an error unless the caller may perform this kind of change.
 func (s *Session) authorizeOperation(change submission) error {
 	switch change.op.(type) {
-	case *tables.AlterTable, *tables.LoadSnapshot, *tables.ApplyStep:
+	case *tables.AlterTable:
+		return s.Require(auth.ManageTables, "")
+	case *tables.LoadSnapshot, *tables.ApplyStep:
 		return s.Require(auth.OperatorOnly, "")
 	case *tables.ApplyDirectory:
 		// An apply of some domains would count as the last apply of the whole table, and hide the changes of others.

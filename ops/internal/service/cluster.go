@@ -121,7 +121,7 @@ func (s *Session) Keyring(ctx context.Context, action, fingerprint string) ([]ke
 
 // TableUses asks all servers which of their Postfix services have recently used a table.
 func (s *Session) TableUses(ctx context.Context, table string) (api.TableUses, error) {
-	if err := s.Require(auth.OperatorOnly, ""); err != nil {
+	if err := s.Require(auth.ManageTables, table); err != nil {
 		return api.TableUses{}, err
 	}
 	// Empty slices encode as [] instead of null.

@@ -133,8 +133,8 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 	}
 }
 
-// TokenChanges returns the creations and revocations of the tokens that the caller may list, newest first. The key of a record is
-// the name of the token, and its operation is "put" or "delete". It has no values, because those contain the token's hash.
+// TokenChanges returns the changes of the tokens that the caller may list, newest first. The key of a record is
+// the name of the token, and its operation is "put", "edit" or "delete". It has no values, because those contain the token's hash.
 func (s *Session) TokenChanges() []fsm.TableRecord {
 	if s.Require(auth.ManageTokens, "") != nil {
 		return nil
@@ -150,6 +150,9 @@ func (s *Session) TokenChanges() []fsm.TableRecord {
 			continue
 		}
 		change := record.In(dict.TokenTable)
+		if record.Old != nil && record.New != nil {
+			change.Op = "edit"
+		}
 		change.Record = &fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: fsm.Change{Key: record.Key}}
 		changes = append(changes, change)
 	}

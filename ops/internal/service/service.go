@@ -107,8 +107,9 @@ type Service struct {
 	reviewer      *review.Reviewer
 	checkSettings func() []error
 
-	board   *board.Board
-	marksMu sync.Mutex // serializes the updates of this node's marks on the board
+	board     *board.Board
+	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
+	tokenUses tokenUses
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.

@@ -84,6 +84,9 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 			step.Put = editor.Table()
 			return failure(s.ApplyStep(ctx, ImportRequest{Table: "t"}, step))
 		},
+		"members": func(s *Session) error {
+			return failure(s.Submit(ctx, &tables.EditMembers{Table: "t", Key: key, Add: []string{"z@y.org"}}, none))
+		},
 		"restore": func(s *Session) error { return failure(s.RestoreTable(ctx, "t", before, none)) },
 		"snapshot": func(s *Session) error {
 			return failure(s.RestoreSnapshot(ctx, bytes.NewReader(snapshot.Bytes()), []string{"t"}, none))

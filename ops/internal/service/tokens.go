@@ -25,12 +25,14 @@ func (s *Session) Tokens() ([]api.Token, error) {
 		return nil, err
 	}
 
+	lastUses := s.service.lastUses()
 	for _, stored := range entries {
 		token, err := auth.DecodeToken(stored)
 		if err != nil {
 			return nil, err
 		}
 		if s.rights.RequireCovered(token) == nil {
+			token.LastUsed = lastUses[auth.IDOfToken(stored)]
 			tokens = append(tokens, token)
 		}
 	}
@@ -68,6 +70,38 @@ func (s *Session) storeToken(ctx context.Context, name string, encoded []byte) e
 	return err
 }
 
+// EditToken changes the rights of a token, and returns it as it is then. A token that the caller may not list is reported as missing.
+func (s *Session) EditToken(ctx context.Context, name string, change api.TokenChange) (api.Token, error) {
+	if err := s.Require(auth.ManageTokens, ""); err != nil {
+		return api.Token{}, err
+	}
+	if change == (api.TokenChange{}) {
+		return api.Token{}, api.Errorf(api.Usage, "name at least one right to change")
+	}
+	if err := s.Barrier(ctx); err != nil {
+		return api.Token{}, err
+	}
+	stored := s.service.node.Item(dict.TokenTable, []byte(name)).Current().Value
+	if !s.rights.MayRevoke(stored) {
+		return api.Token{}, unknownTokenError(name)
+	}
+	edited, err := s.rights.EditToken(stored, change)
+	if err != nil {
+		return api.Token{}, err
+	}
+
+	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: edited}
+	_, err = s.tokenWriter().Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, fsm.IfValue(stored).Holds)})
+	if err != nil {
+		return api.Token{}, explainUnknown(err, api.ReasonTokensUnconfirmed)
+	}
+	return auth.DecodeToken(edited)
+}
+
+func unknownTokenError(name string) error {
+	return api.Errorf(api.NotFound, "token %s does not exist", name).Because(api.ReasonUnknownToken)
+}
+
 // RevokeToken deletes a token. A token that the caller may not list is reported as missing.
 func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	if err := s.Require(auth.ManageTokens, ""); err != nil {
@@ -77,7 +111,7 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	isRevocable := tables.IfEntry(deletion.Table, deletion.Key, func(item dict.Item) bool { return s.rights.MayRevoke(item.Current().Value) })
 	_, err := s.tokenWriter().Submit(ctx, deletion, WriteOptions{If: isRevocable})
 	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
-		return api.Errorf(api.NotFound, "token %s does not exist", name).Because(api.ReasonUnknownToken)
+		return unknownTokenError(name)
 	}
 	return explainUnknown(err, api.ReasonTokensUnconfirmed)
 }

@@ -88,6 +88,7 @@ func parseChange(change api.BatchChange, now time.Time) (tables.Edit, error) {
 	if err != nil {
 		return tables.Edit{}, err
 	}
+	edit.KeepTemporary = change.KeepTemporary
 
 	if err := dict.CheckTableName(edit.Table); err != nil {
 		return tables.Edit{}, err

@@ -12,6 +12,9 @@ import (
 	"postraft/ops/tables"
 )
 
+// maxMemberEdits limits the addresses of editMembers, because each one to remove takes a pass over the alias.
+const maxMemberEdits = 100
+
 // listEntries sends one page of a table as JSON, or all entries as a stream if the client accepts that.
 func listEntries(r *gate.Request) error {
 	prefix := []byte(r.Query("prefix"))
@@ -89,6 +92,8 @@ type putBody struct {
 	// These shadow the fields of Entry too; see api.EntryDetails.
 	Note    *string `json:"note"`
 	Expires string  `json:"expires"`
+
+	KeepTemporary bool `json:"keep_temporary"` // see tables.Details
 }
 
 // value returns the bytes to store. ok is false if the body has no value.
@@ -114,9 +119,39 @@ func putEntry(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
+	details.KeepTemporary = body.KeepTemporary
 	result, err := writeEntry(r, value, details)
 	if err != nil {
 		return err
+	}
+	if !r.Flag("dry_run") {
+		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
+	}
+	writeChangeReply(r, result)
+	return nil
+}
+
+// membersBody is the body of editMembers.
+type membersBody struct {
+	Add    []string `json:"add"`
+	Remove []string `json:"remove"`
+}
+
+// editMembers adds recipients to an alias, and removes others.
+func editMembers(r *gate.Request) error {
+	body, err := gate.DecodeJSON[membersBody](r)
+	if err != nil {
+		return err
+	}
+	if len(body.Add)+len(body.Remove) > maxMemberEdits {
+		return api.Errorf(api.Usage, "want at most %d addresses; to change more, put the whole value", maxMemberEdits)
+	}
+	result, err := submitForEntry(r, &tables.EditMembers{Table: r.Table, Key: r.FoldedKey(), Add: body.Add, Remove: body.Remove})
+	if err != nil {
+		return err
+	}
+	if !result.Found {
+		return entryNotFound(r)
 	}
 	if !r.Flag("dry_run") {
 		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
@@ -148,19 +183,23 @@ func deleteEntry(r *gate.Request) error {
 	return nil
 }
 
-// writeEntry submits the change of the request's entry, subject to its If-Match and If-None-Match headers. A nil
-// value deletes the entry.
+// writeEntry submits the change of the request's entry. A nil value deletes the entry.
 func writeEntry(r *gate.Request, value []byte, details tables.Details) (service.Result, error) {
-	write := &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Value: value, Details: details}
-	if err := checkKeyLength(write.Key); err != nil {
+	return submitForEntry(r, &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Value: value, Details: details})
+}
+
+// submitForEntry submits an operation on the request's entry, subject to its If-Match and If-None-Match headers.
+func submitForEntry(r *gate.Request, op tables.Operation) (service.Result, error) {
+	key := r.FoldedKey()
+	if err := checkKeyLength(key); err != nil {
 		return service.Result{}, err
 	}
 	opts := writeOptions(r)
 	if condition, ok := preconditionOf(r); ok {
-		opts.If = tables.IfEntry(write.Table, write.Key, func(item dict.Item) bool { return condition.holdsFor(fsm.TagOf(item)) })
+		opts.If = tables.IfEntry(r.Table, key, func(item dict.Item) bool { return condition.holdsFor(fsm.TagOf(item)) })
 	}
 
-	result, err := r.Session.Submit(r.Context(), write, opts)
+	result, err := r.Session.Submit(r.Context(), op, opts)
 	if err != nil {
 		return service.Result{}, err
 	}

@@ -78,7 +78,7 @@ func loadDocument(t *testing.T) (document, map[string]operation) {
 // TestOpenAPI_Endpoints ensures that openapi.json describes exactly the endpoints that a token can use.
 func TestOpenAPI_Endpoints(t *testing.T) {
 	_, operations := loadDocument(t)
-	onlyForTheClient := []string{"POST /v1/tables/{table}/entries"}
+	onlyForTheClient := []string{"POST /v1/tables/{table}/entries", "POST /v1/commands", "GET /v1/tables/{table}/uses"}
 	var served []string
 	for _, pattern := range Patterns() {
 		if endpoints()[pattern].policy.Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
@@ -136,6 +136,10 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"POST /v1/batch":                             {request: api.BatchRequest{}, reply: api.BatchReply{}},
 		"GET /v1/tokens":                             {reply: []api.Token{}},
 		"POST /v1/tokens":                            {request: createTokenBody{}},
+		"PATCH /v1/tables/{table}":                   {request: settingsBody{}, reply: api.ChangeReply{}},
+		"DELETE /v1/tables/{table}":                  {reply: api.ChangeReply{}},
+		"PATCH /v1/tables/{table}/entries/{key...}":  {request: membersBody{}, reply: api.ChangeReply{}},
+		"PATCH /v1/tokens/{name}":                    {request: api.TokenChange{}, reply: api.Token{}},
 		"DELETE /v1/tokens/{name}":                   {},
 	}
 	doc, operations := loadDocument(t)

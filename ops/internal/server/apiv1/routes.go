@@ -36,6 +36,7 @@ func endpoints() map[string]endpoint {
 		writer         = gate.Policy{Needs: auth.WriteTable}
 		writerOfKeys   = gate.Policy{Needs: auth.WriteTable, AboutKeys: true}
 		writerUpload   = gate.Policy{Needs: auth.WriteTable, Stream: true}
+		manager        = gate.Policy{Needs: auth.ManageTables}
 		admin          = gate.Policy{Needs: auth.ManageTokens}
 		adminFresh     = gate.Policy{Needs: auth.ManageTokens, Fresh: true}
 		operator       = gate.Policy{Needs: auth.OperatorOnly}
@@ -50,6 +51,8 @@ func endpoints() map[string]endpoint {
 		"GET /v1/tables":                  {anyTokenFresh, withResult(listTables)},
 		"GET /v1/tables/{table}":          {reader, getTable},
 		"PUT /v1/tables/{table}":          {writerUpload.WithDryRun(), withResult(importTable)},
+		"PATCH /v1/tables/{table}":        {manager.WithDryRun(), setTable},
+		"DELETE /v1/tables/{table}":       {manager.WithDryRun(), dropTable},
 		"POST /v1/tables/{table}/diff":    {readerUpload.WithDryRun(), diffTable},
 		"POST /v1/tables/{table}/restore": {writer.WithDryRun(), withResult(restoreTable)},
 		"GET /v1/tables/{table}/watch":    {follower, watchTable},
@@ -59,6 +62,7 @@ func endpoints() map[string]endpoint {
 		"POST /v1/tables/{table}/entries":            {readerOfKeys.WithDryRun(), withResult(lookUpKeys)},
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
 		"PUT /v1/tables/{table}/entries/{key...}":    {writer.WithDryRun(), putEntry},
+		"PATCH /v1/tables/{table}/entries/{key...}":  {writer.WithDryRun(), editMembers},
 		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
 
 		"POST /v1/tables/{table}/ban":   {writerOfKeys.WithDryRun(), withResult(banKey)},
@@ -79,21 +83,23 @@ func endpoints() map[string]endpoint {
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
 		"POST /v1/tokens":          {admin, withResult(createToken)},
+		"PATCH /v1/tokens/{name}":  {admin, withResult(editToken)},
 		"DELETE /v1/tokens/{name}": {admin, withoutResult(revokeToken)},
 
-		"GET /v1/tables/{table}/uses": {operator, withResult(getTableUses)},
-		"POST /v1/commands":           {operator.WithDryRun(), alterTable},
-		"POST /v1/join":               {operator, withoutResult(joinCluster)},
-		"POST /v1/leave":              {operator, withoutResult(leaveCluster)},
-		"DELETE /v1/members/{name}":   {operator, withoutResult(removeMember)},
-		"POST /v1/leader":             {operator, withoutResult(transferLeader)},
-		"POST /v1/keyring":            {operator, withResult(operateKeyring)},
-		"GET /v1/sources":             {operator, withResult(listSources)},
-		"POST /v1/sources/{table}":    {operatorFresh.WithDryRun(), syncSource},
-		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
-		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
-		"PUT /v1/snapshot":            {operatorUpload.WithDryRun(), restoreSnapshot},
-		"POST /v1/snapshot/diff":      {operatorUpload.WithDryRun(), withResult(diffSnapshot)},
+		"GET /v1/tables/{table}/uses": {manager, withResult(getTableUses)},
+		"POST /v1/commands":           {manager.WithDryRun(), alterTable},
+
+		"POST /v1/join":             {operator, withoutResult(joinCluster)},
+		"POST /v1/leave":            {operator, withoutResult(leaveCluster)},
+		"DELETE /v1/members/{name}": {operator, withoutResult(removeMember)},
+		"POST /v1/leader":           {operator, withoutResult(transferLeader)},
+		"POST /v1/keyring":          {operator, withResult(operateKeyring)},
+		"GET /v1/sources":           {operator, withResult(listSources)},
+		"POST /v1/sources/{table}":  {operatorFresh.WithDryRun(), syncSource},
+		"POST /v1/adopted":          {operator, withResult(recordAdoptedFiles)},
+		"GET /v1/snapshot":          {operatorFresh, saveSnapshot},
+		"PUT /v1/snapshot":          {operatorUpload.WithDryRun(), restoreSnapshot},
+		"POST /v1/snapshot/diff":    {operatorUpload.WithDryRun(), withResult(diffSnapshot)},
 	}
 }
 

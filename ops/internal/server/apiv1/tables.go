@@ -236,20 +236,6 @@ func restoreTable(r *gate.Request) (restoreReply, error) {
 	return restoreReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
 }
 
-// alterTable applies the encoded fsm.Command in the body.
-func alterTable(r *gate.Request) error {
-	command, err := fsm.DecodeCommand(r.Payload)
-	if err != nil {
-		return api.Errorf(api.BadData, "%v", err)
-	}
-	result, err := r.Session.AlterTable(r.Context(), command.Body, writeOptions(r))
-	if err != nil {
-		return err
-	}
-	writeChangeReply(r, result)
-	return nil
-}
-
 // getTableUses reports which Postfix services have recently used a table.
 func getTableUses(r *gate.Request) (api.TableUses, error) {
 	return r.Session.TableUses(r.Context(), r.Table)

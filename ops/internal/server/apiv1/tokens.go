@@ -38,6 +38,15 @@ func listTokens(r *gate.Request) ([]api.Token, error) {
 	return r.Session.Tokens()
 }
 
+// editToken changes the rights of the token that the path names.
+func editToken(r *gate.Request) (api.Token, error) {
+	change, err := gate.DecodeJSON[api.TokenChange](r)
+	if err != nil {
+		return api.Token{}, err
+	}
+	return r.Session.EditToken(r.Context(), r.PathValue("name"), change)
+}
+
 // revokeToken deletes the token that the path names.
 func revokeToken(r *gate.Request) error {
 	return r.Session.RevokeToken(r.Context(), r.PathValue("name"))

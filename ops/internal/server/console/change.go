@@ -24,12 +24,15 @@ var tableVerbs = map[string]string{
 // tokenVerbs describes the operations on a token, by fsm.TableRecord.Op.
 var tokenVerbs = map[string]string{
 	"put":    "created",
+	"edit":   "changed the rights of",
 	"delete": "revoked",
 }
 
 // waySuffixes completes the description of a change that was not simply made by hand.
 var waySuffixes = map[fsm.Way]string{
 	fsm.WayImport:     " by an import",
+	fsm.WayApply:      " from a directory of tables",
+	fsm.WayUndo:       " by an undo",
 	fsm.WayRestore:    " from an earlier version",
 	fsm.WayWatchFile:  " from its file",
 	fsm.WayServer:     " from its source",

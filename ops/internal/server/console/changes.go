@@ -182,7 +182,7 @@ func changeCells(record fsm.TableRecord) []string {
 	if dict.IsReserved(record.Table) {
 		operation = "token " + tokenVerbs[record.Op]
 	}
-	cells := []string{strconv.FormatUint(record.Index, 10), timeCell(record.Time), record.Token, record.Node, record.Way.String(),
+	cells := []string{strconv.FormatUint(record.Index, 10), timeCell(record.Time), record.Author(), record.Node, record.Way.String(),
 		operation, tableOf(record), string(record.Key)}
 	for _, item := range []dict.Item{record.OldItem(), record.NewItem()} {
 		cells = append(cells, string(item.Current().Value), item.Current().Note, timeCell(item.Expires))
@@ -205,9 +205,9 @@ func tableOf(record fsm.TableRecord) string {
 	return record.Table
 }
 
-// authorOf returns the token that has made a change, or else the relay on which it was made.
+// authorOf returns the token or the user that has made a change, or else the relay on which it was made.
 func authorOf(record fsm.TableRecord) string {
-	return cmp.Or(record.Token, record.Node)
+	return cmp.Or(record.Author(), record.Node)
 }
 
 // filterOptions returns the sorted, distinct values of a property of the records. The selected value is included even

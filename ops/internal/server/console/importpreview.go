@@ -170,7 +170,7 @@ func (p *importPage) newerTest(r *request) func(fsm.Change) bool {
 	recent, _ := r.Session.Changes(tables.Filter{Table: r.Table, Since: downloadLifetime, NoCaches: true})
 	byOthers := map[string]bool{}
 	for _, record := range recent {
-		if record.Way == fsm.WayCommand && record.Token != r.token().Name && !record.Whole {
+		if (record.Way == fsm.WayCommand || record.Way == fsm.WayUndo) && record.Token != r.token().Name && !record.Whole {
 			byOthers[string(record.Key)] = true
 		}
 	}

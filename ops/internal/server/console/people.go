@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
 	"postraft/ops/internal/server/console/wording"
 )
 
@@ -20,6 +22,7 @@ type peoplePage struct {
 	Tokens  []api.Token
 	Tables  map[string]bool // the tables to choose from, and whether each is ticked
 	Revoked string          // name of the token that has just been revoked; may be empty
+	Edited  string          // likewise, for the one whose rights were saved
 	Now     time.Time       // to tell which tokens have expired
 }
 
@@ -29,17 +32,22 @@ func (peoplePage) title() string    { return "People and tokens" }
 // newPeoplePage returns the page for the current content of r.Form. If the tokens cannot be listed, it returns the
 // error together with a page that still has the form.
 func newPeoplePage(r *request) (peoplePage, error) {
-	page := peoplePage{Tables: map[string]bool{}, Now: r.Session.Now()}
-	for _, table := range r.Session.TableNames() {
-		page.Tables[table] = false
-	}
-	for _, table := range r.Form["table"] {
-		page.Tables[table] = true
-	}
-
+	page := peoplePage{Tables: tableChoices(r), Now: r.Session.Now()}
 	var err error
 	page.Tokens, err = r.Session.Tokens()
 	return page, err
+}
+
+// tableChoices returns the tables that a form for a token offers, and whether r.Form has ticked each.
+func tableChoices(r *request) map[string]bool {
+	choices := map[string]bool{}
+	for _, table := range r.Session.TableNames() {
+		choices[table] = false
+	}
+	for _, table := range r.Form["table"] {
+		choices[table] = true
+	}
+	return choices
 }
 
 // resetTokenForm fills the form with the restrictions of the caller's own token, which a new one must have too.
@@ -53,8 +61,12 @@ func resetTokenForm(r *request) {
 
 // showPeople shows the tokens and an empty form.
 func showPeople(r *request) (response, error) {
+	edited := r.field("edited")
 	resetTokenForm(r)
 	page, err := newPeoplePage(r)
+	if slices.ContainsFunc(page.Tokens, func(token api.Token) bool { return token.Name == edited }) {
+		page.Edited = edited
+	}
 	return show(page), err
 }
 
@@ -96,9 +108,10 @@ func parseTokenForm(r *request) (api.Token, error) {
 		Domains: dict.Words(r.field("domains")),
 		Write:   r.checked("write"),
 		Admin:   r.checked("admin"),
+		Manage:  r.checked("manage"),
 	}
-	if dict.CheckTableName(token.Name) != nil {
-		return api.Token{}, wording.FormError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg.")
+	if !auth.IsTokenName(token.Name) {
+		return api.Token{}, wording.FormError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg, or a mail address.")
 	}
 	if r.field("days") == "" {
 		return token, nil
@@ -122,7 +135,7 @@ func (p revokePage) title() string  { return "Revoke the token of " + p.Name + "
 
 func newRevokePage(r *request) (revokePage, error) {
 	name := r.field("name")
-	if dict.CheckTableName(name) != nil {
+	if !auth.IsTokenName(name) {
 		return revokePage{}, api.Errorf(api.NotFound, "there is no such token")
 	}
 	return revokePage{Name: name}, nil

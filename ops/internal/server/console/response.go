@@ -52,12 +52,13 @@ type view struct {
 	Title string
 	Data  page
 
-	Node  string     // name of this relay
-	URL   string     // of the request
-	Form  url.Values // the query and the submitted fields
-	Table string     // that the page is about; may be empty
-	Zone  string     // the relay's time zone, in which forms take and show times
-	Token *api.Token // nil before the login
+	Node      string     // name of this relay
+	URL       string     // of the request
+	Form      url.Values // the query and the submitted fields
+	Table     string     // that the page is about; may be empty
+	Zone      string     // the relay's time zone, in which forms take and show times
+	Token     *api.Token // nil before the login
+	IsProxied bool       // the person has logged in at a reverse proxy, and can only log out there
 
 	Problem string      // the error to show at the top; may be empty
 	Stale   bool        // this relay may lack recent changes
@@ -150,6 +151,7 @@ func (c *console) newView(r *request, p page) view {
 	// Before the login, a page says nothing about tables or the cluster.
 	if token, ok := r.Session.Caller().Token(); ok {
 		v.Token = &token
+		v.IsProxied = r.Session.Caller().IsProxied()
 		v.Table = r.Table
 		_, v.Stale = r.Session.Staleness()
 	}

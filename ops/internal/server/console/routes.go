@@ -86,6 +86,8 @@ func protectedRoutes() map[string]protectedRoute {
 
 		"GET /people":         {auth.ManageTokens, showPeople},
 		"POST /people":        {auth.ManageTokens, createToken},
+		"GET /people/edit":    {auth.ManageTokens, showTokenRights},
+		"POST /people/edit":   {auth.ManageTokens, saveTokenRights},
 		"GET /people/revoke":  {auth.ManageTokens, confirmRevocation},
 		"POST /people/revoke": {auth.ManageTokens, revokeToken},
 	}

@@ -25,15 +25,27 @@ func bearerToken(r *http.Request) string {
 // identify returns the caller of a remote request. It takes a second to reject a wrong credential.
 func (g *Gate) identify(r *Request) (auth.Caller, error) {
 	start := time.Now()
-	var caller auth.Caller
-	var err error
-	if r.Secret == "" && r.SessionCredential != "" {
-		caller, err = g.config.Service.AuthenticateSession(r.Context(), r.SessionCredential)
-	} else {
-		caller, err = g.config.Service.Authenticate(r.Context(), r.Secret)
-	}
+	caller, err := g.verifyCredential(r)
 	delayRejection(start, err)
 	return caller, err
+}
+
+// verifyCredential uses the first credential that a request has: a token, the word of the proxy, or a session.
+func (g *Gate) verifyCredential(r *Request) (auth.Caller, error) {
+	service := g.config.Service
+	person, err := g.config.Proxy.person(r.Header)
+	switch {
+	case r.Secret != "":
+		return service.Authenticate(r.Context(), r.Secret)
+	case err != nil:
+		return auth.Caller{}, err
+	case person != "":
+		return service.AuthenticatePerson(r.Context(), person)
+	case r.SessionCredential != "":
+		return service.AuthenticateSession(r.Context(), r.SessionCredential)
+	default:
+		return service.Authenticate(r.Context(), "")
+	}
 }
 
 // LogIn exchanges a token for a value of Request.SessionCredential. It takes a second to reject a wrong token.
@@ -47,7 +59,7 @@ func (g *Gate) LogIn(ctx context.Context, secret string, lifetime time.Duration)
 // delayRejection waits for the rest of wrongTokenDelay if a verification that began at start has found a wrong
 // token.
 func delayRejection(start time.Time, err error) {
-	if errors.Is(err, auth.ErrWrongToken) {
+	if errors.Is(err, auth.ErrWrongToken) || errors.Is(err, errWrongProxySecret) {
 		time.Sleep(wrongTokenDelay - time.Since(start))
 	}
 }

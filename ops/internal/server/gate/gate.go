@@ -15,13 +15,15 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/loginuser"
 	"postraft/ops/internal/service"
 )
 
-// Config is the configuration of a Gate. All fields are required.
+// Config is the configuration of a Gate. All fields but Proxy are required.
 type Config struct {
 	Service *service.Service
 	Logger  *slog.Logger
+	Proxy   *ProxyLogin // nil means that no proxy may name a person
 
 	// These limits apply only to remote requests.
 	MaxUpload int64         // size of the body, in bytes
@@ -82,10 +84,16 @@ func (p Policy) WithDryRun() Policy {
 
 type localUserKey struct{}
 
+// A LocalUser is the peer of a connection to the admin socket.
+type LocalUser struct {
+	UID int
+	PID int // 0 if the system does not tell
+}
+
 // WithLocalUser marks the requests of a connection as coming from a user of this host. All other requests
 // need a token.
-func WithLocalUser(ctx context.Context, uid int) context.Context {
-	return context.WithValue(ctx, localUserKey{}, uid)
+func WithLocalUser(ctx context.Context, user LocalUser) context.Context {
+	return context.WithValue(ctx, localUserKey{}, user)
 }
 
 // Serve admits a request, calls handle, and logs the outcome. If it returns an error, the front end must
@@ -148,11 +156,15 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 // authenticate sets the session of a request. For a remote caller, it also replaces the tight limits for
 // anonymous connections by those for a known token.
 func (g *Gate) authenticate(r *Request) error {
-	if uid, isLocal := r.localUser(); isLocal {
-		if uid != 0 && uid != os.Geteuid() {
-			return api.Errorf(api.Denied, "user %d is not allowed to manage this agent", uid).Advise("run it as root or as the user of the agent")
+	if user, isLocal := r.localUser(); isLocal {
+		if user.UID != 0 && user.UID != os.Geteuid() {
+			return api.Errorf(api.Denied, "user %d is not allowed to manage this agent", user.UID).Advise("run it as root or as the user of the agent")
 		}
-		r.Session = g.config.Service.Session(auth.Operator())
+		name := ""
+		if !r.IsRead() {
+			name = loginuser.Of(user.PID, user.UID, r.Header.Get(api.UserHeader))
+		}
+		r.Session = g.config.Service.Session(auth.OperatorNamed(name))
 		return nil
 	}
 

@@ -66,10 +66,10 @@ func (g *Gate) NewRequest(w http.ResponseWriter, r *http.Request) *Request {
 	return req
 }
 
-// localUser returns the user id of a client on the admin socket. ok is false for a remote client.
-func (r *Request) localUser() (uid int, ok bool) {
-	uid, ok = r.Context().Value(localUserKey{}).(int)
-	return uid, ok
+// localUser returns a client on the admin socket. ok is false for a remote client.
+func (r *Request) localUser() (user LocalUser, ok bool) {
+	user, ok = r.Context().Value(localUserKey{}).(LocalUser)
+	return user, ok
 }
 
 // IsRead reports whether the request only retrieves a representation.

@@ -66,8 +66,8 @@ func StatusOfKind(kind api.Kind) int {
 // log records the outcome of a request. It logs the route instead of the path, which may contain a key.
 func (g *Gate) log(r *Request, policy Policy, err error) {
 	logger := g.config.Logger.With("request", r.Pattern)
-	if uid, isLocal := r.localUser(); isLocal {
-		logger = logger.With("uid", uid)
+	if user, isLocal := r.localUser(); isLocal {
+		logger = logger.With("uid", user.UID)
 	} else {
 		logger = logger.With("from", r.RemoteAddr)
 	}

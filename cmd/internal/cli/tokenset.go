@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"postraft/ops/api"
+)
+
+// tokenSetCommand implements "postraft token set".
+type tokenSetCommand struct {
+	*app
+	flags      *pflag.FlagSet
+	rights     api.Token
+	allTables  bool
+	allDomains bool
+	lifetime   string
+}
+
+func newTokenSetCommand(a *app) *cobra.Command {
+	c := &tokenSetCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "set NAME",
+		Short: "Change the rights of a token, and keep its secret",
+		Long:  `Changes the rights that the flags name. --table and --domain replace the whole list, and --write=false takes that right away.`,
+		Example: `  postraft token set help-desk --table virtual_alias --table senders
+  postraft token set anna --admin=false --expires never`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
+	}
+	c.flags = cmd.Flags()
+	addRightsFlags(c.flags, &c.rights)
+	c.flags.BoolVar(&c.allTables, "all-tables", false, "lift the restriction to tables")
+	c.flags.BoolVar(&c.allDomains, "all-domains", false, "lift the restriction to domains")
+	c.flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration` from now, or never")
+	cmd.MarkFlagsMutuallyExclusive("table", "all-tables")
+	cmd.MarkFlagsMutuallyExclusive("domain", "all-domains")
+	return cmd
+}
+
+func (c *tokenSetCommand) run(ctx context.Context, args []string) error {
+	change := api.TokenChange{
+		Tables:  changedScope(c.rights.Tables, c.allTables),
+		Domains: changedScope(c.rights.Domains, c.allDomains),
+		Write:   c.ifGiven("write", c.rights.Write),
+		Admin:   c.ifGiven("admin", c.rights.Admin),
+		Manage:  c.ifGiven("manage", c.rights.Manage),
+	}
+	if c.lifetime == api.NeverExpires {
+		change.Expires = &c.lifetime
+	} else if c.lifetime != "" {
+		expires, err := c.tokenExpiry(ctx, c.lifetime)
+		if err != nil {
+			return err
+		}
+		change.Expires = new(expires.Format(time.RFC3339))
+	}
+	token, err := c.client().EditToken(ctx, args[0], change)
+	if err != nil {
+		return err
+	}
+	return c.printResult(token, "%s: may %s; tables: %s; domains: %s; expires: %s",
+		token.Name, describeAccess(token), describeScope(token.Tables), describeScope(token.Domains), timeOrDash(token.Expires))
+}
+
+// changedScope returns the new list of tables or domains, or nil if the flags leave it as it is.
+func changedScope(names []string, isLifted bool) *[]string {
+	if len(names) == 0 && !isLifted {
+		return nil
+	}
+	return new(append([]string{}, names...))
+}
+
+func (c *tokenSetCommand) ifGiven(flag string, value bool) *bool {
+	if !c.flags.Changed(flag) {
+		return nil
+	}
+	return &value
+}
