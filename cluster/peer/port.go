@@ -28,11 +28,11 @@ import (
 // ALPN names of the protocols on the port, with their versions.
 const (
 	raftProtocol    = "postraft-raft/2"
-	requestProtocol = "postraft-node/3"
+	RequestProtocol = "postraft-node/3"
 )
 
 // Protocols returns the ALPN names that the Identity of a Port must support.
-func Protocols() []string { return []string{raftProtocol, requestProtocol} }
+func Protocols() []string { return []string{raftProtocol, RequestProtocol} }
 
 const (
 	connectTimeout = 2 * time.Second // for the TCP connection, without TLS
@@ -135,7 +135,7 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 	if err != nil {
 		return
 	}
-	if proved.ConnectionState().NegotiatedProtocol == requestProtocol {
+	if proved.ConnectionState().NegotiatedProtocol == RequestProtocol {
 		p.serveRequests(c, handle)
 		return
 	}
@@ -227,7 +227,7 @@ func (p *Port) DialError(host string) error {
 // Hold connects to the node at address and waits. It returns nil when the connection or ctx has ended. If the connection
 // cannot be opened, it returns an error. That wraps syscall.ECONNREFUSED if nothing listens at the address.
 func (p *Port) Hold(ctx context.Context, address string) error {
-	c, err := p.dial(ctx, address, requestProtocol)
+	c, err := p.dial(ctx, address, RequestProtocol)
 	if err != nil {
 		return err
 	}

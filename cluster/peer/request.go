@@ -175,7 +175,7 @@ func (p *Port) client(ctx context.Context, address string, idle chan *client) (*
 	}
 	failed := make(chan error, 1)
 	if err := p.start(func() {
-		dialed, err := p.dial(p.ctx, address, requestProtocol)
+		dialed, err := p.dial(p.ctx, address, RequestProtocol)
 		if err != nil {
 			failed <- err
 			return

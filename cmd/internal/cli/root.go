@@ -61,6 +61,7 @@ Exit codes:
 	a.addGlobalFlags(root.PersistentFlags())
 
 	addGroup(root, "cluster", "Node and cluster:",
+		newInitCommand(a), newInviteCommand(a),
 		newStatusCommand(a), newMembersCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a),
 		newTransferLeaderCommand(a), newTokenCommand(a))
 	addGroup(root, "table", "Tables:",

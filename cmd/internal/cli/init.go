@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"postraft/cmd/internal/setup"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+)
+
+// initPatience is the default of --timeout for init. A new node may have to fetch large tables.
+const initPatience = time.Minute
+
+// initCommand implements "postraft init".
+type initCommand struct {
+	*app
+	flags      *pflag.FlagSet
+	settings   *pflag.FlagSet // the flags of the agent
+	configFile string
+	joinFile   string
+	noStart    bool
+}
+
+func newInitCommand(a *app) *cobra.Command {
+	c := &initCommand{app: a, settings: agent.NewSettings().Flags}
+	cmd := &cobra.Command{
+		Use:   "init [--join FILE] [SETTINGS...]",
+		Short: "Set up this host as a node, and start its agent",
+		Long: `Creates the secret file and the configuration, starts the service, and waits until the node has caught up, or has made no
+progress for --timeout (default: 1m). The node forms a new cluster, or with --join enters the one that "postraft invite" describes.
+
+SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
+set-up. It never replaces a secret, or a configuration that somebody else has written or edited.`,
+		Example: `  postraft init
+  postraft init --join invitation.txt --zone berlin --advertise 192.0.2.2`,
+		Args: exactArgs(0),
+		RunE: a.runE(c.run),
+	}
+	c.flags = cmd.Flags()
+	c.flags.StringVar(&c.configFile, "config", "", "configuration `file` to write (default: "+setup.ServiceConfig+")")
+	c.flags.StringVar(&c.joinFile, "join", "", "read an invitation from this `file`; - is standard input, or a prompt")
+	c.flags.BoolVar(&c.noStart, "no-start", false, "only write the files")
+	c.settings.VisitAll(func(flag *pflag.Flag) {
+		if setup.IsSetting(flag) {
+			flag.Hidden = true // The help of agent lists them.
+			c.flags.AddFlag(flag)
+		}
+	})
+	return cmd
+}
+
+func (c *initCommand) run(ctx context.Context, _ []string) error {
+	request, err := c.request(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := setup.Prepare(ctx, request)
+	if err != nil {
+		return err
+	}
+	if err := plan.Write(); err != nil {
+		return err
+	}
+	if c.noStart {
+		c.warnOfVoters(plan.ExpectedVoters())
+		return c.printWritten(plan.Result())
+	}
+
+	patience := initPatience
+	if c.timeoutGiven {
+		patience = c.timeout
+	}
+	result, err := plan.Start(ctx, patience)
+	if err != nil {
+		return err
+	}
+	c.warnOfVoters(len(result.Voters))
+	return c.printStarted(result)
+}
+
+func (c *initCommand) request(ctx context.Context) (setup.Request, error) {
+	config, err := filepath.Abs(cmp.Or(c.configFile, c.getenv(agent.EnvPrefix+"CONFIG"), setup.ServiceConfig))
+	if err != nil {
+		return setup.Request{}, err
+	}
+	settings, err := setup.GivenSettings(c.settings, c.getenv)
+	if err != nil {
+		return setup.Request{}, err
+	}
+	request := setup.Request{
+		Config:   config,
+		Settings: settings,
+		Version:  c.config.Version,
+		Warn:     func(text string) { c.warnf("%s", text) },
+	}
+	// An empty --join, as from an unset variable, must not form a new cluster.
+	if !c.flags.Changed("join") {
+		return request, nil
+	}
+	text, err := c.readInvitation(ctx)
+	if err != nil {
+		return setup.Request{}, err
+	}
+	request.Invitation, err = setup.ParseInvitation(text)
+	return request, err
+}
+
+// readInvitation returns the text that --join names.
+func (c *initCommand) readInvitation(ctx context.Context) (string, error) {
+	if setup.ContainsInvitation(c.joinFile) && strings.Contains(c.joinFile, ":") {
+		return "", api.Errorf(api.Usage, "an invitation must not be an argument, where other users can see it").
+			Advise("use --join - or --join FILE, and rotate the secret if this host has such users")
+	}
+	if c.joinFile == stdioName && isTerminal(c.config.Stdin) {
+		return c.promptForInvitation(ctx, c.config.Stdin.(*os.File))
+	}
+	in, err := c.openInput(c.joinFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", api.Errorf(api.BadData, "%v", err).Advise("--join takes a file with the output of: postraft invite")
+	}
+	if err != nil {
+		return "", err
+	}
+	defer in.Close()
+	text, err := io.ReadAll(io.LimitReader(in, setup.MaxInvitation))
+	return string(text), err
+}
+
+// promptForInvitation reads one line without showing it.
+func (c *initCommand) promptForInvitation(ctx context.Context, terminal *os.File) (string, error) {
+	// In raw mode, Ctrl-C ends the input, and a line may be longer than the kernel's buffer.
+	previous, err := term.MakeRaw(int(terminal.Fd()))
+	if err != nil {
+		return "", err
+	}
+	defer term.Restore(int(terminal.Fd()), previous)
+	screen := struct {
+		io.Reader
+		io.Writer
+	}{Reader: terminal, Writer: c.config.Stderr}
+	line, err := term.NewTerminal(screen, "").ReadPassword(`Paste the output of "postraft invite" (it is not shown): `)
+	if errors.Is(err, io.EOF) || ctx.Err() != nil {
+		return "", api.Errorf(api.Refused, "no invitation was entered; nothing was changed")
+	}
+	return line, err
+}
+
+func (c *initCommand) warnOfVoters(voters int) {
+	if voters == 2 {
+		c.warnf("two voters tolerate no failure: changes need both of them; add a third node")
+	}
+}
+
+func (c *initCommand) printWritten(result setup.Result) error {
+	next := "postraft agent --config " + result.Config
+	if result.Config == setup.ServiceConfig {
+		next = "postraft init"
+	}
+	return c.printResult(result, "%s is configured in %s, with the secret in %s.\nTo start its agent, run: %s",
+		result.Name, result.Config, result.SecretFile, next)
+}
+
+func (c *initCommand) printStarted(result setup.Result) error {
+	if c.json {
+		return c.printJSON(result)
+	}
+	fmt.Fprintf(c.stdout, `%s is running and has caught up. The voters are: %s
+To add a relay, run:      postraft invite | ssh HOST postraft init --join -
+To migrate this one, run: postraft adopt --apply
+`, result.Name, strings.Join(result.Voters, " "))
+	return nil
+}

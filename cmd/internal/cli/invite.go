@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/setup"
+	"postraft/ops/api"
+)
+
+// inviteCommand implements "postraft invite".
+type inviteCommand struct {
+	*app
+	configFile string
+}
+
+// An inviteResult is the JSON result of "postraft invite".
+type inviteResult struct {
+	Invitation string `json:"invitation"`
+}
+
+func newInviteCommand(a *app) *cobra.Command {
+	c := &inviteCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "invite",
+		Short: "Print an invitation for a new node",
+		Long: `Prints one line with what "postraft init --join" needs. It contains the cluster secret, so protect it like the secret file.
+It can be used for any number of nodes, until this node is removed or the secret is rotated.`,
+		Example: "  postraft invite | ssh mx2 postraft init --join -",
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
+	}
+	cmd.Flags().StringVar(&c.configFile, "config", "", "use the agent that has this configuration `file`, instead of --run-dir")
+	return cmd
+}
+
+func (c *inviteCommand) run(ctx context.Context, _ []string) error {
+	if c.apiURL != "" {
+		return api.Errorf(api.Usage, "the API never reveals the secret").Advise("run the command on a node, without --api")
+	}
+	if c.configFile != "" {
+		runDir, err := setup.RunDir(c.configFile)
+		if err != nil {
+			return err
+		}
+		c.runDir = runDir
+	}
+	invitation, err := setup.Invite(ctx, c.client())
+	if err != nil {
+		return err
+	}
+	if isTerminal(c.config.Stdout) {
+		c.warnf("this line contains the cluster secret")
+	}
+	text := invitation.Text()
+	return c.printResult(inviteResult{Invitation: text}, "%s", text)
+}

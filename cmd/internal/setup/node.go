@@ -1,0 +1,120 @@
+package setup
+
+import (
+	"context"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"postraft/cluster"
+	"postraft/cluster/store"
+	"postraft/dict"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+// requestTimeout limits one request to the agent.
+const requestTimeout = 5 * time.Second
+
+// A node is what an agent would make of a configuration.
+type node struct {
+	cluster.Config
+	dataDir    store.Dir
+	runDir     string
+	secretFile string
+	flags      *pflag.FlagSet // has the values of all settings
+}
+
+// loadNode returns the node that a configuration file describes.
+func loadNode(path string) (node, error) {
+	return newNode(path, nil)
+}
+
+// describeNode returns the node that a file with these settings would describe.
+func describeNode(settings Settings) (node, error) {
+	return newNode(os.DevNull, settings)
+}
+
+func newNode(path string, overrides Settings) (node, error) {
+	loaded := agent.NewSettings()
+	for name, value := range overrides {
+		if err := loaded.Flags.Set(flagName(name), value); err != nil {
+			return node{}, api.Errorf(api.Config, "%v", err)
+		}
+	}
+	if err := loaded.Load([]string{agent.EnvPrefix + "CONFIG=" + path}); err != nil {
+		return node{}, api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	n := node{
+		Config:  loaded.Node,
+		dataDir: store.Dir(loaded.Node.DataDir),
+		flags:   loaded.Flags,
+	}
+	n.runDir = n.value("run_dir")
+	n.secretFile = n.value(secretFile)
+	return n, nil
+}
+
+// RunDir returns the run directory of the agent that has a configuration file.
+func RunDir(config string) (string, error) {
+	n, err := loadNode(config)
+	return n.runDir, err
+}
+
+func flagName(setting string) string {
+	return strings.ReplaceAll(setting, "_", "-")
+}
+
+func (n node) value(setting string) string {
+	return n.flags.Lookup(flagName(setting)).Value.String()
+}
+
+// differences returns the names of the settings for which the node has another value.
+func (n node) differences(settings Settings) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(settings)), func(name string) bool {
+		return slices.Equal(dict.Words(n.value(name)), dict.Words(settings[name]))
+	})
+}
+
+// isMember reports whether the node is or was in a cluster.
+func (n node) isMember() bool {
+	return n.dataDir.Has(store.ReadyMark) || n.dataDir.Has(store.RejoinMark) || n.dataDir.Has(store.LeftMark)
+}
+
+func (n node) client() *client.Client {
+	return client.New(filepath.Join(n.runDir, api.AdminSocket), requestTimeout)
+}
+
+func (n node) isRunning(ctx context.Context) bool {
+	_, err := n.client().Status(ctx)
+	return err == nil
+}
+
+// checkNew checks that the agent of a node that is in no cluster yet can start.
+func (n node) checkNew(ctx context.Context) error {
+	if _, err := n.dataDir.Read(store.IDFile); err != nil {
+		return fileError(err)
+	}
+	if _, err := n.dataDir.ReadID(n.Name); err != nil {
+		return api.Errorf(api.Config, "%s is left from an attempt under another name than %s", n.dataDir, n.Name).
+			Advise("stop the agent, remove that directory, and repeat the command")
+	}
+	if n.isRunning(ctx) {
+		return nil // The agent of an earlier attempt has the ports.
+	}
+	for _, setting := range []string{"bind", "gossip"} {
+		listener, err := net.Listen("tcp", n.value(setting))
+		if err != nil {
+			return api.Errorf(api.Config, "%v; nothing was changed", err).Advise("free that port, or choose another address with --%s", setting)
+		}
+		listener.Close()
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+)
+
+const (
+	pollInterval = 100 * time.Millisecond
+
+	// promotionTime is how long Start waits for a vote. The leader promotes a node after it has been healthy for five seconds.
+	promotionTime = 15 * time.Second
+)
+
+// Start starts the service, and waits until the node has caught up with its cluster. It gives up when the node has made no progress
+// for the duration of patience. Without a service, it waits for an agent that is already running.
+func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error) {
+	began := time.Now()
+	wasMember := p.node.isMember()
+	wasRunning := p.node.isRunning(ctx)
+	if err := p.startAgent(ctx); err != nil {
+		return Result{}, err
+	}
+	status, err := p.wait(ctx, patience, hasCaughtUp)
+	if err != nil {
+		return Result{}, p.explainDelay(ctx, began, status, err)
+	}
+	if err := p.checkCluster(ctx); err != nil {
+		return Result{}, err
+	}
+	if !wasMember {
+		// A node that remains a non-voter has joined all the same, and its status has a warning.
+		if promoted, err := p.wait(ctx, promotionTime, p.hasFinalRole); err == nil {
+			status = promoted
+		}
+	}
+	if err := p.endBootstrap(ctx, patience); err != nil {
+		return Result{}, err
+	}
+
+	result := p.Result()
+	result.Changed = result.Changed || !wasRunning
+	result.Voters = status.Voters
+	return result, nil
+}
+
+// startAgent makes sure that an agent runs with the current files.
+func (p *Plan) startAgent(ctx context.Context) error {
+	if !hasService(p.request.Config) {
+		if !p.changed && p.node.isRunning(ctx) {
+			return nil
+		}
+		return api.Errorf(api.Config, "%s is ready, but no systemd service runs an agent with it", p.request.Config).
+			Advise("start \"postraft agent --config %s\", and repeat this command to wait for the cluster; "+
+				"--no-start only writes the files", p.request.Config)
+	}
+	if p.changed {
+		if err := restartService(ctx); err != nil {
+			return err
+		}
+	}
+	return enableService(ctx)
+}
+
+func hasCaughtUp(status api.Status) bool {
+	return status.Ready && status.Leader != "" && status.Role != ""
+}
+
+func (p *Plan) hasFinalRole(status api.Status) bool {
+	return p.node.Nonvoter || status.Role == cluster.RoleVoter || len(status.Voters) >= status.VotersWanted
+}
+
+// wait polls the status until isDone accepts it. After an error, it returns the last status that the agent has sent.
+func (p *Plan) wait(ctx context.Context, patience time.Duration, isDone func(api.Status) bool) (api.Status, error) {
+	agent := p.node.client()
+	var last api.Status
+	deadline := time.Now().Add(patience)
+	for {
+		status, err := agent.Status(ctx)
+		if err == nil && isDone(status) {
+			return status, nil
+		}
+		if err == nil {
+			if !status.Ready && status.AppliedIndex > last.AppliedIndex {
+				deadline = time.Now().Add(patience)
+			}
+			last = status
+		}
+		if time.Now().After(deadline) {
+			return last, fmt.Errorf("no progress for %v", patience)
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return last, ctx.Err()
+		}
+	}
+}
+
+// explainDelay returns the error for a node that has not caught up. status is zero if the agent has never answered.
+func (p *Plan) explainDelay(ctx context.Context, began time.Time, status api.Status, cause error) error {
+	reasons := []string{cause.Error()}
+	if hasService(p.request.Config) {
+		if logged := lastServiceError(ctx, began); logged != "" {
+			reasons = append(reasons, "the agent's last error is: "+logged)
+		}
+	}
+	if status.ID == "" {
+		return api.Errorf(api.NoAgent, "the agent does not answer: %s", strings.Join(reasons, "; ")).
+			Advise("see: journalctl -u postraft")
+	}
+	if status.Role == "" && len(p.node.Join) == 0 && p.node.BootstrapExpect == 0 {
+		return api.Errorf(api.Config, "this node has lost the data of its cluster, and no member has contacted it").
+			Advise("rejoin with --join and an invitation; to form a new cluster instead, remove %s and repeat the command", p.request.Config)
+	}
+	if status.Role == "" && len(p.node.Join) > 0 {
+		reasons = append(reasons, fmt.Sprintf("the leader has not added it, which needs a quorum, and access from the other nodes to "+
+			"%s (TCP) and %s (TCP and UDP)", status.Address, status.Gossip))
+	} else {
+		reasons = append(reasons, status.Warnings...)
+	}
+	return api.Errorf(api.Retry, "%s has not caught up with its cluster: %s", p.node.Name, strings.Join(reasons, "; ")).
+		Advise("the agent keeps trying; check the firewall and the advertise setting, and repeat this command")
+}
+
+// checkCluster checks that the node is in the cluster of the invitation. Two clusters may have the same secret.
+func (p *Plan) checkCluster(ctx context.Context) error {
+	if p.request.Invitation == nil {
+		return nil
+	}
+	members, err := p.node.client().Members(ctx)
+	if err != nil {
+		return err
+	}
+	for _, invited := range p.request.Invitation.Members {
+		if slices.ContainsFunc(members, func(member cluster.Member) bool { return member.ID == invited.ID }) {
+			return nil
+		}
+	}
+	return p.otherClusterError()
+}
+
+// endBootstrap removes bootstrap_expect from the file of a node that has its cluster. After the loss of its data, that node would
+// otherwise form a second cluster with the same secret and no tables.
+func (p *Plan) endBootstrap(ctx context.Context, patience time.Duration) error {
+	if p.node.BootstrapExpect != 1 {
+		return nil
+	}
+	// Somebody may have edited the file while the node started.
+	file, err := readConfigFile(p.request.Config)
+	if err != nil {
+		return err
+	}
+	if file.state != generated {
+		p.request.Warn(fmt.Sprintf("remove %s from %s, or this node forms a second cluster if it loses its data",
+			bootstrapExpect, p.request.Config))
+		return nil
+	}
+	settings := maps.Clone(file.settings)
+	delete(settings, bootstrapExpect)
+	if err := p.writeConfig(settings); err != nil {
+		return err
+	}
+	if !hasService(p.request.Config) {
+		return nil
+	}
+
+	// Without a restart, each reload would log that a setting has changed.
+	began := time.Now()
+	if err := restartService(ctx); err != nil {
+		return err
+	}
+	if status, err := p.wait(ctx, patience, hasCaughtUp); err != nil {
+		return p.explainDelay(ctx, began, status, err)
+	}
+	return nil
+}
