@@ -58,7 +58,7 @@ SCENARIOS   ?= 2000
 BENCH       ?=
 
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test race long vet lint staticcheck with-race without-race \
-  installation vm postfix-versions testdata postfix bench chaos explore growth fuzz install clean
+  installation vm site postfix-versions testdata postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
@@ -75,6 +75,7 @@ help:
 	@echo 'long     run the tests at full size, one package at a time, and check the promised response times'
 	@echo 'postfix-versions  run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
+	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (a few minutes). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
 	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
@@ -171,6 +172,14 @@ vm: build $(VM_SUITES:%=bin/vm/%/root.img)
 bin/vm/%/root.img: .ci/vm/image
 	@sh .ci/vm/image $* $(@D)
 
+# Sets up, migrates and migrates back three relays, in containers with real systemd. It needs root and Debian; see .ci/site/run.
+SITE_SUITE ?= bookworm
+site: build bin/site/$(SITE_SUITE)/root
+	@MAKEFLAGS= sh .ci/site/run '$(VERSION)' bin/site/$(SITE_SUITE)
+
+bin/site/%/root:
+	@sh .ci/site/root $* $(@D)
+
 # Runs the tests that use Postfix in root directories of other Debian releases. It needs root and Debian.
 POSTFIX_SUITES ?= trixie testing
 postfix-versions: build
@@ -217,7 +226,9 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	ln -sfn postraft_proxymap $(SBINDIR)/postraft-proxymap
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
 	  $(FOR_PREFIX) $$page > $$to; chmod 644 $$to; done
-	sed 's|/usr/local/sbin|$(PREFIX)/sbin|' ops/dist/postraft.service > $(UNITDIR)/postraft.service
+	set -e; for unit in postraft.service postraft-reload.service postraft-reload.path; do \
+	  sed 's|/usr/local/|$(PREFIX)/|' ops/dist/$$unit > $(UNITDIR)/$$unit; chmod 644 $(UNITDIR)/$$unit; done
+	install -D -m 755 ops/dist/reload-postfix $(DESTDIR)$(PREFIX)/lib/postraft/reload-postfix
 	install -d $(UNITDIR)/postfix@.service.d
 	install -m 644 ops/dist/postfix-instance.conf $(UNITDIR)/postfix@.service.d/postraft.conf
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf

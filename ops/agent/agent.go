@@ -25,6 +25,7 @@ import (
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/monitor"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
@@ -71,6 +72,7 @@ type agent struct {
 	postfix  postfix.Host
 
 	tableJobs *tableJobs
+	reloads   *mirror.Reloads
 
 	// These are set by open. After a failed open, some are still zero.
 	formatAtStart int // of the data directory

@@ -31,6 +31,7 @@ type Settings struct {
 	snapshotDir   string
 	snapshotEvery time.Duration
 	snapshotKeep  int
+	reloadFile    string
 
 	proxymapSockets   []string
 	proxywriteSockets []string
@@ -171,6 +172,8 @@ func (s *Settings) addTableFlags() {
 
 	s.Flags.Var(list(&s.mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
+	s.Flags.Var(single(&s.reloadFile, "FILE", "", text()), "reload-file",
+		"create FILE when a changed mirror needs a reload of Postfix; the systemd unit sets this")
 	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
 		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default: hash; repeatable)")
 	s.Flags.Var(list(&s.watchOptions, "TABLE:OPTION=VALUE", parseWatchOption), "watch-option",

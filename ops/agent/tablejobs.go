@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/mirror"
@@ -71,6 +72,11 @@ func (a *agent) runTableJobs(ctx context.Context) {
 			return
 		}
 		settings := a.tableJobs.currentSettings()
+		if a.reloads.RequestFile == "" {
+			a.service.PublishManualReloads(settings.tablesThatNeedReloads())
+		} else {
+			a.service.PublishManualReloads(nil)
+		}
 		mirrors.Reconcile(ctx, settings.mirrorJobs(), a.runMirror)
 		watchers.Reconcile(ctx, settings.watchJobs(), func(ctx context.Context, job watchJob) {
 			warnings, clearWarnings := a.warnings.Scope()
@@ -87,6 +93,28 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 		jobs[m.target.Map] = mirrorJob{mirrorSetting: m, postfixConfig: s.postfixConfig}
 	}
 	return jobs
+}
+
+// tablesThatNeedReloads returns the tables that have a mirror which Postfix reads only after a reload.
+func (s *Settings) tablesThatNeedReloads() []string {
+	var tables []string
+	for _, m := range s.mirrors {
+		if mirror.NeedsReload(m.target) {
+			tables = append(tables, m.table)
+		}
+	}
+	return tables
+}
+
+// newReloads returns what asks for a reload of Postfix after a mirror has changed.
+func (a *agent) newReloads() *mirror.Reloads {
+	return &mirror.Reloads{
+		RequestFile: a.settings.reloadFile,
+		Warnings:    a.warnings,
+		LoadedAt: func(ctx context.Context) (time.Time, bool) {
+			return a.postfix.LoadedAt(ctx, a.tableJobs.currentSettings().mirroredTables())
+		},
+	}
 }
 
 // watchJobs returns the watched files by their tables and paths.
@@ -110,6 +138,7 @@ func (a *agent) runMirror(ctx context.Context, job mirrorJob) {
 		ConfigDir: job.postfixConfig,
 		Logger:    a.log,
 		Warnings:  warnings,
+		Reloads:   a.reloads,
 	}
 	a.tableJobs.addMirror(job.mirrorSetting, m)
 	defer a.tableJobs.removeMirror(job.mirrorSetting)

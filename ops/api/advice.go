@@ -135,6 +135,8 @@ func warningAdvice(w Warning) string {
 		return missingTableAdvice(w)
 	case WarnWatchedFile:
 		return "update the file as well"
+	case WarnReloadNeeded:
+		return "once the mirror is written, which takes a second or two, run there: postfix reload"
 	case WarnDeferred:
 		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}

@@ -43,6 +43,8 @@ const (
 
 	WarnRefused     // Nodes are running, but do not share a secret or a CA with this node
 	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
+
+	WarnReloadNeeded // a change of Table takes effect on Nodes only after a reload of Postfix
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

@@ -71,6 +71,9 @@ type Mirror struct {
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
 
+	// Reloads is told of the changes that Postfix reads only after a reload. It may be nil.
+	Reloads *Reloads
+
 	Postmap   string        // path of postmap(1); empty means that of the installed Postfix
 	ConfigDir string        // Postfix's configuration directory; empty means the default
 	Poll      time.Duration // interval between checks; 0 means one second
@@ -103,6 +106,9 @@ func (m *Mirror) State() api.MirrorState {
 
 // Run keeps the files up to date until ctx ends.
 func (m *Mirror) Run(ctx context.Context) {
+	if m.Reloads != nil {
+		defer m.Reloads.forget(m.Target)
+	}
 	var written *snapshot // nil unless the last write has succeeded
 	pollsToSkip := 0
 	task.Every(ctx, cmp.Or(m.Poll, defaultPollInterval), func() {

@@ -2,8 +2,11 @@ package mirror
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -79,7 +82,7 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	files, err := install(tempPath, path, suffixes)
+	files, err := m.publish(tempPath, suffixes)
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +147,45 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 	}
 	// Postfix warns about a database that is older than its text file, so the database goes first.
 	return []string{databaseSuffix, ""}, omitted, nil
+}
+
+// publish installs the files, and asks for a reload of Postfix if they need one. It keeps such a file if its content is the same, so
+// that a restart of the agent or a new note causes no reload.
+func (m *Mirror) publish(tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
+	if m.Reloads == nil || !NeedsReload(m.Target) {
+		return install(tempPath, m.Target.Map, suffixes)
+	}
+	current, err := os.Stat(m.Target.Map)
+	if err == nil && current.Mode().IsRegular() && haveSameContent(tempPath, m.Target.Map) {
+		m.Reloads.found(m.Target, current.ModTime())
+		return map[string]fs.FileInfo{"": current}, nil
+	}
+	files, err := install(tempPath, m.Target.Map, suffixes)
+	if err != nil {
+		return nil, err
+	}
+	m.Reloads.changed(m.Target)
+	return files, nil
+}
+
+// haveSameContent reports whether two files can be read, and are equal.
+func haveSameContent(pathA, pathB string) bool {
+	a, errA := digestOfFile(pathA)
+	b, errB := digestOfFile(pathB)
+	return errA == nil && errB == nil && bytes.Equal(a, b)
+}
+
+func digestOfFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	digest := sha256.New()
+	if _, err := io.Copy(digest, file); err != nil {
+		return nil, err
+	}
+	return digest.Sum(nil), nil
 }
 
 // install moves the files with the given suffixes from tempPath to path, with the owner and mode of

@@ -102,6 +102,7 @@ type Service struct {
 	guards   []guard
 	started  time.Time
 
+	board         *board.Board
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
@@ -139,6 +140,7 @@ func New(config Config) *Service {
 	if siteConfig.Mirrors == nil {
 		siteConfig.Mirrors = func() map[string]string { return nil }
 	}
+	s.board = siteConfig.Board
 	s.site = site.New(siteConfig)
 	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s

@@ -40,7 +40,7 @@ type submission struct {
 type Result struct {
 	tables.Result
 
-	// Warnings reports what will overwrite the change later.
+	// Warnings reports what will overwrite the change later, or delays its effect.
 	Warnings []api.Warning
 
 	// Review has the problems that the change introduces.
@@ -94,6 +94,9 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 
 	result.Result = executed
 	result.Warnings = s.overwriteWarnings(op, executed)
+	if executed.Changed && !opts.DryRun {
+		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
+	}
 	if opts.DryRun {
 		result.Review = problems.Preview(result.Preview, result.Refusal)
 	} else {

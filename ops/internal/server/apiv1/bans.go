@@ -45,5 +45,10 @@ func changeBan(r *gate.Request, jail tables.Jail, terms *bans.Terms) (api.BanRep
 		return api.BanReply{}, api.Errorf(api.Usage, "the key is empty")
 	}
 	change := bans.Change{Table: r.Table, Key: r.FoldedKey(), Jail: jail, Terms: terms}
-	return r.Session.ChangeBan(r.Context(), change, service.WriteOptions{DryRun: r.Flag("dry_run")})
+	opts := service.WriteOptions{DryRun: r.Flag("dry_run")}
+	reply, err := r.Session.ChangeBan(r.Context(), change, opts)
+	if err == nil && reply.Changed && !opts.DryRun {
+		r.SetWarnings(r.Session.ReloadWarnings(r.Table))
+	}
+	return reply, err
 }

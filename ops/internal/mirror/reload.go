@@ -1,0 +1,154 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/internal/task"
+)
+
+const (
+	// takenSuffix is what ops/dist/reload-postfix appends to the name of a request while it reloads Postfix.
+	takenSuffix = ".taken"
+
+	// overdueAfter is how long a request may wait before the status reports it. The service reloads every 10 seconds at most.
+	overdueAfter = 30 * time.Second
+
+	// doubtFor is how long the status advises a reload if the agent cannot see whether one has happened.
+	doubtFor = time.Hour
+)
+
+// NeedsReload reports whether a Postfix process reads a table of this type only when it starts. postscreen(8) then keeps the old
+// content for ever. Processes notice a changed database, and restart by themselves.
+func NeedsReload(target dict.Name) bool {
+	return dict.DatabaseSuffix(target.Type) == ""
+}
+
+// Reloads follows the mirrors that need a reload of Postfix. The agent has no right to reload Postfix, so it asks a privileged service
+// to do that, or else the operator. It is safe for concurrent use.
+type Reloads struct {
+	// RequestFile is created to ask for a reload. The service renames it when it starts, and removes it when it has succeeded. If it is
+	// empty, there is no such service.
+	RequestFile string
+
+	// LoadedAt returns when Postfix last started or reloaded. isKnown is false if that cannot be determined.
+	LoadedAt func(ctx context.Context) (loaded time.Time, isKnown bool)
+
+	Warnings *task.Warnings
+
+	mu         sync.Mutex              // guards the fields below
+	written    map[dict.Name]time.Time // the mirrors that Postfix may not have read yet; only without a RequestFile
+	requestErr error                   // why the RequestFile could not be created; nil unless a request is owed
+}
+
+// changed records that the file of a mirror has just got new content.
+func (r *Reloads) changed(target dict.Name) {
+	if r.RequestFile == "" {
+		r.found(target, time.Now())
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.requestLocked()
+}
+
+// found records that a mirror has had its content since the given time. A request from that time has survived a restart of the agent.
+func (r *Reloads) found(target dict.Name, since time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.RequestFile != "" || since.Before(r.written[target]) {
+		return
+	}
+	if r.written == nil {
+		r.written = map[dict.Name]time.Time{}
+	}
+	r.written[target] = since
+}
+
+// forget drops a mirror that is no longer maintained.
+func (r *Reloads) forget(target dict.Name) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.written, target)
+}
+
+// requestLocked creates the RequestFile. An existing one keeps its time, which tells how long the oldest change has waited.
+func (r *Reloads) requestLocked() {
+	file, err := os.OpenFile(r.RequestFile, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err == nil {
+		err = file.Close()
+	}
+	r.requestErr = err
+}
+
+// Run keeps the warning about a missing reload up to date until ctx ends.
+func (r *Reloads) Run(ctx context.Context) {
+	task.Every(ctx, defaultPollInterval, func() {
+		if r.RequestFile != "" {
+			r.Warnings.Report(task.Failure{Setting: "mirror", Effect: "changed mirrors are not in effect"}, r.checkRequest())
+		} else {
+			r.Warnings.Report(task.Failure{Effect: "changed mirrors need a reload of Postfix"}, r.checkPostfix(ctx))
+		}
+	})
+}
+
+// checkRequest returns an error if a reload cannot be requested, or is overdue.
+func (r *Reloads) checkRequest() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.requestErr != nil {
+		r.requestLocked()
+	}
+	if r.requestErr != nil {
+		return fmt.Errorf("request a reload of Postfix: %w; correct reload_file, and run: postfix reload", r.requestErr)
+	}
+	for _, path := range []string{r.RequestFile, r.RequestFile + takenSuffix} {
+		info, err := os.Stat(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err == nil && time.Since(info.ModTime()) > overdueAfter {
+			return fmt.Errorf("the reload of Postfix that %s requests is overdue; see: systemctl status postraft-reload.path "+
+				"postraft-reload.service", r.RequestFile)
+		}
+	}
+	return nil
+}
+
+// checkPostfix returns an error if Postfix has not been reloaded since a mirror was written.
+func (r *Reloads) checkPostfix(ctx context.Context) error {
+	r.mu.Lock()
+	isEmpty := len(r.written) == 0
+	r.mu.Unlock()
+	if isEmpty {
+		return nil
+	}
+	loaded, isKnown := r.LoadedAt(ctx)
+	advice := "run: postfix reload"
+	if !isKnown {
+		loaded = time.Now().Add(-doubtFor)
+		advice = "unless you have done so, " + advice
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.written, func(_ dict.Name, written time.Time) bool { return written.Before(loaded) })
+	var targets []string
+	for target := range r.written {
+		targets = append(targets, target.String())
+	}
+	if len(targets) == 0 {
+		return nil
+	}
+	slices.Sort(targets)
+	return fmt.Errorf("running processes keep the previous content of %s; %s", strings.Join(targets, ", "), advice)
+}
