@@ -51,6 +51,7 @@ func (p *Plan) Compare(ctx context.Context, agent *client.Client) error {
 		t.Conflict = c
 		t.Notes = append(append(t.Notes, p.ConflictAdvice(t)), t.describeDifferences(20)...)
 	}
+	p.keepDifferingAliases()
 	return nil
 }
 

@@ -9,8 +9,8 @@
 //   - Plan.Verify looks up keys in the Postfix table and in the raft table: all keys, keys that were derived independently
 //     of postraft's reading, keys in another case, and keys that are in neither table.
 //   - Plan.RecordFiles lets the agent warn when a migrated file changes later.
-//   - Plan.Steps lists the commands that change the configuration of Postfix, and those that change it back. The package
-//     itself never changes it.
+//   - Plan.Steps lists the commands that change the configuration of Postfix, and those that change it back.
+//   - Relay.Apply makes these changes itself, while Postfix is running. It also sets up mirrors.
 //
 // The way back is NewLeave, Plan.CompareFiles, Plan.Export, Plan.Verify and Plan.LeaveSteps.
 //

@@ -34,6 +34,9 @@ type excerpt struct {
 
 // lookupOriginal looks up keys in the Postfix table from which the source was read.
 func (s *Source) lookupOriginal(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
+	if s.rebuildAs != "" {
+		return s.lookupRebuilt(ctx, postfix, keys)
+	}
 	if s.rules == nil || s.rules.Len() <= maxUnsplitRules {
 		return lookupPostfix(ctx, postfix, table, keys)
 	}

@@ -29,17 +29,15 @@ func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 
 	case errors.Is(err, errNoListing) && textErr == nil:
 		text.note = "databases of this type cannot be listed: entries that are only in the database would be missed"
 		return text, nil
-	case err != nil || textErr != nil:
-		return listed, err
+	case err != nil:
+		return rescueText(ctx, postfix, name, opts, err)
+	case textErr != nil:
+		return listed, nil
 	case packed.DigestOf(listed.all) == packed.DigestOf(text.all):
 		return text, nil
 	}
-	maker := "postmap"
-	if opts.Aliases {
-		maker = "postalias"
-	}
 	listed.note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
-		"to import the text instead, first run: %s %s", name.Map, maker, name)
+		"to import the text instead, first run: %s %s", name.Map, text.builder(), name)
 	listed.extraKeys = text.extraKeys
 	listed.comments = text.comments
 	return listed, nil

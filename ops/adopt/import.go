@@ -32,6 +32,9 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 		default:
 			t.Source = source
 			p.decideByContent(t)
+			if t.Raft != "" {
+				p.chooseForm(t)
+			}
 		}
 	}
 	return nil

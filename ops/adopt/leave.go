@@ -8,14 +8,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/fsm"
+	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/mirror"
@@ -23,81 +22,128 @@ import (
 	"postraft/proxy/master"
 )
 
-// adoptedFile returns the file in which the lines of Steps.Change note what raft tables replace. Each of its lines is a
-// parameter, a space, and TABLE=NAME, with the table as main.cf had it. A later line counts more.
-func (s *Settings) adoptedFile() string {
-	return filepath.Join(s.Value("config_directory"), "postraft.adopted")
-}
-
-// formerTables returns the tables that raft tables have replaced, as main.cf had them. The keys are "PARAMETER NAME", and
-// NAME for other places.
-func (s *Settings) formerTables() (map[string]string, error) {
-	text, err := os.ReadFile(s.adoptedFile())
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	former := map[string]string{}
-	for line := range strings.Lines(string(text)) {
-		place, pair, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if at := strings.LastIndexByte(pair, '='); at > 0 {
-			former[place+" "+pair[at+1:]], former[pair[at+1:]] = pair[:at], pair[:at]
-		}
-	}
-	return former, nil
-}
-
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft
 // is the raft table that Postfix uses now, by its name or by an alias of the agent. With names, the operator chooses former
 // tables, as in Options.Names.
 func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan, error) {
-	former, err := s.formerTables()
+	return NewLeaveWithOptions(s, Options{Names: names}, aliases)
+}
+
+// NewLeaveWithOptions is like NewLeave. It also restores the tables that were replaced by one of Options.Mirrors.
+func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, error) {
+	records, err := s.readRecords()
 	if err != nil {
 		return nil, err
 	}
-	chosen, aliased := map[string]string{}, map[string]string{} // former tables by raft table, raft tables by alias
+	p := &Plan{
+		Settings:    s,
+		Options:     o,
+		byName:      map[string]*Table{},
+		records:     records,
+		leave:       map[*Place][]maincf.Replacement{},
+		keptMirrors: map[string]bool{},
+	}
 	analyzed := map[string]bool{}
-	for table, raft := range names {
-		chosen[raft] = table
-	}
-	for _, a := range aliases {
-		aliased[a.Name] = a.Table
-	}
-	p := &Plan{Settings: s, byName: map[string]*Table{}, leave: map[*Place][]maincf.Replacement{}}
 	for _, place := range s.places {
 		for _, m := range s.mentions(place) {
 			text, _ := s.expand(m.Text)
-			raft, isRaft := strings.CutPrefix(text, dict.RaftType+":")
 			analyzed[text] = true
-			switch {
-			case s.nameParts[place.Param]:
-			case isRaft && approvalLists[place.Param]:
-				p.leave[place] = append(p.leave[place], maincf.Replacement{From: max(m.From-1, 0), To: m.To}) // with the blank before it
-			case isRaft:
-				old := cmp.Or(chosen[raft], former[place.String()+" "+raft], former[raft])
-				if old == "" {
-					return nil, api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", place, text,
-						s.adoptedFile()).
-						Advise("name the table to export it to, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
-				}
-				p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: m.To, Text: old})
-				err = p.addFormer(old, raft, place, m)
-			case m.Proxied && aliased[text] != "" && !approvalLists[place.Param]:
-				err = p.addFormer(text, aliased[text], place, m)
+			if s.nameParts[place.Param] {
+				continue
 			}
-			if err != nil {
+			if err := p.revertMention(place, m, text, aliases); err != nil {
 				return nil, err
 			}
 		}
 	}
 	for _, place := range s.places {
 		for text := range maincf.Names(place.expanded) {
-			if strings.HasPrefix(text, dict.RaftType+":") && !analyzed[text] {
+			if analyzed[text] || approvalLists[place.Param] && s.IsUnfinished() {
+				continue
+			}
+			if strings.HasPrefix(text, dict.RaftType+":") {
 				return nil, api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
 					Advise("write the name of the table without the expression")
 			}
+			p.keptMirrors[text] = true
 		}
 	}
 	return p, nil
+}
+
+func (p *Plan) isLeave() bool {
+	return p.leave != nil
+}
+
+// revertMention plans the way back for one table in a place. text is its expanded name.
+func (p *Plan) revertMention(place *Place, m *maincf.Mention, text string, aliases []api.Alias) error {
+	raft, isRaft := strings.CutPrefix(text, dict.RaftType+":")
+	mirrorAt := slices.IndexFunc(p.Options.Mirrors, func(mirror api.MirrorState) bool { return mirror.Target == text })
+	aliasAt := slices.IndexFunc(aliases, func(alias api.Alias) bool { return alias.Name == text })
+	switch {
+	case approvalLists[place.Param]:
+		if isRaft {
+			p.leave[place] = append(p.leave[place], maincf.Replacement{From: max(m.From-1, 0), To: m.To}) // with the blank before it
+		}
+		return nil
+
+	case isRaft:
+		old := cmp.Or(p.chosenFormer(raft), p.records.replacedIn(place, raft), p.records.replacedAnywhere(raft))
+		if old == "" {
+			return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", place, text,
+				p.Settings.adoptedFile()).
+				Advise("name the table to export it to, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
+		}
+		return p.restoreFormer(old, raft, place, m)
+
+	case mirrorAt >= 0:
+		raft = p.Options.Mirrors[mirrorAt].Table
+		old := p.records.replacedIn(place, raft)
+		if old != "" || p.records.hasMirror(text, raft) {
+			old = cmp.Or(p.chosenFormer(raft), old)
+		}
+		if expanded, _ := p.Settings.expand(old); old == "" || expanded == text {
+			p.keptMirrors[text] = true
+			return nil
+		}
+		return p.restoreFormer(old, raft, place, m)
+
+	case m.Proxied && aliasAt >= 0:
+		p.aliases = append(p.aliases, aliases[aliasAt])
+		return p.addFormer("proxy:"+text, aliases[aliasAt].Table, place, m)
+
+	default:
+		return nil
+	}
+}
+
+// chosenFormer returns the table that the operator has chosen for a raft table, or "".
+func (p *Plan) chosenFormer(raft string) string {
+	for table, name := range p.Options.Names {
+		if name == raft {
+			return table
+		}
+	}
+	return ""
+}
+
+// restoreFormer puts a former table back in its place, with another type if Postfix no longer has its own.
+func (p *Plan) restoreFormer(old, raft string, place *Place, m *maincf.Mention) error {
+	expanded, _ := p.Settings.expand(old)
+	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addFormer reports an invalid name.
+	usable := p.Settings.usable(name)
+	if usable != name {
+		old = strings.TrimSuffix(expanded, name.String()) + usable.String()
+	}
+
+	p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: m.To, Text: old})
+	if err := p.addFormer(old, raft, place, m); err != nil {
+		return err
+	}
+	if usable != name {
+		p.byName[usable.String()].addNote(fmt.Sprintf("it was of type %s, which this Postfix does not have; --name chooses another", name.Type))
+	}
+	return nil
 }
 
 // addFormer adds a use of a raft table to the table that it has replaced.
@@ -110,6 +156,7 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 		}
 	}
 	text, _ := p.Settings.expand(old)
+	isProxied := text != dict.TrimProxy(text)
 	text = dict.TrimProxy(text)
 	name, err := dict.ParseName(text)
 	if err != nil {
@@ -122,6 +169,9 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 			Advise("choose another table for one of them with --name")
 	}
 	t.Raft = raft
+	added := t.Uses[len(t.Uses)-1]
+	added.Proxied = isProxied
+	t.aliases = t.aliases || added.isAliasTable && dict.DatabaseSuffix(name.Type) != ""
 	t.Cache = p.policy(place.Param).cache || isServerTable(name)
 	if t.Cache {
 		return nil
@@ -131,8 +181,19 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 
 // CompareFiles compares the former tables, as they are now, with the raft tables.
 func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
-	if err := p.checkNoTemporary(ctx, agent); err != nil {
+	list, err := agent.Tables(ctx)
+	if err != nil {
 		return err
+	}
+	if err := p.checkNoTemporary(list); err != nil {
+		return err
+	}
+	for _, info := range list {
+		for _, t := range p.Tables {
+			if t.Raft == info.Name {
+				t.digest = info.Digest
+			}
+		}
 	}
 	for _, t := range p.Tables {
 		if t.Cache {
@@ -169,20 +230,24 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 				return err
 			}
 		}
-		if !t.Cache && t.State == Differs && p.Settings.isAliasFile(t.Name) {
+		if t.Cache {
+			continue
+		}
+		if t.State == Differs && p.isAliasFileInUse(t) {
 			p.spareAliasFile(t)
 			return p.CompareFiles(ctx, postfix, agent)
+		}
+		if !p.isAliasFileInUse(t) {
+			if err := t.readNotes(ctx, agent); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
 // checkNoTemporary refuses tables with temporary entries. A file can neither let them expire, nor give the same answers without them.
-func (p *Plan) checkNoTemporary(ctx context.Context, agent *client.Client) error {
-	list, err := agent.Tables(ctx)
-	if err != nil {
-		return err
-	}
+func (p *Plan) checkNoTemporary(list []fsm.TableInfo) error {
 	for _, info := range list {
 		isExported := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.Raft == info.Name && !t.Cache })
 		if isExported && info.Temporary > 0 {
@@ -197,6 +262,14 @@ func (p *Plan) checkNoTemporary(ctx context.Context, agent *client.Client) error
 // isAliasFile reports whether local(8) or newaliases(1) uses the table.
 func (s *Settings) isAliasFile(table dict.Name) bool {
 	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
+}
+
+// isAliasFileInUse reports whether a former table is an alias file that no mirror has replaced.
+func (p *Plan) isAliasFileInUse(t *Table) bool {
+	if t.isAliasTable() {
+		return maincf.Names(p.Settings.Value("alias_maps"))[t.Name.String()]
+	}
+	return p.Settings.isAliasFile(t.Name)
 }
 
 // spareAliasFile sends the entries of a raft table to a new file beside its former table. local(8) has gone on with the alias
@@ -216,16 +289,17 @@ func (p *Plan) spareAliasFile(t *Table) {
 // Postfix does not use the former tables yet, so an Export that fails can be repeated.
 func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
 	for _, t := range p.Tables {
-		if t.Cache || t.State == Equal {
+		if t.Cache || t.State == Equal && t.MissingNotes() == 0 {
 			continue
 		}
 		if err := t.keepFiles(ctx, postfix); err != nil {
 			return err
 		}
 		m := mirror.Mirror{Table: t.Raft, Target: t.Name, Node: agent, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
-			Aliases: t.aliases}
+			Aliases: t.aliases, Notes: t.entryNotes}
 		if err := m.Write(ctx); err != nil {
-			return fmt.Errorf("write %s: %w", t.Name, err)
+			return api.Errorf(api.Config, "write %s: %v", t.Name, err).
+				Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)
 		}
 	}
 	if err := p.CompareFiles(ctx, postfix, agent); err != nil {
@@ -258,7 +332,7 @@ func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
 	if err != nil {
 		return err
 	}
-	second := t.Name.Map + time.Now().UTC().Format(".20060102T150405Z")
+	second := t.Name.Map + rollout.BackupSuffix()
 	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
 		switch err := os.Link(t.Name.Map+suffix, second+suffix); {
 		case err == nil:
@@ -277,11 +351,11 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 	for _, approvals := range []bool{false, true} {
 		for _, place := range p.Settings.places {
 			if edits := p.leave[place]; len(edits) > 0 && approvalLists[place.Param] == approvals {
-				s.Change = append(s.Change, c.set(place, strings.TrimSpace(maincf.Replace(place.raw, edits))))
+				s.change.tables = append(s.change.tables, setParameter(place, strings.TrimSpace(maincf.Replace(place.raw, edits))))
 			}
 		}
 	}
-	var unused []string
+	var unused []edit
 	for _, name := range p.Settings.proxymapServices() {
 		now, _ := p.Settings.service(name + "/unix")
 		if !now.isFrontEnd() {
@@ -291,10 +365,42 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 		options, _ := master.ParseArgs(now.fields[7:], "run-dir", "passthrough") // after an error, the line is Postfix's own
 		if local, ok := p.Settings.service(options.LongOptions["passthrough"] + "/unix"); ok {
 			line = strings.Fields(name + " " + strings.TrimSuffix(strings.Join(local.fields[1:], " "), " -n "+name))
-			unused = append(unused, c.postconf("-MX", Quote(local.name)))
+			unused = append(unused, removeService(local.name))
 		}
-		s.Change = append(s.Change, c.setService(line))
+		s.change.disconnect = append(s.change.disconnect, setService(line))
 	}
-	s.Change = append(s.Change, unused...)
+	s.change.disconnect = append(s.change.disconnect, unused...)
+	s.Change = c.commands(slices.Concat(s.change.tables, s.change.disconnect))
+
+	for _, alias := range p.aliases {
+		s.change.removedWords = append(s.change.removedWords, aliasWord(alias))
+	}
+	for _, m := range p.obsoleteMirrors() {
+		// The status does not say whether the setting has the prefix for alias files.
+		word := m.Table + "=" + m.Target
+		s.change.removedWords = append(s.change.removedWords,
+			rollout.Word{Setting: "mirror", Text: word},
+			rollout.Word{Setting: "mirror", Text: dict.TypeAliases + ":" + word})
+		if p.Options.Apply {
+			s.Notes = append(s.Notes, fmt.Sprintf("the mirror %s is removed from postraft.cf, and its files are deleted", m.Target))
+		} else {
+			s.Notes = append(s.Notes, fmt.Sprintf("afterwards, remove the mirror %s from postraft.cf", m.Target))
+		}
+	}
 	return s
+}
+
+// lateChanges returns a note for each raft table that has changed since its files were written.
+func (p *Plan) lateChanges(ctx context.Context, agent *client.Client) (notes []string) {
+	for _, t := range p.Tables {
+		if t.Cache {
+			continue
+		}
+		info, err := agent.Table(ctx, t.Raft)
+		if err != nil || info.Digest != t.digest {
+			notes = append(notes, fmt.Sprintf("the raft table %s may have changed during the switch; see: postraft table diff %[1]s %s",
+				t.Raft, Quote(t.Name.Map)))
+		}
+	}
+	return notes
 }

@@ -60,6 +60,9 @@ func (p *Plan) remainingTables(mirrors []api.MirrorState) (tables []dict.Name) {
 	for _, m := range mirrors {
 		names[m.Target] = true
 	}
+	for _, m := range p.obsoleteMirrors() {
+		delete(names, m.Target)
+	}
 	for _, text := range slices.Sorted(maps.Keys(names)) {
 		name, err := dict.ParseName(text)
 		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != p.Settings.Value("data_directory") {

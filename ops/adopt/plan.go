@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/cost"
 	"postraft/ops/tables"
 )
 
@@ -23,6 +24,13 @@ type Options struct {
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 	NoNotes bool              // do not take the comment directly above an entry as its note
+
+	Mirrors []api.MirrorState // those that the agent has
+
+	// Mirrors need a change of postraft.cf, so only a Relay makes plans with new ones.
+	Apply     bool   // Relay.Apply will carry out the plan; set by Relay.NewPlan
+	MirrorDir string // directory for new mirrors; for Relay.NewPlan, empty means the default
+	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
 // A Plan says what happens to each table of a Postfix instance. Its methods must not be called concurrently.
@@ -31,8 +39,14 @@ type Plan struct {
 	Options  Options
 	Tables   []*Table // ordered by parameter name; those that only master.cf uses are last
 
-	byName map[string]*Table
-	leave  map[*Place][]maincf.Replacement // edits that bring the former tables back; only after NewLeave
+	byName       map[string]*Table
+	records      records
+	whyNoMirrors string // only with Options.Apply
+
+	// These are set only by NewLeave.
+	leave       map[*Place][]maincf.Replacement // edits that bring the former tables back
+	aliases     []api.Alias                     // those of the agent that Postfix uses
+	keptMirrors map[string]bool                 // the mirrors that Postfix continues to use, by type:path
 }
 
 // A State compares a Postfix table with the raft table of its name.
@@ -54,7 +68,8 @@ type Table struct {
 	StaysBecause string    `json:"stays_because"` // why it stays as it is; empty if it becomes a raft table
 	Help         string    `json:"help"`          // what the operator can do about that; may be empty
 	Notes        []string  `json:"notes"`
-	Cache        bool      `json:"cache"` // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
+	Mirror       string    `json:"mirror,omitempty"` // type:path of the mirror that some of its uses get
+	Cache        bool      `json:"cache"`            // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
 
 	*Source                     // nil before Load, and if the content cannot be read
 	State   State               `json:"state"`
@@ -66,7 +81,27 @@ type Table struct {
 	chosenByName bool // the operator chose it by name, not by its parameter
 	aliases      bool // Export writes an alias file
 
+	serves     string            // the raft table, if this table already is that or its mirror
+	entryNotes map[string]string // set by CompareFiles to the notes of the raft table, by key
+	digest     string            // set by CompareFiles to that of the raft table
+
 	otherSource string // set by Compare if the raft table is synchronized with another definition; describes that source
+}
+
+// raftTable returns the raft table whose entries Postfix gets in place of the table, or "".
+func (t *Table) raftTable() string {
+	return cmp.Or(t.Raft, t.serves)
+}
+
+// isAliasTable reports whether local(8) looks up aliases in the table.
+func (t *Table) isAliasTable() bool {
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.isAliasTable })
+}
+
+func (t *Table) addNote(note string) {
+	if !slices.Contains(t.Notes, note) {
+		t.Notes = append(t.Notes, note)
+	}
 }
 
 // Proxied reports whether all uses of the table, or some of them, have the prefix "proxy:".
@@ -81,10 +116,15 @@ func (t *Table) Proxied() (all, some bool) {
 
 // A Use is one occurrence of a table in the configuration.
 type Use struct {
-	Place        *Place `json:"place"`
-	Proxied      bool   `json:"proxied"`
-	Inside       string `json:"inside,omitempty"`        // the pipemap or unionmap that contains it
-	StaysBecause string `json:"stays_because,omitempty"` // why the table has to stay in this place; empty if it can be replaced
+	Place         *Place `json:"place"`
+	Proxied       bool   `json:"proxied"`
+	Inside        string `json:"inside,omitempty"`         // the pipemap or unionmap that contains it
+	StaysBecause  string `json:"stays_because,omitempty"`  // why the table has to stay in this place; empty if it can be replaced
+	MirrorBecause string `json:"mirror_because,omitempty"` // why a mirror replaces it here; empty if proxy:raft: does
+
+	requiresMirror bool // Postfix cannot use proxy:raft: here
+	isAliasTable   bool // alias_maps has it
+	lookups        int  // per message; see cost.Lookups
 
 	help         string          // see policy
 	cache        bool            // see policy
@@ -97,7 +137,15 @@ type Use struct {
 // NewPlan finds the tables and decides which can become raft tables. It knows only the configuration, not the content of
 // the tables.
 func NewPlan(s *Settings, o Options) (*Plan, error) {
-	p := &Plan{Settings: s, Options: o, byName: map[string]*Table{}}
+	return newPlan(s, o, "")
+}
+
+func newPlan(s *Settings, o Options, whyNoMirrors string) (*Plan, error) {
+	records, err := s.readRecords()
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Settings: s, Options: o, byName: map[string]*Table{}, records: records, whyNoMirrors: whyNoMirrors}
 	referrers := s.referrers()
 	for _, place := range s.places {
 		if !approvalLists[place.Param] && !s.nameParts[place.Param] {
@@ -176,30 +224,56 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 		u.StaysBecause = "postconf cannot change a value with white space in master.cf"
 		u.help = "put the value into a parameter of main.cf, and refer to that"
 	}
-	own := p.policy(place.Param)
-	u.cache, u.note, u.noRegSub = own.cache, own.note, refusesSubstitution(place.Param)
-	u.hasPasswords = own.hasPasswords
-	if u.StaysBecause == "" {
-		u.StaysBecause, u.help = own.staysBecause, own.help
-	}
-	for _, referrer := range referrers {
-		if place.Service == "" && !strings.Contains(referrer.expanded, text) {
+	p.applyPolicies(u, name, referrers)
+}
+
+// applyPolicies completes a use from the policies of its parameter, and of the parameters that refer to it.
+func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*Place) {
+	isMirrorEnough := u.StaysBecause == ""
+	for _, user := range append([]*Place{u.Place}, referrers...) {
+		if user != u.Place && u.Place.Service == "" && !strings.Contains(user.expanded, name.String()) {
 			continue // a condition leaves the reference out, as $mydestination in the default of relay_domains
 		}
-		u.noRegSub = u.noRegSub || refusesSubstitution(referrer.Param)
-		other := p.policy(referrer.Param)
-		u.cache = u.cache || other.cache
-		u.hasPasswords = u.hasPasswords || other.hasPasswords
-		u.note = cmp.Or(u.note, other.note)
-		if u.StaysBecause == "" && other.staysBecause != "" {
-			u.StaysBecause, u.help = fmt.Sprintf("%s uses it: %s", referrer, other.staysBecause), other.help
+		policy := p.policy(user.Param)
+		u.noRegSub = u.noRegSub || refusesSubstitution(user.Param)
+		u.cache = u.cache || policy.cache
+		u.hasPasswords = u.hasPasswords || policy.hasPasswords
+		u.isAliasTable = u.isAliasTable || user.Param == "alias_maps"
+		u.lookups = max(u.lookups, cost.Lookups(user.Param))
+		u.note = cmp.Or(u.note, policy.note)
+		if policy.staysBecause == "" {
+			continue
 		}
+		isMirrorEnough = isMirrorEnough && policy.mirror
+		if u.StaysBecause != "" {
+			continue
+		}
+		u.StaysBecause = policy.staysBecause
+		u.help = policy.help
+		if user != u.Place {
+			u.StaysBecause = fmt.Sprintf("%s uses it: %s", user, policy.staysBecause)
+		}
+	}
+
+	u.requiresMirror = u.StaysBecause != "" && isMirrorEnough
+	switch {
+	case u.requiresMirror && p.canMirror(name):
+		u.MirrorBecause = u.StaysBecause
+		u.StaysBecause = ""
+	case u.requiresMirror && p.whyNoMirrors != "":
+		u.help = "it needs a mirror, but " + p.whyNoMirrors
 	}
 }
 
 // decide excludes the tables that cannot become raft tables, and adds notes to the others.
 func (p *Plan) decide() {
 	for _, t := range p.Tables {
+		if p.excludeMirror(t) {
+			continue
+		}
+		if t.Name.Type == dict.RaftType {
+			t.serves = t.Name.Map
+		}
 		stays, help := whyStays(t.Name)
 		share := slices.IndexFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
 		switch {
@@ -230,7 +304,15 @@ func (p *Plan) decide() {
 }
 
 // exclude makes the table stay as it is.
-func (t *Table) exclude(reason, help string) { t.Raft, t.StaysBecause, t.Help = "", reason, help }
+func (t *Table) exclude(reason, help string) {
+	t.Raft = ""
+	t.Mirror = ""
+	t.StaysBecause = reason
+	t.Help = help
+	for _, u := range t.Uses {
+		u.MirrorBecause = ""
+	}
+}
 
 // nameRaftTables gives a name to the raft table of each table that can have one.
 func (p *Plan) nameRaftTables() error {
@@ -257,7 +339,8 @@ func (p *Plan) nameRaftTables() error {
 		taken[t.Raft] = t
 	}
 	for table := range p.Options.Names {
-		if t := p.byName[table]; t == nil || t.Raft == "" {
+		isRepeated := p.Options.Apply && p.isMigrated(table)
+		if t := p.byName[table]; (t == nil || t.Raft == "") && !isRepeated {
 			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)
 		}
 	}
@@ -291,7 +374,8 @@ func (p *Plan) applyOnly(referrers map[string][]*Place) error {
 		}
 	}
 	for _, word := range p.Options.Only {
-		if !found[word] {
+		isRepeated := p.Options.Apply && p.isMigrated(word)
+		if !found[word] && !isRepeated {
 			return api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
 	}

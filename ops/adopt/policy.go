@@ -41,38 +41,39 @@ func whyStays(t dict.Name) (why, help string) {
 type policy struct {
 	staysBecause string // why they cannot; empty if they can
 	help         string // what the operator can do about that
+	mirror       bool   // a mirror can take their place
 	cache        bool   // a cache that Postfix daemons write; its raft table starts empty
 	note         string // advice for tables that can become raft tables
 	hasPasswords bool   // the values are secret, whatever the permissions of the file
 }
 
 const (
-	helpMirror = "a mirror can keep the file in sync with a raft table; see MIRRORS in postraft.cf(5)"
-	hostCache  = "a per-host cache"
-	runByUsers = "read by commands that run as the calling user, who cannot connect to proxymap(8)"
-	endsList   = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
-	eachLine   = "queried for each line of each message"
+	helpMirror   = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
+	helpCommands = "with a mirror, anyone who can change the raft table could run commands on this host"
+	hostCache    = "a per-host cache"
+	runByUsers   = "read by commands that run as the calling user, who cannot connect to proxymap(8)"
+	endsList     = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
 // policies has the policies of parameters. All other parameters have the zero policy: their tables can become raft tables.
 var policies = map[string]policy{
-	"alias_maps":           {staysBecause: "local(8) refuses proxy: here", help: helpMirror},
-	"mailbox_command_maps": {staysBecause: "local(8) refuses proxy: here", help: helpMirror},
-	"virtual_mailbox_maps": {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror}, // but see Plan.policy
-	"virtual_uid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror},
-	"virtual_gid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror},
+	"alias_maps":           {staysBecause: "local(8) refuses proxy: here", help: helpMirror, mirror: true},
+	"mailbox_command_maps": {staysBecause: "local(8) refuses proxy: here", help: helpCommands},
+	"virtual_mailbox_maps": {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true}, // but see Plan.policy
+	"virtual_uid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true},
+	"virtual_gid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true},
 
-	"authorized_flush_users":  {staysBecause: runByUsers, help: helpMirror},
-	"authorized_mailq_users":  {staysBecause: runByUsers, help: helpMirror},
-	"authorized_submit_users": {staysBecause: runByUsers, help: helpMirror},
-	"local_login_sender_maps": {staysBecause: runByUsers, help: helpMirror},
+	"authorized_flush_users":  {staysBecause: runByUsers, help: helpMirror, mirror: true},
+	"authorized_mailq_users":  {staysBecause: runByUsers, help: helpMirror, mirror: true},
+	"authorized_submit_users": {staysBecause: runByUsers, help: helpMirror, mirror: true},
+	"local_login_sender_maps": {staysBecause: runByUsers, help: helpMirror, mirror: true},
 	"tls_server_sni_maps":     {staysBecause: "built with postmap -F: it holds private keys"},
 
 	"fast_flush_domains": {staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
-		help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty"},
-	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before proxy: is available", help: helpMirror},
-	"postscreen_access_list":     {staysBecause: endsList, help: helpMirror},
-	"postscreen_dnsbl_reply_map": {staysBecause: "postscreen(8) does not start when a lookup fails", help: helpMirror},
+		help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty", mirror: true},
+	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before proxy: is available"},
+	"postscreen_access_list":     {staysBecause: endsList, help: helpMirror, mirror: true},
+	"postscreen_dnsbl_reply_map": {staysBecause: "postscreen(8) does not start when a lookup fails", help: helpMirror, mirror: true},
 
 	"address_verify_map":        {cache: true, note: "old entries expire: set address_verify_cache_cleanup_interval = 0"},
 	"postscreen_cache_map":      {cache: true, note: "old entries expire: set postscreen_cache_cleanup_interval = 0"},
@@ -81,10 +82,6 @@ var policies = map[string]policy{
 
 	"smtp_sasl_password_maps": {hasPasswords: true},
 	"lmtp_sasl_password_maps": {hasPasswords: true},
-
-	"body_checks":      {note: eachLine},
-	"smtp_body_checks": {note: eachLine},
-	"lmtp_body_checks": {note: eachLine},
 }
 
 // approvalLists has the parameters that list tables but do not use them.
@@ -102,7 +99,7 @@ func (p *Plan) policy(param string) policy {
 		}
 	}
 	if param == "mynetworks" && p.Settings.screensAfterMynetworks() {
-		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror}
+		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror, mirror: true}
 	}
 	return policies[param]
 }
@@ -127,5 +124,5 @@ func refusesSubstitution(param string) bool {
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
 func (p *Plan) gainsRules(t *Table) bool {
 	return t.rules != nil && t.rules.Substitutes() && !proxy.AtLeast(p.Settings.Value("mail_version"), 3, 11) &&
-		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" })
+		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" && !u.isMirrored() })
 }

@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/sourcesync"
@@ -155,11 +156,13 @@ func (t *Table) otherSourceAdvice() string {
 }
 
 // addSources adds the lines for postraft.cf that synchronize raft tables from their servers, and says how soon they do.
-func addSources(s *Steps, tables []*Table) {
+func (p *Plan) addSources(s *Steps, tables []*Table) {
 	var lines, delays []string
 	for _, t := range tables {
 		if t.isOnServer() && t.otherSource == "" {
-			lines = append(lines, "    "+t.Raft+"="+t.Name.Type+":"+t.Source.File)
+			word := rollout.Word{Setting: "source", Text: t.Raft + "=" + t.Name.Type + ":" + t.Source.File}
+			s.change.addedWords = append(s.change.addedWords, word)
+			lines = append(lines, "    "+word.Text)
 			delay := sourcesync.IntervalFor(t.Source.readTime) + t.Source.readTime.Round(time.Second)
 			delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.Raft))
 		}
@@ -169,8 +172,10 @@ func addSources(s *Steps, tables []*Table) {
 	}
 	s.PostraftCF = append(s.PostraftCF, "source =")
 	s.PostraftCF = append(s.PostraftCF, lines...)
+	if !p.Options.Apply {
+		s.Notes = append(s.Notes, "if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
+	}
 	s.Notes = append(s.Notes,
-		"if postraft.cf already has a source line, add these tables to it: only the last one takes effect",
 		"one relay with the source line is enough; others that have it take over when that one fails",
 		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+
 			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))

@@ -20,6 +20,12 @@ type Place struct {
 	standard      string // the default of Postfix
 }
 
+// newPlace returns the place with a name as postconf(1) prints it.
+func newPlace(name, raw string) *Place {
+	at := strings.LastIndexByte(name, '/')
+	return &Place{Service: name[:max(at, 0)], Param: name[at+1:], raw: raw}
+}
+
 func (p *Place) String() string {
 	if p.Service != "" {
 		return p.Service + "/" + p.Param
@@ -51,12 +57,16 @@ type Settings struct {
 	services  []service
 	unused    map[string]string // values of the parameters of main.cf to which nothing refers, without expansion
 	nameParts map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
+	types     []string          // of the tables that Postfix can open
+
+	unfinished approvals // the extra approvals of an unfinished migration, which the places do not show
+	cleanUp    []edit    // remove those from the files
 }
 
 // Read reads the settings with postconf(1).
 func Read(ctx context.Context, postfix proxy.Postfix) (*Settings, error) {
 	output := map[string]string{}
-	for _, option := range []string{"", "-x", "-d", "-P", "-Px", "-M"} {
+	for _, option := range []string{"", "-x", "-d", "-P", "-Px", "-M", "-m"} {
 		out, said, err := postfix(ctx, "postconf", nil, strings.Fields(option)...)
 		if err != nil {
 			return nil, fmt.Errorf("read the configuration of Postfix: %w", proxy.CommandError("postconf", said, err))
@@ -78,8 +88,7 @@ func parse(output map[string]string) *Settings {
 	}
 	for _, text := range []string{output[""], output["-P"]} {
 		for name, value := range proxy.ParsePostconf(text) {
-			at := strings.LastIndexByte(name, '/')
-			p := &Place{Service: name[:max(at, 0)], Param: name[at+1:], raw: value}
+			p := newPlace(name, value)
 			s.places = append(s.places, p)
 			s.params[name] = p
 		}
@@ -99,6 +108,8 @@ func parse(output map[string]string) *Settings {
 			s.services = append(s.services, service{fields[0] + "/" + fields[1], fields})
 		}
 	}
+	s.types = strings.Fields(output["-m"])
+	s.setAsideExtraApprovals()
 	s.findNameParts()
 	return s
 }

@@ -43,6 +43,8 @@ type Source struct {
 	server   source.Source // as the agent will read it; only for SourceServer
 	readTime time.Duration // of the server
 
+	rebuildAs string // a database type that Postfix has; empty if it can open the table itself
+
 	noUTF8   bool     // see dict.SourceOptions; false for the rows of a server
 	notices  []string // see source.Reading
 	skipKeys int      // a comparison leaves out this many keys after each that it looks up
@@ -69,6 +71,14 @@ func (s *Source) keys() iter.Seq[string] {
 			}
 		}
 	}
+}
+
+// builder returns the program that builds a database from the text.
+func (s *Source) builder() string {
+	if s.Aliases {
+		return "postalias"
+	}
+	return "postmap"
 }
 
 // load reads the content of a table.

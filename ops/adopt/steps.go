@@ -3,7 +3,6 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 )
 
@@ -22,6 +22,9 @@ type Steps struct {
 	Verify     string   `json:"verify"`      // command that compares the answers through proxymap(8) after the change
 	Back       []string `json:"back"`        // undo FrontEnd and Change
 	Notes      []string `json:"notes"`
+
+	change change
+	back   []edit
 }
 
 func newSteps() *Steps {
@@ -41,10 +44,6 @@ type StepsConfig struct {
 
 // Reload returns the command that makes Postfix read its configuration again.
 func (c StepsConfig) Reload() string { return c.command("postfix") + " reload" }
-
-func (c StepsConfig) postconf(args ...string) string {
-	return c.command("postconf") + " " + strings.Join(args, " ")
-}
 
 // command returns the beginning of a command of Postfix for the instance.
 func (c StepsConfig) command(name string) string {
@@ -67,11 +66,16 @@ func Quote(s string) string {
 
 // Steps returns the changes for these tables of the plan.
 func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Steps, error) {
-	s := newSteps()
 	if len(tables) == 0 {
-		return s, nil
+		return newSteps(), nil
 	}
-	e := &editor{plan: p, edits: map[*Place][]maincf.Replacement{}, aliased: map[string]string{}, proxied: map[string][]string{}}
+	return p.steps(ctx, tables, c)
+}
+
+// steps is like Steps, but also connects a Postfix that has no table to migrate.
+func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Steps, error) {
+	s := newSteps()
+	e := &editor{plan: p, edits: map[*Place][]maincf.Replacement{}, aliased: map[string]string{}, proxied: approvals{}}
 	for _, t := range tables {
 		for _, u := range t.Uses {
 			if u.StaysBecause == "" && u.mention != nil {
@@ -79,14 +83,25 @@ func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 			}
 		}
 	}
-	if err := e.addCommands(ctx, s, c); err != nil {
+	if p.Options.Apply {
+		e.approveRaftTables()
+	}
+	if err := e.addEdits(ctx, s, c); err != nil {
 		return nil, err
 	}
 	e.addAliases(s, c.Aliases)
-	addSources(s, tables)
+	p.addSources(s, tables)
+	p.addMirrors(s, tables)
 	if err := p.addFrontEnd(s, c); err != nil {
 		return nil, err
 	}
+
+	s.FrontEnd = c.commands(s.change.connect)
+	if len(s.change.records) > 0 {
+		s.Change = append(s.Change, "printf '%s\\n' "+quoteAll(s.change.records)+" >>"+Quote(p.Settings.adoptedFile()))
+	}
+	s.Change = append(s.Change, c.commands(s.change.tables)...)
+	s.Back = c.commands(s.back)
 	s.Verify = e.checkCommand(c)
 	return s, nil
 }
@@ -116,53 +131,82 @@ const raftPrefix = "proxy:" + dict.RaftType + ":"
 type editor struct {
 	plan    *Plan
 	edits   map[*Place][]maincf.Replacement
-	adopted []string            // lines for Settings.adoptedFile, quoted for the shell
-	aliased map[string]string   // raft tables by the maptype:mapname of their alias
-	proxied map[string][]string // tables that proxymap(8) must approve, by parameter: proxy_read_maps or proxy_write_maps
-	pairs   []string            // what postraft adopt --verify compares
+	adopted []string          // lines for Settings.adoptedFile
+	aliased map[string]string // raft tables by the maptype:mapname of their alias
+	proxied approvals         // tables that proxymap(8) must approve
+	pairs   []string          // what postraft adopt --verify compares
+}
+
+// usesAlias reports whether a table keeps its name in one place, and the agent answers for it.
+func (p *Plan) usesAlias(t *Table, u *Use) bool {
+	hidden := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.mention == nil })
+	return p.Options.Alias && u.Proxied && !hidden && !u.isMirrored()
+}
+
+// replacement returns the name by which Postfix finds the raft table in one place.
+func (p *Plan) replacement(t *Table, u *Use) string {
+	switch {
+	case u.isMirrored():
+		return t.Mirror
+	case p.usesAlias(t, u):
+		return "proxy:" + t.Name.String()
+	default:
+		return raftPrefix + t.Raft
+	}
 }
 
 // replaceUse replaces one use of a table by its raft table, or adds an alias for it.
 func (e *editor) replaceUse(t *Table, u *Use) {
-	m, pair := u.mention, t.Name.String()+"="+t.Raft
-	hidden := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.mention == nil })
-	if e.plan.Options.Alias && m.Proxied && !hidden {
-		e.aliased[t.Name.String()] = t.Raft
-		pair = t.Name.String() + arrow + "proxy:" + t.Name.String()
-	} else {
-		e.edits[u.Place] = append(e.edits[u.Place], maincf.Replacement{From: m.From, To: m.To, Text: raftPrefix + t.Raft})
-		approval := "proxy_read_maps"
-		if m.Compound == nil && u.cache {
-			approval = "proxy_write_maps"
-		}
-		e.proxied[approval] = append(e.proxied[approval], raftPrefix+t.Raft)
-		e.adopted = append(e.adopted, Quote(fmt.Sprintf("%s %s=%s", u.Place, u.Place.raw[m.From:m.To], t.Raft)))
+	replacement := e.plan.replacement(t, u)
+	pair := t.Name.String() + arrow + replacement
+	if replacement == raftPrefix+t.Raft {
+		pair = t.Name.String() + "=" + t.Raft
+		e.proxied.add(u.approvalParam(), replacement)
 	}
 	if !t.Cache && !slices.Contains(e.pairs, pair) {
 		e.pairs = append(e.pairs, pair)
 	}
+
+	if e.plan.usesAlias(t, u) {
+		e.aliased[t.Name.String()] = t.Raft
+		return
+	}
+	m := u.mention
+	e.edits[u.Place] = append(e.edits[u.Place], maincf.Replacement{From: m.From, To: m.To, Text: replacement})
+	replaced := record{place: u.Place.String(), table: u.Place.raw[m.From:m.To], raft: t.Raft}
+	e.adopted = append(e.adopted, replaced.String())
 }
 
-// addCommands adds the commands for the edits to s.
-func (e *editor) addCommands(ctx context.Context, s *Steps, c StepsConfig) error {
-	var overrides []string // changed parameters of main.cf, for Approved
-	if len(e.adopted) > 0 {
-		s.Change = append(s.Change, "printf '%s\\n' "+strings.Join(e.adopted, " ")+" >>"+Quote(e.plan.Settings.adoptedFile()))
+// approveRaftTables makes sure that proxymap(8) approves the raft tables that the configuration already names.
+func (e *editor) approveRaftTables() {
+	for _, t := range e.plan.Tables {
+		if t.Name.Type != dict.RaftType {
+			continue
+		}
+		for _, u := range t.Uses {
+			e.proxied.add(u.approvalParam(), raftPrefix+t.serves)
+		}
 	}
-	for _, place := range e.plan.Settings.places {
+}
+
+// addEdits adds the edits of parameters to s.
+func (e *editor) addEdits(ctx context.Context, s *Steps, c StepsConfig) error {
+	settings := e.plan.Settings
+	s.change.records = e.adopted
+	overrides := settings.withoutExtraApprovals() // changed parameters of main.cf, for Approved
+	for _, place := range settings.places {
 		edits := e.edits[place]
 		if len(edits) == 0 {
 			continue
 		}
 		slices.SortFunc(edits, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })
 		value := maincf.Replace(place.raw, edits)
-		s.Change = append(s.Change, c.set(place, value))
-		s.Back = append(s.Back, c.set(place, place.raw))
+		s.change.tables = append(s.change.tables, setParameter(place, value))
+		s.back = append(s.back, setParameter(place, place.raw))
 		if place.Service == "" {
 			overrides = append(overrides, place.Param+"="+value)
 		}
 	}
-	settings := e.plan.Settings
 	for i, param := range []string{"proxy_read_maps", "proxy_write_maps"} {
 		service := settings.proxymapServices()[i]
 		approved, writable, err := c.Approved(ctx, slices.Concat(overrides, settings.overrides(service)))
@@ -175,12 +219,16 @@ func (e *editor) addCommands(ctx context.Context, s *Steps, c StepsConfig) error
 		missing := slices.DeleteFunc(e.proxied[param], func(table string) bool { return approved(dict.TrimProxy(table)) })
 		slices.Sort(missing)
 		if place := cmp.Or(settings.params[service+"/unix/"+param], settings.params[param]); len(missing) > 0 && place != nil {
-			value := strings.TrimSpace(place.raw + " " + strings.Join(slices.Compact(missing), " "))
-			s.Change = slices.Insert(s.Change, 1, c.set(place, value)) // after the printf, before the tables are used
-			s.Back = append(s.Back, c.set(place, place.raw))
+			value := strings.TrimSpace(place.raw + " " + strings.Join(missing, " "))
+			s.change.tables = slices.Insert(s.change.tables, 0, setParameter(place, value)) // before the tables are used
+			s.back = append(s.back, setParameter(place, place.raw))
 		}
 	}
 	return nil
+}
+
+func aliasWord(alias api.Alias) rollout.Word {
+	return rollout.Word{Setting: "alias", Text: alias.Name + "=" + alias.Table}
 }
 
 // addAliases adds the lines for postraft.cf, with the present aliases.
@@ -194,23 +242,11 @@ func (e *editor) addAliases(s *Steps, present []api.Alias) {
 	s.PostraftCF = append(s.PostraftCF, "alias =")
 	for _, name := range slices.Sorted(maps.Keys(e.aliased)) {
 		s.PostraftCF = append(s.PostraftCF, "    "+name+"="+e.aliased[name])
+		if alias := (api.Alias{Name: name, Table: e.aliased[name]}); !slices.Contains(present, alias) {
+			s.change.addedWords = append(s.change.addedWords, aliasWord(alias))
+		}
 	}
 }
-
-// set returns the command that gives a parameter this value.
-func (c StepsConfig) set(place *Place, value string) string {
-	switch {
-	case place.Service != "":
-		return c.postconf("-Pe", Quote(place.String()+"="+withCommas(value)))
-	case value == place.standard:
-		return c.postconf("-X", Quote(place.Param))
-	default:
-		return c.postconf("-e", Quote(place.Param+" = "+value))
-	}
-}
-
-// withCommas separates the words of a list by commas instead of white space, which postconf does not accept in master.cf.
-func withCommas(value string) string { return strings.Join(dict.Words(value), ",") }
 
 // proxymapServices returns the names of the services of proxymap(8): the one that reads, and the one that also writes.
 func (s *Settings) proxymapServices() []string {
@@ -226,12 +262,7 @@ func (s *Settings) stockService(name string) []string {
 	return []string{name, "unix", "-", "-", "n", "-", processes, "proxymap"}
 }
 
-// setService returns the command that makes this the line of a service in master.cf.
-func (c StepsConfig) setService(fields []string) string {
-	return c.postconf("-Me", Quote(fields[0]+"/"+fields[1]+"="+strings.Join(fields, " ")))
-}
-
-// addFrontEnd adds the commands that replace proxymap(8) by the front end. proxymap(8) keeps running under another
+// addFrontEnd adds the edits that replace proxymap(8) by the front end. proxymap(8) keeps running under another
 // service name.
 func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 	var runDir []string
@@ -250,11 +281,11 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 		if old.isFrontEnd() {
 			continue
 		}
-		s.Back = append(s.Back, c.setService(old.fields))
+		s.back = append(s.back, setService(old.fields))
 		local := name + "-local"
 		if _, ok := p.Settings.service(local + "/unix"); !ok {
-			s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{local}, old.fields[1:], []string{"-n", name})))
-			s.Back = append(s.Back, c.postconf("-MX", Quote(local+"/unix")))
+			s.change.connect = append(s.change.connect, setService(slices.Concat([]string{local}, old.fields[1:], []string{"-n", name})))
+			s.back = append(s.back, removeService(local+"/unix"))
 		}
 		program := []string{p.Settings.frontEnd()}
 		for _, option := range p.Settings.overrides(name) { // postconf(1) sees -o only before the other options
@@ -264,7 +295,7 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 			program = append(program, "-o", option)
 		}
 		// Without an option that has an argument before it, postconf(1) would take the "o" in --passthrough for the option -o.
-		s.FrontEnd = append(s.FrontEnd, c.setService(slices.Concat([]string{name}, old.fields[1:6], []string{"1"}, program, runDir,
+		s.change.connect = append(s.change.connect, setService(slices.Concat([]string{name}, old.fields[1:6], []string{"1"}, program, runDir,
 			[]string{"-n", name, "--passthrough", local})))
 	}
 	return nil

@@ -90,7 +90,8 @@ type agent struct {
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 
-	serviceReadyCh chan struct{} // closed once service is set
+	serviceReadyCh chan struct{}     // closed once service is set
+	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result
 
 	tasks    sync.WaitGroup // all goroutines of the agent
 	failedCh chan error     // receives errors that stop or restart the agent
@@ -149,6 +150,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		keyring:        settings.newKeyring(),
 		tableJobs:      newTableJobs(settings),
 		serviceReadyCh: make(chan struct{}),
+		reloadCh:       make(chan chan<- error),
 		failedCh:       make(chan error, 1),
 	}
 	a.keyring.Logger = log
@@ -208,6 +210,9 @@ func (a *agent) wait(ctx context.Context, hangupCh <-chan os.Signal) error {
 			a.notifySystemd("WATCHDOG=1")
 		case <-hangupCh:
 			a.reload(ctx)
+		case resultCh := <-a.reloadCh:
+			a.reload(ctx)
+			resultCh <- a.settings.reloadErr
 		case <-ctx.Done():
 			a.log.Info("agent stopping")
 			return nil

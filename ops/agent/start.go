@@ -70,6 +70,7 @@ func (a *agent) open(ctx context.Context) error {
 		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		Board:         a.board,
 		CheckSettings: a.settings.fileChecker(),
+		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
 	})
 	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)

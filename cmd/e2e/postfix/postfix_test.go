@@ -283,6 +283,12 @@ func (p *postfix) configure() {
 func (p *postfix) start() {
 	p.t.Helper()
 	p.configure()
+	p.startAsConfigured()
+}
+
+// startAsConfigured is like start, but keeps main.cf and master.cf as they are.
+func (p *postfix) startAsConfigured() {
+	p.t.Helper()
 	p.t.Cleanup(func() {
 		if p.t.Failed() {
 			log, _ := os.ReadFile(filepath.Join(p.dir, "log"))

@@ -3,8 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +33,8 @@ type adoptCommand struct {
 	names     []string
 	yes       bool
 	leave     bool
+	apply     bool
+	wait      time.Duration
 	verify    bool
 	lines     string // linesChange, linesBack, or empty to print the whole plan
 
@@ -54,24 +58,23 @@ type migration struct {
 func newAdoptCommand(a *app) *cobra.Command {
 	c := &adoptCommand{app: a}
 	cmd := &cobra.Command{
-		Use:   "adopt [--yes] | adopt --leave [--yes] | adopt --verify TABLE=NAME...",
+		Use:   "adopt [--leave] [--apply] [--yes] | adopt --verify TABLE=NAME...",
 		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
-		Long: `Reads main.cf and master.cf, and lists every table that Postfix uses: where it is used, its source and size, and whether it
-can become a raft table. It then prints the shell commands that switch Postfix to the raft tables, and those that switch it
-back. It never edits main.cf, master.cf or the files of the tables.
+		Long: `Lists every table that main.cf and master.cf use, and what it would become. Without --apply or --yes, it changes nothing.
 
-Without --yes, it changes nothing. With --yes, it imports the tables and compares each with the original for every key, for
-keys in a different case, and for 1000 absent keys. It exits 1 if an answer differs.
+--apply shows that plan, asks, and migrates this relay while mail flows. It imports and verifies the tables, sets up mirrors
+where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
+fails, it restores them. It is safe to repeat. On a relay without tables to migrate, it only connects Postfix to the agent.
 
-After the switch, --verify compares the original tables with what Postfix gets through proxymap. The plan ends with the
-complete command for that.
+--leave migrates back, with the current entries and their notes. The previous content of each file is kept under another name.
 
---leave migrates back, keeping the current entries. It shows which table each raft table came from. With --yes, it writes the
-entries to the original files, keeps their previous content under another name, builds the databases and verifies them.
-It then prints the shell commands that make Postfix use these tables without postraft.`,
+Without --apply, it edits no configuration and prints shell commands instead. --yes then only imports the tables, or with --leave
+writes the files, and exits 1 if an answer differs. After the switch, --verify compares the original tables with what Postfix
+gets through proxymap.`,
 		Example: `  postraft adopt
-  postraft adopt --yes --lines change >change.sh
-  postraft adopt --leave --yes --lines change >leave.sh`,
+  postraft adopt --apply
+  postraft adopt --leave --apply
+  postraft adopt --yes --lines change >change.sh`,
 		Args: c.checkArgs,
 		RunE: a.runE(c.run),
 	}
@@ -90,21 +93,32 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.options.NoNotes, "no-notes", false, "do not take the comments above entries as their notes, which prevent a downgrade")
 	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
-	flags.BoolVar(&c.yes, "yes", false, "import and verify the tables; with --leave, write and verify the files")
+	flags.BoolVar(&c.apply, "apply", false, "migrate this relay completely: also edit and reload the configurations")
+	flags.StringVar(&c.options.MirrorDir, "mirror-dir", "", "with --apply, the `directory` for mirrors (default /var/lib/postraft-mirrors)")
+	flags.BoolVar(&c.options.NoMirrors, "no-mirrors", false, "with --apply, set up no mirrors")
+	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")
+	flags.BoolVar(&c.yes, "yes", false, "with --apply, do not ask; otherwise only import the tables, or with --leave write the files")
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
 	flags.StringVar(&c.lines, "lines", "", "print only the shell `commands`: \"change\" for the switch, or \"back\" to revert it")
 
 	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
-	for _, name := range []string{"yes", "lines", "alias", "leave"} {
+	cmd.MarkFlagsMutuallyExclusive("apply", "lines")
+	cmd.MarkFlagsMutuallyExclusive("mirror-dir", "no-mirrors")
+	for _, name := range []string{"yes", "lines", "alias", "leave", "apply"} {
 		cmd.MarkFlagsMutuallyExclusive("verify", name)
 	}
-	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep", "no-notes"} {
+	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors"} {
 		cmd.MarkFlagsMutuallyExclusive("leave", name)
 	}
 }
 
 func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
+	for _, name := range []string{"mirror-dir", "no-mirrors", "wait"} {
+		if cmd.Flags().Changed(name) && !c.apply {
+			return fmt.Errorf("--%s needs --apply", name)
+		}
+	}
 	if c.verify {
 		return rangeArgs(1, maxCheckArgs)(cmd, args)
 	}
@@ -121,6 +135,8 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 	switch {
 	case c.verify:
 		return c.runVerify(ctx, args)
+	case c.apply:
+		return c.runApply(ctx)
 	case c.leave:
 		return c.runLeave(ctx)
 	default:
@@ -152,6 +168,13 @@ func (c *adoptCommand) prepare() error {
 		c.configDir = dir
 	}
 	c.postfix = proxy.Commands(c.configDir)
+	if c.options.MirrorDir != "" {
+		dir, err := filepath.Abs(c.options.MirrorDir)
+		if err != nil {
+			return err
+		}
+		c.options.MirrorDir = dir
+	}
 
 	c.options.Names = map[string]string{}
 	for _, pair := range c.names {
@@ -225,7 +248,7 @@ func (c *adoptCommand) runAdopt(ctx context.Context) error {
 // needsAgent reports whether the output will be acted on, and must therefore rest on verified raft
 // tables. Otherwise a plan can be printed without an agent.
 func (c *adoptCommand) needsAgent() bool {
-	return c.yes || c.lines == linesChange
+	return c.yes || c.apply || c.lines == linesChange
 }
 
 // planAdoption loads Postfix's tables, and compares them with the raft tables.
@@ -234,6 +257,8 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 	if err != nil {
 		return nil, err
 	}
+	status, agentErr := c.client().Status(ctx)
+	c.options.Mirrors = status.Mirrors
 	plan, err := adopt.NewPlan(settings, c.options)
 	if err != nil {
 		return nil, err
@@ -242,7 +267,9 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 		return nil, err
 	}
 
-	status, agentErr := c.compareWithAgent(ctx, plan)
+	if agentErr == nil {
+		agentErr = c.compareWithAgent(ctx, plan, status)
+	}
 	if agentErr != nil && c.needsAgent() {
 		return nil, agentErr
 	}
@@ -251,20 +278,16 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 			return nil, err
 		}
 	}
-	return &migration{plan: plan, status: status, agentErr: agentErr}, nil
+	if agentErr != nil {
+		return &migration{plan: plan, agentErr: agentErr}, nil
+	}
+	return &migration{plan: plan, status: &status}, nil
 }
 
 // compareWithAgent records in the plan how each table compares with its raft table.
-func (c *adoptCommand) compareWithAgent(ctx context.Context, plan *adopt.Plan) (*api.Status, error) {
-	status, err := c.client().Status(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (c *adoptCommand) compareWithAgent(ctx context.Context, plan *adopt.Plan, status api.Status) error {
 	plan.ExcludeAliased(status.Aliases)
-	if err := plan.Compare(ctx, c.bulkClient(plan.TotalBytes())); err != nil {
-		return nil, err
-	}
-	return &status, nil
+	return plan.Compare(ctx, c.bulkClient(plan.TotalBytes()))
 }
 
 // checkAlreadyImported returns an error unless every raft table has the entries that it should.
@@ -286,7 +309,7 @@ func checkAlreadyImported(plan *adopt.Plan) error {
 // because equal entries do not prove equal answers.
 func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error {
 	agent := c.bulkClient(m.plan.TotalBytes())
-	m.copied = c.yes && len(m.plan.Shared()) > 0
+	m.copied = (c.yes || c.apply) && len(m.plan.Shared()) > 0
 	if m.copied {
 		if err := m.plan.Import(ctx, agent); err != nil {
 			return err

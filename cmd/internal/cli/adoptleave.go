@@ -6,6 +6,7 @@ import (
 
 	"postraft/ops/adopt"
 	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // runLeave implements "postraft adopt --leave", which migrates from raft tables back to files.
@@ -18,7 +19,7 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan, err := adopt.NewLeave(settings, c.options.Names, status.Aliases)
+	plan, err := adopt.NewLeaveWithOptions(settings, adopt.Options{Names: c.options.Names, Mirrors: status.Mirrors}, status.Aliases)
 	if err != nil {
 		return err
 	}
@@ -46,15 +47,11 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 
 // exportAndVerify compares the files with the raft tables, and rewrites them if --yes was given.
 func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error {
-	var totalBytes int64
-	for _, table := range m.status.Tables {
-		totalBytes += table.Bytes
-	}
-	agent := c.bulkClient(totalBytes)
+	agent := c.exportClient(m)
 	if err := m.plan.CompareFiles(ctx, c.postfix, agent); err != nil {
 		return err
 	}
-	if c.yes {
+	if m.copied {
 		if err := m.plan.Export(ctx, c.postfix, agent, c.configDir); err != nil {
 			return err
 		}
@@ -63,6 +60,15 @@ func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error 
 		return nil
 	}
 	return c.verifyPlan(ctx, m.plan, agent)
+}
+
+// exportClient returns a client that has time for all tables.
+func (c *adoptCommand) exportClient(m *migration) *client.Client {
+	var totalBytes int64
+	for _, table := range m.status.Tables {
+		totalBytes += table.Bytes
+	}
+	return c.bulkClient(totalBytes)
 }
 
 // checkAlreadyExported returns an error unless every file answers like its raft table. Caches are
@@ -91,6 +97,8 @@ func describeFiles(table *adopt.Table) string {
 	switch {
 	case table.Cache:
 		return "keeps its current entries"
+	case table.State == adopt.Equal && table.MissingNotes() > 0:
+		return fmt.Sprintf("to be written: have all entries, but lack %d notes", table.MissingNotes())
 	case table.State == adopt.Equal:
 		return "have all entries"
 	case table.Source == nil:

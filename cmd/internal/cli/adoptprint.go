@@ -21,6 +21,8 @@ type adoptResult struct {
 	Tables   []*adopt.Table `json:"tables"`
 	*adopt.Steps
 	Reload string `json:"reload"`
+
+	*adopt.Outcome // only with --apply
 }
 
 // A postfixInfo identifies a Postfix instance.
@@ -148,11 +150,24 @@ func adoptGrid(m *migration) *grid {
 		}
 		outcome := "stays: " + table.StaysBecause
 		if table.Raft != "" {
-			outcome = postfixName(table.Raft) + describeRaftTable(table, m.copied)
+			outcome = describeForm(table) + describeRaftTable(table, m.copied)
 		}
 		g.add(table.Name, describePlaces(table), describeProxied(table), entries, size, kind, outcome)
 	}
 	return g
+}
+
+// describeForm says by which name Postfix will find the raft table of a table.
+func describeForm(table *adopt.Table) string {
+	isProxied := func(use *adopt.Use) bool { return use.StaysBecause == "" && use.MirrorBecause == "" }
+	switch {
+	case table.Mirror == "":
+		return postfixName(table.Raft)
+	case slices.ContainsFunc(table.Uses, isProxied):
+		return postfixName(table.Raft) + " and its mirror"
+	default:
+		return "mirror of raft:" + table.Raft
+	}
 }
 
 // describePlaces names the first place in Postfix's configuration that uses a table, and counts the others.
@@ -284,7 +299,8 @@ func (c *adoptCommand) printSteps(m *migration) {
 	}
 	if !m.copied {
 		c.printBlankLine()
-		c.printf("Nothing was changed. --yes %s and verifies them. The following steps come after that.", action)
+		c.printf("Nothing was changed. --apply carries out the whole migration.")
+		c.printf("To migrate by hand instead, --yes %s and verifies them. The following steps come after that.", action)
 	}
 	c.printSection("Add this to postraft.cf on each relay, then reload its agent:", steps.PostraftCF)
 	c.printSection("To switch Postfix to "+target+" (--lines change prints only these commands):", change)
@@ -319,12 +335,21 @@ func (c *adoptCommand) printNotes(notes []string) {
 // generalNotes returns the notes that do not concern a single table.
 func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
+	if c.leave && c.apply {
+		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: postraft leave")
+	}
 	if c.leave {
 		return append(notes,
 			"later changes of the raft tables are not written to the files; to see them, run: postraft table diff NAME FILE",
 			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: postraft leave")
 	}
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
+	for _, table := range m.plan.Verified() {
+		if table.Mirror != "" && table.Source.Aliases {
+			notes = append(notes, fmt.Sprintf("editing %s and running newaliases no longer has any effect, and postraft status warns of it; "+
+				"instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
+		}
+	}
 
 	var watchFiles []string
 	for _, table := range m.plan.Verified() {

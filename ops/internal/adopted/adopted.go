@@ -224,8 +224,13 @@ func advice(file api.AdoptedFile) string {
 	if strings.ContainsAny(word, dict.Separators) {
 		word = "{" + word + "}"
 	}
-	return fmt.Sprintf("%s; to import it whenever it changes, restart the agent with this in postraft.cf: watch_file = %s",
+	text := fmt.Sprintf("%s; to import it whenever it changes, reload the agent with this in postraft.cf: watch_file = %s",
 		otherwise, word)
+	if file.Type == dict.TypeAliases {
+		return fmt.Sprintf("newaliases does not update the table, so run: postraft table import --type aliases %s %s; %s",
+			file.Table, tablefile.ShellQuote(file.Path), text)
+	}
+	return text
 }
 
 func stampOf(path string) (stamp, error) {

@@ -68,6 +68,9 @@ type Mirror struct {
 	// format even if this is false.
 	Aliases bool
 
+	// Notes has the comment to write above an entry, by its key. It may be nil.
+	Notes map[string]string
+
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
 

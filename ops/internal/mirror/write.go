@@ -234,7 +234,7 @@ func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.So
 			_, err := fmt.Fprintf(out, "%s\n", value)
 			return err
 		}
-		return source.Entry(key, value)
+		return source.EntryWithNote(key, value, m.Notes[string(key)])
 	})
 	if err != nil {
 		return 0, omitted, err

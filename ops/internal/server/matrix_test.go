@@ -121,6 +121,8 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /v1/sources":             {"/v1/sources", "", apiOperator},
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
+	"GET /v1/configuration":       {"/v1/configuration", "", apiOperator},
+	"POST /v1/reload":             {"/v1/reload", "", apiOperator},
 	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 	"POST /v1/snapshot/diff":      {"/v1/snapshot/diff", "", apiOperator},
 	"PUT /v1/snapshot":            {"/v1/snapshot", "", apiOperator},

@@ -70,6 +70,9 @@ type Config struct {
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
 
+	// Configuration is the settings of the agent. It may be nil.
+	Configuration Configuration
+
 	// Bans queues the bans of this host. Nil makes their callers wait.
 	Bans *bans.Queue
 
@@ -105,6 +108,7 @@ type Service struct {
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
+	configuration Configuration
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -122,6 +126,7 @@ func New(config Config) *Service {
 		started:  time.Now(),
 
 		checkSettings: config.CheckSettings,
+		configuration: config.Configuration,
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }

@@ -58,3 +58,13 @@ func operateKeyring(r *gate.Request) ([]keyring.Member, error) {
 func listSources(r *gate.Request) ([]api.SourceState, error) {
 	return r.Session.SourceStates(r.Context())
 }
+
+// getConfiguration says where the agent's settings are.
+func getConfiguration(r *gate.Request) (api.AgentConfiguration, error) {
+	return r.Session.Configuration()
+}
+
+// reloadAgent makes the agent read its settings again.
+func reloadAgent(r *gate.Request) error {
+	return r.Session.Reload(r.Context())
+}

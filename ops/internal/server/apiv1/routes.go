@@ -89,6 +89,8 @@ func endpoints() map[string]endpoint {
 		"GET /v1/sources":             {operator, withResult(listSources)},
 		"POST /v1/sources/{table}":    {operatorFresh.WithDryRun(), syncSource},
 		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
+		"GET /v1/configuration":       {operator, withResult(getConfiguration)},
+		"POST /v1/reload":             {operator, withoutResult(reloadAgent)},
 		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
 		"PUT /v1/snapshot":            {operatorUpload.WithDryRun(), restoreSnapshot},
 		"POST /v1/snapshot/diff":      {operatorUpload.WithDryRun(), withResult(diffSnapshot)},

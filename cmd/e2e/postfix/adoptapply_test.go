@@ -1,0 +1,318 @@
+package postfix
+
+import (
+	"fmt"
+	"net/smtp"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// A relay is a running Postfix with its own tables, beside an agent that it does not use yet.
+type relay struct {
+	*postfix
+	agent     *node
+	agentFile string
+	sink      *sink
+}
+
+const agentSettings = "# written by hand\nlog_level = info\n"
+
+// newRelay returns a relay that has not been started. files has the text of its tables, by type and name.
+func newRelay(t *testing.T, settings, files map[string]string) *relay {
+	t.Helper()
+	needPostfix(t)
+	r := &relay{agent: newAgent(t), sink: newSink(t)}
+	r.postfix = newPostfix(t, r.agent.runDir(), r.sink.port)
+	r.master.Stock = true
+	for _, name := range []string{"virtual_alias_maps", "relay_recipient_maps", "smtpd_sender_restrictions", "relocated_maps"} {
+		delete(r.settings, name)
+	}
+	delete(r.settings, "proxy_write_maps")
+	r.settings["in_flow_delay"] = "0"
+	for name, value := range settings {
+		r.settings[name] = value
+	}
+	r.configure()
+	aged(t, r.path("main.cf"))
+	for table, text := range files {
+		typ, name, _ := strings.Cut(table, ":")
+		r.write(r.path(name), text)
+		switch {
+		case name == "aliases":
+			r.shell("postalias -c " + r.config() + " " + typ + ":" + r.path(name))
+		case typ == "lmdb" || typ == "hash":
+			r.shell("postmap -c " + r.config() + " " + typ + ":" + r.path(name))
+		}
+	}
+
+	r.agentFile = filepath.Join(r.dir, "postraft.cf")
+	r.write(r.agentFile, agentSettings)
+	r.agent.args = append(r.agent.args, "--config", r.agentFile, "--postfix-config", r.config())
+	r.agent.start()
+	r.agent.ready(1)
+	return r
+}
+
+func (r *relay) path(name string) string {
+	return filepath.Join(r.config(), name)
+}
+
+func (r *relay) write(path, text string) {
+	r.t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		r.t.Fatal(err)
+	}
+	aged(r.t, path)
+}
+
+func (r *relay) read(path string) string {
+	r.t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// files returns the text of all configuration files.
+func (r *relay) files() string {
+	return r.read(r.path("main.cf")) + r.read(r.path("master.cf")) + r.read(r.agentFile)
+}
+
+// apply runs adopt --apply, and fails the test unless it exits with the given status and prints all the wanted texts.
+func (r *relay) apply(stdin, flags string, wantStatus int, want ...string) {
+	r.t.Helper()
+	args := append([]string{"adopt", "--apply", "--config-dir", r.config()}, strings.Fields(flags)...)
+	out, status := r.agent.run(stdin, args...)
+	r.t.Logf("adopt --apply %s:\n%s", flags, out)
+	if status != wantStatus {
+		r.t.Fatalf("exit status %d, want %d", status, wantStatus)
+	}
+	wantAll(r.t, out, want...)
+}
+
+func wantAll(t *testing.T, text string, want ...string) {
+	t.Helper()
+	for _, part := range want {
+		if !strings.Contains(text, part) {
+			t.Errorf("no %q in:\n%s", part, text)
+		}
+	}
+}
+
+// flow sends messages until stop is called, and fails the test unless each one is accepted.
+func (r *relay) flow(recipient string) (stop func()) {
+	stopCh := make(chan struct{})
+	var sender sync.WaitGroup
+	sender.Go(func() {
+		pace := time.NewTicker(100 * time.Millisecond)
+		defer pace.Stop()
+		for {
+			if reply, err := r.send(recipient, "flow"); err != nil || !strings.HasPrefix(reply, "250") {
+				r.t.Errorf("a message during the migration: %q, %v", reply, err)
+			}
+			select {
+			case <-stopCh:
+				return
+			case <-pace.C:
+			}
+		}
+	})
+	stop = sync.OnceFunc(func() {
+		close(stopCh)
+		sender.Wait()
+	})
+	r.t.Cleanup(stop)
+	return stop
+}
+
+// session opens an SMTP session, whose smtpd(8) keeps its tables until the returned function has tried a recipient.
+func (r *relay) session() (finish func(recipient string)) {
+	r.t.Helper()
+	client, err := smtp.Dial(fmt.Sprintf("127.0.0.1:%d", r.smtp))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { client.Close() })
+	if err := client.Mail("a@sender.test"); err != nil {
+		r.t.Fatal(err)
+	}
+	return func(recipient string) {
+		r.t.Helper()
+		if err := client.Rcpt(recipient); err != nil {
+			r.t.Errorf("RCPT TO:<%s> in a session from before the switch: %v", recipient, err)
+		}
+		client.Quit()
+	}
+}
+
+// TestAdoptApply ensures that one command migrates a relay and one migrates it back, while no message is refused and no session
+// is cut off. Each table gets the form that suits it, and a run that stops halfway is finished by the next.
+func TestAdoptApply(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, map[string]string{
+		"virtual_alias_maps":     "lmdb:$config_directory/virtual",
+		"relay_recipient_maps":   "proxy:lmdb:$config_directory/recipients",
+		"alias_maps":             "lmdb:$config_directory/aliases",
+		"alias_database":         "lmdb:$config_directory/aliases",
+		"local_recipient_maps":   "proxy:unix:passwd.byname $alias_maps",
+		"body_checks":            "regexp:$config_directory/body",
+		"postscreen_access_list": "cidr:$config_directory/clients",
+	}, map[string]string{
+		"lmdb:virtual":    "# ticket 1\ninfo@alias.test box@relay.test\n",
+		"lmdb:recipients": "box@relay.test x\nother@relay.test x\n",
+		"lmdb:aliases":    "# the operators\nops: box@relay.test\nvoid: /dev/null\n",
+		"regexp:body":     "# spam\n/^lottery/ REJECT\n",
+		"cidr:clients":    "192.0.2.0/24 reject\n",
+	})
+	r.start()
+	before := r.files()
+	stop := r.flow("info@alias.test")
+
+	r.apply("no\n", "", 64, "a mirror in body_checks, because about 270 lookups", "a mirror in alias_maps, because local(8) refuses")
+	if r.files() != before || r.agent.must("", "table", "list", "--json") != "[]\n" {
+		t.Fatal("something was changed without consent")
+	}
+
+	finish := r.session()
+	r.apply("yes\n", "--wait 100ms", 0, "remain approved", "newaliases")
+	finish("other@relay.test")
+	r.apply("", "--yes", 0, "An earlier run has not finished")
+	mirrors := filepath.Join(r.agent.dir, "data-mirrors")
+	migrated := r.files()
+	wantAll(t, migrated, "virtual_alias_maps = proxy:raft:virtual", "relay_recipient_maps = proxy:raft:recipients",
+		"alias_maps = lmdb:"+mirrors, "body_checks = regexp:"+mirrors, "postscreen_access_list = cidr:"+mirrors, agentSettings+"mirror =")
+	if strings.Contains(migrated, "proxy_read_maps") {
+		t.Errorf("an approval is left:\n%s", migrated)
+	}
+	r.apply("", "", 0, "nothing to change")
+	wantAll(t, r.agent.must("", "adopt", "--config-dir", r.config()), "There is nothing to change")
+	if r.files() != migrated {
+		t.Error("a repetition has changed the configuration")
+	}
+
+	if reply, _ := r.send("info@alias.test", "lottery"); !strings.HasPrefix(reply, "550") {
+		t.Errorf("the mirrored body check: %q", reply)
+	}
+	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test", "--note", "ticket 2")
+	r.agent.must("", "put", "recipients", "box@relay.test", "x", "--note", "only a note")
+	r.agent.must("", "put", "aliases", "sales", "box@relay.test")
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	r.write(r.path("aliases"), r.read(r.path("aliases"))+"forgotten: box@relay.test\n")
+	within(t, 10*time.Second, "the warning about the alias file", func() error {
+		if out, _ := r.agent.run("", "status"); !strings.Contains(out, "newaliases") {
+			return fmt.Errorf("status says: %s", out)
+		}
+		return nil
+	})
+
+	finish = r.session()
+	r.apply("", "--leave --yes --wait 100ms", 75, "keep the agent running")
+	finish("new@alias.test")
+	r.apply("", "--leave --yes", 0, "original tables again")
+	r.agent.end(syscall.SIGTERM)
+	for _, recipient := range []string{"new@alias.test", "sales@local.test", "other@relay.test"} {
+		r.wantRcpt("a@sender.test", recipient, "250")
+	}
+	stop()
+
+	if after := r.files(); strings.Join(strings.Fields(after), " ") != strings.Join(strings.Fields(before), " ") {
+		t.Errorf("the configuration is\n%s\nit was\n%s", after, before)
+	}
+	wantAll(t, r.read(r.path("virtual")), "# ticket 1\ninfo@", "# ticket 2\nnew@")
+	wantAll(t, r.read(r.path("recipients")), "# only a note\nbox@")
+	wantAll(t, r.read(r.path("aliases")), "# the operators\nops:", "sales:")
+	if left, _ := filepath.Glob(mirrors + "/*"); len(left) > 0 {
+		t.Errorf("mirrors are left: %q", left)
+	}
+	r.quiet("panic:", "fatal:", "throttling", "status=deferred", "status=bounced", "to approve this table")
+}
+
+// TestAdoptApply_Restores ensures that all files are restored if Postfix cannot use the raft tables, and that no mail is affected.
+func TestAdoptApply_Restores(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, map[string]string{
+		"virtual_alias_maps":   "lmdb:$config_directory/virtual",
+		"body_checks":          "regexp:$config_directory/body",
+		"local_recipient_maps": "",
+	}, map[string]string{
+		"lmdb:virtual": "info@alias.test box@relay.test\n",
+		"regexp:body":  "/^lottery/ REJECT\n",
+	})
+	r.start()
+	before := r.files()
+	r.flow("info@alias.test")
+
+	r.apply("", "--yes --mirror-dir "+r.config(), 78, "cannot configure the agent", "was restored")
+	if err := os.Remove(filepath.Join(r.agent.runDir(), "handoff.sock")); err != nil {
+		t.Fatal(err)
+	}
+	r.apply("", "--yes", 78, "cannot prepare Postfix", "was restored")
+
+	if after := r.files(); after != before {
+		t.Errorf("the configuration is\n%s\nit was\n%s", after, before)
+	}
+	if _, err := os.Stat(r.path("postraft.adopted")); err == nil {
+		t.Error("postraft.adopted is left")
+	}
+	wantAll(t, r.agent.must("", "status", "--json"), `"mirrors": []`)
+}
+
+// TestAdoptApply_NewRelay ensures that a relay is connected although its alias file differs, and that it gets the raft tables and
+// mirrors that its main.cf already names.
+func TestAdoptApply_NewRelay(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, map[string]string{"alias_maps": "lmdb:$config_directory/aliases"},
+		map[string]string{"lmdb:aliases": "postmaster: root\n"})
+	r.settings["virtual_alias_maps"] = "proxy:raft:virtual"
+	r.settings["proxy_read_maps"] = "$local_recipient_maps"
+	r.settings["body_checks"] = "regexp:" + filepath.Join(r.agent.dir, "data-mirrors", "body@etc")
+	r.agent.must("postmaster: other@relay.test\n", "table", "import", "aliases", "-", "--type", "aliases")
+	r.agent.must("/^lottery/ REJECT\n", "table", "import", "body", "-", "--type", "regexp")
+	r.configure()
+	aged(t, r.path("main.cf"))
+	r.apply("", "--yes", 65, "needs the raft table virtual")
+
+	r.agent.must("info@alias.test box@relay.test\n", "table", "import", "virtual", "-")
+	r.apply("", "--yes", 0, "differs from the raft table aliases", "Postfix is not running")
+	r.startAsConfigured()
+	r.apply("", "--json", 0, `"changed": false`, `"verified": true`)
+	r.wantRcpt("a@sender.test", "info@alias.test", "250")
+	if reply, _ := r.send("info@alias.test", "lottery"); !strings.HasPrefix(reply, "550") {
+		t.Errorf("the mirrored body check: %q", reply)
+	}
+	wantAll(t, r.files(), "alias_maps = lmdb:$config_directory/aliases")
+}
+
+// TestAdoptApply_TypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
+// another type.
+func TestAdoptApply_TypeIsGone(t *testing.T) {
+	t.Parallel()
+	needPostfix(t)
+	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
+	if installed().built != "" || !strings.Contains(string(plugins), "\nlmdb") {
+		t.Skip("NOT RUN: lmdb is not a plugin of this Postfix")
+	}
+	r := newRelay(t, map[string]string{
+		"relay_recipient_maps": "lmdb:$config_directory/recipients",
+		"alias_maps":           "lmdb:$config_directory/aliases",
+	}, map[string]string{
+		"lmdb:recipients": "Box@relay.test x\n",
+		"lmdb:aliases":    "ops: box@relay.test,root\n",
+	})
+	r.settings["meta_directory"] = r.config()
+	r.configure()
+	aged(t, r.path("main.cf"))
+
+	r.apply("", "--yes", 0, "this Postfix has no type lmdb", "all answers are equal")
+	wantAll(t, r.files(), "relay_recipient_maps = proxy:raft:recipients", "aliases:aliases=hash:")
+	r.apply("", "--leave --yes", 0, "it was of type lmdb")
+	wantAll(t, r.files(), "relay_recipient_maps = hash:"+r.path("recipients"), "alias_maps = hash:"+r.path("aliases"))
+	r.shell("postmap -c "+r.config()+" -q box@relay.test hash:"+r.path("recipients"),
+		"postalias -c "+r.config()+" -q ops hash:"+r.path("aliases"))
+}

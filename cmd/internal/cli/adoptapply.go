@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+)
+
+// runApply implements "postraft adopt --apply", in both directions.
+func (c *adoptCommand) runApply(ctx context.Context) error {
+	relay, err := adopt.OpenRelay(ctx, adopt.RelayConfig{
+		Steps:   c.stepsConfig,
+		Agent:   c.client(),
+		Wait:    c.wait,
+		OnStage: func(name string) { c.printText("Next: %s", name) },
+	})
+	if err != nil {
+		return err
+	}
+	defer relay.Close()
+
+	m, err := c.planApply(ctx, relay)
+	if err != nil {
+		return err
+	}
+	if err := c.reviewPlan(ctx, relay, m); err != nil {
+		return err
+	}
+	if err := c.copyTables(ctx, m); err != nil {
+		return err
+	}
+	// The way back may have chosen another file for a table since the plan was shown.
+	m.steps, err = relay.Steps(ctx, m.plan)
+	if err != nil {
+		return err
+	}
+	outcome, err := relay.Apply(ctx, m.plan, m.steps)
+	if err != nil {
+		return err
+	}
+
+	m.steps.Notes = append(m.steps.Notes, outcome.Notes...)
+	if c.leave {
+		m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
+	}
+	return c.printApplied(m, outcome)
+}
+
+// printText prints a line, unless the output is JSON.
+func (c *adoptCommand) printText(format string, args ...any) {
+	if !c.json {
+		c.printf(format, args...)
+	}
+}
+
+// planApply reads the tables, and compares them with the raft tables. It changes nothing.
+func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migration, error) {
+	m := &migration{status: &relay.Status}
+	var err error
+	if c.leave {
+		m.plan, err = relay.NewLeave(c.options.Names)
+		if err != nil {
+			return nil, err
+		}
+		return m, m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m))
+	}
+
+	m.plan, err = relay.NewPlan(c.options)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.plan.Load(ctx, c.postfix); err != nil {
+		return nil, err
+	}
+	return m, c.compareWithAgent(ctx, m.plan, relay.Status)
+}
+
+// reviewPlan shows the plan, and returns an error unless it can and may be carried out.
+func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *migration) error {
+	if !c.json {
+		c.printOverview(m)
+		c.printTableNotes(m)
+	}
+	if err := m.plan.CheckConflicts(); err != nil {
+		return err
+	}
+	steps, err := relay.Steps(ctx, m.plan)
+	if err != nil {
+		return err
+	}
+	if !c.json {
+		c.printChanges(m, steps)
+	}
+
+	switch {
+	case c.yes || steps.IsEmpty() && !relay.Settings.IsUnfinished():
+		return nil
+	case c.json:
+		return notConfirmedError()
+	default:
+		return c.confirm("Migrate this relay now?")
+	}
+}
+
+func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
+	if !c.leave && len(m.plan.Shared()) > 0 {
+		c.printf("\nUnless a reason is given above, a table is looked up only a few times per message. " +
+			"As proxy:raft: it then costs little, and its changes take effect at once.")
+	}
+	c.printSection("This is added to postraft.cf:", steps.PostraftCF)
+	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
+	c.printBlankLine()
+	if m.plan.Settings.IsUnfinished() {
+		c.printf("An earlier run has not finished. This one continues from there.")
+	}
+}
+
+// copyTables imports the tables or writes their files, and fails unless all answers are equal.
+func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
+	shownNotes := map[*adopt.Table]int{}
+	for _, table := range m.plan.Tables {
+		shownNotes[table] = len(table.Notes)
+	}
+	copyAndVerify := c.importAndVerify
+	if c.leave {
+		m.copied = true
+		copyAndVerify = c.exportAndVerify
+	}
+	if err := copyAndVerify(ctx, m); err != nil {
+		return err
+	}
+
+	if !c.json {
+		c.printOutcomes(m)
+	}
+	for _, table := range m.plan.Tables {
+		for _, note := range table.Notes[shownNotes[table]:] {
+			c.printText("%s: %s", table.Name, note)
+		}
+	}
+	for _, table := range m.plan.Shared() {
+		if !table.Check.Equal() {
+			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
+				Advise("the configuration was not changed; correct the table, or leave it out with --only")
+		}
+	}
+	return nil
+}
+
+func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error {
+	if c.json {
+		result := c.jsonResult(m)
+		result.Outcome = outcome
+		return c.printJSON(result)
+	}
+
+	c.printBlankLine()
+	switch {
+	case !outcome.Changed:
+		c.printf("There was nothing to change.")
+	case c.leave:
+		c.printf("Postfix uses its original tables again.")
+	case len(m.plan.Shared()) == 0:
+		c.printf("Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.")
+	default:
+		c.printf("Postfix uses the raft tables, and no longer reads the original files. To revert, run: postraft adopt --leave --apply")
+	}
+	for _, backup := range outcome.Backups {
+		c.printf("The previous configuration is in %s", backup)
+	}
+	c.printNotes(c.generalNotes(m))
+	return nil
+}

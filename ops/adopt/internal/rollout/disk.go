@@ -1,0 +1,180 @@
+package rollout
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"postraft/dict/private"
+)
+
+// settledAge is the age from which Postfix reads a file at once. It waits for a younger one, which may still be written.
+const settledAge = 3 * time.Second
+
+// Files has the content of files by their paths. Nil stands for a file that does not exist.
+type Files map[string][]byte
+
+// Equal reports whether both have the same files with the same content.
+func (f Files) Equal(other Files) bool {
+	return maps.EqualFunc(f, other, isSame)
+}
+
+func isSame(a, b []byte) bool {
+	return bytes.Equal(a, b) && (a == nil) == (b == nil)
+}
+
+// A Disk replaces files, but never one that somebody else has changed since the Disk has read it.
+type Disk struct {
+	known    Files
+	original Files
+	suffix   string   // of the backups
+	backups  []string // paths
+}
+
+// Open reads the files that may be replaced later.
+func Open(paths ...string) (*Disk, error) {
+	files := Files{}
+	for _, path := range paths {
+		content, err := read(path)
+		if err != nil {
+			return nil, err
+		}
+		files[path] = content
+	}
+	return &Disk{known: files, original: maps.Clone(files), suffix: BackupSuffix()}, nil
+}
+
+// BackupSuffix returns what to append to the name of a file that keeps the content until now.
+func BackupSuffix() string {
+	return time.Now().UTC().Format(".20060102T150405Z")
+}
+
+func read(path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return content, err
+}
+
+// Original returns the content that a file had at Open.
+func (d *Disk) Original(path string) []byte {
+	return d.original[path]
+}
+
+// Backups returns the files that have the original content of those that were replaced.
+func (d *Disk) Backups() []string {
+	return d.backups
+}
+
+// IsChanged reports whether any file differs from its original.
+func (d *Disk) IsChanged() bool {
+	return !d.known.Equal(d.original)
+}
+
+// versionsOf returns the current content of the given files.
+func (d *Disk) versionsOf(files Files) Files {
+	current := Files{}
+	for path := range files {
+		current[path] = d.known[path]
+	}
+	return current
+}
+
+// CheckUnchanged returns an error if somebody else has changed a file.
+func (d *Disk) CheckUnchanged() error {
+	for _, path := range slices.Sorted(maps.Keys(d.known)) {
+		if err := d.checkFile(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Disk) checkFile(path string) error {
+	current, err := read(path)
+	if err != nil {
+		return err
+	}
+	if !isSame(current, d.known[path]) {
+		return fmt.Errorf("somebody else has changed %s in the meantime", path)
+	}
+	return nil
+}
+
+// Write replaces each file atomically. It writes none if somebody else has changed one of them.
+func (d *Disk) Write(files Files) error {
+	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(path string) bool { return isSame(files[path], d.known[path]) })
+	for _, path := range paths {
+		if err := d.checkFile(path); err != nil {
+			return err
+		}
+	}
+	for _, path := range paths {
+		if err := d.backUp(path); err != nil {
+			return fmt.Errorf("save a copy of %s: %w", path, err)
+		}
+		if err := replace(path, path, files[path]); err != nil {
+			return fmt.Errorf("write %s: %w", path, err)
+		}
+		d.known[path] = files[path]
+	}
+	return nil
+}
+
+// backUp saves the original of a file, once.
+func (d *Disk) backUp(path string) error {
+	backup := path + d.suffix
+	if d.original[path] == nil || slices.Contains(d.backups, backup) {
+		return nil
+	}
+	if err := replace(backup, path, d.original[path]); err != nil {
+		return err
+	}
+	d.backups = append(d.backups, backup)
+	return nil
+}
+
+// replace writes a file with the owner and the mode of model, or removes it if content is nil. It follows a symbolic link.
+func replace(path, model string, content []byte) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	if content == nil {
+		return os.Remove(path)
+	}
+	temp := path + ".postraft-new"
+	return private.ReplaceFile(path, temp, func(file *os.File) error {
+		if _, err := file.Write(content); err != nil {
+			return err
+		}
+		if err := copyPermissions(file, model); err != nil {
+			return err
+		}
+		// The rename is atomic, so a daemon that starts right after it has no reason to keep its client waiting.
+		settled := time.Now().Add(-settledAge)
+		return os.Chtimes(temp, settled, settled)
+	})
+}
+
+func copyPermissions(file *os.File, model string) error {
+	info, err := os.Stat(model)
+	if errors.Is(err, fs.ErrNotExist) {
+		return file.Chmod(0o644)
+	}
+	if err != nil {
+		return err
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	if err := file.Chown(int(owner.Uid), int(owner.Gid)); err != nil {
+		return err
+	}
+	return file.Chmod(info.Mode().Perm())
+}

@@ -1,0 +1,8 @@
+package api
+
+// An AgentConfiguration says where the settings of an agent are, for a command on its host that changes them.
+type AgentConfiguration struct {
+	File    string   `json:"file"` // absolute path of postraft.cf, which need not exist
+	DataDir string   `json:"data_dir"`
+	Fixed   []string `json:"fixed"` // settings that the command line or the environment overrides
+}
