@@ -71,6 +71,9 @@ type Config struct {
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
 
+	// Configuration is the settings of the agent. It may be nil.
+	Configuration Configuration
+
 	// Bans queues the bans of this host. Nil makes their callers wait.
 	Bans *bans.Queue
 
@@ -103,9 +106,11 @@ type Service struct {
 	guards   []guard
 	started  time.Time
 
+	board         *board.Board
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
+	configuration Configuration
 
 	board     *board.Board
 	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
@@ -127,6 +132,7 @@ func New(config Config) *Service {
 		started:  time.Now(),
 
 		checkSettings: config.CheckSettings,
+		configuration: config.Configuration,
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
