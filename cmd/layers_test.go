@@ -32,7 +32,7 @@ var (
 // layers has a rule for each package below ops, except the deprecated ones.
 var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
-	"client": {ops: []string{"api", "tables", "route", "keyring"}, forbidden: flags},
+	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/loginuser"}, forbidden: flags},
 	"tables": {forbidden: slices.Concat(web, flags)},
 
 	"route": {
@@ -74,7 +74,7 @@ var layers = map[string]layerRule{
 
 	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
 		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
-	"internal/server/gate":  {ops: []string{"api", "internal/auth", "internal/service"}},
+	"internal/server/gate":  {ops: []string{"api", "internal/auth", "internal/loginuser", "internal/service"}},
 	"internal/server/apiv0": {ops: frontEnd},
 	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/bans"})},
 	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/listing", "internal/domains", "internal/theme",
@@ -90,18 +90,19 @@ var layers = map[string]layerRule{
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/postfix": {ops: []string{"api", "route", "route/conf", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
-	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
-	"internal/tenant":  {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
-	"internal/listing": {ops: []string{"tables"}, forbidden: web},
-	"internal/domains": {ops: []string{"api", "tables", "internal/role"}, forbidden: web},
-	"internal/cost":    {forbidden: clusters},
-	"internal/theme":   {forbidden: clusters},
-	"internal/monitor": {ops: []string{"api", "internal/theme"}},
-	"internal/apicert": {ops: []string{"api"}},
-	"internal/task":    {ops: []string{"api"}},
-	"internal/fsutil":  {ops: []string{"api"}},
-	"internal/opstest": {ops: []string{"tables"}},
+	"internal/postfix":   {ops: []string{"api", "route", "route/conf", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/role":      {ops: []string{"internal/postfix"}, forbidden: web},
+	"internal/tenant":    {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
+	"internal/listing":   {ops: []string{"tables"}, forbidden: web},
+	"internal/domains":   {ops: []string{"api", "tables", "internal/role"}, forbidden: web},
+	"internal/loginuser": {forbidden: clusters},
+	"internal/cost":      {forbidden: clusters},
+	"internal/theme":     {forbidden: clusters},
+	"internal/monitor":   {ops: []string{"api", "internal/theme"}},
+	"internal/apicert":   {ops: []string{"api"}},
+	"internal/task":      {ops: []string{"api"}},
+	"internal/fsutil":    {ops: []string{"api"}},
+	"internal/opstest":   {ops: []string{"tables"}},
 
 	"keyring":                {ops: []string{"api"}},
 	"adopt":                  {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost", "adopt/internal/rollout"}},

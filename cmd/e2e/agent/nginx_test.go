@@ -55,13 +55,18 @@ server {
 
 // documentedSite returns the nginx configuration in the manual.
 func documentedSite(t *testing.T) string {
-	page := string(clitest.ReadFile(t, "../../../ops/docs/reverse-proxy.md"))
+	return nginxExample(t, "api.md")
+}
+
+// nginxExample returns the first nginx example on a page of the manual.
+func nginxExample(t *testing.T, name string) string {
+	page := string(clitest.ReadFile(t, "../../../ops/docs/"+name))
 	_, rest, _ := strings.Cut(page, "```nginx\n")
-	site, _, found := strings.Cut(rest, "```")
+	example, _, found := strings.Cut(rest, "```")
 	if !found {
-		t.Fatal("the manual has no nginx configuration")
+		t.Fatalf("%s has no nginx configuration", name)
 	}
-	return site
+	return example
 }
 
 // A reverseProxy is a running nginx.

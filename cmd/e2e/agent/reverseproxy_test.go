@@ -41,7 +41,10 @@ func TestReverseProxy(t *testing.T) {
 	}
 	files := testkit.NewCA(t).Issue("postraft", nil)
 	apis := []string{testkit.FreePort(t), testkit.FreePort(t), testkit.FreePort(t)}
+	secretFile := filepath.Join(t.TempDir(), "proxy-secret")
+	clitest.WriteFile(t, secretFile, []byte(proxySecret+"\n"))
 	flags := func(i int, more ...string) []string {
+		more = append(more, "--api-user-header", "X-Forwarded-User", "--api-proxy-secret-file", secretFile)
 		return append(more, "--name", fmt.Sprint("n", i+1), "--api", apis[i], "--api-cert", files.Cert, "--api-key", files.Key)
 	}
 	// Nonvoters lag like any follower, and spare the test the elections of a busy machine.
@@ -64,6 +67,7 @@ func TestReverseProxy(t *testing.T) {
 		t.Run(name+"/large import", c.testLargeImport)
 	}
 	t.Run("source", func(t *testing.T) { testSources(t, clusters) })
+	t.Run("login", func(t *testing.T) { testProxyLogin(t, clusters[0], apis, files.CA) })
 	t.Run("wrong tokens", clusters[0].testWrongTokens)
 
 	nodes[1].End(syscall.SIGKILL)

@@ -49,7 +49,7 @@ var manPages = []manPage{
 		pages: []string{
 			"concepts.md", "guarantees.md", "limits.md", "installation.md", "postfix.md", "migration.md", "adopt.md", "nodes.md",
 			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
-			"reverse-proxy.md", "troubleshooting.md", "benchmarks.md", "platforms.md",
+			"git.md", "troubleshooting.md", "benchmarks.md", "platforms.md",
 		},
 	},
 	{

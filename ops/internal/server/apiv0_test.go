@@ -23,7 +23,7 @@ func TestAPIv0_OnlyOperators(t *testing.T) {
 
 	config := serverConfig(t, n, nil)
 	handler := apiv0.NewHandler(gate.New(gate.Config{Service: config.Service, Logger: config.Logger}), http.NotFoundHandler())
-	otherUser := gate.WithLocalUser(t.Context(), os.Geteuid()+1)
+	otherUser := gate.WithLocalUser(t.Context(), gate.LocalUser{UID: os.Geteuid() + 1})
 	for _, path := range []string{"/v1/table?name=t", "/v1/table/import?name=t&merge=bad", "/v1/join", "/v1/snapshot"} {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequestWithContext(otherUser, "POST", path, nil))

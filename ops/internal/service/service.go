@@ -112,7 +112,6 @@ type Service struct {
 	checkSettings func() []error
 	configuration Configuration
 
-	board     *board.Board
 	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
 	tokenUses tokenUses
 }

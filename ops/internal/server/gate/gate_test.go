@@ -75,7 +75,7 @@ func (f *fixture) remote(method, target string, body io.Reader) *gate.Request {
 
 // local returns a request of a user on the admin socket. body may be nil.
 func (f *fixture) local(uid int, body io.Reader) *gate.Request {
-	ctx := gate.WithLocalUser(context.Background(), uid)
+	ctx := gate.WithLocalUser(context.Background(), gate.LocalUser{UID: uid})
 	return f.NewRequest(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPut, "/", body))
 }
 

@@ -1,0 +1,87 @@
+package agent
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/dict/testkit"
+)
+
+const proxySecret = "0123456789abcdef0123456789abcdef"
+
+// testProxyLogin logs in at nginx as the manual configures it. open is a proxy to the same nodes that passes all headers on.
+func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA string) {
+	passwords := filepath.Join(t.TempDir(), "htpasswd")
+	clitest.WriteFile(t, passwords, []byte("anna@example.com:{PLAIN}anna\nben:{PLAIN}ben\n"))
+	login := strings.NewReplacer("/etc/nginx/htpasswd", passwords, "SECRET", proxySecret).Replace(nginxExample(t, "console.md"))
+	site := strings.Replace(documentedSite(t), "location /postraft/ {", "location /postraft/ {\n"+login, 1)
+	proxy := startNginx(t, site, apis, relaysCA)
+
+	admin := open.nodes[0].In(t)
+	admin.OK("token", "create", "anna@example.com", "--write")
+	admin.OK("token", "create", "boss", "--write", "--admin")
+	admin.Run("table", "create", "login")
+
+	browser := &http.Client{
+		Timeout:       testkit.Patience,
+		Transport:     &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	// Every request claims to be from the boss.
+	wants := func(status int, user, method, url, form string) string {
+		t.Helper()
+		request, err := http.NewRequest(method, url, strings.NewReader(form))
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		request.Header.Set("X-Forwarded-User", "boss")
+		if password, _, _ := strings.Cut(user, "@"); user != "" {
+			request.SetBasicAuth(user, password)
+		}
+		reply, err := browser.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reply.Body.Close()
+		page, err := io.ReadAll(reply.Body)
+		if err != nil || reply.StatusCode != status {
+			t.Errorf("%s %s as %q: status %d, want %d: %v %s", method, url, user, reply.StatusCode, status, err, page)
+		}
+		return string(page)
+	}
+
+	for range open.nodes {
+		clitest.Has(t, wants(200, "anna@example.com", "GET", proxy.url+"/", ""), "anna@example.com")
+	}
+	wants(303, "anna@example.com", "POST", proxy.url+"/tables/login/entry", "key=k&value=v")
+	clitest.Has(t, admin.OK("history", "login", "k"), "(anna@example.com)")
+	wants(403, "anna@example.com", "GET", proxy.url+"/people", "")
+	clitest.Has(t, wants(403, "ben", "GET", proxy.url+"/", ""), "no token has that name")
+	for _, base := range []string{proxy.url, open.url, "https://" + apis[0]} {
+		wants(401, "", "GET", base+"/v1/tokens", "")
+	}
+
+	admin.OK("token", "set", "anna@example.com", "--admin")
+	wants(200, "anna@example.com", "GET", proxy.url+"/people", "")
+
+	// A node also knows of a use on another one.
+	admin.OK("token", "create", "ben")
+	wants(200, "ben", "GET", proxy.url+"/", "")
+	for _, node := range open.nodes {
+		testkit.Eventually(t, "the use of the token is known", func() error {
+			for line := range strings.Lines(node.In(t).OK("token", "list")) {
+				if strings.HasPrefix(line, "ben ") && strings.HasSuffix(line, "Z\n") {
+					return nil
+				}
+			}
+			return fmt.Errorf("%s lists no use", node.RunDir)
+		})
+	}
+}
