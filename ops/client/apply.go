@@ -39,7 +39,7 @@ func (c *Client) Apply(ctx context.Context, dir fs.FS, names []string, force boo
 	sender.Wait()
 	if sendErr != nil && !errors.Is(sendErr, io.ErrClosedPipe) {
 		// The agent has not received the end of the body, so it has changed nothing.
-		return api.ApplyReply{}, sendErr
+		return api.ApplyReply{}, api.Classify(sendErr)
 	}
 	return reply, err
 }

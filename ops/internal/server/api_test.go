@@ -122,9 +122,10 @@ func TestAPI_Rights(t *testing.T) {
 				t.Errorf("%s may read %s: %s", token, path, reply)
 			}
 		}
-		for _, path := range []string{"/v1/leave", "/v1/keyring?do=reload", "/v1/commands", "/v1/join?address=x"} {
+		for _, path := range []string{"/v1/leave", "/v1/keyring?do=reload", "/v1/join?address=x"} {
 			r.wants(403, "not available with a token", "POST", path, "{}")
 		}
+		r.wants(403, "may not create, configure or drop", "POST", "/v1/commands", "{}")
 		r.wants(403, "may not manage tokens", "POST", "/v1/tokens", "{}")
 		r.wants(403, dict.TokenTable, "PUT", "/v1/tables/"+dict.TokenTable+"/entries/me", `{"value":"{}"}`)
 	}

@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"postraft/cluster"
@@ -159,13 +161,21 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("create a token", strings.HasPrefix(text, "n."), true, err)
 	tokens, err := c.Tokens(ctx)
 	check("tokens", fmt.Sprint(len(tokens), tokens[0].Hash), "1 []", err)
+	edited, err := c.EditToken(ctx, "n", api.TokenChange{Write: new(true)})
+	check("edit a token", edited.Write, true, err)
+	applied, err := c.Apply(ctx, fstest.MapFS{"applied": {Data: []byte("k v\n")}}, []string{"applied"}, false)
+	check("apply", applied.Changed, true, err)
+	_, err = c.Apply(ctx, fstest.MapFS{"applied": {Data: []byte("k other\n")}}, []string{"applied", "missing"}, false)
+	refused("a directory with an unreadable file", err, api.BadData)
 	check("revoke a token", nil, nil, c.RevokeToken(ctx, "n"))
 	var export strings.Builder
 	check("export", nil, nil, c.Export(ctx, "t", &export))
 	check("text", export.String(), "a\t1\nb\t2\nba\t3\n", nil)
 
+	onlyForScripts := []string{"GET /v1/openapi.json", "PATCH /v1/tables/{table}", "DELETE /v1/tables/{table}",
+		"PATCH /v1/tables/{table}/entries/{key...}"}
 	for _, pattern := range apiv1.Patterns() {
-		if pattern == "GET /v1/openapi.json" {
+		if slices.Contains(onlyForScripts, pattern) {
 			continue
 		}
 		testkit.Eventually(t, "the server has answered "+pattern, func() error {

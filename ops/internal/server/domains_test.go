@@ -195,7 +195,7 @@ func TestTokens_Admin(t *testing.T) {
 	_, all, _ := twoDomains(t)
 	for _, pattern := range apiv1.Patterns() {
 		if method, path, _ := strings.Cut(pattern, " "); isOperatorOnly(pattern) {
-			all.wants(403, "not available with a token", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
+			all.wants(403, "run the command on a relay", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
 		}
 	}
 	all.wants(403, "", "GET", "/v1/tables/"+dict.TokenTable, "")

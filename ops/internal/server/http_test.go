@@ -97,8 +97,8 @@ func testWay(_ *testing.T, _ *localClient, r *remote) {
 }
 
 func testMethods(t *testing.T, _ *localClient, r *remote) {
-	for request, want := range map[string]string{"POST /v1/status": "GET, HEAD", "DELETE /v1/tables/t": "GET, HEAD, PUT",
-		"PATCH /v1/tables/t/entries/a": "DELETE, GET, HEAD, PUT", "DELETE /v1/tables/t/entries": "GET, HEAD, POST"} {
+	for request, want := range map[string]string{"POST /v1/status": "GET, HEAD", "POST /v1/tables/t": "DELETE, GET, HEAD, PATCH, PUT",
+		"POST /v1/tables/t/entries/a": "DELETE, GET, HEAD, PATCH, PUT", "DELETE /v1/tables/t/entries": "GET, HEAD, POST"} {
 		method, path, _ := strings.Cut(request, " ")
 		if got := r.wants(405, `"kind":"usage"`, method, path, "").Get("Allow"); got != want {
 			t.Errorf("%s: Allow is %q, want %s", request, got, want)

@@ -1,7 +1,10 @@
 package apiv1
 
 import (
+	"bytes"
+	"errors"
 	"io"
+	"mime"
 	"mime/multipart"
 
 	"postraft/ops/api"
@@ -11,27 +14,48 @@ import (
 
 // applyDirectory makes the tables equal to the files in a multipart body.
 func applyDirectory(r *gate.Request) (api.ApplyReply, error) {
-	parts, err := r.MultipartReader()
-	if err != nil {
+	_, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if err != nil || params["boundary"] == "" {
 		return api.ApplyReply{}, api.Errorf(api.Usage, "want the files as multipart/form-data, as curl -F file=@virtual sends them")
 	}
 	request := service.ApplyRequest{DryRun: r.Flag("dry_run"), Force: r.Flag("force")}
-	reply, warnings, err := r.Session.Apply(r.Context(), uploadedDirectory{parts: parts}, request)
+	reply, warnings, err := r.Session.Apply(r.Context(), newUploadedDirectory(r.Body, params["boundary"]), request)
 	r.SetWarnings(warnings)
 	return reply, err
 }
 
 // An uploadedDirectory has one file in each part of a body.
 type uploadedDirectory struct {
-	parts *multipart.Reader
+	parts   *multipart.Reader
+	closing []byte // the delimiter after the last part
+	tail    []byte // the end of what has been read of the body
+}
+
+func newUploadedDirectory(body io.Reader, boundary string) *uploadedDirectory {
+	d := &uploadedDirectory{closing: []byte("\n--" + boundary + "--")}
+	d.parts = multipart.NewReader(io.TeeReader(body, d), boundary)
+	return d
+}
+
+// Write keeps the tail of the body.
+func (d *uploadedDirectory) Write(p []byte) (int, error) {
+	const tailBytes = 8 << 10 // more than package multipart reads ahead
+	d.tail = append(d.tail, p...)
+	if len(d.tail) > 2*tailBytes {
+		d.tail = append(d.tail[:0], d.tail[len(d.tail)-tailBytes:]...)
+	}
+	return len(p), nil
 }
 
 // Next implements service.Directory.
-func (d uploadedDirectory) Next() (string, io.Reader, error) {
+func (d *uploadedDirectory) Next() (string, io.Reader, error) {
 	part, err := d.parts.NextPart()
 	switch {
-	case err == io.EOF: // A body that ends too early gives an error that wraps io.EOF.
+	case err == io.EOF && bytes.Contains(d.tail, d.closing):
 		return "", nil, err
+	case errors.Is(err, io.EOF):
+		// Package multipart also takes the end of the body for the regular one if it comes within the header of a part.
+		return "", nil, api.Errorf(api.Usage, "read request: the body ends before its last boundary")
 	case err != nil:
 		return "", nil, api.Errorf(api.Usage, "read request: %v", err)
 	case part.FileName() == "":
