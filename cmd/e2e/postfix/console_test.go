@@ -180,6 +180,7 @@ func (d desk) giveRights() {
 	d.press("Log out").logIn(made).lacks("People").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
 	d.open("/tables/virtual/entry?key=info@alias.test").wants("restricted to keys of shop.test")
 	d.press("Log out").logIn(d.token).press("People").wants("the addresses of shop.test")
+	d.press("Edit").keys("May change", " ").press("Save rights").wants("new rights of ada", "may only read the addresses of shop.test")
 	d.press("Revoke").press("Revoke token").wants("ada no longer works")
 	d.press("Log out").logIn(made).wants("invalid or revoked").logIn(d.token)
 }

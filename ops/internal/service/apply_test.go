@@ -1,0 +1,40 @@
+package service
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// additions is a Directory with tables of the site, each with more lines. It has alternating names and lines.
+type additions []string
+
+func (a *additions) Next() (string, io.Reader, error) {
+	if len(*a) == 0 {
+		return "", nil, io.EOF
+	}
+	name, lines := (*a)[0], (*a)[1]
+	*a = (*a)[2:]
+	return name, strings.NewReader(siteTables[name] + "\n" + lines + "\n"), nil
+}
+
+func TestApply_IsCheckedAsAWhole(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "")
+	for _, table := range []string{"aliases", "domains", "recipients"} {
+		s.setPolicy(table, dict.RefuseProblems)
+	}
+	const alias = "info@new.example zoe@new.example"
+	_, _, err := s.Apply(t.Context(), &additions{"aliases", alias, "domains", "new.example OK"}, ApplyRequest{})
+	if err == nil || api.Classify(err).Reason != api.ReasonProblems {
+		t.Fatalf("an alias to a missing recipient of the new domain gives: %v", err)
+	}
+	complete := &additions{"aliases", alias, "domains", "new.example OK", "recipients", "zoe@new.example OK"}
+	reply, _, err := s.Apply(t.Context(), complete, ApplyRequest{})
+	if err != nil || !reply.Changed || summarize(reply.Review) != "" {
+		t.Errorf("%v: %+v", err, reply)
+	}
+}
