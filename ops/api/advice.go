@@ -31,6 +31,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonUnknownTable:    "list the tables with: postraft table list",
 	ReasonOperatorOnly:    "run the command on a relay",
 	ReasonAdminOnly:       "use a token created with --admin, or run the command on a relay",
+	ReasonManagerOnly:     "use a token created with --write --manage, or run the command on a relay",
 	ReasonInvalidToken:    "create one on a relay with: postraft token create NAME",
 	ReasonUnknownToken:    "see: postraft token list",
 	ReasonTokenTable:      "see: postraft token --help",
@@ -47,6 +48,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonChangeLimit:     "nothing was changed; if the text is correct, import it with --force",
 	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
 	ReasonProblems:        "nothing was changed; correct the change, or make it anyway with --force",
+	ReasonDrift:           "nothing was changed; copy their changes into the files, or revert them with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 
 	ReasonJoinUnconfirmed:    "check the address and the firewall; to see whether this node has joined, run: postraft status",
@@ -136,6 +138,8 @@ func warningAdvice(w Warning) string {
 		return missingTableAdvice(w)
 	case WarnWatchedFile:
 		return "update the file as well"
+	case WarnReloadNeeded:
+		return "once the mirror is written, which takes a second or two, run there: postfix reload"
 	case WarnDeferred:
 		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}

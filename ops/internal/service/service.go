@@ -24,6 +24,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -70,6 +71,9 @@ type Config struct {
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
 
+	// Configuration is the settings of the agent. It may be nil.
+	Configuration Configuration
+
 	// Bans queues the bans of this host. Nil makes their callers wait.
 	Bans *bans.Queue
 
@@ -102,9 +106,14 @@ type Service struct {
 	guards   []guard
 	started  time.Time
 
+	board         *board.Board
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
+	configuration Configuration
+
+	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
+	tokenUses tokenUses
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -122,6 +131,7 @@ func New(config Config) *Service {
 		started:  time.Now(),
 
 		checkSettings: config.CheckSettings,
+		configuration: config.Configuration,
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
@@ -139,6 +149,7 @@ func New(config Config) *Service {
 	if siteConfig.Mirrors == nil {
 		siteConfig.Mirrors = func() map[string]string { return nil }
 	}
+	s.board = siteConfig.Board
 	s.site = site.New(siteConfig)
 	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s
@@ -172,6 +183,7 @@ func (s *Service) Session(caller auth.Caller) *Session {
 		node: tables.Node{
 			Node:    s.node.Node,
 			Token:   caller.Name(),
+			User:    caller.User(),
 			Domains: caller.Domains(),
 		},
 	}
