@@ -31,6 +31,7 @@ type Settings struct {
 	snapshotDir   string
 	snapshotEvery time.Duration
 	snapshotKeep  int
+	reloadFile    string
 
 	proxymapSockets   []string
 	proxywriteSockets []string
@@ -38,9 +39,11 @@ type Settings struct {
 	passthroughWrite  string
 	mailVersion       string
 
-	http           string // ADDR:PORT; empty means off
-	api            string // ADDR:PORT; empty means off
-	apiCertificate apicert.Certificate
+	http               string // ADDR:PORT; empty means off
+	api                string // ADDR:PORT; empty means off
+	apiCertificate     apicert.Certificate
+	apiUserHeader      string
+	apiProxySecretFile string
 
 	logFormat string
 	syslog    bool
@@ -171,6 +174,8 @@ func (s *Settings) addTableFlags() {
 
 	s.Flags.Var(list(&s.mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
+	s.Flags.Var(single(&s.reloadFile, "FILE", "", text()), "reload-file",
+		"create FILE when a changed mirror needs a reload of Postfix; the systemd unit sets this")
 	s.Flags.Var(list(&s.watchFiles, "[TYPE:]TABLE=FILE", parseWatchFile), "watch-file",
 		"import FILE into TABLE whenever it changes; TYPE applies to a new table (default: hash; repeatable)")
 	s.Flags.Var(list(&s.watchOptions, "TABLE:OPTION=VALUE", parseWatchOption), "watch-option",
@@ -215,6 +220,10 @@ func (s *Settings) addHTTPFlags() {
 		"certificate for --api (default: self-signed by the agent)")
 	s.Flags.Var(single(&s.apiCertificate.Key, "FILE", "", text()), "api-key",
 		"private key for --api-cert")
+	s.Flags.Var(single(&s.apiUserHeader, "NAME", "", text(optional(checkHeaderName))), "api-user-header",
+		"header in which a reverse proxy names the person who has logged in (default: off)")
+	s.Flags.Var(single(&s.apiProxySecretFile, "FILE", "", text()), "api-proxy-secret-file",
+		"secret that the proxy must send for --api-user-header to count")
 }
 
 // addObsoleteFlags adds the hidden settings of releases before 1.0.

@@ -70,12 +70,13 @@ Exit codes:
 	a.addGlobalFlags(root.PersistentFlags())
 
 	addGroup(root, "cluster", "Node and cluster:",
+		newInitCommand(a), newInviteCommand(a),
 		newStatusCommand(a), newMembersCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a),
 		newTransferLeaderCommand(a), newTokenCommand(a))
 	addGroup(root, "table", "Tables:",
 		newTableCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a),
 		newWatchCommand(a), newHistoryCommand(a), newUndoCommand(a), newFindCommand(a), newReplaceCommand(a),
-		newBanCommand(a), newUnbanCommand(a),
+		newApplyCommand(a), newBanCommand(a), newUnbanCommand(a),
 		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a), newCheckCommand(a))
 	addGroup(root, "run", "Operation:",
 		newAgentCommand(a), newDevCommand(a), newKeygenCommand(a), newKeyringCommand(a), newRecoverCommand(a),

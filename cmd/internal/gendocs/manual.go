@@ -49,7 +49,7 @@ var manPages = []manPage{
 		pages: []string{
 			"concepts.md", "tutorial.md", "guarantees.md", "limits.md", "installation.md", "migration.md", "adopt.md", "nodes.md",
 			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
-			"reverse-proxy.md", "second-mx.md", "faq.md", "troubleshooting.md", "benchmarks.md",
+			"git.md", "second-mx.md", "faq.md", "troubleshooting.md", "benchmarks.md",
 		},
 	},
 	{

@@ -22,11 +22,24 @@ type Caller struct {
 	kind  callerKind
 	token api.Token // of a tokenHolder
 	hash  []byte    // of that token; tells it from a later token with the same name
+	user  string    // login name of an operator; may be empty
+
+	isProxied bool // a reverse proxy has authenticated the tokenHolder
 }
 
 // Operator returns the caller for a local user whose identity the server has verified.
 func Operator() Caller {
 	return Caller{kind: operator}
+}
+
+// OperatorNamed is Operator for a person with a login name, which the history records.
+func OperatorNamed(user string) Caller {
+	return Caller{kind: operator, user: user}
+}
+
+// User returns the login name of an operator, or "" if it is unknown.
+func (c Caller) User() string {
+	return c.user
 }
 
 // Job returns the caller for a background task of the agent.
@@ -57,6 +70,11 @@ func (c Caller) IsJob() bool {
 // Token returns the caller's token, without its hash. ok is false for callers that have none.
 func (c Caller) Token() (token api.Token, ok bool) {
 	return c.token, c.kind == tokenHolder
+}
+
+// IsProxied reports whether the caller has logged in at a reverse proxy, and so has no session here.
+func (c Caller) IsProxied() bool {
+	return c.isProxied
 }
 
 // IsAnonymous reports whether the caller has not authenticated.
