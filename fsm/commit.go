@@ -17,7 +17,7 @@ const maxEditHistory = 8 << 20
 // An Action says what a Commit does with the staged entries of a table.
 type Action string
 
-// The actions. After each, the keys in the table's part of TypeItems get exactly those items.
+// The actions. After each, the keys in the table's part of items get exactly those items.
 const (
 	// ActionEdit deletes and writes the staged keys. That ends their temporary values.
 	ActionEdit Action = ""
@@ -49,8 +49,14 @@ func (a *Action) UnmarshalText(text []byte) error {
 
 // A Commit changes several tables atomically, on conditions that are as narrow as what its sender has read.
 //
-// The stage has three parts for each table: the Condition of some keys, the keys to delete, and the entries. It may also have a part
-// of TypeItems. If a condition does not hold, the status is Conflict and Result.Text names it. After a failure the stage is kept.
+// The sender first stages these parts for each table, in this order:
+//
+//	conditions   key -> the Condition that its item must meet
+//	removed      the keys to delete
+//	entries      key -> value, for the Action; this part has the type and the settings of the table
+//	items        key -> encoded dict.Item, for the keys with notes or expiries; optional, and marked by TypeItems
+//
+// If a condition does not hold, the status is Conflict and Result.Text names it. After a failure the stage is kept.
 type Commit struct {
 	ID ID
 
@@ -66,7 +72,8 @@ type TableCommit struct {
 	IfPermanent string `json:",omitzero"` // see Table.PermanentSignature
 	IfText      string `json:",omitzero"` // see Table.TextSignature
 
-	// CheckedVersion applies to ActionImport, and has the meaning that it has in a StageCommit.
+	// CheckedVersion is the version for which the sender of an ActionImport has checked max-removal. For any other version the check is
+	// repeated. Nil means that there is no check.
 	CheckedVersion *uint64 `json:",omitempty"`
 }
 
@@ -87,10 +94,12 @@ type tableUpdate struct {
 }
 
 func (c *Commit) apply(b *batch) Result {
+	// From now on the data directory must keep earlier releases out, as they cannot read this entry. They can read a StageEdit.
 	b.f.commitUsed.Store(true)
 	return c.applyStage(b)
 }
 
+// applyStage checks all tables before it changes any, which makes the command atomic.
 func (c *Commit) applyStage(b *batch) Result {
 	stage := b.f.stages[c.ID]
 	if stage == nil {
@@ -100,25 +109,34 @@ func (c *Commit) applyStage(b *batch) Result {
 	if err != nil {
 		return refused(err)
 	}
-
-	var effective []tableUpdate
-	var historyBytes int64
 	for _, update := range updates {
-		t := b.table(update.staged.name)
-		if result := update.check(t); result.Status != Applied {
+		if result := update.check(b.table(update.name)); result.Status != Applied {
 			return result
 		}
+	}
+
+	// Nothing below can fail.
+	delete(b.f.stages, c.ID)
+	b.applyUpdates(updates)
+	return Result{Status: Applied}
+}
+
+// applyUpdates carries out updates that have passed their checks.
+func (b *batch) applyUpdates(updates []tableUpdate) {
+	var effective []tableUpdate
+	var editHistory int64
+	for _, update := range updates {
 		if update.Action == ActionEdit {
-			size := recordBytes(update.edit, t)
+			size := historySize(update.edit, b.table(update.name))
 			if size == 0 {
 				continue
 			}
-			historyBytes += size
+			editHistory += size
 		}
 		effective = append(effective, update)
 	}
 
-	delete(b.f.stages, c.ID)
+	// Each history record says how many tables its command has changed, so that an undo can tell whether it has them all.
 	b.together = uint32(len(effective))
 	for _, update := range effective {
 		switch {
@@ -126,13 +144,12 @@ func (c *Commit) applyStage(b *batch) Result {
 			b.replace(update.name, b.table(update.name), nil)
 		case update.Action != ActionEdit:
 			b.install(update.Action, update.staged, update.edit.Items)
-		case historyBytes > maxEditHistory:
+		case editHistory > maxEditHistory:
 			b.editAsWhole(update.name, update.edit)
 		default:
 			b.editKeys(update.name, update.edit)
 		}
 	}
-	return Result{}
 }
 
 // updatesIn groups the parts of a stage by table.
@@ -143,16 +160,17 @@ func (c *Commit) updatesIn(stage *stage) ([]tableUpdate, error) {
 		return nil, errors.New("the stage does not hold changes of entries")
 	}
 	var updates []tableUpdate
-	for part := range slices.Chunk(parts, partsPerTable) {
-		name := part[0].name
+	for group := range slices.Chunk(parts, partsPerTable) {
+		conditions, removed, entries := group[0], group[1], group[2]
+		name := conditions.name
 		updates = append(updates, tableUpdate{
 			TableCommit: c.Tables[name],
 			name:        name,
-			staged:      part[2],
-			conditions:  part[0].blocks.Table(),
+			staged:      entries,
+			conditions:  conditions.blocks.Table(),
 			edit: table.KeyEdit{
-				Removed: part[1].blocks.Table(),
-				Written: part[2].blocks.Table(),
+				Removed: removed.blocks.Table(),
+				Written: entries.blocks.Table(),
 				Items:   items[name],
 				Scope:   table.WholeItem,
 			},
@@ -161,10 +179,12 @@ func (c *Commit) updatesIn(stage *stage) ([]tableUpdate, error) {
 	return updates, nil
 }
 
-// check returns why a table, which is nil if it does not exist, cannot be updated. The status is Applied if it can.
+// check returns why a table cannot be updated, or the status Applied. A missing table is nil, and has neither signatures nor items.
 func (u tableUpdate) check(t *Table) Result {
 	name := u.name
-	if u.IfPermanent != "" && u.IfPermanent != t.PermanentSignature() || u.IfText != "" && u.IfText != t.TextSignature() {
+	permanentDiffers := u.IfPermanent != "" && u.IfPermanent != t.PermanentSignature()
+	textDiffers := u.IfText != "" && u.IfText != t.TextSignature()
+	if permanentDiffers || textDiffers {
 		return Result{Status: Conflict, Text: "table " + name}
 	}
 	if result := u.checkAction(t); result.Status != Applied {
@@ -175,28 +195,25 @@ func (u tableUpdate) check(t *Table) Result {
 			return Result{Status: Conflict, Text: fmt.Sprintf("table %s, key %q", name, key)}
 		}
 	}
-	return Result{}
+	return Result{Status: Applied}
 }
 
-// checkAction returns why the action and the staged items do not suit a table. The status is Applied if they do.
+// checkAction returns why the action and the staged items do not suit a table, or the status Applied.
 func (u tableUpdate) checkAction(t *Table) Result {
-	name := u.name
+	mayCreate := u.Action == ActionRestore || u.Action == ActionImport
+	if t == nil && !mayCreate {
+		return noTable(u.name)
+	}
+	if u.Action == ActionDrop {
+		return Result{Status: Applied}
+	}
+	if result := u.checkType(t); result.Status != Applied {
+		return result
+	}
+
 	typ := u.staged.typ
-	switch {
-	case u.Action == ActionRestore, u.Action == ActionImport && t == nil:
-		// The stage decides the type.
-	case t == nil:
-		return noTable(name)
-	case u.Action == ActionDrop:
-		return Result{}
-	case u.Action == ActionEdit:
+	if u.Action == ActionEdit {
 		typ = t.Type
-		editsOnlyItems := u.edit.Items != nil && u.edit.Items.Len() == u.edit.Len()
-		if typ != dict.TypeHash && !(typ == dict.TypeCIDR && editsOnlyItems) {
-			return refused(fmt.Errorf("table %s holds rules, which only an import changes", name))
-		}
-	case t.Type != typ, u.Action == ActionText && !dict.IsPattern(typ):
-		return exists(name, t)
 	}
 	if err := table.CheckItems(typ, u.edit.Items); err != nil {
 		return refused(err)
@@ -204,16 +221,32 @@ func (u tableUpdate) checkAction(t *Table) Result {
 	return checkRemoval(t, u.staged, u.CheckedVersion)
 }
 
+// checkType returns why the type of a table does not allow the action, or the status Applied.
+func (u tableUpdate) checkType(t *Table) Result {
+	switch {
+	case t == nil, u.Action == ActionRestore:
+		// The stage decides the type.
+	case u.Action == ActionEdit:
+		editsNetworks := t.Type == dict.TypeCIDR && u.edit.Items != nil && u.edit.Items.Len() == u.edit.Len()
+		if t.Type != dict.TypeHash && !editsNetworks {
+			return refused(fmt.Errorf("table %s holds rules, which only an import changes", u.name))
+		}
+	case t.Type != u.staged.typ, u.Action == ActionText && !dict.IsPattern(t.Type):
+		return alreadyExists(u.name, t)
+	}
+	return Result{Status: Applied}
+}
+
 // checkRemoval applies max-removal to an import, unless its sender has checked this version of the table or asks for no check.
 func checkRemoval(t *Table, staged stagedTable, checkedVersion *uint64) Result {
 	if t == nil || checkedVersion == nil || t.Version == *checkedVersion {
-		return Result{}
+		return Result{Status: Applied}
 	}
 	excess := t.Settings.TooMuchRemoved(t.CountRemoved(staged.blocks.Table()))
 	if excess != "" {
 		return Result{Status: TooMuch, Text: excess}
 	}
-	return Result{}
+	return Result{Status: Applied}
 }
 
 // install gives a table the staged entries as a whole, and then the staged items, which may be nil.

@@ -27,7 +27,7 @@ func (t *TableType) UnmarshalText(text []byte) error {
 func (c *Create) apply(b *batch) Result {
 	if t := b.table(c.Table); t != nil {
 		if c.MustNotExist || t.Type != string(c.Type) {
-			return exists(c.Table, t)
+			return alreadyExists(c.Table, t)
 		}
 		return Result{}
 	}

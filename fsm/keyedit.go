@@ -12,7 +12,7 @@ import (
 // record for the whole table instead.
 func (b *batch) editKeys(name string, edit table.KeyEdit) {
 	previous := b.table(name)
-	if recordBytes(edit, previous) > b.f.history.MaxEntryRecords() {
+	if historySize(edit, previous) > b.f.history.MaxEntryRecords() {
 		b.recordWhole(name, Record{Before: previous})
 		b.unrecorded = true
 		defer func() { b.unrecorded = false }()
@@ -30,8 +30,8 @@ func (b *batch) editAsWhole(name string, edit table.KeyEdit) {
 	b.replace(name, previous, table.WithVersion(edit.AppliedTo(previous), b.index))
 }
 
-// recordBytes estimates the memory of one history record for each change to t. It is 0 if the edit writes nothing.
-func recordBytes(edit table.KeyEdit, t *Table) int64 {
+// historySize estimates the memory of one history record for each change to t. It is 0 if the edit writes nothing.
+func historySize(edit table.KeyEdit, t *Table) int64 {
 	var size int64
 	for change := range edit.Changes(t.Item) {
 		size += history.RecordSize(change)

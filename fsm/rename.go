@@ -11,7 +11,7 @@ func (c *Rename) apply(b *batch) Result {
 		return noTable(c.Table)
 	}
 	if taken := b.table(c.To); taken != nil {
-		return exists(c.To, taken)
+		return alreadyExists(c.To, taken)
 	}
 	if err := dict.CheckTableName(c.To); err != nil {
 		return refused(err)

@@ -52,7 +52,7 @@ type Result struct {
 
 func noTable(name string) Result { return Result{Status: NoTable, Text: name} }
 
-func exists(name string, t *Table) Result {
+func alreadyExists(name string, t *Table) Result {
 	return Result{Status: Exists, Text: fmt.Sprintf("%s, of type %s", name, t.Type)}
 }
 

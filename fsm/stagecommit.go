@@ -77,7 +77,7 @@ func (c *StageCommit) check(t *Table, part stagedTable, items *packed.Table) Res
 	case c.IfVersion != 0 && (t == nil || t.Version != c.IfVersion):
 		return Result{Status: Conflict}
 	case t != nil && t.Type != part.typ && !c.Restore:
-		return exists(part.name, t)
+		return alreadyExists(part.name, t)
 	}
 	return checkRemoval(t, part, c.CheckedVersion)
 }

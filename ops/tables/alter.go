@@ -62,15 +62,15 @@ func (op *AlterTable) plan(p *Plan) error {
 			p.addEdit(name, noChanges)
 			return nil
 		}
-		p.addWhole(name, fsm.ActionRestore, current)
+		p.addReplacement(name, fsm.ActionRestore, current)
 	case *fsm.Rename:
 		if taken := p.Peek(command.To); taken != nil {
 			return existsError(command.To, taken)
 		}
-		p.addWhole(name, fsm.ActionRestore, nil)
-		p.addWhole(command.To, fsm.ActionRestore, current)
+		p.addReplacement(name, fsm.ActionRestore, nil)
+		p.addReplacement(command.To, fsm.ActionRestore, current)
 	case *fsm.Drop:
-		p.addWhole(name, fsm.ActionRestore, nil)
+		p.addReplacement(name, fsm.ActionRestore, nil)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (op *AlterTable) plan(p *Plan) error {
 func planCreate(p *Plan, create *fsm.Create, current *fsm.Table) error {
 	switch {
 	case current == nil:
-		p.addWhole(create.Table, fsm.ActionRestore, fsm.DraftTable(&packed.Table{}, string(create.Type), create.Settings))
+		p.addReplacement(create.Table, fsm.ActionRestore, fsm.DraftTable(&packed.Table{}, string(create.Type), create.Settings))
 	case create.MustNotExist || current.Type != string(create.Type):
 		return existsError(create.Table, current)
 	default:

@@ -83,7 +83,7 @@ func (op *ApplyStep) planDifference(p *Plan) error {
 	if !op.Step.IsEmpty() {
 		// The version is much cheaper to verify than the permanent values, but local temporary values could keep changing it.
 		if p.attempt == afterConflict {
-			p.readPermanent(op.Table)
+			p.dependOnPermanent(op.Table)
 		} else {
 			p.Read(op.Table)
 		}

@@ -53,14 +53,14 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 	switch {
 	case c.changesFolding():
 		// The keys and the setting must change atomically.
-		table = p.addWhole(c.table, fsm.ActionRestore, c.after)
+		table = p.addReplacement(c.table, fsm.ActionRestore, c.after)
 		p.Read(c.table)
 	case c.before != nil && changed.total() == 0:
 		table = p.addEdit(c.table, noChanges)
 	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
-		table = p.addWhole(c.table, c.action, c.after)
+		table = p.addReplacement(c.table, c.action, c.after)
 		table.changes = changes
-		table.stored = c.items
+		table.writtenKeys = c.items
 		table.merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
 		if !c.isAbsolute {
@@ -72,7 +72,7 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 			table.after = c.after
 		}
 		if p.attempt != afterConflict {
-			p.readPermanent(c.table)
+			p.dependOnPermanent(c.table)
 		}
 	}
 	return table, changed, nil
@@ -110,7 +110,7 @@ func (p *Plan) readReplaced(c content) {
 	if c.before == nil {
 		p.Read(c.table)
 	} else {
-		p.readText(c.table)
+		p.dependOnText(c.table)
 	}
 }
 

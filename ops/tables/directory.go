@@ -162,7 +162,7 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 
 	table.limits = newImportLimits(file.Options, before, file.loaded, changed)
 	if before.HasMetadata() {
-		p.readPermanent(file.Table) // Bans that come and go must not starve the commit.
+		p.dependOnPermanent(file.Table) // Bans that come and go must not starve the commit.
 	} else {
 		p.Read(file.Table)
 	}

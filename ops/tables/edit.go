@@ -84,7 +84,7 @@ func (op *EditEntries) plan(p *Plan) error {
 			before := table.Item(edit.Key)
 			changes[i] = fsm.NewChange(edit.Key, before, edit.apply(before, edit.Value))
 			if changes[i].IsEmpty() {
-				p.readKey(name, edit.Key) // The key must still need no write when the others get theirs.
+				p.dependOnKey(name, edit.Key) // The key must still need no write when the others get theirs.
 			}
 		}
 		p.addEdit(name, slices.Values(changes))

@@ -104,6 +104,15 @@ type Result struct {
 	Restored []RestoredTable // LoadSnapshot
 }
 
+// setIndex records the index of the commit, which the result of each kind of operation repeats.
+func (r *Result) setIndex(index uint64) {
+	r.Index = index
+	r.Replaced.Index = index
+	r.Undone.Index = index
+	r.Applied.Index = index
+	r.Import.Version = index
+}
+
 // Execute carries out an operation atomically. If the check refuses the plan, the result describes the refused change.
 func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (Result, error) {
 	if err := op.validate(); err != nil {
@@ -114,7 +123,7 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 			return Result{}, err
 		}
 	}
-	opts.If = IfAll(n.preconditionIn(op), opts.If)
+	opts.If = IfAll(preconditionOf(op), opts.If)
 	e := execution{node: n, op: op, opts: opts}
 
 	// The tables of this node are usually current, so a small change first does without the round trip of a barrier.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -44,13 +43,17 @@ func (op *ImportTable) Targets() []Target {
 	return tableTargets(op.Table)
 }
 
-func (op *ImportTable) validate() error {
+func (op *ImportTable) setDefaults() {
 	if op.Options.Type == "" {
 		op.Options.Type = dict.TypeHash
 	}
 	if op.Options.Way == fsm.WayUnknown {
 		op.Options.Way = fsm.WayImport
 	}
+}
+
+func (op *ImportTable) validate() error {
+	op.setDefaults()
 	if err := dict.CheckTableName(op.Table); err != nil {
 		return err
 	}
@@ -71,7 +74,7 @@ func (op *ImportTable) validate() error {
 	return nil
 }
 
-// load reads the entries and checks that they suit the type of the table.
+// load reads the entries and checks them. If the table already has entries with Options.Digest, it takes those and reads nothing.
 func (op *ImportTable) load(ctx context.Context, n Node) error {
 	entries := op.Entries
 	op.Entries = nil // releases the caller's copy of a large table
@@ -105,6 +108,7 @@ func (op *ImportTable) checkLoaded(n Node) error {
 
 // findKnownEntries returns the permanent entries of the table if they have Options.Digest, and otherwise nil.
 func (op *ImportTable) findKnownEntries(ctx context.Context, n Node) (*packed.Table, error) {
+	// A caller that is limited to some domains must not learn whether it has guessed the digest of the whole table.
 	if op.Options.Digest == "" || n.hasDomains() {
 		return nil, nil
 	}
@@ -124,6 +128,7 @@ func (op *ImportTable) findKnownEntries(ctx context.Context, n Node) (*packed.Ta
 
 func (op *ImportTable) plan(p *Plan) error {
 	opts := op.Options
+	// before is nil if the table does not exist.
 	before, err := p.node.partWithin(op.Table, p.Peek(op.Table))
 	if err != nil {
 		return err
@@ -144,9 +149,11 @@ func (op *ImportTable) plan(p *Plan) error {
 	}
 	table.limits = newImportLimits(opts, before, op.loaded, changed)
 	p.result.Import.NoUTF8 = opts.NoUTF8
+
+	// The caller wants a new version even of an unchanged table, and a commit needs something to write.
 	if opts.NewVersion && !table.writes() && opts.Type == dict.TypeHash {
-		table.stored = firstEntryAgain(before)
-		p.readPermanent(op.Table)
+		table.writtenKeys = firstEntryAgain(before)
+		p.dependOnPermanent(op.Table)
 	}
 	p.finishImport(op.Table, op.loaded)
 	p.release = func() { op.loaded = nil }
@@ -160,116 +167,4 @@ func firstEntryAgain(table *fsm.Table) iter.Seq[fsm.Change] {
 		return noChanges
 	}
 	return slices.Values([]fsm.Change{fsm.NewChange(key, table.Item(key), table.Item(key))})
-}
-
-// contentFor returns what the import makes of a table, which is nil if it does not exist.
-func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, error) {
-	imported := op.withEntries(before)
-	editor := imported.EditItems()
-	if before != nil && before.Type == dict.TypeCIDR && imported != before {
-		keepRuleNotes(editor, imported, before)
-	}
-	if op.hasAllNotes && imported.Type == dict.TypeHash {
-		op.removeOtherNotes(editor, imported)
-	}
-	values := op.loaded.Len()
-	// If a file repeats a key, its first line counts.
-	for _, annotation := range slices.Backward(op.Options.Annotations) {
-		if annotation.Value != nil {
-			values++
-		}
-		item := editor.Item(annotation.Key)
-		annotated := annotation.Apply(item)
-		if !annotated.Equal(item) && (annotation.Value == nil || annotation.Expires.After(now)) {
-			editor.Set(annotation.Key, annotated)
-		}
-	}
-	for _, key := range op.Options.Keep {
-		editor.Set(key, before.Item(key))
-	}
-	if op.step != nil && op.step.Temporary != nil {
-		changes, err := op.step.temporaryChanges(imported, now)
-		if err != nil {
-			return content{}, err
-		}
-		for _, change := range changes {
-			editor.Set(change.Key, change.NewItem())
-		}
-		values += op.step.Temporary.Len()
-	}
-	if err := op.keepNewerValues(editor, before); err != nil {
-		return content{}, err
-	}
-
-	after := editor.Table()
-	wanted := content{
-		table:      op.Table,
-		before:     before,
-		after:      after,
-		values:     values,
-		action:     fsm.ActionImport,
-		items:      fsm.DiffMetadata(imported, after),
-		isAbsolute: len(op.Options.Keep) == 0 && op.ReadAt == nil,
-	}
-	if op.Options.Merge && before == nil {
-		wanted.isAbsolute = false // It must not replace a table that somebody else has created meanwhile.
-	} else if op.Options.Merge {
-		wanted.action = fsm.ActionMerge
-		wanted.merged = op.loaded
-	}
-	return wanted, nil
-}
-
-// removeOtherNotes removes the notes of the permanent values that have no annotation. editor edits the imported table.
-func (op *ImportTable) removeOtherNotes(editor *fsm.ItemEditor, imported *fsm.Table) {
-	if !imported.HasMetadata() {
-		return
-	}
-	isNoted := make(map[string]bool, len(op.Options.Annotations))
-	for _, annotation := range op.Options.Annotations {
-		if annotation.Value == nil {
-			isNoted[string(annotation.Key)] = true
-		}
-	}
-	for key, item := range imported.AnnotatedItems() {
-		if item.Permanent.Note != "" && !isNoted[string(key)] {
-			item.Permanent.Note = ""
-			editor.Set(key, item)
-		}
-	}
-}
-
-// withEntries returns a table as the state machine leaves it after an import of the bare entries. before may be nil.
-func (op *ImportTable) withEntries(before *fsm.Table) *fsm.Table {
-	var imported *fsm.Table
-	switch {
-	case before == nil || before.Type != op.Options.Type:
-		imported = fsm.DraftTable(op.loaded, op.Options.Type, dict.Settings{})
-	case op.Options.Merge:
-		imported = before.DraftMerge(op.loaded)
-	case before.Type == dict.TypeCIDR && op.step == nil && before.Permanent().Digest() == op.loaded.Digest():
-		return before // The text is the table's own export.
-	default:
-		imported = before.Reimported(op.loaded)
-	}
-	imported.Settings.NoUTF8 = !dict.IsPattern(imported.Type) && op.Options.TakesBytes(imported.Settings)
-	return imported
-}
-
-// keepNewerValues implements ReadAt. The rules of a pattern table are not independent of each other, so a newer text is an error.
-func (op *ImportTable) keepNewerValues(editor *fsm.ItemEditor, before *fsm.Table) error {
-	if op.ReadAt == nil || before == nil {
-		return nil
-	}
-	read, existed := op.ReadAt.Table(op.Table)
-	if !existed || dict.IsPattern(before.Type) || read.Type != before.Type {
-		return changedUnless(read.TextSignature() == before.TextSignature(), op.Table)
-	}
-	if read.Version == before.Version {
-		return nil
-	}
-	for newer := range fsm.Diff(read.Permanent(), before.Permanent()) {
-		editor.Set(newer.Key, before.Item(newer.Key))
-	}
-	return nil
 }

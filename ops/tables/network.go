@@ -115,7 +115,7 @@ func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.stored = p.storedNetwork(name, change)
+	table.writtenKeys = p.storedNetwork(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.
@@ -132,11 +132,11 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 	editor := before.WithText(lines).EditItems()
 	editor.Set(change.Key, withoutText(change.NewItem()))
 
-	table := p.addWhole(name, fsm.ActionText, editor.Table())
+	table := p.addReplacement(name, fsm.ActionText, editor.Table())
 	table.changes = slices.Values([]fsm.Change{change})
-	table.stored = p.storedNetwork(name, change)
-	p.readText(name)
-	p.readKey(name, change.Key)
+	table.writtenKeys = p.storedNetwork(name, change)
+	p.dependOnText(name)
+	p.dependOnKey(name, change.Key)
 	return nil
 }
 

@@ -10,62 +10,74 @@ import (
 )
 
 // A Plan is the effect that an operation will have if it is committed. It says for each table which keys get which items, and what
-// that decision rests on. Previews, counts, checks and the commit all use the same plan.
+// that decision depends on. Previews, counts, checks and the commit all use the same plan.
 //
-// Invariant: a plan is committed only while everything is unchanged that was read through it. A read that is wider than necessary
-// makes the plan conflict with unrelated writers, so a check should use Peek if it only informs.
+// An item is all that a table has for one key: a permanent value, a temporary value that covers it until it expires, and their notes.
+//
+// Invariant: the commit fails with a conflict if anything that the plan depends on has changed. Whoever decides something from a table
+// must therefore call Read or a dependOn method. A dependency that is wider than necessary makes the plan conflict with unrelated
+// writers, so a check that only informs uses Peek.
 type Plan struct {
 	// Tables lists the tables that the operation writes to.
 	Tables []*TableChange
 
-	// Forced is true if the request asks to override the safety limits, or restores content that
-	// was accepted before.
+	// Forced is true if the request asks to override the safety limits, or restores content that was accepted before.
 	Forced bool
 
-	// These are the inputs of the plan.
+	planInputs
+	commitOptions
+
+	dependencies map[string]*dependency // by table name
+	result       Result                 // completed by commit
+}
+
+// planInputs is what a plan is made from. It never changes.
+type planInputs struct {
 	node          Node
 	state         *fsm.State
 	now           time.Time
 	attempt       attemptKind
 	isConditional bool // the caller has a Precondition
+}
 
-	reads  map[string]*reads // by table name
-	way    fsm.Way
-	result Result // completed by commit
+// commitOptions is what the plan method of an operation may set besides the tables. The fields are independent of each other, except that
+// command excludes dropsOthers.
+type commitOptions struct {
+	way fsm.Way // how the history says that the change was made
 
-	command     fsm.Body // if not nil, it is committed instead of Tables, which then only describe it
-	dropsOthers bool     // the commit drops every table that it does not restore
+	// command, if not nil, is committed instead of Plan.Tables, which then only describe it. It serves the changes that are not about
+	// entries, such as a rename.
+	command fsm.Body
 
-	// release, if not nil, is called when no further attempt can follow. It lets go of the operation's entries, so that they are
-	// freed while they are sent.
+	// dropsOthers makes the restore of a snapshot drop every table that it lacks.
+	dropsOthers bool
+
+	// release, if not nil, is called when no further attempt can follow. It lets go of the operation's own reference to its entries.
 	release func()
 
 	// finish, if not nil, completes the operation once the tables are as planned.
 	finish func(ctx context.Context) error
 }
 
-// reads says what a plan has read of one table.
-type reads struct {
-	version   bool // everything, including whether the table exists
-	permanent bool // all permanent values
-	text      bool // the text of a pattern table
-	keys      [][]byte
+// A dependency says which parts of one table must be unchanged at the commit.
+type dependency struct {
+	wholeTable bool     // everything, including whether the table exists; the other fields then do not matter
+	permanent  bool     // all permanent values
+	text       bool     // the rules of a pattern table, without the networks that were put into it one by one
+	keys       [][]byte // the items of these keys
 }
 
 func newPlan(node Node, attempt attemptKind) *Plan {
 	return &Plan{
-		node:    node,
-		state:   node.FSM().State(),
-		now:     node.Now(),
-		attempt: attempt,
-		reads:   map[string]*reads{},
-		way:     fsm.WayCommand,
+		planInputs:    planInputs{node: node, state: node.FSM().State(), now: node.Now(), attempt: attempt},
+		commitOptions: commitOptions{way: fsm.WayCommand},
+		dependencies:  map[string]*dependency{},
 	}
 }
 
 // Read returns any table as it is before the change, or nil if it does not exist. Any change of that table then outdates the plan.
 func (p *Plan) Read(name string) *fsm.Table {
-	p.readsOf(name).version = true
+	p.dependencyOn(name).wholeTable = true
 	return p.Peek(name)
 }
 
@@ -75,27 +87,25 @@ func (p *Plan) Peek(name string) *fsm.Table {
 	return table
 }
 
-// readPermanent makes the commit depend on the permanent values of a table.
-func (p *Plan) readPermanent(name string) {
-	p.readsOf(name).permanent = true
+func (p *Plan) dependOnPermanent(name string) {
+	p.dependencyOn(name).permanent = true
 }
 
-// readText makes the commit depend on the text of a pattern table, but not on its single networks.
-func (p *Plan) readText(name string) {
-	p.readsOf(name).text = true
+func (p *Plan) dependOnText(name string) {
+	p.dependencyOn(name).text = true
 }
 
-// readKey makes the commit depend on the item of one key. The keys that a plan writes need no such call.
-func (p *Plan) readKey(name string, key []byte) {
-	reads := p.readsOf(name)
-	reads.keys = append(reads.keys, key)
+// dependOnKey is needed only for a key that the plan does not write. The commit checks the others anyway.
+func (p *Plan) dependOnKey(name string, key []byte) {
+	dependency := p.dependencyOn(name)
+	dependency.keys = append(dependency.keys, key)
 }
 
-func (p *Plan) readsOf(name string) *reads {
-	if p.reads[name] == nil {
-		p.reads[name] = &reads{}
+func (p *Plan) dependencyOn(name string) *dependency {
+	if p.dependencies[name] == nil {
+		p.dependencies[name] = &dependency{}
 	}
-	return p.reads[name]
+	return p.dependencies[name]
 }
 
 // Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
@@ -128,8 +138,10 @@ func (p *Plan) writes() bool {
 	return slices.ContainsFunc(p.Tables, (*TableChange).writes)
 }
 
-// addEdit adds the change of some keys of an existing table. changes must ascend by key, and be safe to iterate more than once. A
-// change without effect is left out, except that a cache gets the write, because that renews its entry.
+// addEdit adds the change of some keys of a table, which must exist. changes must ascend by key, and be safe to iterate more than once.
+//
+// People are shown only the changes that have an effect, and normally only those are written. A cache is also sent a value that it already
+// has, because writing it renews the entry.
 func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
 	table := &TableChange{
 		Name:    name,
@@ -137,26 +149,27 @@ func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
 		action:  fsm.ActionEdit,
 		changes: filter(changes, isEffective),
 	}
-	table.stored = table.changes
+	table.writtenKeys = table.changes
 	if p.Peek(name).Settings.IsCache() {
-		table.stored = filter(changes, func(change fsm.Change) bool { return change.New != nil || isEffective(change) })
+		table.writtenKeys = filter(changes, func(change fsm.Change) bool { return change.New != nil || isEffective(change) })
 	}
 	p.Tables = append(p.Tables, table)
 	return table
 }
 
-// addWhole adds a change that makes a table equal to after. Nil stands for no table.
-func (p *Plan) addWhole(name string, action fsm.Action, after *fsm.Table) *TableChange {
+// addReplacement adds a change that makes a table equal to after. Nil stands for no table. It adds no dependency, so a caller
+// that has derived after from the current table must do that.
+func (p *Plan) addReplacement(name string, action fsm.Action, after *fsm.Table) *TableChange {
 	before := p.Peek(name)
 	table := &TableChange{
-		Name:       name,
-		Creates:    before == nil,
-		Structural: true,
-		plan:       p,
-		action:     action,
-		changes:    changesBetween(before, after),
-		stored:     noChanges,
-		after:      after,
+		Name:        name,
+		Creates:     before == nil,
+		Structural:  true,
+		plan:        p,
+		action:      action,
+		changes:     changesBetween(before, after),
+		writtenKeys: noChanges,
+		after:       after,
 	}
 	p.Tables = append(p.Tables, table)
 	return table

@@ -17,9 +17,9 @@ import (
 // reads through the plan, so it still holds when that is committed.
 type Precondition func(*Plan) error
 
-// IfAll returns the Precondition that each of some others holds. It ignores those that are nil, and returns nil if all are.
+// IfAll combines preconditions. It ignores those that are nil, and returns nil if all are.
 func IfAll(preconditions ...Precondition) Precondition {
-	preconditions = slices.DeleteFunc(preconditions, func(precondition Precondition) bool { return precondition == nil })
+	preconditions = slices.DeleteFunc(slices.Clone(preconditions), func(precondition Precondition) bool { return precondition == nil })
 	if len(preconditions) == 0 {
 		return nil
 	}
@@ -33,30 +33,30 @@ func IfAll(preconditions ...Precondition) Precondition {
 	}
 }
 
-// IfEntry returns the Precondition that holds accepts the item of a folded key, or of a network.
-func IfEntry(table string, key []byte, holds func(dict.Item) bool) Precondition {
+// IfEntry returns a Precondition on one folded key or network. It holds if accept returns true for the current item.
+func IfEntry(table string, key []byte, accept func(dict.Item) bool) Precondition {
 	return func(p *Plan) error {
 		current := p.Peek(table)
-		p.readKey(table, itemKey(current, key))
+		p.dependOnKey(table, itemKey(current, key))
 		if current != nil && current.Type == dict.TypeCIDR {
-			p.readText(table)
+			p.dependOnText(table)
 		}
-		if !holds(itemOf(current, key)) {
+		if !accept(itemOf(current, key)) {
 			return fmt.Errorf("table %s, key %.200q: %w", table, key, ErrChanged)
 		}
 		return nil
 	}
 }
 
-// IfContent returns the Precondition that holds accepts the digest of the caller's part of a table. The digest is that of
-// fsm.TableInfo, or empty if there is no table.
-func IfContent(table string, holds func(digest string) bool) Precondition {
+// IfContent returns a Precondition on a whole table. It holds if accept returns true for the digest in fsm.TableInfo, which is empty if
+// there is no table. For a caller that is limited to some domains, the digest covers only their keys.
+func IfContent(table string, accept func(digest string) bool) Precondition {
 	return func(p *Plan) error {
 		digest := ""
 		if current := p.Read(table); current != nil {
 			digest = p.node.PartDigest(table, current).String()
 		}
-		return changedUnless(holds(digest), table)
+		return changedUnless(accept(digest), table)
 	}
 }
 
@@ -68,7 +68,7 @@ func IfPreview(digest string) Precondition {
 	}
 	return func(p *Plan) error {
 		for _, table := range p.Tables {
-			table.Changes()
+			table.dependOnChanges()
 		}
 		if PreviewDigest(p.Preview()) != digest {
 			return fmt.Errorf("an entry of the preview: %w", ErrChanged)
@@ -83,12 +83,12 @@ func PreviewDigest(preview iter.Seq2[string, fsm.Change]) string {
 	var encoded []byte
 	for table, change := range preview {
 		// A duration gives another expiry each time that it is resolved, and a new network another rank.
-		next := change.NewItem()
-		next.Expires = time.Unix(0, 0)
-		next.Permanent.Rank = 0
-		next.Temporary.Rank = 0
+		normalized := change.NewItem()
+		normalized.Expires = time.Unix(0, 0)
+		normalized.Permanent.Rank = 0
+		normalized.Temporary.Rank = 0
 		encoded = encoded[:0]
-		for _, part := range [][]byte{[]byte(table), change.Key, change.OldItem().Encode(), next.Encode()} {
+		for _, part := range [][]byte{[]byte(table), change.Key, change.OldItem().Encode(), normalized.Encode()} {
 			encoded = binary.AppendUvarint(encoded, uint64(len(part)))
 			encoded = append(encoded, part...)
 		}
@@ -97,8 +97,8 @@ func PreviewDigest(preview iter.Seq2[string, fsm.Change]) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
-// IfNoChangeSince returns the Precondition that no change of a table after a raft index is one that matters. It fails if the history
-// does not reach back that far. Unlike the others, it is verified only when the plan is made.
+// IfNoChangeSince returns a Precondition on the history of a table after a raft index. It fails if matters returns true for one of those
+// changes, or if the history does not reach back that far. Unlike the others, it is verified only when the plan is made.
 func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Precondition {
 	return func(p *Plan) error {
 		if versionOf(p.Peek(table)) <= index {
@@ -113,8 +113,9 @@ func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Preco
 	}
 }
 
-// preconditionIn translates the fields with which the operations can also state a precondition.
-func (n Node) preconditionIn(op Operation) Precondition {
+// preconditionOf translates the fields with which released operations state their preconditions. New operations have no such fields, and
+// use ExecuteOptions.If.
+func preconditionOf(op Operation) Precondition {
 	var all []Precondition
 	switch op := op.(type) {
 	case *WriteEntry:
@@ -153,15 +154,22 @@ func (o ImportOptions) preconditions(table string) []Precondition {
 		})
 	}
 	if o.IfDigest != "" {
-		all = append(all, func(p *Plan) error {
-			if current := p.Peek(table); current != nil && current.Permanent().Digest().String() == o.IfDigest {
-				p.readPermanent(table)
-				return nil
-			}
-			return IfContent(table, func(digest string) bool { return digest == o.IfDigest })(p)
-		})
+		all = append(all, ifDigest(table, o.IfDigest))
 	}
 	return all
+}
+
+// ifDigest accepts two digests, because a client has the one of the table's metadata, or computes that of an export. An export has only
+// the permanent values.
+func ifDigest(table, wanted string) Precondition {
+	return func(p *Plan) error {
+		current := p.Peek(table)
+		if current != nil && current.Permanent().Digest().String() == wanted {
+			p.dependOnPermanent(table)
+			return nil
+		}
+		return IfContent(table, func(digest string) bool { return digest == wanted })(p)
+	}
 }
 
 func changedUnless(holds bool, table string) error {

@@ -10,35 +10,14 @@ import (
 
 // This file expresses a plan as an fsm.StageCommit, which every release can apply. Its only condition is the version of a table.
 
-// oldestStage returns commands for the plan that as many releases as possible can apply. They conflict with every concurrent write.
-func (p *Plan) oldestStage() (*stage, error) {
-	for _, table := range p.Tables {
-		p.Read(table.Name)
-	}
-	// The history of a difference does not say that its entries belong to one command, which an undo needs to know.
-	if p.isDifference() && (p.way != fsm.WayCommand || count(p.Tables[0].stored).total() == 1) {
-		return p.differenceStage()
-	}
-	if p.mixesActions() {
-		return p.wholeStage(), nil
-	}
-	return p.newStage()
-}
-
-// isDifference reports whether the plan edits one known version of one hash table.
-func (p *Plan) isDifference() bool {
-	table := p.Tables[0]
-	return len(p.Tables) == 1 && table.action == fsm.ActionEdit && p.readsOf(table.Name).version && p.Peek(table.Name).Type == dict.TypeHash
-}
-
-// differenceStage returns the commands for a plan for which isDifference holds.
+// differenceStage returns the commands for formDifference.
 func (p *Plan) differenceStage() (*stage, error) {
 	table := p.Tables[0]
-	keys, err := table.packStored()
+	keys, err := table.packWrittenKeys()
 	if err != nil {
 		return nil, err
 	}
-	stage := newStage(p.versionsRead())
+	stage := newStage(p.requiredVersions())
 	stage.parts = []part{{table: table.Name, typ: dict.TypeHash, entries: keys.written, items: keys.items}}
 	if keys.removed.Len() > 0 {
 		stage.parts = append(stage.parts, part{table: table.Name, typ: dict.TypeHash, entries: keys.removed})
@@ -48,9 +27,9 @@ func (p *Plan) differenceStage() (*stage, error) {
 	return stage, nil
 }
 
-// wholeStage returns commands that send all entries of the plan's tables. The plan must have no narrow reads.
+// wholeStage returns the commands for formWhole. The plan must have no narrow conditions.
 func (p *Plan) wholeStage() *stage {
-	stage := newStage(p.versionsRead())
+	stage := newStage(p.requiredVersions())
 	commit := &fsm.StageCommit{ID: stage.id, DropOthers: p.dropsOthers}
 	stage.final = commit
 

@@ -70,7 +70,7 @@ func (op *renewEntries) plan(p *Plan) error {
 	p.way = op.way
 	p.addEdit(op.table, slices.Values(rewrites))
 	if p.attempt != afterConflict {
-		p.readPermanent(op.table)
+		p.dependOnPermanent(op.table)
 	}
 	return nil
 }

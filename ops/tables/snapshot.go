@@ -132,7 +132,7 @@ type RestoredTable struct {
 //
 // The commit does not depend on the counts. Postfix writes to its caches all the time, so such a restore might never be committed.
 func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
-	table := p.addWhole(name, fsm.ActionRestore, content)
+	table := p.addReplacement(name, fsm.ActionRestore, content)
 	changed := count(table.changes)
 	p.result.Restored = append(p.result.Restored, RestoredTable{
 		Table:   name,

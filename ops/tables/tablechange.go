@@ -25,12 +25,12 @@ type TableChange struct {
 	// changes are the entries that differ, as people know them. For the text of a pattern table they are lines.
 	changes iter.Seq[fsm.Change]
 
-	// The commit carries out action with the entries of after, and then gives the keys in stored their new items. For an edit,
+	// The commit carries out action with the entries of after, and then gives the keys in writtenKeys their new items. For an edit,
 	// after may be nil. For any other action, nil means that the table will not exist.
-	action fsm.Action
-	after  *fsm.Table
-	stored iter.Seq[fsm.Change]
-	merged *packed.Table // the entries for fsm.ActionMerge
+	action      fsm.Action
+	after       *fsm.Table
+	writtenKeys iter.Seq[fsm.Change]
+	merged      *packed.Table // the entries for fsm.ActionMerge
 
 	// isBlind is true for the write of one bare value that does not depend on the key's item.
 	isBlind bool
@@ -45,7 +45,7 @@ func (t *TableChange) After() *fsm.Table {
 		return t.after
 	}
 	editor := t.plan.Peek(t.Name).EditItems()
-	for change := range t.stored {
+	for change := range t.writtenKeys {
 		editor.Set(change.Key, change.NewItem())
 	}
 	return editor.Table()
@@ -54,17 +54,22 @@ func (t *TableChange) After() *fsm.Table {
 // Changes yields each key that the change modifies, with its old and new value. It makes the commit depend on all that decides which
 // keys those are.
 func (t *TableChange) Changes() iter.Seq[fsm.Change] {
+	t.dependOnChanges()
+	return t.changes
+}
+
+// dependOnChanges makes the commit depend on all that decides which keys the change modifies.
+func (t *TableChange) dependOnChanges() {
 	switch t.action {
 	case fsm.ActionEdit:
 		t.isBlind = false
 	case fsm.ActionImport, fsm.ActionMerge:
-		t.plan.readPermanent(t.Name)
+		t.plan.dependOnPermanent(t.Name)
 	case fsm.ActionText:
-		t.plan.readText(t.Name)
+		t.plan.dependOnText(t.Name)
 	default:
 		t.plan.Read(t.Name)
 	}
-	return t.changes
 }
 
 // PeekChanges is like Changes, but adds no condition to the commit, and omits the writes that change no answer to a lookup.
@@ -116,7 +121,7 @@ func (t *TableChange) changesAnything() bool {
 
 // writes reports whether the commit has anything to do for the table.
 func (t *TableChange) writes() bool {
-	return t.action != fsm.ActionEdit || hasAny(t.stored)
+	return t.action != fsm.ActionEdit || hasAny(t.writtenKeys)
 }
 
 // newRules returns the table after the change if that has other rules to compile, and otherwise nil.
@@ -147,7 +152,7 @@ func (e Effect) EntriesBefore() int {
 // Inspect returns the effect of the change on the current content of the table. It makes the commit depend on the table's permanent
 // values.
 func (t *TableChange) Inspect() Effect {
-	t.plan.readPermanent(t.Name)
+	t.plan.dependOnPermanent(t.Name)
 	counts := count(t.Changes())
 	return Effect{
 		Before:  t.plan.Peek(t.Name),

@@ -153,26 +153,26 @@ func (p tablePart) planRevert(plan *Plan) {
 	if !p.isStructural() {
 		plan.addEdit(p.name, p.reverts(plan.now))
 		if p.isWhole() && plan.attempt != afterConflict {
-			plan.readPermanent(p.name) // This spares a large change the conditions of its keys.
+			plan.dependOnPermanent(p.name) // This spares a large change the conditions of its keys.
 		}
 		return
 	}
 
 	plan.Forced = true
 	if p.before() == nil {
-		plan.addWhole(p.name, fsm.ActionDrop, nil)
+		plan.addReplacement(p.name, fsm.ActionDrop, nil)
 		plan.Read(p.name)
 		return
 	}
 	after := p.revertedTable(plan.now)
 	if p.current == nil || p.current.Type != after.Type || !dict.IsPattern(after.Type) {
-		plan.addWhole(p.name, fsm.ActionRestore, after)
+		plan.addReplacement(p.name, fsm.ActionRestore, after)
 		plan.Read(p.name)
 		return
 	}
-	table := plan.addWhole(p.name, fsm.ActionText, after)
-	table.stored = fsm.DiffMetadata(p.current, after)
-	plan.readText(p.name)
+	table := plan.addReplacement(p.name, fsm.ActionText, after)
+	table.writtenKeys = fsm.DiffMetadata(p.current, after)
+	plan.dependOnText(p.name)
 }
 
 // reverts yields the changes that revert the entries which have not been modified again, ordered by key.

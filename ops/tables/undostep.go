@@ -76,7 +76,7 @@ func (op *UndoChange) plan(p *Plan) error {
 	if op.canRestore(p, parts, undone.Entries) {
 		p.Forced = true
 		for _, part := range parts {
-			p.addWhole(part.name, fsm.ActionRestore, part.before())
+			p.addReplacement(part.name, fsm.ActionRestore, part.before())
 			p.Read(part.name)
 		}
 		return nil

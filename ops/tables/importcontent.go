@@ -1,0 +1,172 @@
+package tables
+
+import (
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// This file computes the table that an import wants. In all its functions, before is the current table, or nil if there is none. The
+// methods Item, TextSignature and HasMetadata treat a nil table as empty.
+
+// contentFor returns what the import makes of a table. Each step overrides those before it:
+//
+//  1. The entries become the permanent values.
+//  2. Notes that the new content has no place for are kept or removed.
+//  3. The annotations set notes and temporary values.
+//  4. The keys in Options.Keep get their current items back.
+//  5. The temporary values of another cluster are copied.
+//  6. The keys that were written since ReadAt get their current items back.
+func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, error) {
+	imported := before
+	if !op.isOwnExport(before) {
+		imported = op.withPermanentValues(before)
+	}
+
+	editor := imported.EditItems()
+	op.adjustNotes(editor, imported, before)
+	op.annotate(editor, now)
+	for _, key := range op.Options.Keep {
+		editor.Set(key, before.Item(key))
+	}
+	if err := op.copyTemporaryValues(editor, imported, now); err != nil {
+		return content{}, err
+	}
+	if err := op.keepNewerValues(editor, before); err != nil {
+		return content{}, err
+	}
+	after := editor.Table()
+
+	wanted := content{
+		table:      op.Table,
+		before:     before,
+		after:      after,
+		values:     op.valueCount(),
+		action:     fsm.ActionImport,
+		items:      fsm.DiffMetadata(imported, after),
+		isAbsolute: !op.dependsOnCurrentValues(before),
+	}
+	if op.Options.Merge && before != nil {
+		wanted.action = fsm.ActionMerge
+		wanted.merged = op.loaded
+	}
+	return wanted, nil
+}
+
+// isOwnExport reports whether the entries are an unchanged export of a cidr table. Importing it would needlessly turn the networks that
+// were put one by one into lines of the text.
+func (op *ImportTable) isOwnExport(before *fsm.Table) bool {
+	if before == nil || before.Type != dict.TypeCIDR || op.Options.Type != dict.TypeCIDR || op.step != nil {
+		return false
+	}
+	return before.Permanent().Digest() == op.loaded.Digest()
+}
+
+// withPermanentValues returns the table as the state machine leaves it after an import of the bare entries.
+func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
+	var imported *fsm.Table
+	switch {
+	case before == nil || before.Type != op.Options.Type:
+		imported = fsm.DraftTable(op.loaded, op.Options.Type, dict.Settings{})
+	case op.Options.Merge:
+		imported = before.DraftMerge(op.loaded)
+	default:
+		imported = before.Reimported(op.loaded)
+	}
+	imported.Settings.NoUTF8 = !dict.IsPattern(imported.Type) && op.Options.TakesBytes(imported.Settings)
+	return imported
+}
+
+// adjustNotes carries the notes of a cidr table over to its new text, or removes those that a complete file no longer has.
+func (op *ImportTable) adjustNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
+	if before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before) {
+		keepRuleNotes(editor, imported, before)
+	}
+	if op.hasAllNotes && imported.Type == dict.TypeHash {
+		op.removeOtherNotes(editor, imported)
+	}
+}
+
+// removeOtherNotes removes the notes of the permanent values that have no annotation. editor edits the imported table.
+func (op *ImportTable) removeOtherNotes(editor *fsm.ItemEditor, imported *fsm.Table) {
+	if !imported.HasMetadata() {
+		return
+	}
+	isNoted := make(map[string]bool, len(op.Options.Annotations))
+	for _, annotation := range op.Options.Annotations {
+		if annotation.Value == nil {
+			isNoted[string(annotation.Key)] = true
+		}
+	}
+	for key, item := range imported.AnnotatedItems() {
+		if item.Permanent.Note != "" && !isNoted[string(key)] {
+			item.Permanent.Note = ""
+			editor.Set(key, item)
+		}
+	}
+}
+
+// annotate applies the annotations backwards, so that the first line of a repeated key counts. It skips values that have already expired.
+func (op *ImportTable) annotate(editor *fsm.ItemEditor, now time.Time) {
+	for _, annotation := range slices.Backward(op.Options.Annotations) {
+		hasExpired := annotation.Value != nil && !annotation.Expires.After(now)
+		item := editor.Item(annotation.Key)
+		if annotated := annotation.Apply(item); !hasExpired && !annotated.Equal(item) {
+			editor.Set(annotation.Key, annotated)
+		}
+	}
+}
+
+func (op *ImportTable) copyTemporaryValues(editor *fsm.ItemEditor, imported *fsm.Table, now time.Time) error {
+	if op.step == nil || op.step.Temporary == nil {
+		return nil
+	}
+	changes, err := op.step.temporaryChanges(imported, now)
+	if err != nil {
+		return err
+	}
+	for _, change := range changes {
+		editor.Set(change.Key, change.NewItem())
+	}
+	return nil
+}
+
+// keepNewerValues implements ReadAt. The rules of a pattern table are not independent of each other, so a newer text is an error.
+func (op *ImportTable) keepNewerValues(editor *fsm.ItemEditor, before *fsm.Table) error {
+	if op.ReadAt == nil || before == nil {
+		return nil
+	}
+	atRead, existed := op.ReadAt.Table(op.Table)
+	if !existed || dict.IsPattern(before.Type) || atRead.Type != before.Type {
+		return changedUnless(atRead.TextSignature() == before.TextSignature(), op.Table)
+	}
+	if atRead.Version == before.Version {
+		return nil
+	}
+	for newer := range fsm.Diff(atRead.Permanent(), before.Permanent()) {
+		editor.Set(newer.Key, before.Item(newer.Key))
+	}
+	return nil
+}
+
+// valueCount returns how many permanent and temporary values the caller has supplied.
+func (op *ImportTable) valueCount() int {
+	count := op.loaded.Len()
+	for _, annotation := range op.Options.Annotations {
+		if annotation.Value != nil {
+			count++
+		}
+	}
+	if op.step != nil && op.step.Temporary != nil {
+		count += op.step.Temporary.Len()
+	}
+	return count
+}
+
+// dependsOnCurrentValues reports whether the wanted table is right only while the permanent values stay as they are. A merge into a
+// missing table, for example, must not replace one that somebody else creates meanwhile.
+func (op *ImportTable) dependsOnCurrentValues(before *fsm.Table) bool {
+	return len(op.Options.Keep) > 0 || op.ReadAt != nil || op.Options.Merge && before == nil
+}
