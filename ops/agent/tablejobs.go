@@ -72,11 +72,7 @@ func (a *agent) runTableJobs(ctx context.Context) {
 			return
 		}
 		settings := a.tableJobs.currentSettings()
-		if a.reloads.RequestFile == "" {
-			a.service.PublishManualReloads(settings.tablesThatNeedReloads())
-		} else {
-			a.service.PublishManualReloads(nil)
-		}
+		a.service.PublishManualReloads(a.manualReloads(settings))
 		mirrors.Reconcile(ctx, settings.mirrorJobs(), a.runMirror)
 		watchers.Reconcile(ctx, settings.watchJobs(), func(ctx context.Context, job watchJob) {
 			warnings, clearWarnings := a.warnings.Scope()
@@ -95,10 +91,13 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 	return jobs
 }
 
-// tablesThatNeedReloads returns the tables that have a mirror which Postfix reads only after a reload.
-func (s *Settings) tablesThatNeedReloads() []string {
+// manualReloads returns the tables with a mirror that takes effect only when an operator reloads Postfix.
+func (a *agent) manualReloads(settings *Settings) []string {
+	if a.reloads.RequestFile != "" {
+		return nil
+	}
 	var tables []string
-	for _, m := range s.mirrors {
+	for _, m := range settings.mirrors {
 		if mirror.NeedsReload(m.target) {
 			tables = append(tables, m.table)
 		}

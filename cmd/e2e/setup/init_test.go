@@ -194,7 +194,7 @@ func TestInit_JoinNamesTheFault(t *testing.T) {
 		{"gossip port", altered(func(i *setup.Invitation) { i.Gossip = closed }), nil, cli.ExitTempFail, "port " + closedPort + " of mx1"},
 		{"own port", good, []string{"--bind", busy.Addr().String()}, cli.ExitConfig, busy.Addr().String()},
 		{"name", good, []string{"--name", "mx1"}, cli.ExitConfig, "the name mx1 is in use"},
-		{"version", altered(func(i *setup.Invitation) { i.Version, i.Level = "9.0.0", 99 }), nil, cli.ExitConfig, "install version 9.0.0"},
+		{"version", altered(func(i *setup.Invitation) { i.Level++ }), nil, cli.ExitConfig, "install version unknown"},
 		{"format", strings.Replace(good, "-1:", "-2:", 1), nil, cli.ExitData, "newer version"},
 		{"secret", altered(func(i *setup.Invitation) { i.Secrets[0] = trust.NewSecret() }), nil, cli.ExitConfig, "does not accept the secret"},
 		{"truncated", good[:len(good)-3], nil, cli.ExitData, "incomplete"},

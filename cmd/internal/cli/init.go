@@ -76,7 +76,7 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 	}
 	if c.noStart {
 		c.warnOfVoters(plan.ExpectedVoters())
-		return c.printWritten(plan.Result())
+		return c.printWritten(plan)
 	}
 
 	patience := initPatience
@@ -164,13 +164,10 @@ func (c *initCommand) warnOfVoters(voters int) {
 	}
 }
 
-func (c *initCommand) printWritten(result setup.Result) error {
-	next := "postraft agent --config " + result.Config
-	if result.Config == setup.ServiceConfig {
-		next = "postraft init"
-	}
+func (c *initCommand) printWritten(plan *setup.Plan) error {
+	result := plan.Result()
 	return c.printResult(result, "%s is configured in %s, with the secret in %s.\nTo start its agent, run: %s",
-		result.Name, result.Config, result.SecretFile, next)
+		result.Name, result.Config, result.SecretFile, plan.StartCommand())
 }
 
 func (c *initCommand) printStarted(result setup.Result) error {

@@ -17,7 +17,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
@@ -255,7 +254,7 @@ func (p *Plan) Result() Result {
 // ExpectedVoters returns how many voters the cluster will have once this node runs, or 0 if that is unknown.
 func (p *Plan) ExpectedVoters() int {
 	invitation := p.request.Invitation
-	if invitation == nil || p.node.dataDir.Has(store.ReadyMark) {
+	if invitation == nil || p.node.isMember() {
 		return 0
 	}
 	voters := 0

@@ -51,6 +51,14 @@ func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error
 	return result, nil
 }
 
+// StartCommand returns the command with which an operator starts the agent after Write.
+func (p *Plan) StartCommand() string {
+	if hasService(p.request.Config) {
+		return "postraft init"
+	}
+	return "postraft agent --config " + p.request.Config
+}
+
 // startAgent makes sure that an agent runs with the current files.
 func (p *Plan) startAgent(ctx context.Context) error {
 	if !hasService(p.request.Config) {
@@ -58,8 +66,7 @@ func (p *Plan) startAgent(ctx context.Context) error {
 			return nil
 		}
 		return api.Errorf(api.Config, "%s is ready, but no systemd service runs an agent with it", p.request.Config).
-			Advise("start \"postraft agent --config %s\", and repeat this command to wait for the cluster; "+
-				"--no-start only writes the files", p.request.Config)
+			Advise("start %q, and repeat this command to wait for the cluster; --no-start only writes the files", p.StartCommand())
 	}
 	if p.changed {
 		if err := restartService(ctx); err != nil {

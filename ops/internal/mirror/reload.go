@@ -28,7 +28,7 @@ const (
 )
 
 // NeedsReload reports whether a Postfix process reads a table of this type only when it starts. postscreen(8) then keeps the old
-// content for ever. Processes notice a changed database, and restart by themselves.
+// content indefinitely. Processes notice a changed database, and restart by themselves.
 func NeedsReload(target dict.Name) bool {
 	return dict.DatabaseSuffix(target.Type) == ""
 }
