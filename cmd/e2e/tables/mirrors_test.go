@@ -50,12 +50,19 @@ func TestMirrors_Kept(t *testing.T) {
 		}
 		return nil
 	})
-	n.OK("table", "create", "virtual")
-	n.OK("put", "virtual", "k", "v 1")
+	// A change warns, because the texthash mirror needs a reload of Postfix.
+	change := func(args ...string) {
+		t.Helper()
+		if r := n.Run(args...); r.Code != 0 {
+			t.Fatalf("%v: %+v", args, r)
+		}
+	}
+	change("table", "create", "virtual")
+	change("put", "virtual", "k", "v 1")
 	query("lmdb:"+lmdb, "k", "v 1")
 	query("texthash:"+text, "k", "v 1")
-	n.OK("put", "virtual", "k", "v 2")
-	n.OK("put", "virtual", "l", "w")
+	change("put", "virtual", "k", "v 2")
+	change("put", "virtual", "l", "w")
 	query("lmdb:"+lmdb, "k", "v 2")
 	query("lmdb:"+lmdb, "l", "w")
 	os.Remove(text)
@@ -82,7 +89,7 @@ func TestMirrors_Kept(t *testing.T) {
 		}
 		return nil
 	})
-	n.OK("table", "drop", "virtual")
+	change("table", "drop", "virtual")
 	testkit.Eventually(t, "a table that was dropped is told", func() error {
 		if got := n.OK("status"); strings.Count(got, "there is no such raft table") != 2 ||
 			!strings.Contains(got, lmdb+" is left unchanged") {
