@@ -47,7 +47,11 @@ func (b *bench) launchAgents(count int) ([]*agent, error) {
 		name := fmt.Sprintf("n%d", i+1)
 		a := &agent{bench: b, name: name, runDir: b.path(name)}
 		a.api = client.New(a.socket("admin.sock"), 2*time.Second)
-		a.args = []string{"agent", "--config", os.DevNull, "--name", name, "--data-dir", b.path(name + "-data"), "--run-dir", a.runDir,
+		config := b.path(name + ".cf") // adopt --apply adds mirrors to it
+		if err := os.WriteFile(config, nil, 0o644); err != nil {
+			return nil, err
+		}
+		a.args = []string{"agent", "--config", config, "--name", name, "--data-dir", b.path(name + "-data"), "--run-dir", a.runDir,
 			"--bind", ports[i], "--gossip", ports[count+i], "--join", strings.Join(ports[count:count+expect], ","),
 			"--bootstrap-expect", fmt.Sprint(expect), "--secret-file", b.path("secret"), "--http", "",
 			"--proxymap-socket", a.socket("proxymap"), "--proxywrite-socket", a.socket("proxywrite"),

@@ -14,6 +14,7 @@ import (
 )
 
 type options struct {
+	runs     int
 	rounds   int
 	time     time.Duration // of each measurement of lookups or updates
 	messages int           // of each measurement of mail
@@ -23,14 +24,27 @@ type options struct {
 // A bench holds the files and processes of one scenario.
 type bench struct {
 	options
-	ctx   context.Context
-	out   io.Writer
-	dir   string
-	atEnd []func() // called when the scenario has ended, the last one first
+	ctx     context.Context
+	out     io.Writer
+	dir     string
+	summary *summary // of all runs of the scenario
+	atEnd   []func() // called when the scenario has ended, the last one first
+}
+
+// repeatScenario runs a scenario as often as the options say, and sums the runs up.
+func repeatScenario(ctx context.Context, s scenario, o options, out io.Writer) error {
+	ofRuns := newSummary()
+	for range o.runs {
+		if err := runScenario(s, &bench{options: o, ctx: ctx, out: out, summary: ofRuns}); err != nil {
+			return err
+		}
+	}
+	ofRuns.print(out)
+	return nil
 }
 
 // runScenario runs a scenario in a directory of its own. The directory is kept if the scenario fails.
-func runScenario(ctx context.Context, s scenario, o options, out io.Writer) error {
+func runScenario(s scenario, b *bench) error {
 	parent := os.Getenv("TMPDIR")
 	if parent == "" {
 		parent = "/var/tmp" // /tmp may be in memory
@@ -39,7 +53,7 @@ func runScenario(ctx context.Context, s scenario, o options, out io.Writer) erro
 	if err != nil {
 		return err
 	}
-	b := &bench{options: o, ctx: ctx, out: out, dir: dir}
+	b.dir = dir
 	err = os.Chmod(dir, 0o755) // Postfix's own user reads there
 	if err == nil {
 		err = s.run(b)
@@ -47,13 +61,22 @@ func runScenario(ctx context.Context, s scenario, o options, out io.Writer) erro
 	for i := len(b.atEnd) - 1; i >= 0; i-- {
 		b.atEnd[i]()
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && b.ctx.Err() == nil {
 		return fmt.Errorf("%w\nFiles and logs are in %s", err, dir)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
 func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }
+
+// writeMainCF writes the configuration for postmap(1) into the scenario's directory.
+func (b *bench) writeMainCF(settings string) error {
+	if err := os.WriteFile(b.path("main.cf"), []byte("compatibility_level = 3.6\n"+settings), 0o644); err != nil {
+		return err
+	}
+	settled := time.Now().Add(-time.Minute) // Postfix waits for configuration files that have just changed.
+	return os.Chtimes(b.path("main.cf"), settled, settled)
+}
 
 // row prints a line of a table.
 func (b *bench) row(cells ...any) {

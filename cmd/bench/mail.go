@@ -34,11 +34,29 @@ func mailTables() map[string]string {
 	}
 }
 
+// writeMailTables writes the source text and the lmdb database of each table.
+func (b *bench) writeMailTables() error {
+	if err := b.writeMainCF(""); err != nil {
+		return err
+	}
+	for name, text := range mailTables() {
+		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
+			return err
+		}
+		if err := b.command("postmap", "-c", b.dir, "lmdb:"+b.path(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // A contender is a Postfix instance that reads the tables in one way, with its results.
 type contender struct {
 	name     string
 	relay    *relay
 	tableCPU func() time.Duration // of the processes that serve the tables; nil if there are none
+
+	messageFile string // empty means the short message of smtp-source(1)
 
 	rates []float64       // messages a second, in each round
 	cpu   []time.Duration // for each message, in each round
@@ -55,12 +73,8 @@ func mail(b *bench) error {
 	if err != nil {
 		return err
 	}
-	for round := range b.rounds + 1 {
-		for _, c := range contenders {
-			if err := c.measure(b, round == 0); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
-			}
-		}
+	if err := b.measureInTurn(contenders); err != nil {
+		return err
 	}
 
 	ours := contenders[0]
@@ -69,6 +83,7 @@ func mail(b *bench) error {
 		cells := []any{c.name, fmt.Sprintf("%.0f/s", median(c.rates)), "", "", ""}
 		if c != ours {
 			cells[2] = ratio(ours.rates, c.rates)
+			b.summary.add(c.name, ratios(ours.rates, c.rates))
 		}
 		if c.tableCPU != nil {
 			cells[3] = round3(median(c.cpu))
@@ -88,18 +103,11 @@ func (b *bench) startContenders() ([]*contender, error) {
 		return nil, err
 	}
 	agent := agents[0]
-	if err := os.WriteFile(b.path("main.cf"), []byte("compatibility_level = 3.6\n"), 0o644); err != nil {
+	if err := b.writeMailTables(); err != nil {
 		return nil, err
 	}
-	for name, text := range mailTables() {
-		source := b.path(name)
-		if err := os.WriteFile(source, []byte(text), 0o644); err != nil {
-			return nil, err
-		}
-		if err := agent.postraft("table", "import", name, source); err != nil {
-			return nil, err
-		}
-		if err := b.command("postmap", "-c", b.dir, "lmdb:"+source); err != nil {
+	for name := range mailTables() {
+		if err := agent.postraft("table", "import", name, b.path(name)); err != nil {
 			return nil, err
 		}
 	}
@@ -107,9 +115,9 @@ func (b *bench) startContenders() ([]*contender, error) {
 	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.runDir
 	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // A process that exits would take its CPU time with it.
 	databases := "lmdb:" + b.dir + string(filepath.Separator)
-	ours, oursErr := b.startRelay("raft", "proxy:raft:", frontEnd)
-	proxied, proxiedErr := b.startRelay("proxy", "proxy:"+databases, stock)
-	local, localErr := b.startRelay("local", databases, stock)
+	ours, oursErr := b.startRelay(relayConfig{name: "raft", tablePrefix: "proxy:raft:", proxymap: frontEnd})
+	proxied, proxiedErr := b.startRelay(relayConfig{name: "proxy", tablePrefix: "proxy:" + databases, proxymap: stock})
+	local, localErr := b.startRelay(relayConfig{name: "local", tablePrefix: databases, proxymap: stock})
 	if err := errors.Join(oursErr, proxiedErr, localErr); err != nil {
 		return nil, err
 	}
@@ -118,6 +126,18 @@ func (b *bench) startContenders() ([]*contender, error) {
 		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
 		{name: "lmdb:", relay: local},
 	}, nil
+}
+
+// measureInTurn measures each contender in each round, after one round to warm up.
+func (b *bench) measureInTurn(contenders []*contender) error {
+	for round := range b.rounds + 1 {
+		for _, c := range contenders {
+			if err := c.measure(b, round == 0); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+	}
+	return nil
 }
 
 // measure sends one round of messages. The warm-up round starts Postfix's daemons, and is not recorded.
@@ -130,9 +150,12 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 	if c.tableCPU != nil {
 		cpuBefore = c.tableCPU()
 	}
+	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N", "-f", "sender@example.org", "-t", mailRecipient}
+	if c.messageFile != "" {
+		args = append(args, "-F", c.messageFile)
+	}
 	began := time.Now()
-	err := b.command("smtp-source", "-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
-		"-f", "sender@example.org", "-t", mailRecipient, c.relay.address)
+	err := b.command("smtp-source", append(args, c.relay.address)...)
 	took := time.Since(began)
 	if err != nil {
 		return err

@@ -24,6 +24,8 @@ type scenario struct {
 
 var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
+	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files and proxy:mysql:", site},
+	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
@@ -51,13 +53,14 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := pflag.NewFlagSet("postraft-bench", pflag.ContinueOnError)
 	only := flags.StringSlice("only", nil, "`names` of the scenarios to run (default all)")
 	flags.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured")
+	flags.IntVar(&o.runs, "runs", 1, "how often each scenario is run, with new processes and files")
 	flags.DurationVar(&o.time, "time", 1500*time.Millisecond, "how long lookups and updates are counted in each round")
-	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round")
+	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site sends a third of that")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
 	flags.Usage = func() {
 		fmt.Fprintf(out, "Usage: postraft-bench [flags]\n\nScenarios:\n")
 		for _, s := range scenarios {
-			fmt.Fprintf(out, "  %-10s%s\n", s.name, s.measures)
+			fmt.Fprintf(out, "  %-13s%s\n", s.name, s.measures)
 		}
 		fmt.Fprintf(out, "\nFlags:\n%s", flags.FlagUsages())
 	}
@@ -66,8 +69,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	} else if err != nil {
 		return err
 	}
-	if o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
-		return fmt.Errorf("--rounds, --time and --messages must be above 0, and --messages below %d", entries)
+	if o.runs < 1 || o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
+		return fmt.Errorf("--runs, --rounds, --time and --messages must be above 0, and --messages below %d", entries)
 	}
 	for _, name := range append(*only, flags.Args()...) {
 		if !slices.ContainsFunc(scenarios, func(s scenario) bool { return s.name == name }) || flags.NArg() > 0 {
@@ -82,7 +85,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			continue
 		}
 		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.measures)
-		err := runScenario(ctx, s, o, out)
+		err := repeatScenario(ctx, s, o, out)
 		if ctx.Err() != nil {
 			return errors.New("interrupted")
 		}

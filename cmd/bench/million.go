@@ -24,8 +24,7 @@ func importTable(b *bench) error {
 		return err
 	}
 	// With the default size, postmap(1) starts over each time the database is full.
-	mainCF := "compatibility_level = 3.6\nlmdb_map_size = 1073741824\n"
-	if err := os.WriteFile(b.path("main.cf"), []byte(mainCF), 0o644); err != nil {
+	if err := b.writeMainCF("lmdb_map_size = 1073741824\n"); err != nil {
 		return err
 	}
 	var ours, theirs []time.Duration

@@ -64,9 +64,16 @@ type relay struct {
 	delivered int    // messages so far
 }
 
-// startRelay starts an instance whose table names begin with tablePrefix. proxymap is the command of that service in master.cf.
-func (b *bench) startRelay(name, tablePrefix, proxymap string) (*relay, error) {
-	dir, err := os.MkdirTemp("/dev/shm", "pb-"+name)
+// A relayConfig has what relays differ in.
+type relayConfig struct {
+	name         string
+	tablePrefix  string // of the names of the mailTables
+	proxymap     string // the command of that service in master.cf
+	moreSettings string // lines for main.cf
+}
+
+func (b *bench) startRelay(config relayConfig) (*relay, error) {
+	dir, err := os.MkdirTemp("/dev/shm", "pb-"+config.name)
 	if err != nil {
 		return nil, err
 	}
@@ -75,18 +82,18 @@ func (b *bench) startRelay(name, tablePrefix, proxymap string) (*relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	daemons := b.path(name + "-daemons") // /dev/shm may forbid programs.
+	daemons := b.path(config.name + "-daemons") // /dev/shm may forbid programs.
 	if err := b.linkDaemons(daemons); err != nil {
 		return nil, err
 	}
 	dynamicMaps, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Not every Postfix has the file.
 	processLimit := "-"
-	if strings.HasPrefix(proxymap, "postraft") {
+	if strings.HasPrefix(config.proxymap, "postraft") {
 		processLimit = "1"
 	}
 	files := map[string]string{
-		"main.cf":        fmt.Sprintf(relayMainCF, dir, daemons, tablePrefix),
-		"master.cf":      fmt.Sprintf(relayMasterCF, ports[0], processLimit, proxymap),
+		"main.cf":        fmt.Sprintf(relayMainCF, dir, daemons, config.tablePrefix) + config.moreSettings,
+		"master.cf":      fmt.Sprintf(relayMasterCF, ports[0], processLimit, config.proxymap),
 		"dynamicmaps.cf": string(dynamicMaps),
 		"postfix-files":  queueDirectories(),
 	}

@@ -93,7 +93,7 @@ func (e Estimate) ProxyIsMuchFaster() bool {
 // String describes the estimate in a clause.
 func (e Estimate) String() string {
 	local := "almost nothing in a local file"
-	if least, most := e.local(); most >= 100*time.Microsecond {
+	if least, most := e.local(); least >= 100*time.Microsecond {
 		local = fmt.Sprintf("%.1f to %.1f ms in a local file of %d rules", milliseconds(least), milliseconds(most), e.Rules)
 	}
 	return fmt.Sprintf("about %d lookups per message cost %.1f ms through proxymap, and %s", e.Lookups, milliseconds(e.proxied()), local)

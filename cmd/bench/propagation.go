@@ -1,0 +1,155 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// relayCount is the number of hosts that a change must reach.
+const relayCount = 3
+
+// propagation changes one alias in a large table, and waits until all relays have it. The comparison favours rsync(1): it copies
+// to local directories, without ssh(1).
+func propagation(b *bench) error {
+	agents, err := b.startAgents(relayCount)
+	if err != nil {
+		return err
+	}
+	if err := writeSource(b.path("virtual"), entries, 0); err != nil {
+		return err
+	}
+	if err := agents[0].importAll(b.path("virtual")); err != nil {
+		return err
+	}
+	_, follower, err := b.leaderAndFollower(agents)
+	if err != nil {
+		return err
+	}
+	_, err = exec.LookPath("rsync")
+	hasPeer := err == nil && hasTableType("lmdb")
+	if hasPeer {
+		if err := b.prepareCopies(); err != nil {
+			return err
+		}
+	}
+
+	var ours, theirs []time.Duration
+	for entry := range b.rounds {
+		took, err := timed(func() error { return changeInCluster(follower, agents, entry) })
+		if err != nil {
+			return err
+		}
+		ours = append(ours, took)
+		if hasPeer {
+			took, err = b.changeInFiles(entry)
+			if err != nil {
+				return err
+			}
+			theirs = append(theirs, took)
+		}
+	}
+	if !hasPeer {
+		b.row("postraft put --wait-all")
+		b.row(spread(ours))
+		fmt.Fprintln(b.out, "LEFT OUT: rsync and postmap, which need rsync, postfix and postfix-lmdb")
+		return nil
+	}
+	b.row("postraft put --wait-all", "rsync and postmap", "times as fast")
+	b.row(spread(ours), spread(theirs), ratio(theirs, ours))
+	b.summary.add("rsync and postmap", ratios(theirs, ours))
+	return nil
+}
+
+// changedValue is the value that an entry gets.
+func changedValue(entry int) string {
+	return fmt.Sprintf(valueFormat, entries+entry)
+}
+
+// changeInCluster changes an entry at one agent, and looks it up at each.
+func changeInCluster(at *agent, agents []*agent, entry int) error {
+	if err := at.postraft("put", "--wait-all", "virtual", fmt.Sprintf(keyFormat, entry), changedValue(entry)); err != nil {
+		return err
+	}
+	for _, a := range agents {
+		conn, err := dialProxymap(a.socket("proxymap"), "raft:virtual")
+		if err != nil {
+			return err
+		}
+		err = conn.ask("lookup", entry, "", "status\x000\x00value\x00"+changedValue(entry)+"\x00\x00")
+		conn.Close()
+		if err != nil {
+			return fmt.Errorf("%s: %w", a.name, err)
+		}
+	}
+	return nil
+}
+
+// copyOn returns the file of one relay. That of the first is the original.
+func (b *bench) copyOn(relay int) string {
+	if relay == 0 {
+		return b.path("virtual")
+	}
+	return filepath.Join(b.path(fmt.Sprintf("relay%d", relay)), "virtual")
+}
+
+func (b *bench) prepareCopies() error {
+	// With the default size, postmap(1) starts over each time the database is full.
+	if err := b.writeMainCF("lmdb_map_size = 1073741824\n"); err != nil {
+		return err
+	}
+	for relay := range relayCount {
+		if err := os.MkdirAll(filepath.Dir(b.copyOn(relay)), 0o755); err != nil {
+			return err
+		}
+	}
+	return b.distribute()
+}
+
+// changeInFiles edits the original, and returns how long it then takes until all relays have built their databases.
+func (b *bench) changeInFiles(entry int) (time.Duration, error) {
+	text, err := os.ReadFile(b.copyOn(0))
+	if err != nil {
+		return 0, err
+	}
+	text = bytes.Replace(text, fmt.Appendf(nil, valueFormat, entry), []byte(changedValue(entry)), 1)
+	if err := os.WriteFile(b.copyOn(0), text, 0o644); err != nil {
+		return 0, err
+	}
+	took, err := timed(b.distribute)
+	if err != nil {
+		return 0, err
+	}
+
+	for relay := range relayCount {
+		query := exec.CommandContext(b.ctx, "postmap", "-c", b.dir, "-q", fmt.Sprintf(keyFormat, entry), "lmdb:"+b.copyOn(relay))
+		value, err := query.Output()
+		if string(value) != changedValue(entry)+"\n" {
+			return 0, fmt.Errorf("%s has %q after the change: %v", b.copyOn(relay), value, err)
+		}
+	}
+	return took, nil
+}
+
+// distribute copies the original and builds the database, for all relays in parallel.
+func (b *bench) distribute() error {
+	errs := make([]error, relayCount)
+	var relays sync.WaitGroup
+	for relay := range relayCount {
+		relays.Go(func() {
+			if relay > 0 {
+				errs[relay] = b.command("rsync", "--ignore-times", b.copyOn(0), b.copyOn(relay))
+			}
+			if errs[relay] == nil {
+				errs[relay] = b.command("postmap", "-c", b.dir, "lmdb:"+b.copyOn(relay))
+			}
+		})
+	}
+	relays.Wait()
+	return errors.Join(errs...)
+}

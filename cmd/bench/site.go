@@ -1,0 +1,159 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+)
+
+// The message of the scenario site.
+const (
+	messageHeaders = 30
+	messageBytes   = 20_000
+)
+
+// A pairing compares a migrated relay with one that has the same entries and rules.
+type pairing struct {
+	name         string
+	ours, theirs *contender
+}
+
+// site measures relays with content checks, before and after "postraft adopt --apply".
+func site(b *bench) error {
+	if os.Geteuid() != 0 || !hasTableType("lmdb") || !hasTableType("pcre") {
+		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, postfix, postfix-lmdb and postfix-pcre")
+		return nil
+	}
+	contenders, pairings, err := b.startSites()
+	if err != nil {
+		return err
+	}
+	// These messages take up to ten times as long as those of the scenario mail.
+	b.messages = max(b.messages/3, 1)
+	if err := b.measureInTurn(contenders); err != nil {
+		return err
+	}
+
+	b.row("rules, compared with", "after adopt", "the other", "ratio")
+	for _, p := range pairings {
+		b.row(p.name, fmt.Sprintf("%.0f/s", median(p.ours.rates)), fmt.Sprintf("%.0f/s", median(p.theirs.rates)),
+			ratio(p.ours.rates, p.theirs.rates))
+		b.summary.add(p.name, ratios(p.ours.rates, p.theirs.rates))
+	}
+	fmt.Fprintln(b.out, "few: 20 header rules and 20 body rules; many: 2000 header rules and 20000 client networks")
+	return nil
+}
+
+func (b *bench) startSites() ([]*contender, []pairing, error) {
+	agents, err := b.startAgents(1)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := b.writeMailTables(); err != nil {
+		return nil, nil, err
+	}
+	for name, text := range siteFiles() {
+		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
+			return nil, nil, err
+		}
+	}
+	few := fmt.Sprintf("header_checks = pcre:%s\nbody_checks = pcre:%s\n", b.path("few_headers"), b.path("few_lines"))
+	many := fmt.Sprintf("header_checks = pcre:%s\nsmtpd_client_restrictions = check_client_access cidr:%s\n",
+		b.path("many_headers"), b.path("networks"))
+
+	fewRules, err := b.startBeforeAndAfter(agents[0], "few", few)
+	if err != nil {
+		return nil, nil, err
+	}
+	manyRules, err := b.startBeforeAndAfter(agents[0], "many", many)
+	if err != nil {
+		return nil, nil, err
+	}
+	contenders := []*contender{manyRules.theirs, manyRules.ours, fewRules.theirs, fewRules.ours}
+	if !hasMariaDB() {
+		fmt.Fprintln(b.out, "LEFT OUT: MariaDB, which needs mariadb-server and postfix-mysql")
+		return contenders, []pairing{fewRules, manyRules}, nil
+	}
+
+	tablePrefix, err := b.startMariaDB()
+	if err != nil {
+		return nil, nil, err
+	}
+	sql, err := b.startSite("sql", tablePrefix, few)
+	if err != nil {
+		return nil, nil, err
+	}
+	withSQL := pairing{name: "few, proxy:mysql:", ours: fewRules.ours, theirs: sql}
+	return append(contenders, sql), []pairing{fewRules, withSQL, manyRules}, nil
+}
+
+// startBeforeAndAfter starts two equal relays with local files, and migrates one of them.
+func (b *bench) startBeforeAndAfter(a *agent, name, checks string) (pairing, error) {
+	before, err := b.startSite(name+"-local", "lmdb:"+b.dir+"/", checks)
+	if err != nil {
+		return pairing{}, err
+	}
+	after, err := b.startSite(name+"-adopted", "lmdb:"+b.dir+"/", checks)
+	if err != nil {
+		return pairing{}, err
+	}
+	if err := a.postraft("adopt", "--apply", "--yes", "--config-dir", after.relay.dir); err != nil {
+		return pairing{}, err
+	}
+	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
+}
+
+func (b *bench) startSite(name, tablePrefix, checks string) (*contender, error) {
+	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: tablePrefix, proxymap: "proxymap", moreSettings: checks})
+	if err != nil {
+		return nil, err
+	}
+	return &contender{name: name, relay: relay, messageFile: b.path("message")}, nil
+}
+
+// siteFiles returns the rules and the message, by file name. They are the same in each run, and no rule matches.
+func siteFiles() map[string]string {
+	random := rand.New(rand.NewPCG(1, 2))
+	word := func() string {
+		letters := make([]byte, 4+random.IntN(5))
+		for i := range letters {
+			letters[i] = byte('a' + random.IntN(26))
+		}
+		return string(letters)
+	}
+	headerNames := []string{"Subject", "From", "Received", "X-Mailer", "List-Id", "Reply-To"}
+	headerRule := func(i int) string {
+		return fmt.Sprintf("/^%s:.*%s %s/ REJECT", headerNames[i%len(headerNames)], word(), word())
+	}
+	header := func(i int) string {
+		name := fmt.Sprintf("X-Header-%d", i)
+		if i < len(headerNames) {
+			name = headerNames[i]
+		}
+		return fmt.Sprintf("%s: %s %s %s %s <%s@example.org>", name, word(), word(), word(), word(), word())
+	}
+	const lineBytes = 74
+	bodyLine := func(int) string {
+		line := word()
+		for len(line) < lineBytes {
+			line += " " + word()
+		}
+		return line[:lineBytes-1]
+	}
+	return map[string]string{
+		"few_headers":  lines(20, headerRule),
+		"few_lines":    lines(20, func(int) string { return fmt.Sprintf("/%s %s/ REJECT", word(), word()) }),
+		"many_headers": lines(2000, headerRule),
+		"networks":     lines(20_000, func(i int) string { return fmt.Sprintf("10.%d.%d.0/24 REJECT", i/256, i%256) }),
+		"message":      lines(messageHeaders, header) + "\n" + lines(messageBytes/lineBytes, bodyLine),
+	}
+}
+
+func lines(count int, line func(i int) string) string {
+	var text strings.Builder
+	for i := range count {
+		text.WriteString(line(i) + "\n")
+	}
+	return text.String()
+}
