@@ -51,7 +51,7 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":     {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/cost", "internal/postfix"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"postraft/dict/testkit"
 )
 
 // TestRun_Scenarios ensures that scenarios measure something, also without a program to compare with.
@@ -19,8 +21,13 @@ func TestRun_Scenarios(t *testing.T) {
 	for _, test := range []struct{ path, only, lastRow string }{
 		{os.Getenv("PATH"), "lookups", `(?m)^  64 +[1-9]\d*/s, p99 `},
 		{os.Getenv("PATH"), "mail", `(?m)^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "propagation", `(?m)^  \d\S*s \(`},
+		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
+		if isSlow := test.only == "propagation" || test.only == "site"; isSlow && testkit.Size(true, false) {
+			continue
+		}
 		t.Setenv("PATH", test.path)
 		var out strings.Builder
 		err := run(t.Context(), []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50"}, &out)

@@ -149,7 +149,7 @@ type Review struct {
 	// Unchecked counts the entries that were left out, because the time or the room for problems ran out.
 	Unchecked int `json:"unchecked,omitempty"`
 
-	// Notices say what could not be checked for other reasons, as on a host without Postfix.
+	// Notices say what could not be checked for other reasons, as on a host without Postfix, or give advice.
 	Notices []string `json:"notices,omitempty"`
 
 	Preview *Preview `json:"preview,omitempty"` // only after a dry run

@@ -42,7 +42,7 @@ func TestReview_Keys(t *testing.T) {
 		"transport @far.test smtp:":  "write far.test",
 		"transport *.far.test smtp:": "write .far.test",
 		"transport .far.test smtp:":  "",
-		"transport * :":          "",
+		"transport * :":              "",
 
 		"senders *.bad.test REJECT": "write bad.test",
 		"senders * REJECT":          "main.cf",

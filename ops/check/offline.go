@@ -157,7 +157,7 @@ func (o *Offline) Audit(ctx context.Context, names []string) (api.Review, error)
 		return api.Review{}, fmt.Errorf("the check did not finish: %w", err)
 	}
 
-	review := api.Review{Unchecked: report.Unchecked}
+	review := api.Review{Unchecked: report.Unchecked, Notices: site.SlowTables(o.raftTable, names)}
 	for _, problem := range o.badLines {
 		if len(names) == 0 || slices.Contains(names, problem.Table) {
 			review.Problems = append(review.Problems, problem)

@@ -177,6 +177,9 @@ func raftTable(table string) string {
 	if table == "hash:/etc/aliases" {
 		return "local"
 	}
+	if table == "pcre:/var/lib/postraft-mirrors/headers" {
+		return "headers"
+	}
 	name, isRaft := strings.CutPrefix(dict.TrimProxy(table), "raft:")
 	if !isRaft {
 		return ""

@@ -1,15 +1,19 @@
 package postfix
 
 import (
+	"bufio"
 	"fmt"
 	"net/smtp"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // A relay is a running Postfix with its own tables, beside an agent that it does not use yet.
@@ -192,6 +196,7 @@ func TestAdoptApply(t *testing.T) {
 	}
 	r.apply("", "", 0, "nothing to change")
 	wantAll(t, r.agent.must("", "adopt", "--config-dir", r.config()), "There is nothing to change")
+	wantAll(t, r.agent.must("", "adopt", "--leave", "--config-dir", r.config()), "alias_maps = lmdb:$config_directory/aliases")
 	if r.files() != migrated {
 		t.Error("a repetition has changed the configuration")
 	}
@@ -315,4 +320,115 @@ func TestAdoptApply_TypeIsGone(t *testing.T) {
 	wantAll(t, r.files(), "relay_recipient_maps = hash:"+r.path("recipients"), "alias_maps = hash:"+r.path("aliases"))
 	r.shell("postmap -c "+r.config()+" -q box@relay.test hash:"+r.path("recipients"),
 		"postalias -c "+r.config()+" -q ops hash:"+r.path("aliases"))
+}
+
+// applyAndKill starts adopt --apply, and kills it when it announces its stage with this number, counted from 1.
+func (r *relay) applyAndKill(stage int, flags ...string) {
+	r.t.Helper()
+	args := append([]string{"adopt", "--apply", "--yes", "--config-dir", r.config(), "--run-dir", r.agent.runDir()}, flags...)
+	cmd := exec.CommandContext(r.t.Context(), program(r.t, "postraft"), args...)
+	cmd.Stderr = r.t.Output()
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		r.t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	for lines := bufio.NewScanner(stdout); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "Next: ") {
+			stage--
+		}
+		if stage == 0 {
+			return
+		}
+	}
+	r.t.Fatal("the migration has fewer stages")
+}
+
+// TestAdoptApply_Killed ensures that mail flows after a migration was killed in any stage, and that the same command finishes it.
+func TestAdoptApply_Killed(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, map[string]string{
+		"virtual_alias_maps": "proxy:lmdb:$config_directory/virtual",
+		"header_checks":      "regexp:$config_directory/headers",
+	}, map[string]string{
+		"lmdb:virtual":   "info@alias.test box@relay.test\n",
+		"regexp:headers": "/^Subject: spam/ REJECT\n",
+	})
+	r.master.SMTPOpts = " -o smtpd_sender_restrictions=check_sender_access,lmdb:$config_directory/virtual"
+	r.start()
+	before := strings.Join(strings.Fields(r.files()), " ")
+	r.flow("info@alias.test")
+
+	name := "--name=lmdb:" + r.path("virtual") + "=renamed"
+	for _, stage := range testkit.Size([]int{3}, []int{1, 2, 3, 4}) {
+		r.applyAndKill(stage, name)
+		r.apply("", "--yes "+name, 0)
+		wantAll(t, r.files(), "virtual_alias_maps = proxy:raft:renamed", "check_sender_access,proxy:raft:renamed", "headers=regexp:")
+		r.applyAndKill(stage, "--leave")
+		r.apply("", "--yes --leave", 0)
+		if after := strings.Join(strings.Fields(r.files()), " "); after != before {
+			t.Fatalf("killed in stage %d: the configuration is\n%s\nit was\n%s", stage, after, before)
+		}
+	}
+	r.quiet("panic:", "fatal:", "throttling", "status=deferred", "to approve this table")
+}
+
+// TestAdoptApply_Source ensures that the agent gets the source of an SQL table and its alias, and keeps the source on the way back.
+func TestAdoptApply_Source(t *testing.T) {
+	if testkit.Size(true, false) {
+		return // Starting the server takes too long for make test.
+	}
+	t.Parallel()
+	server := newSQLServer(t, needSQL(t))
+	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('box@relay.test', 'x')")
+	r := newRelay(t, map[string]string{"relay_recipient_maps": "proxy:pgsql:$config_directory/people"}, map[string]string{
+		"pgsql:people": "hosts = unix:" + server.dir + "\nuser = mail\ndbname = postgres\nquery = SELECT v FROM t WHERE k = '%s'\n",
+	})
+	r.start()
+	r.flow("box@relay.test")
+
+	r.apply("", "--yes --alias", 0)
+	wantAll(t, r.read(r.agentFile), "source =\n    people=pgsql:", "alias =\n    pgsql:")
+	server.run("INSERT INTO t VALUES ('new@relay.test', 'x')")
+	r.agent.must("", "source", "sync", "people")
+	r.wantRcpt("a@sender.test", "new@relay.test", "250")
+	r.apply("", "--yes --alias", 0, "nothing to change")
+
+	r.apply("", "--yes --leave", 0)
+	if text := r.read(r.agentFile); strings.Contains(text, "alias") || !strings.Contains(text, "source") {
+		t.Errorf("postraft.cf is:\n%s", text)
+	}
+}
+
+// TestAdoptApply_NoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
+// gives advice about a slow table without failing.
+func TestAdoptApply_NoMirrors(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, map[string]string{
+		"alias_maps":    "lmdb:$config_directory/aliases",
+		"header_checks": "pcre:$config_directory/headers",
+		"body_checks":   "pcre:$config_directory/body",
+	}, map[string]string{
+		"lmdb:aliases": "list: \"|/usr/bin/list post\"\n",
+		"pcre:headers": strings.Repeat("/^Subject: spam/ REJECT\n", 1000),
+		"pcre:body":    "/^lottery/ REJECT\n",
+	})
+	r.apply("", "", 64, "it delivers to commands or files", "proxy:raft: in header_checks, because about 30 lookups")
+	r.apply("", "--only lmdb:"+r.path("aliases"), 64, "mirror of raft:aliases")
+
+	r.agent.end(syscall.SIGTERM)
+	r.agent.args = append(r.agent.args, "--mirror", "")
+	r.agent.start()
+	r.agent.ready(1)
+	r.apply("", "--yes --only body_checks", 0, "a mirror would be faster in body_checks, but the agent's command line")
+	within(t, 10*time.Second, "the advice of check", func() error {
+		if out, status := r.agent.run("", "check", "body"); status != 0 || !strings.Contains(out, "much faster with a mirror") {
+			return fmt.Errorf("exit status %d: %s", status, out)
+		}
+		return nil
+	})
 }

@@ -47,7 +47,7 @@ var manPages = []manPage{
 		volume:  "Miscellaneous",
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
-			"concepts.md", "guarantees.md", "limits.md", "installation.md", "postfix.md", "migration.md", "adopt.md", "nodes.md",
+			"concepts.md", "guarantees.md", "limits.md", "installation.md", "postfix.md", "migration.md", "nodes.md",
 			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
 			"reverse-proxy.md", "troubleshooting.md", "benchmarks.md", "platforms.md",
 		},

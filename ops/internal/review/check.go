@@ -75,6 +75,9 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	if len(opened.instances) == 0 {
 		found.Problems = append(found.Problems, check.NotChecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
 	}
+	if viewer.HasAllRights() {
+		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
+	}
 	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
 	found.Problems = namingRelays(found.Problems, opened.view)
 	return found, nil

@@ -1,0 +1,121 @@
+package rollout_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/ops/adopt/internal/rollout"
+)
+
+// A server records the content of its file at each reload.
+type server struct {
+	t      *testing.T
+	path   string // a symbolic link
+	disk   *rollout.Disk
+	events []string
+}
+
+func newServer(t *testing.T) *server {
+	t.Helper()
+	s := &server{t: t, path: filepath.Join(t.TempDir(), "main.cf")}
+	if err := errors.Join(os.WriteFile(s.path+".real", []byte("0"), 0o600), os.Symlink(s.path+".real", s.path)); err != nil {
+		t.Fatal(err)
+	}
+	var err error
+	s.disk, err = rollout.Open(s.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (s *server) stage(content string) rollout.Stage {
+	return rollout.Stage{
+		Name:  "write " + content,
+		Files: rollout.Files{s.path: []byte(content)},
+		Reload: func(ctx context.Context) error {
+			text, err := os.ReadFile(s.path)
+			s.events = append(s.events, string(text))
+			return errors.Join(err, ctx.Err())
+		},
+	}
+}
+
+func (s *server) wantEvents(want string) {
+	s.t.Helper()
+	if got := strings.Join(s.events, " "); got != want {
+		s.t.Errorf("events: %q, want %q", got, want)
+	}
+}
+
+// TestRun_Interrupted ensures that the stages are undone in reverse order, and that links and modes are kept.
+func TestRun_Interrupted(t *testing.T) {
+	s := newServer(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	second := s.stage("2")
+	second.Verify = func(context.Context) error {
+		cancel()
+		return ctx.Err()
+	}
+	second.DrainOnUndo = func(context.Context) error {
+		s.events = append(s.events, "drain")
+		return nil
+	}
+
+	err := rollout.Run(ctx, s.disk, []rollout.Stage{s.stage("1"), second, s.stage("3")}, func(string) {})
+	if err == nil || !strings.Contains(err.Error(), "configuration was restored") {
+		t.Errorf("error: %v", err)
+	}
+	s.wantEvents("1 2 1 drain 0")
+	if _, err := os.Readlink(s.path); err != nil {
+		t.Error(err)
+	}
+	for _, path := range []string{s.path, s.disk.Backups()[0]} {
+		if info, err := os.Stat(path); err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s: %v, %v", path, info, err)
+		}
+	}
+}
+
+// TestRun_ForeignChange ensures that a file that somebody else has changed is neither replaced nor restored.
+func TestRun_ForeignChange(t *testing.T) {
+	s := newServer(t)
+	first := s.stage("1")
+	first.Verify = func(context.Context) error { return os.WriteFile(s.path, []byte("foreign"), 0o600) }
+
+	err := rollout.Run(t.Context(), s.disk, []rollout.Stage{first, s.stage("2")}, func(string) {})
+	if err == nil || !strings.Contains(err.Error(), "NOT restored") {
+		t.Errorf("error: %v", err)
+	}
+	if text, _ := os.ReadFile(s.path); string(text) != "foreign" {
+		t.Errorf("the file has %q", text)
+	}
+}
+
+// TestWords ensures that adding and removing a word of postraft.cf leaves all else as it is.
+func TestWords(t *testing.T) {
+	word := rollout.Word{Setting: "mirror", Text: "a=cidr:/a"}
+	for before, after := range map[string]string{
+		"":                              "mirror =\n    a=cidr:/a\n",
+		"#mirror = a=cidr:/a\n":         "#mirror = a=cidr:/a\nmirror =\n    a=cidr:/a\n",
+		"mirror = b\nmirror =\n":        "mirror = b\nmirror =\n    a=cidr:/a\n",
+		"mirror=aa=cidr:/a\nx = 1\n":    "mirror=aa=cidr:/a\n    a=cidr:/a\nx = 1\n",
+		"mirror = b\n# c\n\tc\n\nx=1\n": "mirror = b\n# c\n\tc\n    a=cidr:/a\n\nx=1\n",
+	} {
+		added := rollout.AddWord([]byte(before), word)
+		if string(added) != after || string(rollout.AddWord(added, word)) != after {
+			t.Errorf("added to %q: %q, want %q", before, added, after)
+		}
+		if removed := rollout.RemoveWord(added, word); string(removed) != before || removed == nil {
+			t.Errorf("removed from %q: %q, want %q", added, removed, before)
+		}
+	}
+	if got := rollout.RemoveWord([]byte("mirror=a=cidr:/a, b"), word); string(got) != "mirror=, b\n" {
+		t.Errorf("removed from the first line: %q", got)
+	}
+}
