@@ -157,6 +157,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	}
 	a.keyring.Logger = log
 	a.budget = a.newBudget()
+	a.reloads = a.newReloads()
 	a.sources = sourcesync.New(sourcesync.Config{
 		Tables:           settings.sourceTables(),
 		Logger:           log,

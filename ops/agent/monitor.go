@@ -38,6 +38,9 @@ func (a *agent) Status() api.Status {
 	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings(), a.deferralWarnings(), a.service.LimitWarnings()) {
 		status.AddWarning(warning)
 	}
+	for _, warning := range a.reloads.Advice() {
+		status.AddWarning(warning)
+	}
 	if text := a.keyring.Warning(); text != "" {
 		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: text})
 	}

@@ -87,7 +87,6 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.board.Run, a.service.PublishProfile, a.checkAdoptedFiles)
-	a.reloads = a.newReloads()
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{

@@ -44,7 +44,8 @@ const (
 	WarnRefused     // Nodes are running, but do not share a secret or a CA with this node
 	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
 
-	WarnReloadNeeded // a change of Table takes effect on Nodes only after a reload of Postfix
+	WarnReloadNeeded    // a change of Table takes effect on Nodes only after a reload of Postfix
+	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths and the advice are in Cause
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

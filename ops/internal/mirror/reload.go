@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
 
@@ -43,7 +45,10 @@ type Reloads struct {
 	// LoadedAt returns when Postfix last started or reloaded. isKnown is false if that cannot be determined.
 	LoadedAt func(ctx context.Context) (loaded time.Time, isKnown bool)
 
+	// Warnings reports a request that fails.
 	Warnings *task.Warnings
+
+	advice atomic.Pointer[api.Warning] // nil unless the operator should reload Postfix
 
 	mu         sync.Mutex              // guards the fields below
 	written    map[dict.Name]time.Time // the mirrors that Postfix may not have read yet; only without a RequestFile
@@ -96,7 +101,7 @@ func (r *Reloads) Run(ctx context.Context) {
 		if r.RequestFile != "" {
 			r.Warnings.Report(task.Failure{Setting: "mirror", Effect: "changed mirrors are not in effect"}, r.checkRequest())
 		} else {
-			r.Warnings.Report(task.Failure{Effect: "changed mirrors need a reload of Postfix"}, r.checkPostfix(ctx))
+			r.advice.Store(r.checkPostfix(ctx))
 		}
 	})
 }
@@ -124,8 +129,16 @@ func (r *Reloads) checkRequest() error {
 	return nil
 }
 
-// checkPostfix returns an error if Postfix has not been reloaded since a mirror was written.
-func (r *Reloads) checkPostfix(ctx context.Context) error {
+// Advice returns a warning if the operator should reload Postfix. That is a normal state, and no failure of a task.
+func (r *Reloads) Advice() []api.Warning {
+	if warning := r.advice.Load(); warning != nil {
+		return []api.Warning{*warning}
+	}
+	return nil
+}
+
+// checkPostfix returns a warning if Postfix has not been reloaded since a mirror was written, and otherwise nil.
+func (r *Reloads) checkPostfix(ctx context.Context) *api.Warning {
 	r.mu.Lock()
 	isEmpty := len(r.written) == 0
 	r.mu.Unlock()
@@ -150,5 +163,10 @@ func (r *Reloads) checkPostfix(ctx context.Context) error {
 		return nil
 	}
 	slices.Sort(targets)
-	return fmt.Errorf("running processes keep the previous content of %s; %s", strings.Join(targets, ", "), advice)
+	return &api.Warning{
+		Kind:  api.WarnMirrorNotLoaded,
+		Text:  "changed mirrors need a reload of Postfix",
+		Since: slices.MaxFunc(slices.Collect(maps.Values(r.written)), time.Time.Compare),
+		Cause: fmt.Sprintf("running processes keep the previous content of %s; %s", strings.Join(targets, ", "), advice),
+	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/task"
 )
@@ -26,7 +27,7 @@ func runReloads(t *testing.T, r *Reloads) (expect func(after time.Duration, text
 	return func(after time.Duration, text string) {
 		t.Helper()
 		time.Sleep(after)
-		got := strings.Join(r.Warnings.Texts(), "\n")
+		got := api.JoinWarnings(append(r.Warnings.List(), r.Advice()...))
 		if !strings.Contains(got, text) || text == "" && got != "" {
 			t.Errorf("the warning is %q, want %q", got, text)
 		}
