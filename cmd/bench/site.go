@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strings"
+	"time"
 )
 
 // The message of the scenario site.
@@ -35,10 +36,10 @@ func site(b *bench) error {
 		return err
 	}
 
-	b.row("rules, compared with", "after adopt", "the other", "ratio")
+	b.row("rules, compared with", "after adopt", "the other", "ratio", "agent's CPU a message")
 	for _, p := range pairings {
 		b.row(p.name, fmt.Sprintf("%.0f/s", median(p.ours.rates)), fmt.Sprintf("%.0f/s", median(p.theirs.rates)),
-			ratio(p.ours.rates, p.theirs.rates))
+			ratio(p.ours.rates, p.theirs.rates), round3(median(p.ours.cpu)))
 		b.summary.add(p.name, ratios(p.ours.rates, p.theirs.rates))
 	}
 	fmt.Fprintln(b.out, "few: 20 header rules and 20 body rules; many: 2000 header rules and 20000 client networks")
@@ -101,6 +102,7 @@ func (b *bench) startBeforeAndAfter(a *agent, name, checks string) (pairing, err
 	if err := a.postraft("adopt", "--apply", "--yes", "--config-dir", after.relay.dir); err != nil {
 		return pairing{}, err
 	}
+	after.tableCPU = func() time.Duration { return cpuTime(a.Process.Pid) }
 	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
 }
 

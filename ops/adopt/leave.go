@@ -238,7 +238,7 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 			return p.CompareFiles(ctx, postfix, agent)
 		}
 		if !p.isAliasFileInUse(t) {
-			if err := t.readNotes(ctx, agent); err != nil {
+			if err := t.compareNotes(ctx, agent); err != nil {
 				return err
 			}
 		}
@@ -289,7 +289,7 @@ func (p *Plan) spareAliasFile(t *Table) {
 // Postfix does not use the former tables yet, so an Export that fails can be repeated.
 func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
 	for _, t := range p.Tables {
-		if t.Cache || t.State == Equal && t.MissingNotes() == 0 {
+		if t.Cache || t.State == Equal && t.missingNotes == 0 {
 			continue
 		}
 		if err := t.keepFiles(ctx, postfix); err != nil {

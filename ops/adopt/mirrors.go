@@ -77,9 +77,12 @@ func (p *Plan) chooseForm(t *Table) {
 		if u.lookups > 0 && u.StaysBecause == "" && u.MirrorBecause == "" {
 			p.chooseByCost(t, u, obstacle)
 		}
-		if u.MirrorBecause != "" {
+		if u.isMirrored() {
 			t.Mirror = dict.Name{Type: p.Settings.usable(t.Name).Type, Map: p.mirrorPath(t.Raft)}.String()
 			t.addNote(fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause))
+		}
+		if u.isMirrored() && u.isAliasTable {
+			t.addNote("local(8) will run the commands in aliases as the agent's user, so give only trusted tokens the right to change " + t.Raft)
 		}
 	}
 }

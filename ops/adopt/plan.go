@@ -81,9 +81,10 @@ type Table struct {
 	chosenByName bool // the operator chose it by name, not by its parameter
 	aliases      bool // Export writes an alias file
 
-	serves     string            // the raft table, if this table already is that or its mirror
-	entryNotes map[string]string // set by CompareFiles to the notes of the raft table, by key
-	digest     string            // set by CompareFiles to that of the raft table
+	serves       string            // the raft table, if this table already is that or its mirror
+	entryNotes   map[string]string // set by CompareFiles to the notes of the raft table, by key
+	missingNotes int               // set by CompareFiles to the number of those that the file lacks
+	digest       string            // set by CompareFiles to that of the raft table
 
 	otherSource string // set by Compare if the raft table is synchronized with another definition; describes that source
 }

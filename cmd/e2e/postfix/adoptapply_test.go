@@ -159,6 +159,10 @@ func (r *relay) session() (finish func(recipient string)) {
 // is cut off. Each table gets the form that suits it, and a run that stops halfway is finished by the next.
 func TestAdoptApply(t *testing.T) {
 	t.Parallel()
+	if testkit.Size(false, true) {
+		t.Run("killed", testApplyKilled)
+		t.Run("source", testApplySource)
+	}
 	r := newRelay(t, map[string]string{
 		"virtual_alias_maps":     "lmdb:$config_directory/virtual",
 		"relay_recipient_maps":   "proxy:lmdb:$config_directory/recipients",
@@ -206,6 +210,7 @@ func TestAdoptApply(t *testing.T) {
 	}
 	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test", "--note", "ticket 2")
 	r.agent.must("", "put", "recipients", "box@relay.test", "x", "--note", "only a note")
+	r.agent.must("", "put", "clients", "198.51.100.7", "reject", "--note", "ticket 3")
 	r.agent.must("", "put", "aliases", "sales", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	r.write(r.path("aliases"), r.read(r.path("aliases"))+"forgotten: box@relay.test\n")
@@ -231,6 +236,7 @@ func TestAdoptApply(t *testing.T) {
 	}
 	wantAll(t, r.read(r.path("virtual")), "# ticket 1\ninfo@", "# ticket 2\nnew@")
 	wantAll(t, r.read(r.path("recipients")), "# only a note\nbox@")
+	wantAll(t, r.read(r.path("clients")), "# ticket 3\n198.51.100.7")
 	wantAll(t, r.read(r.path("aliases")), "# the operators\nops:", "sales:")
 	if left, _ := filepath.Glob(mirrors + "/*"); len(left) > 0 {
 		t.Errorf("mirrors are left: %q", left)
@@ -348,9 +354,8 @@ func (r *relay) applyAndKill(stage int, flags ...string) {
 	r.t.Fatal("the migration has fewer stages")
 }
 
-// TestAdoptApply_Killed ensures that mail flows after a migration was killed in any stage, and that the same command finishes it.
-func TestAdoptApply_Killed(t *testing.T) {
-	t.Parallel()
+// testApplyKilled ensures that mail flows after a migration was killed in any stage, and that the same command finishes it.
+func testApplyKilled(t *testing.T) {
 	r := newRelay(t, map[string]string{
 		"virtual_alias_maps": "proxy:lmdb:$config_directory/virtual",
 		"header_checks":      "regexp:$config_directory/headers",
@@ -364,7 +369,7 @@ func TestAdoptApply_Killed(t *testing.T) {
 	r.flow("info@alias.test")
 
 	name := "--name=lmdb:" + r.path("virtual") + "=renamed"
-	for _, stage := range testkit.Size([]int{3}, []int{1, 2, 3, 4}) {
+	for _, stage := range []int{1, 2, 3, 4} {
 		r.applyAndKill(stage, name)
 		r.apply("", "--yes "+name, 0)
 		wantAll(t, r.files(), "virtual_alias_maps = proxy:raft:renamed", "check_sender_access,proxy:raft:renamed", "headers=regexp:")
@@ -377,12 +382,8 @@ func TestAdoptApply_Killed(t *testing.T) {
 	r.quiet("panic:", "fatal:", "throttling", "status=deferred", "to approve this table")
 }
 
-// TestAdoptApply_Source ensures that the agent gets the source of an SQL table and its alias, and keeps the source on the way back.
-func TestAdoptApply_Source(t *testing.T) {
-	if testkit.Size(true, false) {
-		return // Starting the server takes too long for make test.
-	}
-	t.Parallel()
+// testApplySource ensures that the agent gets the source of an SQL table and its alias, and keeps the source on the way back.
+func testApplySource(t *testing.T) {
 	server := newSQLServer(t, needSQL(t))
 	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('box@relay.test', 'x')")
 	r := newRelay(t, map[string]string{"relay_recipient_maps": "proxy:pgsql:$config_directory/people"}, map[string]string{

@@ -97,7 +97,8 @@ func thisNode(ctx context.Context, agent *client.Client) ([]cluster.Member, erro
 func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberSource) (applyProgress, error) {
 	agent := a.client().WithTimeout(a.timeout + memberProbeTime)
 	deadline := time.Now().Add(a.timeout)
-	for {
+	// Most members are only milliseconds behind, so the first pauses are short.
+	for pause := pollInterval / 8; ; pause = min(2*pause, pollInterval) {
 		// Once ctx has ended, this request fails and ends the loop.
 		members, err := listMembers(ctx, agent)
 		if err != nil {
@@ -107,7 +108,7 @@ func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberS
 		if progress.Reached || time.Now().After(deadline) {
 			return progress, nil
 		}
-		sleep(ctx, pollInterval)
+		sleep(ctx, pause)
 	}
 }
 

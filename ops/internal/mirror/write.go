@@ -231,7 +231,7 @@ func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.So
 		}
 		entries++
 		if isPattern {
-			_, err := fmt.Fprintf(out, "%s\n", value)
+			_, err := out.Write(AppendRule(out.AvailableBuffer(), value, m.Notes[string(key)]))
 			return err
 		}
 		return source.EntryWithNote(key, value, m.Notes[string(key)])
@@ -246,4 +246,12 @@ func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.So
 	// Entries that postmap's syntax cannot express were written as comments.
 	omitted.unreadable = source.Directives
 	return entries - source.Directives, omitted, nil
+}
+
+// AppendRule appends a line of a pattern table to its text, below a comment with its note unless that is empty.
+func AppendRule(text, line []byte, note string) []byte {
+	if note != "" {
+		text = fmt.Appendf(text, "# %s\n", note)
+	}
+	return append(append(text, line...), '\n')
 }
