@@ -296,7 +296,7 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.
 			return err
 		}
 		m := mirror.Mirror{Table: t.Raft, Target: t.Name, Node: agent, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
-			Aliases: t.aliases, Notes: t.entryNotes}
+			Aliases: t.aliases, Notes: &mirror.Notes{ByKey: t.entryNotes}}
 		if err := m.Write(ctx); err != nil {
 			return api.Errorf(api.Config, "write %s: %v", t.Name, err).
 				Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)
