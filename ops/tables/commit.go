@@ -11,8 +11,8 @@ import (
 
 // commit replicates the plan, in the form that form.go chooses. It returns fsm.ErrConflict if the plan is outdated.
 func (p *Plan) commit(ctx context.Context) error {
-	p.settleConditions()
-	result, err := p.send(ctx, p.form())
+	result, err := p.send(ctx, p.chooseForm())
+	// Only an import can exceed max-removal. err says so too, but cannot name the table and the remedy.
 	if result.Status == fsm.TooMuch {
 		return removalLimitError(p.result.Import.Table, result.Text, nil)
 	}
@@ -20,6 +20,7 @@ func (p *Plan) commit(ctx context.Context) error {
 		return err
 	}
 	p.result.setIndex(result.Index)
+	// An unconditional import may have replaced a newer version than it was planned for.
 	if result.PreviousVersion != 0 {
 		p.result.Import.Was = result.PreviousVersion
 	}
@@ -37,7 +38,7 @@ func (p *Plan) send(ctx context.Context, chosen form) (fsm.Result, error) {
 	}
 }
 
-// sendWrite sends a plan in formWrite.
+// sendWrite sends a plan in formWrite, which has exactly one key.
 func (p *Plan) sendWrite(ctx context.Context) (fsm.Result, error) {
 	table := p.Tables[0]
 	write := fsm.Op{Kind: fsm.OpUpdate, Way: p.way, Table: table.Name}
@@ -75,6 +76,7 @@ func (p *Plan) sendStaged(ctx context.Context, chosen form) (fsm.Result, error) 
 		return p.sendOrAskForUpgrade(ctx, stage)
 	}
 	if p.dropsTable() {
+		// No older form drops a table together with other changes.
 		return p.sendOrAskForUpgrade(ctx, stage)
 	}
 
@@ -82,10 +84,8 @@ func (p *Plan) sendStaged(ctx context.Context, chosen form) (fsm.Result, error) 
 	if !errors.Is(err, cluster.ErrRefused) {
 		return result, err
 	}
-	for _, table := range p.Tables {
-		p.Read(table.Name)
-	}
-	stage, err = p.buildStage(p.oldestForm())
+	// The refusal has changed no table. If there is no older form after all, the same stage is refused again.
+	stage, err = p.buildStage(p.fallBackToOldestForm())
 	if err != nil {
 		return fsm.Result{}, err
 	}

@@ -14,6 +14,14 @@ import (
 // the version of a table. Replacing a narrow condition by that wide one is always correct, at the price of needless conflicts.
 
 // A form is a way to send a plan to the state machine.
+//
+//	form            conditions                                  applied by
+//	formCommand     versions of tables                          the release that has introduced the command
+//	formWrite       versions of tables                          every release
+//	formWhole       versions of tables                          every release
+//	formDifference  the version of its table                    every release
+//	formEdit        versions of tables, and items of keys       1.1.0 and later
+//	formCommit      those, permanent values, and rules          1.2.0 and later
 type form int
 
 const (
@@ -25,56 +33,61 @@ const (
 	formCommit                 // anything, with an fsm.Commit
 )
 
-// settleConditions widens the conditions of the plan wherever the narrow ones are not worth an fsm.Commit, or no form has them.
-func (p *Plan) settleConditions() {
-	for name, dependency := range p.dependencies {
-		isWritten := slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.Name == name })
-		if !isWritten {
-			dependency.wholeTable = true
+// chooseForm returns the form of the plan, and widens the conditions that this form cannot express.
+func (p *Plan) chooseForm() form {
+	// No form has narrow conditions on a table that it does not write.
+	for name := range p.dependencies {
+		if !slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.Name == name }) {
+			p.dependOnWholeTable(name)
 		}
 	}
-
-	keepsNarrow := p.command == nil && !p.isBlindWrite() && (p.needsCommitCommand() || p.wideConditionsCouldStarve())
-	if keepsNarrow {
-		return
-	}
-	for _, table := range p.Tables {
-		if table.hasNarrowConditions() {
-			p.Read(table.Name)
-		}
-	}
-}
-
-// form returns the form for the plan with its current conditions. It changes nothing.
-func (p *Plan) form() form {
-	fitsOlderForm := !p.needsCommitCommand() && !slices.ContainsFunc(p.Tables, (*TableChange).hasNarrowConditions)
-	switch {
-	case p.command != nil:
-		return formCommand
-	case p.isBlindWrite():
-		return formWrite
-	case p.dropsOthers, fitsOlderForm && p.Tables[0].action != fsm.ActionEdit:
-		return formWhole
-	case p.isDifference() && p.way != fsm.WayCommand:
-		return formDifference
-	case fitsOlderForm:
-		return formEdit
-	default:
+	if p.command == nil && !p.isBlindWrite() && !p.dropsOthers && p.isWorthCommitCommand() {
 		return formCommit
 	}
+
+	for _, table := range p.Tables {
+		if table.hasNarrowConditions() {
+			p.dependOnWholeTable(table.Name)
+		}
+	}
+	return p.olderForm()
 }
 
-// oldestForm returns the staged form that most releases can apply. The plan must depend on the whole of its tables, and drop none.
-func (p *Plan) oldestForm() form {
-	switch {
-	case p.isDifference() && count(p.Tables[0].writtenKeys).total() == 1:
-		// The history of a difference does not say that several entries belong to one command, which an undo needs to know.
-		return formDifference
-	case p.mixesActions():
-		return formWhole
-	default:
-		return p.form()
+// isWorthCommitCommand reports whether the plan cannot do without an fsm.Commit, or is likely to fail without one.
+func (p *Plan) isWorthCommitCommand() bool {
+	if p.mixesActions() || p.dropsTable() {
+		return true
 	}
+	return slices.ContainsFunc(p.Tables, (*TableChange).hasNarrowConditions) && p.wideConditionsCouldStarve()
+}
+
+// olderForm returns the form for a plan that has no narrow conditions and drops no single table.
+func (p *Plan) olderForm() form {
+	if p.command != nil {
+		return formCommand
+	}
+	if p.isBlindWrite() {
+		return formWrite
+	}
+	if p.dropsOthers || p.mixesActions() || p.Tables[0].action != fsm.ActionEdit {
+		return formWhole
+	}
+	// The history shows a difference as one import. For a command it must instead say that the keys were changed together.
+	if p.isDifference() && p.way != fsm.WayCommand {
+		return formDifference
+	}
+	return formEdit
+}
+
+// fallBackToOldestForm returns the staged form that most releases can apply, and makes the plan depend on the whole of its tables.
+func (p *Plan) fallBackToOldestForm() form {
+	for _, table := range p.Tables {
+		p.dependOnWholeTable(table.Name)
+	}
+	if p.isDifference() && count(p.Tables[0].writtenKeys).total() == 1 {
+		return formDifference
+	}
+	return p.olderForm()
 }
 
 // isBlindWrite reports whether the plan writes one value, whatever the key has.
@@ -104,11 +117,6 @@ func (p *Plan) wideConditionsCouldStarve() bool {
 		}
 	}
 	return false
-}
-
-// needsCommitCommand reports whether the actions of the plan call for an fsm.Commit, whatever its conditions are.
-func (p *Plan) needsCommitCommand() bool {
-	return p.mixesActions() || p.dropsTable()
 }
 
 func (p *Plan) dropsTable() bool {

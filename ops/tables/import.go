@@ -19,6 +19,8 @@ import (
 // The entries are permanent values. The table keeps its temporary ones, and the notes of the keys that remain.
 //
 // Options.DryRun is ignored; ExecuteOptions.DryRun decides.
+//
+// An ImportTable serves one call of Execute. That calls validate and load once, and then plan for each attempt, which only reads it.
 type ImportTable struct {
 	Table   string
 	Options ImportOptions
@@ -150,7 +152,8 @@ func (op *ImportTable) plan(p *Plan) error {
 	table.limits = newImportLimits(opts, before, op.loaded, changed)
 	p.result.Import.NoUTF8 = opts.NoUTF8
 
-	// The caller wants a new version even of an unchanged table, and a commit needs something to write.
+	// The caller wants a new version even of an unchanged table, and a commit needs something to write. A table that does not exist is
+	// written anyway. An empty one, or one with rules, keeps its version.
 	if opts.NewVersion && !table.writes() && opts.Type == dict.TypeHash {
 		table.writtenKeys = firstEntryAgain(before)
 		p.dependOnPermanent(op.Table)

@@ -64,7 +64,8 @@ func (op *ImportTable) isOwnExport(before *fsm.Table) bool {
 	return before.Permanent().Digest() == op.loaded.Digest()
 }
 
-// withPermanentValues returns the table as the state machine leaves it after an import of the bare entries.
+// withPermanentValues returns a new version of the table, which it may thus modify: the table as the state machine leaves it after an
+// import of the bare entries.
 func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
 	var imported *fsm.Table
 	switch {
@@ -139,7 +140,10 @@ func (op *ImportTable) keepNewerValues(editor *fsm.ItemEditor, before *fsm.Table
 		return nil
 	}
 	atRead, existed := op.ReadAt.Table(op.Table)
-	if !existed || dict.IsPattern(before.Type) || atRead.Type != before.Type {
+	if !existed || atRead.Type != before.Type {
+		return changedError(op.Table) // Somebody has created or replaced the table since.
+	}
+	if dict.IsPattern(before.Type) {
 		return changedUnless(atRead.TextSignature() == before.TextSignature(), op.Table)
 	}
 	if atRead.Version == before.Version {

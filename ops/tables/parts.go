@@ -58,35 +58,45 @@ func (t *TableChange) checkedVersion() *uint64 {
 	return new(versionOf(before))
 }
 
-// parts returns the three parts that an fsm.Commit expects for a table.
+// parts returns the conditions, the removed keys and the entries of a table. Its items travel inside the third part.
 func (t *TableChange) parts() ([]part, error) {
 	conditions, err := t.keyConditions()
 	if err != nil {
 		return nil, err
 	}
-	keys, err := t.packWrittenKeys()
+	changes, err := t.packChanges()
 	if err != nil {
 		return nil, err
 	}
-	entries := part{table: t.Name, typ: dict.TypeHash, entries: keys.written, items: keys.items}
-	switch t.action {
-	case fsm.ActionEdit, fsm.ActionDrop:
-	case fsm.ActionRestore:
-		entries = restoredPart(t.Name, t.after, t.plan.now)
-	default:
-		entries = t.importedPart()
-		entries.items = keys.items
-	}
-	// A release without notes would misread a condition on a whole item. It refuses any part with items, so an empty one is a guard.
-	hasItemConditions := conditions.Len() > 0 && t.plan.Peek(t.Name).HasMetadata()
-	if hasItemConditions && entries.items == nil {
+	entries := t.entriesPart(changes)
+
+	// A release without notes would misread a condition on a whole item. It refuses a stage with items, even if there are none in it.
+	if entries.items == nil && conditions.Len() > 0 && t.comparesItems() {
 		entries.items = &packed.Table{}
 	}
 	return []part{
 		{table: t.Name, typ: dict.TypeHash, entries: conditions},
-		{table: t.Name, typ: dict.TypeHash, entries: keys.removed},
+		{table: t.Name, typ: dict.TypeHash, entries: changes.deletes},
 		entries,
 	}, nil
+}
+
+func (t *TableChange) entriesPart(changes packedChanges) part {
+	switch t.action {
+	case fsm.ActionImport, fsm.ActionMerge, fsm.ActionText:
+		imported := t.importedPart()
+		imported.items = changes.items
+		return imported
+	case fsm.ActionRestore:
+		return restoredPart(t.Name, t.after, t.plan.now) // It has all items of the table, and thus the changed ones.
+	default:
+		return part{table: t.Name, typ: dict.TypeHash, entries: changes.values, items: changes.items}
+	}
+}
+
+// comparesItems reports whether the conditions on keys must cover notes and expiries too.
+func (t *TableChange) comparesItems() bool {
+	return t.plan.Peek(t.Name).HasMetadata()
 }
 
 // keyConditions returns the condition of each key that the change has read or writes.
@@ -97,7 +107,7 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	}
 	before := t.plan.Peek(t.Name)
 	conditionOf := func(key []byte) []byte {
-		if before.HasMetadata() {
+		if t.comparesItems() {
 			return []byte(fsm.IfItem(before.Item(key)))
 		}
 		return []byte(fsm.IfValue(before.Item(key).Permanent.Value))
@@ -120,40 +130,39 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	return editor.Table(), nil
 }
 
-// packedKeys has the keys of TableChange.writtenKeys, by what happens to them.
-type packedKeys struct {
-	removed *packed.Table
-	written *packed.Table
-	items   *packed.Table // nil if there are none
+// packedChanges has TableChange.writtenKeys in the form in which they are sent.
+type packedChanges struct {
+	deletes *packed.Table // keys
+	values  *packed.Table // key -> value
+	items   *packed.Table // key -> encoded item; nil if there are none
 }
 
-// packWrittenKeys partitions writtenKeys. An edit sends an item without a note or an expiry as its bare value.
-func (t *TableChange) packWrittenKeys() (packedKeys, error) {
-	isBare := func(change fsm.Change) bool {
-		return change.Items == nil && t.action == fsm.ActionEdit
-	}
-	node := t.plan.node
-	written, removed, err := node.packChanges(filter(t.writtenKeys, isBare))
+// packChanges partitions writtenKeys. An edit sends only the value of a key that has no note or expiry, which is shorter, and which every
+// release understands. Any other action sends its values as entries, so all its written keys are items.
+func (t *TableChange) packChanges() (packedChanges, error) {
+	isEdit := t.action == fsm.ActionEdit
+	sendsValueOnly := func(change fsm.Change) bool { return isEdit && change.Items == nil }
+	values, deletes, err := t.plan.node.packChanges(filter(t.writtenKeys, sendsValueOnly))
 	if err != nil {
-		return packedKeys{}, err
+		return packedChanges{}, err
 	}
-	keys := packedKeys{removed: removed, written: written}
+	changes := packedChanges{deletes: deletes, values: values}
 
-	// Each pass over writtenKeys may compare two large tables. If neither has notes or expiries, every key of an edit is bare.
-	isPlain := t.after != nil && !t.after.HasMetadata() && !t.plan.Peek(t.Name).HasMetadata()
-	if isPlain && written.Len()+removed.Len() > 0 {
-		return keys, nil
+	// An import that is sent as an edit has after, and each pass over its keys compares two large tables. So this pass is skipped if it
+	// cannot find anything.
+	neitherHasMetadata := t.after != nil && !t.after.HasMetadata() && !t.comparesItems()
+	if isEdit && neitherHasMetadata {
+		return changes, nil
 	}
-
-	items, err := node.pack(func(yield func(key, value []byte) bool) {
+	items, err := t.plan.node.pack(func(yield func(key, value []byte) bool) {
 		for change := range t.writtenKeys {
-			if !isBare(change) && !yield(change.Key, change.NewItem().Encode()) {
+			if !sendsValueOnly(change) && !yield(change.Key, change.NewItem().Encode()) {
 				return
 			}
 		}
 	})
 	if err == nil && items.Len() > 0 {
-		keys.items = items
+		changes.items = items
 	}
-	return keys, err
+	return changes, err
 }

@@ -13,14 +13,14 @@ import (
 // differenceStage returns the commands for formDifference.
 func (p *Plan) differenceStage() (*stage, error) {
 	table := p.Tables[0]
-	keys, err := table.packWrittenKeys()
+	changes, err := table.packChanges()
 	if err != nil {
 		return nil, err
 	}
 	stage := newStage(p.requiredVersions())
-	stage.parts = []part{{table: table.Name, typ: dict.TypeHash, entries: keys.written, items: keys.items}}
-	if keys.removed.Len() > 0 {
-		stage.parts = append(stage.parts, part{table: table.Name, typ: dict.TypeHash, entries: keys.removed})
+	stage.parts = []part{{table: table.Name, typ: dict.TypeHash, entries: changes.values, items: changes.items}}
+	if changes.deletes.Len() > 0 {
+		stage.parts = append(stage.parts, part{table: table.Name, typ: dict.TypeHash, entries: changes.deletes})
 	}
 	stage.final = &fsm.StageCommit{ID: stage.id, IfVersion: stage.versions[table.Name]}
 	delete(stage.versions, table.Name)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -52,7 +51,7 @@ Without a problem it exits 0. To accept one problem, write "nocheck: KIND" in th
 func (c *checkCommand) run(ctx context.Context, tables []string) error {
 	for _, kind := range c.ignored {
 		if !slices.Contains(api.ProblemKinds(), api.ProblemKind(kind)) {
-			return api.Errorf(api.Usage, "--ignore: there is no kind of problem %q", kind).Advise(fmt.Sprint("the kinds are ", api.ProblemKinds()))
+			return api.Errorf(api.Usage, "--ignore: there is no kind of problem %q", kind).Advise("the kinds are %v", api.ProblemKinds())
 		}
 	}
 	review, err := c.audit(ctx, tables)

@@ -110,14 +110,18 @@ func (p instanceProfile) settings(config *conf.Config) map[string]string {
 
 // withoutHost replaces what only this host has in a value.
 func (p instanceProfile) withoutHost(value string) string {
+	ownValues := map[string]string{"config_directory": p.Dir}
+	for _, parameter := range []string{"queue_directory", "data_directory", "myhostname"} {
+		ownValues[parameter] = p.Parameters[parameter]
+	}
 	words := dict.Words(value)
 	for i, word := range words {
 		if p.hasOwnAddress(word) {
 			words[i] = "$address"
 			continue
 		}
-		for _, parameter := range []string{"config_directory", "queue_directory", "data_directory", "myhostname"} {
-			if own := p.Parameters[parameter]; own != "" && own != "/etc/postfix" {
+		for _, parameter := range slices.Sorted(maps.Keys(ownValues)) {
+			if own := ownValues[parameter]; own != "" && own != "/etc/postfix" {
 				words[i] = strings.ReplaceAll(words[i], own, "$"+parameter)
 			}
 		}
