@@ -97,8 +97,7 @@ func thisNode(ctx context.Context, agent *client.Client) ([]cluster.Member, erro
 func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberSource) (applyProgress, error) {
 	agent := a.client().WithTimeout(a.timeout + memberProbeTime)
 	deadline := time.Now().Add(a.timeout)
-	// Most members are only milliseconds behind, so the first pauses are short.
-	for pause := pollInterval / 8; ; pause = min(2*pause, pollInterval) {
+	for {
 		// Once ctx has ended, this request fails and ends the loop.
 		members, err := listMembers(ctx, agent)
 		if err != nil {
@@ -108,7 +107,7 @@ func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberS
 		if progress.Reached || time.Now().After(deadline) {
 			return progress, nil
 		}
-		sleep(ctx, pause)
+		sleep(ctx, pollInterval)
 	}
 }
 
