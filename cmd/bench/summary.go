@@ -28,7 +28,7 @@ func (s *summary) add(name string, ratios []float64) {
 func (s *summary) print(out io.Writer) {
 	for _, name := range s.names {
 		if runs := s.medians[name]; len(runs) > 1 {
-			fmt.Fprintf(out, "Ratio over %d runs, %s: %s\n", len(runs), name, formatRatios(runs))
+			fmt.Fprintf(out, "Over %d runs: %s against %s\n", len(runs), formatRatios(runs), name)
 		}
 	}
 }
