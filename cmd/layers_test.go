@@ -103,8 +103,9 @@ var layers = map[string]layerRule{
 	"internal/fsutil":  {ops: []string{"api"}},
 	"internal/opstest": {ops: []string{"tables"}},
 
-	"keyring":                {ops: []string{"api"}},
-	"adopt":                  {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost", "adopt/internal/rollout"}},
+	"keyring": {ops: []string{"api"}},
+	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
+		"adopt/internal/rollout"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",

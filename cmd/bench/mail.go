@@ -150,7 +150,8 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 	if c.tableCPU != nil {
 		cpuBefore = c.tableCPU()
 	}
-	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N", "-f", "sender@example.org", "-t", mailRecipient}
+	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
+		"-f", "sender@example.org", "-t", mailRecipient}
 	if c.messageFile != "" {
 		args = append(args, "-F", c.messageFile)
 	}

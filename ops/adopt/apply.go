@@ -80,7 +80,7 @@ func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, 
 		return nil, err
 	}
 	if !isRunning {
-		outcome.Notes = append(outcome.Notes, "Postfix is not running, so its lookups were not verified; start it, and run this command again")
+		outcome.Notes = append(outcome.Notes, "Postfix is not running; to verify its lookups, start it and run this command again")
 	}
 	if plan.isLeave() {
 		outcome.Notes = slices.Concat(outcome.Notes, r.deleteMirrors(ctx, plan), plan.lateChanges(ctx, r.config.Agent))

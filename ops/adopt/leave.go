@@ -141,7 +141,7 @@ func (p *Plan) restoreFormer(old, raft string, place *Place, m *maincf.Mention) 
 		return err
 	}
 	if usable != name {
-		p.byName[usable.String()].addNote(fmt.Sprintf("it was of type %s, which this Postfix does not have; --name chooses another", name.Type))
+		p.byName[usable.String()].addNote(fmt.Sprintf("this Postfix no longer has its type %s; --name chooses another", name.Type))
 	}
 	return nil
 }
@@ -296,7 +296,7 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.
 			return err
 		}
 		m := mirror.Mirror{Table: t.Raft, Target: t.Name, Node: agent, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
-			Aliases: t.aliases, Notes: t.entryNotes}
+			Aliases: t.aliases, Notes: &mirror.Notes{ByKey: t.entryNotes}}
 		if err := m.Write(ctx); err != nil {
 			return api.Errorf(api.Config, "write %s: %v", t.Name, err).
 				Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)

@@ -82,7 +82,7 @@ func (p *Plan) chooseForm(t *Table) {
 			t.addNote(fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause))
 		}
 		if u.isMirrored() && u.isAliasTable {
-			t.addNote("local(8) will run the commands in aliases as the agent's user, so give only trusted tokens the right to change " + t.Raft)
+			t.addNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.Raft)
 		}
 	}
 }

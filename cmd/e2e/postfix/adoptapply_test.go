@@ -322,7 +322,7 @@ func TestAdoptApply_TypeIsGone(t *testing.T) {
 
 	r.apply("", "--yes", 0, "this Postfix has no type lmdb", "all answers are equal")
 	wantAll(t, r.files(), "relay_recipient_maps = proxy:raft:recipients", "aliases:aliases=hash:")
-	r.apply("", "--leave --yes", 0, "it was of type lmdb")
+	r.apply("", "--leave --yes", 0, "no longer has its type lmdb")
 	wantAll(t, r.files(), "relay_recipient_maps = hash:"+r.path("recipients"), "alias_maps = hash:"+r.path("aliases"))
 	r.shell("postmap -c "+r.config()+" -q box@relay.test hash:"+r.path("recipients"),
 		"postalias -c "+r.config()+" -q ops hash:"+r.path("aliases"))

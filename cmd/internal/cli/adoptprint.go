@@ -346,8 +346,8 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
 	for _, table := range m.plan.Verified() {
 		if table.Mirror != "" && table.Source.Aliases {
-			notes = append(notes, fmt.Sprintf("editing %s and running newaliases no longer has any effect, and postraft status warns of it; "+
-				"instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
+			notes = append(notes, fmt.Sprintf("editing %s and running newaliases no longer has any effect, "+
+				"and postraft status warns of it; instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
 		}
 	}
 

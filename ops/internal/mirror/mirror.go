@@ -68,8 +68,8 @@ type Mirror struct {
 	// format even if this is false.
 	Aliases bool
 
-	// Notes has the comment to write above an entry, by its key. It may be nil.
-	Notes map[string]string
+	// Notes are written as comments. The field may be nil, and is a pointer so that a Mirror remains comparable.
+	Notes *Notes
 
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
@@ -79,6 +79,19 @@ type Mirror struct {
 	Poll      time.Duration // interval between checks; 0 means one second
 
 	state atomic.Pointer[api.MirrorState] // nil until the first check has finished
+}
+
+// Notes has the notes of a table's entries.
+type Notes struct {
+	ByKey map[string]string
+}
+
+// of returns the note of an entry, or "". n may be nil.
+func (n *Notes) of(key []byte) string {
+	if n == nil {
+		return ""
+	}
+	return n.ByKey[string(key)]
 }
 
 // CheckTarget returns an error of the kind api.BadData unless a Mirror can write tables of the

@@ -231,10 +231,10 @@ func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.So
 		}
 		entries++
 		if isPattern {
-			_, err := out.Write(AppendRule(out.AvailableBuffer(), value, m.Notes[string(key)]))
+			_, err := out.Write(AppendRule(out.AvailableBuffer(), value, m.Notes.of(key)))
 			return err
 		}
-		return source.EntryWithNote(key, value, m.Notes[string(key)])
+		return source.EntryWithNote(key, value, m.Notes.of(key))
 	})
 	if err != nil {
 		return 0, omitted, err

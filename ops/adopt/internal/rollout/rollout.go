@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBusy means that processes of a previous configuration are still running.
-var ErrBusy = errors.New("Postfix processes with the previous configuration are still running")
+var ErrBusy = errors.New("some processes of Postfix still have the previous configuration")
 
 // A Stage replaces files, and puts them into effect.
 type Stage struct {
