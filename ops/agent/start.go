@@ -87,7 +87,8 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.board.Run, a.service.PublishProfile, a.checkAdoptedFiles)
-	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs)
+	a.reloads = a.newReloads()
+	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
 			Dir:      a.settings.snapshotDir,
@@ -107,7 +108,9 @@ func (a *agent) openAPI() error {
 	if !a.settings.hasAPICertificate() {
 		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
 	}
+	a.proxyLogin = a.settings.proxyLogin()
 	apiServer, err := server.Listen(server.Config{
+		Proxy:      a.proxyLogin,
 		SocketPath: filepath.Join(a.settings.runDir, api.AdminSocket),
 		Service:    a.service,
 		Logger:     a.log,

@@ -24,6 +24,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -105,10 +106,14 @@ type Service struct {
 	guards   []guard
 	started  time.Time
 
+	board         *board.Board
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
 	configuration Configuration
+
+	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
+	tokenUses tokenUses
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
@@ -144,6 +149,7 @@ func New(config Config) *Service {
 	if siteConfig.Mirrors == nil {
 		siteConfig.Mirrors = func() map[string]string { return nil }
 	}
+	s.board = siteConfig.Board
 	s.site = site.New(siteConfig)
 	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s
@@ -177,6 +183,7 @@ func (s *Service) Session(caller auth.Caller) *Session {
 		node: tables.Node{
 			Node:    s.node.Node,
 			Token:   caller.Name(),
+			User:    caller.User(),
 			Domains: caller.Domains(),
 		},
 	}
