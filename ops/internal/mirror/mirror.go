@@ -68,7 +68,7 @@ type Mirror struct {
 	// format even if this is false.
 	Aliases bool
 
-	// Notes are written as comments. The field may be nil, and is a pointer so that a Mirror remains comparable.
+	// Notes may be nil. It is a pointer because a Mirror must stay comparable.
 	Notes *Notes
 
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
@@ -84,12 +84,12 @@ type Mirror struct {
 	state atomic.Pointer[api.MirrorState] // nil until the first check has finished
 }
 
-// Notes has the notes of a table's entries.
+// Notes has the comments to write above entries.
 type Notes struct {
 	ByKey map[string]string
 }
 
-// of returns the note of an entry, or "". n may be nil.
+// of returns the note of an entry, or "" if there is none.
 func (n *Notes) of(key []byte) string {
 	if n == nil {
 		return ""
