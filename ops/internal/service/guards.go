@@ -1,12 +1,18 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/review"
+	"postraft/ops/internal/tenant"
 	"postraft/ops/tables"
 )
 
@@ -32,6 +38,7 @@ type inspection struct {
 func standardGuards() []guard {
 	return []guard{
 		guardTenant,
+		guardLocalTargets,
 		guardSourceOwnership,
 		guardDrift,
 		guardChangeLimit,
@@ -48,6 +55,32 @@ func (r *inspection) eachTable(check func(table *tables.TableChange) error) erro
 		}
 	}
 	return nil
+}
+
+// guardLocalTargets keeps ordinary tokens from naming commands and files in the aliases of local(8). It would use them as the owner of the
+// mirror, who can read the secret of the cluster.
+func guardLocalTargets(r *inspection) error {
+	token, isToken := r.session.rights.Token()
+	if !isToken || token.Manage {
+		return nil
+	}
+	relays := r.session.service.site.View(r.ctx)
+	if r.ctx.Err() != nil {
+		return context.Cause(r.ctx)
+	}
+	return r.eachTable(func(table *tables.TableChange) error {
+		if !slices.ContainsFunc(relays.Uses(table.Name), func(use postfix.Use) bool { return use.Parameter == "alias_maps" }) {
+			return nil
+		}
+		for key, value := range table.Writes() {
+			isKept := bytes.Equal(value, r.plan.Peek(table.Name).Item(key).Permanent.Value)
+			if !isKept && string(value) != os.DevNull && tenant.NamesLocalTarget(string(value)) {
+				return auth.Denied("the token %s may not name a command or a file in table %s, which is in alias_maps", token.Name, table.Name).
+					Advise("make the change on a relay, or use a token with --manage")
+			}
+		}
+		return nil
+	})
 }
 
 // guardSourceOwnership refuses to change a table that the next sync from its source would overwrite.

@@ -292,6 +292,28 @@ func TestProblems_Mirror(t *testing.T) {
 	}
 }
 
+// TestSubmit_CommandsInLocalAliases ensures that an ordinary token cannot make local(8) run a command as the agent's user.
+func TestSubmit_CommandsInLocalAliases(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "alias_maps = hash:/nonexistent/mirror\n")
+	s.mirrors = map[string]string{"hash:/nonexistent/mirror": "local"}
+	s.must(s.importText("local", "root ann@example.com", tables.ImportOptions{}))
+
+	for change, isAllowed := range map[string]bool{
+		"local new bob@example.com":        true,
+		"local new /dev/null":              true,
+		`local new "|/bin/true"`:           false,
+		"local new root, /var/mail/shared": false,
+		"local new :include:/etc/list":     false,
+		"access bad.test REJECT see a|b":   true,
+	} {
+		if _, err := s.as(api.Token{}).write(change, true); api.HasKind(err, api.Denied) == isAllowed {
+			t.Errorf("%q: %v", change, err)
+		}
+		s.must(s.as(api.Token{Manage: true}).write(change, true))
+	}
+}
+
 // TestCheck_Configuration ensures that the audit reports each raft table that Postfix cannot use.
 func TestCheck_Configuration(t *testing.T) {
 	t.Parallel()

@@ -59,7 +59,7 @@ func checkAnyValue(value string) error {
 	if action == "421" || action == "521" {
 		return errDisconnect
 	}
-	if namesLocalTarget(value) {
+	if NamesLocalTarget(value) {
 		return errLocalTarget
 	}
 	return nil
@@ -75,8 +75,8 @@ func cutAction(value string) (action, text string) {
 	return strings.ToUpper(value[:end]), strings.TrimSpace(value[end:])
 }
 
-// namesLocalTarget reports whether local(8) would find a command, a file or an include in a value.
-func namesLocalTarget(value string) bool {
+// NamesLocalTarget reports whether local(8) would find a command, a file or an include in a value.
+func NamesLocalTarget(value string) bool {
 	// No ordinary address has these, so it does not matter where Postfix would split the list.
 	if strings.Contains(value, "|") || strings.Contains(strings.ToLower(value), ":include:") {
 		return true
