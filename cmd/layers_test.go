@@ -51,7 +51,7 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":     {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/cost", "internal/postfix"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 
@@ -104,8 +104,9 @@ var layers = map[string]layerRule{
 	"internal/fsutil":    {ops: []string{"api"}},
 	"internal/opstest":   {ops: []string{"tables"}},
 
-	"keyring":                {ops: []string{"api"}},
-	"adopt":                  {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost", "adopt/internal/rollout"}},
+	"keyring": {ops: []string{"api"}},
+	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
+		"adopt/internal/rollout"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
