@@ -1,12 +1,14 @@
 package tables
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 )
 
 // ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are
@@ -80,22 +82,34 @@ func (op *ApplyDirectory) Add(ctx context.Context, n Node, file DirectoryFile) e
 	if err := imported.validate(); err != nil {
 		return err
 	}
-	loaded, err := n.build(ctx, file.Content.All())
-	if err != nil {
-		return err
-	}
-	imported.loaded = loaded
-
 	// A table that has this content already has passed the checks, or was forced past them.
-	current, _ := n.FSM().State().Table(file.Table)
-	if current == nil || current.Type != file.Type || current.Permanent().Digest() != loaded.Digest() {
+	if current, exists := n.FSM().State().Table(file.Table); exists && current.Type == file.Type {
+		imported.loaded = ifEqual(current.Permanent(), file.Content)
+	}
+	if imported.loaded == nil {
 		imported.Options.Force = op.Force
-		if err := imported.checkLoaded(n); err != nil {
+		imported.Entries = file.Content.All()
+		if err := imported.load(ctx, n); err != nil {
 			return err
 		}
 	}
 	op.files = append(op.files, imported)
 	return nil
+}
+
+// ifEqual returns the entries if a content has exactly those, and otherwise nil. Comparing is faster than computing a digest.
+func ifEqual(entries *packed.Table, content dict.Content) *packed.Table {
+	cursor := entries.Cursor()
+	for key, value := range content.All() {
+		storedKey, storedValue, found := cursor.Next()
+		if !found || !bytes.Equal(key, storedKey) || !bytes.Equal(value, storedValue) {
+			return nil
+		}
+	}
+	if _, _, hasMore := cursor.Next(); hasMore {
+		return nil
+	}
+	return entries
 }
 
 // Targets implements Operation.

@@ -85,12 +85,6 @@ func (op *ImportTable) load(ctx context.Context, n Node) error {
 	if err != nil {
 		return err
 	}
-	return op.checkLoaded(n)
-}
-
-// checkLoaded returns an error unless the loaded entries suit the type of the table, and belong to the caller.
-func (op *ImportTable) checkLoaded(n Node) error {
-	var err error
 	opts := op.Options
 	if dict.IsPattern(opts.Type) {
 		err = pattern.CheckEntriesWithin(n.Memory, opts.Type, op.loaded.All())

@@ -148,6 +148,13 @@ func (p tablePart) visibleChanges() iter.Seq[fsm.Change] {
 	return p.changes()
 }
 
+// planRestore adds the change that puts the previous version of the table back.
+func (p tablePart) planRestore(plan *Plan) {
+	plan.Forced = true
+	plan.addWhole(p.name, fsm.ActionRestore, p.before())
+	plan.Read(p.name)
+}
+
 // planRevert adds the change that reverts the part, and keeps what has changed since.
 func (p tablePart) planRevert(plan *Plan) {
 	if !p.isStructural() {

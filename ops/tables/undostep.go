@@ -62,10 +62,13 @@ func (op *UndoChange) plan(p *Plan) error {
 		return err
 	}
 	undone := &p.result.Undone
+	entries := map[string]int{} // by table
 	for _, part := range parts {
+		earlier := undone.Entries
 		if err := op.checkPart(p, part, undone); err != nil {
 			return err
 		}
+		entries[part.name] = undone.Entries - earlier
 		undone.Tables = append(undone.Tables, part.name)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
@@ -74,10 +77,8 @@ func (op *UndoChange) plan(p *Plan) error {
 
 	p.way = fsm.WayUndo
 	if op.canRestore(p, parts, undone.Entries) {
-		p.Forced = true
 		for _, part := range parts {
-			p.addWhole(part.name, fsm.ActionRestore, part.before())
-			p.Read(part.name)
+			part.planRestore(p)
 		}
 		return nil
 	}
@@ -85,7 +86,11 @@ func (op *UndoChange) plan(p *Plan) error {
 		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
 	}
 	for _, part := range parts {
-		part.planRevert(p)
+		if op.canRestore(p, []tablePart{part}, entries[part.name]) {
+			part.planRestore(p)
+		} else {
+			part.planRevert(p)
+		}
 	}
 	return nil
 }
