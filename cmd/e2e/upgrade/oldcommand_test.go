@@ -123,7 +123,7 @@ func sameBody(e exchange, body []byte, varying []string) bool {
 	case e.Reply.Text == "null\n":
 		// The command ignores this reply, which may now say whether anything has changed.
 		return json.Valid(body)
-	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json"):
+	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json") || json.Valid(e.Reply.body()):
 		var got, want any
 		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&
 			includesJSON(got, want, varying)
@@ -142,7 +142,9 @@ func snapshotDigests(file []byte) []string {
 	}
 	var digests []string
 	for _, table := range snapshot.State.Tables() {
-		digests = append(digests, table.Name+" "+table.Digest)
+		// A single network is ranked by the index of its write, which differs between runs. The listing has only their order.
+		content, _ := snapshot.State.Table(table.Name)
+		digests = append(digests, table.Name+" "+content.Listing().Digest().String())
 	}
 	return digests
 }

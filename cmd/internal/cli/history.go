@@ -30,7 +30,9 @@ func newHistoryCommand(a *app) *cobra.Command {
 With only a table, lists its previous versions: one for each import, restore, rename or drop. It also prints the index from
 which every version is available. "postraft table restore" can restore all of these.
 
-Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.`,
+Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
+
+WAY says how a change was made: by a command, an import, a restore, an expiry, a source or Postfix itself.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
