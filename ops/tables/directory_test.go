@@ -66,7 +66,7 @@ func TestApplyDirectory_EvictedHistory(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		marks := execute(t, n, directoryOp(t, n, "t", "a 1\n", "u", "a 1\n")).Applied.Marks()
 		execute(t, n, writeOp("other", "1", tables.Details{}))
-		for round := range 12 {
+		for round := range 16 {
 			var edits []tables.Edit
 			for i := range 100 {
 				edits = append(edits, tables.Edit{
