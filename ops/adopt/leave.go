@@ -141,7 +141,7 @@ func (p *Plan) restoreFormer(old, raft string, place *Place, m *maincf.Mention) 
 		return err
 	}
 	if usable != name {
-		p.byName[usable.String()].addNote(fmt.Sprintf("it was of type %s, which this Postfix does not have; --name chooses another", name.Type))
+		p.byName[usable.String()].addNote(fmt.Sprintf("this Postfix no longer has its type %s; --name chooses another", name.Type))
 	}
 	return nil
 }
