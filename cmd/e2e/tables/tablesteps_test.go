@@ -21,7 +21,8 @@ func testHistory(t *testing.T, n clitest.CLI) {
 	n.OK("put", "w", "K", "2")
 	n.OK("delete", "w", "k")
 	r := n.Run("--timeout", "1s", "history", "w", "K")
-	events := regexp.MustCompile(`(?s)put +import +n1 +- +1\n.*put +command +n1 +1 +2\n.*delete +command +n1 +2 +-\n`)
+	// Under sudo, the user follows the node.
+	events := regexp.MustCompile(`(?s)put +import +n1( \(\S+\))? +- +1\n.*put +command +n1( \(\S+\))? +1 +2\n.*delete +command +n1( \(\S+\))? +2 +-\n`)
 	if r.Code != 0 || !events.MatchString(r.Out) {
 		t.Errorf("history: %+v", r)
 	}
@@ -46,7 +47,7 @@ func testHistory(t *testing.T, n clitest.CLI) {
 	n.Document(&info, "table", "info", "rules")
 	n.RunIn("10.0.0.0/8 1\n10.0.0.0/9 2\n", "table", "import", "--force", "rules", "-")
 	n.RunIn("10.0.0.0/8 1\n", "table", "import", "--force", "rules", "-")
-	versions := fmt.Sprintf(`(?s)^VERSION .*\n%d +1 +\S+Z +import +n1\n\d+ +2 +\S+Z +import +n1\n`, info.Version)
+	versions := fmt.Sprintf(`(?s)^VERSION .*\n%d +1 +\S+Z +import +n1( \(\S+\))?\n\d+ +2 +\S+Z +import +n1( \(\S+\))?\n`, info.Version)
 	if out := n.OK("history", "rules"); !regexp.MustCompile(versions).MatchString(out) {
 		t.Errorf("history of a table: %q", out)
 	}
@@ -107,7 +108,7 @@ func testRename(t *testing.T, n clitest.CLI) {
 	if out := n.OK("table", "info", "newer"); !strings.Contains(out, "max staleness  1h\n") {
 		t.Errorf("settings of the renamed table: %s", out)
 	}
-	changes := regexp.MustCompile(`(?s)put +import +n1 +- +1\n.*put +command +n1 +1 +2\n`)
+	changes := regexp.MustCompile(`(?s)put +import +n1( \(\S+\))? +- +1\n.*put +command +n1( \(\S+\))? +1 +2\n`)
 	if out := n.OK("history", "newer", "k"); !changes.MatchString(out) {
 		t.Errorf("history of a key of the renamed table: %s", out)
 	}

@@ -59,7 +59,7 @@ func TestHistory_Undo(t *testing.T) {
 	}
 	n.Fails(cli.ExitUsage, []string{"--since"}, "history", "--since", "yesterday")
 
-	n.Fails(cli.ExitNotFound, []string{"last by n1 (command)"}, "undo", "virtual", key, "--index", first)
+	n.Fails(cli.ExitNotFound, []string{"last by ", "n1 (command)"}, "undo", "virtual", key, "--index", first)
 	n.Fails(cli.ExitNotFound, []string{"no such change"}, "undo", "virtual", "other", "--index", first)
 	n.Fails(cli.ExitData, []string{"table list"}, "undo", "missing", key)
 	n.OK("undo", "virtual", key)
