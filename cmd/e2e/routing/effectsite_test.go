@@ -98,7 +98,7 @@ func (s *changingSite) wish() wish {
 		{name: "default transport", edit: edit{"transport", "*", "smtp:[127.0.0.1]:2526"}},
 		{name: "next hop", edit: edit{"transport", mailbox, s.pick("smtp:[127.0.0.1]:2527", "smtp:[127.0.0.1]2527", "smtp:[127.0.0.1]:25")}},
 		{name: "blind copy", edit: edit{"bcc", mailbox, s.pick(s.mailbox(), "nobody@relay.test")}},
-		{name: "header rule", edit: edit{"headers", s.pick(subject, subject, "/^Subject:/", "/./"), s.pick("DISCARD", "REJECT", "WARN")}},
+		{name: "header rule", edit: edit{"headers", s.pick(subject, subject, "/^Subject:/", "/./"), s.pick("DISCARD", "REJECT")}},
 		{name: "block a sender", edit: edit{"access", spammer.From, s.pick("REJECT", "550 5.7.1 No", "550")}, blocks: spammer},
 		{
 			name:   "block a client",

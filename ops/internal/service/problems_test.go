@@ -307,10 +307,10 @@ func TestSubmit_CommandsInLocalAliases(t *testing.T) {
 		"local new :include:/etc/list":     false,
 		"access bad.test REJECT see a|b":   true,
 	} {
-		if _, err := s.as(api.Token{}).write(change, true); api.HasKind(err, api.Denied) == isAllowed {
+		if _, err := s.as(api.Token{}).write(change, false); api.HasKind(err, api.Denied) == isAllowed {
 			t.Errorf("%q: %v", change, err)
 		}
-		s.must(s.as(api.Token{Manage: true}).write(change, true))
+		s.must(s.as(api.Token{Manage: true}).write(change, false))
 	}
 }
 
