@@ -57,7 +57,7 @@ func (e *commandError) Error() string {
 // withSubject puts the command and its argument before a text, which may itself begin by naming them.
 func (e *commandError) withSubject(text string) string {
 	subject := strings.TrimSpace(e.command + " " + e.argument)
-	for _, repeated := range []string{subject, e.command, "table " + e.argument, e.argument} {
+	for _, repeated := range []string{subject, e.command, e.argument} {
 		text = strings.TrimPrefix(text, repeated+": ")
 	}
 	return subject + ": " + text

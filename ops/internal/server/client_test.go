@@ -61,6 +61,11 @@ func TestClient_EveryRequest(t *testing.T) {
 	if _, err := c.Check(ctx, nil); err != nil {
 		t.Error(err)
 	}
+	relays, err := c.Relays(ctx)
+	check("relays", len(relays.Unknown), 0, err)
+	configuration, err := c.Configuration(ctx)
+	check("configuration", configuration.Fixed, []string{}, err)
+	refused("reload without a configuration file", c.Reload(ctx), api.Config)
 	_, err = c.Route(ctx, route.Mail{})
 	refused("route without an address", err, api.Usage)
 	refused("leave", c.Leave(ctx), api.Refused)

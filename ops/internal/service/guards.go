@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/review"
 	"postraft/ops/internal/tenant"
 	"postraft/ops/tables"
@@ -69,7 +67,7 @@ func guardLocalTargets(r *inspection) error {
 		return context.Cause(r.ctx)
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
-		if !slices.ContainsFunc(relays.Uses(table.Name), func(use postfix.Use) bool { return use.Parameter == "alias_maps" }) {
+		if !relays.HasLocalAliasesIn(table.Name) {
 			return nil
 		}
 		for key, value := range table.Writes() {

@@ -116,6 +116,14 @@ func (v *View) Uses(table string) []postfix.Use {
 	return uses
 }
 
+// HasLocalAliasesIn reports whether local(8) on some relay reads the mirror of a raft table.
+func (v *View) HasLocalAliasesIn(table string) bool {
+	return slices.ContainsFunc(v.Groups, func(group *Group) bool {
+		isMirrored := slices.Contains(slices.Collect(maps.Values(group.Members[0].Mirrors)), table)
+		return isMirrored && slices.ContainsFunc(group.Uses[table], func(use postfix.Use) bool { return use.Parameter == "alias_maps" })
+	})
+}
+
 // Describe returns the groups with the settings in which they differ.
 func (v *View) Describe() api.Relays {
 	relays := api.Relays{Groups: []api.RelayGroup{}, Differences: []api.RelayDifference{}, WithoutPostfix: []string{}, Unknown: v.Unknown}
