@@ -58,7 +58,7 @@ var layers = map[string]layerRule{
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
 			"internal/tenant", "internal/listing", "internal/domains", "internal/bans", "internal/auth", "internal/board",
-			"internal/review", "internal/site"},
+			"internal/review", "internal/site", "internal/people"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/review": {
@@ -78,7 +78,7 @@ var layers = map[string]layerRule{
 	"internal/server/apiv0": {ops: frontEnd},
 	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/bans"})},
 	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/listing", "internal/domains", "internal/theme",
-		"internal/site", "internal/server/console/upload", "internal/server/console/wording"})},
+		"internal/site", "internal/people", "internal/server/console/upload", "internal/server/console/wording"})},
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
 	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
 
@@ -94,7 +94,8 @@ var layers = map[string]layerRule{
 	"internal/role":    {ops: []string{"internal/postfix"}, forbidden: web},
 	"internal/tenant":  {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
 	"internal/listing": {ops: []string{"tables"}, forbidden: web},
-	"internal/domains": {ops: []string{"api", "tables", "internal/role"}, forbidden: web},
+	"internal/domains": {ops: []string{"api", "tables", "route", "internal/role"}, forbidden: web},
+	"internal/people":  {ops: []string{"api", "tables", "route", "internal/domains"}, forbidden: web},
 	"internal/theme":   {forbidden: clusters},
 	"internal/monitor": {ops: []string{"api", "internal/theme"}},
 	"internal/apicert": {ops: []string{"api"}},

@@ -84,7 +84,7 @@ func (c *checker) keyFlaw(e entry, u use) flaw {
 
 	hasUpperCase := strings.ContainsFunc(e.key, func(r rune) bool { return 'A' <= r && r <= 'Z' })
 	if found.why == "" && hasUpperCase {
-		return flaw{why: "Postfix looks up keys in lower case", hint: "store it without --no-fold"}
+		return flaw{why: "Postfix looks up keys in lower case", hint: "write it in lower case"}
 	}
 	return found
 }
@@ -150,7 +150,7 @@ func (c *checker) accessKeyFlaw(e entry, u use) flaw {
 		}
 	case "check_client_access", "check_reverse_client_hostname_access":
 		if strings.Contains(e.key, "@") {
-			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table for check_sender_access"}
+			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
 		}
 		found := networkKeyFlaw(e.key)
 		if found.why != "" {

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,6 +22,12 @@ type Details struct {
 	// DropPermanent makes a write with Expires delete the permanent value, so that the entry itself ends at that time.
 	DropPermanent bool
 
+	// Permanent, unless nil, makes a write with Expires to a hash table also replace the value that returns at that time.
+	Permanent *string
+
+	// PermanentNote, unless empty, replaces the note of that value.
+	PermanentNote string
+
 	// OnlyTemporary makes a deletion end the temporary value early, and keep the permanent one.
 	OnlyTemporary bool
 }
@@ -37,6 +44,16 @@ func (d Details) check(key, value []byte) error {
 		return fmt.Errorf("%w: a deletion takes neither a note nor an expiry", dict.ErrBadSource)
 	case value != nil && d.OnlyTemporary:
 		return fmt.Errorf("%w: only a deletion can be limited to the temporary value", dict.ErrBadSource)
+	case d.Permanent != nil && (d.Expires.IsZero() || d.DropPermanent):
+		return fmt.Errorf("%w: a second, permanent value needs a temporary one to cover it", dict.ErrBadSource)
+	}
+	if d.Permanent != nil {
+		if err := dict.CheckEntry(key, []byte(*d.Permanent)); err != nil {
+			return err
+		}
+		if err := (dict.Annotation{Key: key, Note: d.PermanentNote}).Check(); err != nil {
+			return err
+		}
 	}
 	annotation := dict.Annotation{Key: key}
 	if d.Note != nil {
@@ -60,6 +77,10 @@ func (d Details) apply(item dict.Item, value []byte) dict.Item {
 		item = item.PutTemporary(value, d.Expires.Truncate(time.Second))
 		if d.DropPermanent {
 			item = item.WithPermanent(nil)
+		}
+		if d.Permanent != nil {
+			item = item.WithPermanent([]byte(*d.Permanent))
+			item.Permanent.Note = cmp.Or(d.PermanentNote, item.Permanent.Note)
 		}
 	}
 	if d.Note != nil {

@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/role"
+	"postraft/ops/route"
 	"postraft/ops/tables"
 )
 
@@ -43,13 +44,13 @@ const (
 	RelayRecipientMaps = "relay_recipient_maps"
 	mailboxMaps        = "virtual_mailbox_maps"
 	localRecipientMaps = "local_recipient_maps"
-	transportMaps      = "transport_maps"
-	relocatedMaps      = "relocated_maps"
+	TransportMaps      = "transport_maps"
+	RelocatedMaps      = "relocated_maps"
 )
 
 // Parameters returns all parameters that Site.Tables should have.
 func Parameters() []string {
-	parameters := []string{AliasMaps, RelayRecipientMaps, mailboxMaps, localRecipientMaps, transportMaps, relocatedMaps}
+	parameters := []string{AliasMaps, RelayRecipientMaps, mailboxMaps, localRecipientMaps, TransportMaps, RelocatedMaps}
 	for _, class := range Classes() {
 		parameters = append(parameters, string(class))
 	}
@@ -66,7 +67,16 @@ type Site struct {
 	Item     func(table string, key []byte) dict.Item
 	Writable func(table string) bool
 	Classify func(domain string) Class
+
+	// NextHop returns the transport for a domain in the form transport:nexthop, or "" if it is not known.
+	NextHop func(domain string) string
+
+	// Trace follows a message as if the tables had the permanent values of a draft. The result is zero if no relay has Postfix.
+	Trace func(address string, draft Draft) route.Result
 }
+
+// A Draft returns the item that a folded key is going to have. ok is false if the key stays as it is.
+type Draft func(table string, key []byte) (item dict.Item, ok bool)
 
 // A Domain has the number of entries whose keys belong to it.
 type Domain struct {
@@ -96,6 +106,16 @@ func (s Site) AddressTables() []string {
 	return s.tablesOf(AliasMaps, RelayRecipientMaps, mailboxMaps)
 }
 
+// RecipientTables returns the tables of mailboxes and of valid recipients.
+func (s Site) RecipientTables() []string {
+	return s.tablesOf(RelayRecipientMaps, mailboxMaps, localRecipientMaps)
+}
+
+// DomainTables returns the tables that give domains their class.
+func (s Site) DomainTables() []string {
+	return s.tablesOf(string(Local), string(Alias), string(Mailbox), string(Relay))
+}
+
 // domainOf returns the domain of a key of the form user@DOMAIN, @DOMAIN or DOMAIN, and whether the key has an @.
 func domainOf(key []byte) (domain []byte, isAddress bool) {
 	at := bytes.LastIndexByte(key, '@')
@@ -110,8 +130,8 @@ func (s Site) List() []Domain {
 		byName[name] = &Domain{Name: name}
 	}
 	aliasTables := s.tablesOf(AliasMaps)
-	recipientTables := s.tablesOf(RelayRecipientMaps, mailboxMaps, localRecipientMaps)
-	domainTables := s.tablesOf(string(Local), string(Alias), string(Mailbox), string(Relay))
+	recipientTables := s.RecipientTables()
+	domainTables := s.DomainTables()
 
 	for _, table := range s.AllTables() {
 		hasAliases := slices.Contains(aliasTables, table)
@@ -181,14 +201,14 @@ func (s Site) StaysHosted(domain string) bool {
 	return slices.Contains(s.Configured, domain) || !slices.ContainsFunc(s.Tables[string(class)], isRemovable)
 }
 
-// Removal returns the edits that delete the entries of a domain from all writable tables. Subdomains stay.
+// Removal returns the edits that delete the entries of a domain from all writable tables, in each of its spellings. Subdomains stay.
 func (s Site) Removal(domain string) ([]tables.Edit, error) {
 	var edits []tables.Edit
 	for _, table := range s.AllTables() {
 		if !s.Writable(table) {
 			continue
 		}
-		for key := range s.keysOf(table, domain) {
+		for key := range s.keysOf(table, Spellings(domain)...) {
 			if len(edits) == tables.MaxEdits {
 				return nil, api.Errorf(api.Refused, "%s has more than %d entries, which is too many for one change", domain, tables.MaxEdits)
 			}
@@ -198,11 +218,11 @@ func (s Site) Removal(domain string) ([]tables.Edit, error) {
 	return edits, nil
 }
 
-func (s Site) keysOf(table, domain string) iter.Seq[[]byte] {
+func (s Site) keysOf(table string, domains ...string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for key := range s.Entries(table) {
 			name, _ := domainOf(key)
-			if string(name) == domain && !yield(key) {
+			if slices.Contains(domains, string(name)) && !yield(key) {
 				return
 			}
 		}

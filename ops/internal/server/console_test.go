@@ -61,7 +61,7 @@ var prefilledFields = []*regexp.Regexp{
 	regexp.MustCompile(`type="radio" name="(mode)" value="([^"]*)" checked`),
 	regexp.MustCompile(`<input name="(old|new)" value="([^"]*)"`),
 	regexp.MustCompile(`<input id="\w+" name="(\w+)"(?: type="date")? value="([^"]*)"`),
-	regexp.MustCompile(`<textarea id="\w+" name="(text|value)"[^>]*>\n([^<]*)`),
+	regexp.MustCompile(`<textarea id="\w+" name="(text|value|afterwards)"[^>]*>\n([^<]*)`),
 }
 
 // hidden returns more, followed by the names and values of the prefilled fields of a page. The first value of a name counts.
@@ -206,7 +206,8 @@ func TestConsole_Purposes(t *testing.T) {
 			}
 		}
 	}
-	r.send(303, "Saved.", "/tables/virtual/entry", "key", "root", "value", "admin", "sure", "on")
+	doubtful := r.send(422, "looks wrong", "/tables/virtual/entry", "key", "root", "value", "admin")
+	r.send(303, "Saved.", "/tables/virtual/entry", hidden(doubtful, "sure", "on")...)
 	r.send(412, "ann@example.org", "/tables/virtual/entry", "key", "ANN@example.com", "value", "b@example.org")
 	r.send(409, "not a list of blocked senders", "/tables/virtual/block", "sender", "example.net")
 }
@@ -215,7 +216,8 @@ func TestConsole_Purposes(t *testing.T) {
 func TestConsole_Rights(t *testing.T) {
 	t.Parallel()
 	local, r := newDesk(t, "")
-	r.send(303, "Undo", "/tables/virtual/entry", "key", "<i>@example.com", "value", "<i>, ann@example.org", "sure", "on")
+	doubtful := r.send(422, "looks wrong", "/tables/virtual/entry", "key", "<i>@example.com", "value", "<i>, ann@example.org")
+	r.send(303, "Undo", "/tables/virtual/entry", hidden(doubtful, "sure", "on", "problems", "on")...)
 	index := r.wants(200, "", "PUT", "/v1/tables/virtual/entries/c@example.com", `{"value":"<i>"}`).Get(api.IndexHeader)
 	_, preview, _ := r.do("GET", "/replace?old=ann@example.org", "")
 	r.token = token(t, local, api.Token{Name: "reader"})
@@ -305,7 +307,7 @@ func TestConsole_Million(t *testing.T) {
 			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"},
 			{"/tables", message.NewPrinter(language.English).Sprint(entries)},
 			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"},
-			{"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
+			{"/person?address=" + last, "Box"}, {"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
 			{table + "?sort=value", "Box"}, {table + "?sort=length&desc=1", "Count"}, {table + "?desc=1", last},
 			{fmt.Sprint(table, "?sort=value&page=", entries/pageSize/2), "Box"}, {table + "?show=temporary", "no entries"}} {
 			runtime.GC()

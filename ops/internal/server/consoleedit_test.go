@@ -12,24 +12,12 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/tables"
 )
 
 // newSiteDesk returns somebody who may change everything on the relay of opstest.SiteMainCF.
 func newSiteDesk(t *testing.T) (*localClient, *remote) {
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
-	n := opstest.NewNode(t, nil)
-	for _, table := range []string{"transport", "access", "clients", "headers"} {
-		opstest.Import(t, n, table, opstest.Pairs())
-	}
-	opstest.Import(t, n, "domains", opstest.Pairs("example.com", "OK"))
-	opstest.Import(t, n, "recipients", opstest.Pairs("anna.berg@example.com", "OK", "bob@example.com", "OK"))
-	opstest.Import(t, n, "aliases", opstest.Pairs("info@example.com", "bob@example.com"))
-	local, r := serveRemote(t, n, func(opts *serverOptions) { opts.Postfix = host })
-	r.token = token(t, local, api.Token{Name: "desk", Write: true, Admin: true})
-	return local, r
+	return newSiteDeskWith(t, "")
 }
 
 // hasValue ensures what the API returns for a key. An empty value means that there is no entry.
@@ -166,8 +154,8 @@ func TestConsole_ProblemBeforeSaving(t *testing.T) {
 
 	// A confirmation covers only the input that it was asked for.
 	page = r.send(422, typo, path, "key", "b@example.com", "value", typo)
-	r.send(422, "nobody@example.com", path, hidden(page, "sure", "on", "value", "nobody@example.com")...)
-	r.send(303, "Saved.", path, hidden(page, "sure", "on")...)
+	r.send(422, "nobody@example.com", path, hidden(page, "problems", "on", "value", "nobody@example.com")...)
+	r.send(303, "Saved.", path, hidden(page, "problems", "on")...)
 
 	fix := regexp.MustCompile(`href="\.([^"]*)" aria-label="Fix b@example.com"`).FindStringSubmatch(r.shows(true, typo, "/problems"))
 	if fix == nil {
@@ -213,12 +201,13 @@ func TestConsole_Domains(t *testing.T) {
 	preview = r.shows(true, "would delete 4 entries", removal)
 	r.put("aliases", "late@shop.example", "bob@example.com")
 	preview = r.send(412, "would delete 5 entries", removal, hidden(preview)...)
-	done := r.send(303, "You deleted 5 entries", removal, hidden(preview, "problems", "on")...)
+	done := r.send(303, "You deleted 5 entries", removal, hidden(preview, "problems", "on", "tokens", "on")...)
 	r.hasValue("domains", "shop.example", "")
 	r.hasValue("aliases", "late@shop.example", "")
 	r.hasValue("aliases", "a@sub.shop.example", "bob@example.com")
 
-	r.send(303, "Undone.", undoLink(t, done))
+	undo := undoLink(t, done)
+	r.send(303, "Undone.", undo, hidden(r.send(200, "To be undone: 5 entries", undo))...)
 	r.shows(true, "Accepted for bob@example.com", "/?address=late@shop.example")
 }
 
@@ -309,7 +298,7 @@ func TestConsole_HolidayForward(t *testing.T) {
 
 	page := r.send(303, "It then returns to bob@example.com", path, forward("info@example.com")...)
 	r.hasValue("aliases", "info@example.com", deputy)
-	r.send(412, "already goes to "+deputy, path, forward("info@example.com", "keep_copy", "on")...)
+	r.send(422, "already goes to "+deputy, path, forward("info@example.com", "keep_copy", "on")...)
 	r.shows(true, "2 matches", "/tables/aliases?show=temporary")
 
 	r.send(303, "Saved.", "/tables/aliases/entry?exact&key=info@example.com", hidden(page, "do", "end")...)

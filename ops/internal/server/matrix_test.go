@@ -142,6 +142,10 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /problems":         {"/problems", "", pageAnyToken},
 	"GET /changes/download": {"/changes/download", "", pageAnyToken},
 
+	"GET /person":     {"/person?address=a@my.org", "", pageAnyToken},
+	"GET /departure":  {"/departure?address=a@my.org", "", pageWriter},
+	"POST /departure": {"/departure", "address=a@my.org&outcome=reject", "403 403  403 200  403 200  403 200 404  403 200 404"},
+
 	"GET /domains":         {"/domains", "", pageAnyToken},
 	"GET /domain":          {"/domain?name=my.org", "", "303 303  200 200  200 200  200 200 404  200 200 404"},
 	"GET /domains/new":     {"/domains/new", "", pageWriter},
@@ -159,6 +163,8 @@ var permissionMatrix = map[string]matrixRow{
 
 	"GET /tables/{table}/forward":  {"/tables/virtual/forward", "", pageWriteTable},
 	"POST /tables/{table}/forward": {"/tables/virtual/forward", "address=a@my.org&to=x@y.org&until=7d", formWriteKey},
+	"GET /tables/{table}/rename":   {"/tables/m/rename?key=a@my.org", "", "303 303  403 200  403 200  403 200 403  403 200 403"},
+	"POST /tables/{table}/rename":  {"/tables/m/rename?key=a@my.org", "to=new@my.org", formPreviewKey},
 	"POST /tables/{table}/delete":  {"/tables/m/delete", "selected=YUBteS5vcmc", formPreviewKey},
 
 	"POST /tables/{table}/entry":  {"/tables/m/entry", "key=new@my.org&value=REJECT", formWriteKey},

@@ -12,9 +12,12 @@ import (
 	"postraft/fsm"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/domains"
+	"postraft/ops/internal/listing"
+	"postraft/ops/internal/people"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/site"
+	"postraft/ops/route"
 )
 
 // classTimeout limits the lookups that tell the address classes of domains.
@@ -37,6 +40,8 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 		Item:     s.Item,
 		Writable: func(table string) bool { return s.CheckWritable(table) == nil },
 		Classify: func(string) domains.Class { return domains.Unknown },
+		Trace:    func(string, domains.Draft) route.Result { return route.Result{} },
+		NextHop:  func(string) string { return "" },
 		Entries: func(name string) iter.Seq2[[]byte, []byte] {
 			table, _ := state.Table(name)
 			return s.node.OwnEntries(name, table.After(nil))
@@ -69,7 +74,37 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 		})
 		return class
 	}
+	found.Trace = func(address string, draft domains.Draft) route.Result {
+		var result route.Result
+		drafted := s.tracerWith(group.Members[0].Setup, reader, draft)
+		reader.Batch(func() {
+			// An address that no client could send has an empty result.
+			result, _ = drafted.TraceTables(route.Mail{To: address})
+		})
+		return result
+	}
+	found.NextHop = func(name string) string {
+		var transport string
+		reader.Batch(func() { transport = transportOf(tracer, name) })
+		return transport
+	}
 	return use(found)
+}
+
+// transportOf returns the transport and the next hop for those addresses of a domain that have no entry of their own, or "".
+func transportOf(tracer route.Tracer, domain string) string {
+	lookUp := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		if strings.Contains(query.Key, "@") {
+			return route.Answer{}, nil
+		}
+		return lookUp(query)
+	}
+	destinations := tracer.Destinations("any.user@" + domain)
+	if len(destinations) != 1 {
+		return ""
+	}
+	return destinations[0].Transport
 }
 
 // groupWithDomains returns the first of the groups that have the most raft tables for domains and their addresses, or nil if there are no
@@ -118,4 +153,27 @@ func (s *Session) guessDomainTables(found *domains.Site, roles *site.Roles) {
 		}
 	}
 	found.Tables[string(domains.Alias)] = found.Tables[domains.AliasMaps]
+}
+
+// WithPeople is WithDomains for the view by person.
+func (s *Session) WithPeople(ctx context.Context, use func(people.Directory) error) error {
+	directory := people.Directory{
+		Containing: func(table, text string) iter.Seq2[[]byte, dict.Item] {
+			selection, err := s.Select(table, listing.Filter{Text: text})
+			if err != nil {
+				return func(func([]byte, dict.Item) bool) {} // The table has just been dropped.
+			}
+			return selection.Items()
+		},
+	}
+	roles := s.Roles(ctx)
+	for _, table := range s.TableNames() {
+		if roles.Of(table).HoldsRecipientLists() && !s.Settings(table).IsCache() {
+			directory.ListTables = append(directory.ListTables, table)
+		}
+	}
+	return s.WithDomains(ctx, func(site domains.Site) error {
+		directory.Site = site
+		return use(directory)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/role"
+	"postraft/ops/internal/site"
 	"postraft/ops/internal/tenant"
 	"postraft/ops/tables"
 )
@@ -34,10 +35,7 @@ func guardTenant(r *inspection) error {
 		if !exists {
 			return nil // the commit reports that
 		}
-		rules, isConfigured := tenant.Configured(relays.Uses(change.Name))
-		if !isConfigured {
-			rules = tenant.Guessed(session.guessFromOthers(change.Name, current))
-		}
+		rules := session.tenantRules(relays, change.Name, current)
 		for key, value := range change.Writes() {
 			old, _ := current.Get(key)
 			if err := rules.Check(key, old, value); err != nil {
@@ -47,6 +45,15 @@ func guardTenant(r *inspection) error {
 		}
 		return nil
 	})
+}
+
+// tenantRules returns what a token for some domains may write to a table.
+func (s *Session) tenantRules(relays *site.View, name string, table *fsm.Table) tenant.Rules {
+	rules, isConfigured := tenant.Configured(relays.Uses(name))
+	if !isConfigured {
+		return tenant.Guessed(s.guessFromOthers(name, table))
+	}
+	return rules
 }
 
 // guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's

@@ -1,33 +1,38 @@
 package console
 
 import (
+	"fmt"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/domains"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/tables"
 )
 
 // blockPage is the form that adds a REJECT entry to a list of senders.
 type blockPage struct {
 	tableContext
+	batchPreview
 
 	// Guessed is true if main.cf does not confirm that the table lists senders. If it lists recipients instead, the
 	// entry would bounce all mail to the address, so the page warns about that.
 	Guessed bool
 }
 
-func (blockPage) template() string { return "block" }
-func (blockPage) title() string    { return "Block a sender" }
+func (*blockPage) template() string { return "block" }
+func (*blockPage) title() string    { return "Block a sender" }
 
 // newBlockPage returns the form for the request's table. It fails if that table cannot block senders.
-func newBlockPage(r *request) (blockPage, error) {
+func newBlockPage(r *request) (*blockPage, error) {
 	table := newTableContext(r)
 	if !table.Purpose.Blocks {
-		return blockPage{}, api.Errorf(api.Refused, "table %s is not a list of blocked senders", r.Table)
+		return nil, api.Errorf(api.Refused, "table %s is not a list of blocked senders", r.Table)
 	}
-	return blockPage{tableContext: table, Guessed: !table.roles.IsConfigured(r.Table)}, nil
+	return &blockPage{tableContext: table, Guessed: !table.roles.IsConfigured(r.Table)}, nil
 }
 
 // showBlockForm shows the empty form.
@@ -39,28 +44,52 @@ func showBlockForm(r *request) (response, error) {
 	return show(page), nil
 }
 
-// blockSender processes the form. If the sender already has an entry, the person gets to choose between the two.
+// blockSender processes the form.
 func blockSender(r *request) (response, error) {
 	page, err := newBlockPage(r)
 	if err != nil {
 		return response{}, err
 	}
+	return previewOrCommit(r, page)
+}
+
+func (p *blockPage) preview(r *request) (*review, error) {
 	sender, ok := parseSender(r.field("sender"))
 	if !ok {
-		return show(page), wording.FormError("Enter the sender as name@example.com, or as example.com for a whole domain.")
+		return nil, wording.FormError("Enter the sender as name@example.com, or as example.com for a whole domain.")
 	}
 	action := strings.TrimSpace("REJECT " + r.field("reason"))
 	if !isPrintableASCII(action) {
-		return show(page), wording.FormError("SMTP replies are limited to ASCII. Enter the text without accents or special characters.")
+		return nil, wording.FormError("SMTP replies are limited to ASCII. Enter the text without accents or special characters.")
+	}
+	details, err := detailsOf(r, r.field("expires"), time.Local)
+	if err != nil {
+		return nil, err
 	}
 
-	form := entryForm{tableContext: page.tableContext, Text: action, Note: r.field("note"), Expires: r.field("expires")}
-	write := entryWrite{origin: page, form: form, key: r.Session.FoldKey(r.Table, []byte(sender)), value: []byte(action)}
-	write.details, err = form.details(r)
-	if err != nil {
-		return show(page), err
+	var edits []tables.Edit
+	existing := &warning{Field: "replace", Title: "This sender already has an entry", Confirm: "Replace it"}
+	// Folding depends on the table, so the spelling that was typed is passed on as it is.
+	for _, spelling := range append([]string{sender}, domains.KeySpellings(sender)[1:]...) {
+		key := r.Session.FoldKey(r.Table, []byte(spelling))
+		edits = append(edits, tables.Edit{Table: r.Table, Key: key, Value: []byte(action), Details: details})
+		if old := r.Session.Item(r.Table, key).Current().Value; old != nil {
+			existing.add(fmt.Sprintf("%s: %.200s", key, old))
+		}
 	}
-	return write.submit(r)
+	current, err := p.previewEdits(r, edits, sender, action, r.field("expires"))
+	if err != nil {
+		return nil, err
+	}
+	p.IsSingle = p.Entries <= 1
+	if p.Entries > 0 {
+		p.warnIfAny(existing)
+	}
+	return current, nil
+}
+
+func (p *blockPage) commit(r *request) (response, error) {
+	return p.commitToEntry(r)
 }
 
 // parseSender returns the access(5) key for an address or a domain, as a person would type it.

@@ -1,14 +1,18 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/domains"
+	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/tables"
 )
@@ -45,9 +49,12 @@ type changeView struct {
 	Difference difference
 	Undo       string // target of the Undo button; empty if there is no button
 	Overtaken  bool   // one of the entries has been changed again since
+
+	hasRevertible bool // not all of them have
 }
 
-// newChangeView describes the records of one change, and lists up to maxRows of its entries.
+// newChangeView describes the records of one change, and lists up to maxRows of its entries. If the page has a search text, only the
+// entries that contain it are listed.
 func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeView {
 	first := records[0]
 	view := &changeView{Record: first.Record}
@@ -62,20 +69,27 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 		}
 		view.addRecord(r, record, maxRows)
 	}
-	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way]
+	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way] + describeDomainChange(r, records)
 
 	mayWriteAll := !slices.ContainsFunc(names, func(table string) bool {
 		return r.Session.CheckWritable(table) != nil
 	})
 	// Of a change of several entries, the rest can still be undone.
-	canRevert := !view.Overtaken || len(records) > 1
+	canRevert := !view.Overtaken || view.hasRevertible
 	// The history of a network can show a part of a change of the rules, which can only be undone as a whole.
 	isPartOfRules := first.Whole && !isAboutTable(first) && dict.IsPattern(r.Session.TypeOf(first.Table))
-	hasHiddenTables := len(records) > 1 && !first.Whole && int(first.Together) > len(names) && len(r.token().Tables) > 0
-	if mayWriteAll && canRevert && !isPartOfRules && !hasHiddenTables && !first.EndsTemporary() {
+	if mayWriteAll && canRevert && !isPartOfRules && !first.EndsTemporary() && mayUndo(r, records) {
 		view.Undo = undoTarget(records)
 	}
 	return view
+}
+
+// mayUndo reports whether the caller has the rights to revert a change, of which the records may be only the visible part.
+func mayUndo(r *request, records []fsm.TableRecord) bool {
+	if first := records[0]; len(records) == 1 && !isAboutTable(first) {
+		return r.Session.MayUndoEntry(r.Context(), first.Table, first.Change)
+	}
+	return r.Session.MayUndo(r.Context(), records[0].Index)
 }
 
 // addRecord adds the entry of a record to the view.
@@ -83,13 +97,48 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 	if record.Old == nil && record.New == nil {
 		return // the record is about the table, not about an entry
 	}
-	v.Difference.add(r, record.Table, record.Change, maxRows)
+	if r.isSought == nil || r.isSought(record.Change) {
+		v.Difference.add(r, record.Table, record.Change, maxRows)
+	} else {
+		v.Difference.More++
+	}
 
 	// Only the first entries of a large change are compared. The undo itself checks them all.
-	if !v.Overtaken && v.Difference.More < previewSize {
-		revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), r.Session.Now())
-		v.Overtaken = !canRevert || revert.IsEmpty() && !record.IsEmpty()
+	if v.Difference.More >= previewSize {
+		v.hasRevertible = true
+		return
 	}
+	revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), r.Session.Now())
+	if !canRevert || revert.IsEmpty() && !record.IsEmpty() {
+		v.Overtaken = true
+	} else {
+		v.hasRevertible = true
+	}
+}
+
+// describeDomainChange names the domain that a change has added or removed, as the end of a sentence. It returns "" for a change that
+// has done neither, or that also concerns other domains.
+func describeDomainChange(r *request, records []fsm.TableRecord) string {
+	position := slices.IndexFunc(records, func(record fsm.TableRecord) bool {
+		isNewOrDeleted := (record.Old == nil) != (record.New == nil)
+		return isNewOrDeleted && !bytes.ContainsRune(record.Key, '@') && role.IsDomain(string(record.Key)) && r.listsDomains(record.Table)
+	})
+	if position < 0 || len(records) == 1 {
+		return "" // The list shows the key of a single entry anyway.
+	}
+	listed := records[position]
+	spellings := domains.Spellings(string(listed.Key))
+	for _, record := range records {
+		if !slices.Contains(spellings, string(record.Key[bytes.LastIndexByte(record.Key, '@')+1:])) {
+			return ""
+		}
+	}
+	// Of two spellings, the one in Unicode is the readable one.
+	name := slices.MinFunc(spellings, func(a, b string) int { return cmp.Compare(utf8.RuneCountInString(a), utf8.RuneCountInString(b)) })
+	if listed.New == nil {
+		return ", which removed the domain " + name
+	}
+	return ", which added the domain " + name
 }
 
 // describeChange returns the start of a sentence about a change. The names of its tables complete it.

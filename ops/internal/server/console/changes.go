@@ -87,13 +87,13 @@ type changesPage struct {
 func (changesPage) template() string { return "changes" }
 func (changesPage) title() string    { return "Changes" }
 
-// showChanges lists the changes that match the parameters "by", "week" and "table".
+// showChanges lists the changes that match the parameters "by", "week", "table" and "q".
 func showChanges(r *request) (response, error) {
 	records, err := allChanges(r)
 	if err != nil {
 		return response{}, err
 	}
-	filter := url.Values{"by": {r.field("by")}, "week": {r.field("week")}, "table": {r.field("table")}}
+	filter := url.Values{"by": {r.field("by")}, "week": {r.field("week")}, "table": {r.field("table")}, "q": {r.field("q")}}
 	page := changesPage{
 		People:   filterOptions(records, r.field("by"), authorOf),
 		Tables:   filterOptions(records, r.field("table"), tableOf),
@@ -119,7 +119,7 @@ func allChanges(r *request) ([]fsm.TableRecord, error) {
 	return records, nil
 }
 
-// filterChanges keeps the records that match the parameters "by", "week" and "table".
+// filterChanges keeps the records that match the parameters "by", "week", "table" and "q".
 func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
 	if author := r.field("by"); author != "" {
 		records = slices.DeleteFunc(records, func(record fsm.TableRecord) bool { return authorOf(record) != author })
@@ -132,7 +132,29 @@ func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
 	if table := r.field("table"); table != "" {
 		records = changesTouching(records, table)
 	}
+	if text := r.field("q"); text != "" {
+		contains := tables.ItemMatcher(text)
+		records = seekChanges(r, records, func(change fsm.Change) bool {
+			return contains(change.Key, change.OldItem()) || contains(change.Key, change.NewItem())
+		})
+	}
 	return records
+}
+
+// seekChanges keeps the records of the changes that have a sought entry, and makes the request list only those entries. A change stays
+// complete, because its Undo button reverts all of it.
+func seekChanges(r *request, records []fsm.TableRecord, isSought func(fsm.Change) bool) []fsm.TableRecord {
+	r.isSought = isSought
+	var kept []fsm.TableRecord
+	for change := range groupByChange(records) {
+		for entry := range expandRecords(r, change) {
+			if isSought(entry.Change) {
+				kept = append(kept, change...)
+				break
+			}
+		}
+	}
+	return kept
 }
 
 // downloadChanges sends the changes that showChanges would list as CSV, with one row for each entry.
@@ -147,6 +169,9 @@ func downloadChanges(r *request) (response, error) {
 		out.Write("index", "time", "token", "relay", "way", "change", "table", "key",
 			"old value", "old note", "old expiry", "new value", "new note", "new expiry")
 		for row := range expandRecords(r, records) {
+			if r.isSought != nil && !r.isSought(row.Change) {
+				continue
+			}
 			if err := out.Write(changeCells(row)...); err != nil {
 				return err
 			}

@@ -57,6 +57,11 @@ func addDomain(r *request) (response, error) {
 	return previewOrCommit(r, page)
 }
 
+// Spellings returns the keys under which the domain is added.
+func (p *newDomainPage) Spellings() []string {
+	return domains.Spellings(p.Domain)
+}
+
 // parse validates the form, and completes the Addition.
 func (p *newDomainPage) parse(r *request) error {
 	name, err := domainField(r, "name")
@@ -144,59 +149,6 @@ func (p *newDomainPage) preview(r *request) (*review, error) {
 	return p.previewEdits(r, edits, fmt.Sprint(p.Addition))
 }
 
-func (p *newDomainPage) commit(r *request, seen string) (response, error) {
-	return p.commitEdits(r, seen, "/domain", url.Values{"name": {p.Domain}})
-}
-
-// domainRemovalPage previews the removal of a domain with all of its entries.
-type domainRemovalPage struct {
-	batchPreview
-	Name string
-
-	Staying []domains.Share // in the tables that the caller cannot change
-}
-
-func (*domainRemovalPage) template() string { return "domain-removal" }
-func (p *domainRemovalPage) title() string  { return "Remove " + p.Name + "?" }
-
-// removeDomain previews or makes the removal of the domain in the parameter "name".
-func removeDomain(r *request) (response, error) {
-	name, err := domainField(r, "name")
-	if err != nil {
-		return response{}, err
-	}
-	return previewOrCommit(r, &domainRemovalPage{Name: name})
-}
-
-func (p *domainRemovalPage) preview(r *request) (*review, error) {
-	p.batchPreview = batchPreview{}
-	var edits []tables.Edit
-	var staysHosted bool
-	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
-		staysHosted = site.StaysHosted(p.Name)
-		p.Staying = slices.DeleteFunc(site.Shares(p.Name), func(share domains.Share) bool { return share.Writable })
-		var err error
-		edits, err = site.Removal(p.Name)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	if len(edits) == 0 {
-		return nil, api.Errorf(api.NotFound, "no table that you may change has entries for %s", p.Name)
-	}
-	current, err := p.previewEdits(r, edits, p.Name)
-	if err == nil && staysHosted {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "hosted",
-			Title:   "The relays remain responsible for this domain",
-			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, mail for these addresses may be rejected."},
-			Confirm: "Delete its entries anyway",
-		})
-	}
-	return current, err
-}
-
-func (p *domainRemovalPage) commit(r *request, seen string) (response, error) {
-	return p.commitEdits(r, seen, "/domains", url.Values{})
+func (p *newDomainPage) commit(r *request) (response, error) {
+	return p.commitEdits(r, "/domain", url.Values{"name": {p.Domain}})
 }

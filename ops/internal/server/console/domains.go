@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/role"
@@ -83,6 +82,9 @@ type domainPage struct {
 	Shares     []domains.Share
 	Configured bool // main.cf names the domain itself
 	CanRemove  bool
+	NextHop    string   // in the form transport:nexthop; may be empty
+	Aliases    string   // the table for new aliases; may be empty
+	Spellings  []string // starting with Name
 
 	// These are only set for a caller who may manage tokens.
 	Delegates []api.Token // the tokens that are limited to domains, including this one
@@ -92,13 +94,13 @@ type domainPage struct {
 func (*domainPage) template() string { return "domain" }
 func (p *domainPage) title() string  { return p.Name }
 
-// domainField returns the domain in a field, as tables have it.
+// domainField returns the domain in a field, in lower case.
 func domainField(r *request, name string) (string, error) {
 	typed := strings.TrimSuffix(strings.TrimPrefix(r.field(name), "@"), ".")
 	if !role.IsDomain(typed) {
 		return "", wording.QuotedError(typed, "is not a domain. Enter it as example.com.")
 	}
-	return string(dict.Fold([]byte(typed))), nil
+	return strings.ToLower(typed), nil
 }
 
 // showDomain shows the domain in the parameter "name".
@@ -107,7 +109,9 @@ func showDomain(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	page := &domainPage{Name: name}
+	spellings := domains.Spellings(name)
+	name = spellings[0]
+	page := &domainPage{Name: name, Spellings: spellings}
 	err = r.Session.WithDomains(r.Context(), func(site domains.Site) error {
 		page.Shares = site.Shares(name)
 		page.Configured = slices.Contains(site.Configured, name)
@@ -115,6 +119,10 @@ func showDomain(r *request) (response, error) {
 			return api.Errorf(api.NotFound, "no table that you may read has entries for %s", name)
 		}
 		page.Class = describeClass(site.Classify(name))
+		page.Aliases = site.FirstWritable(domains.AliasMaps)
+		if page.Class.Class != domains.Alias {
+			page.NextHop = site.NextHop(name)
+		}
 		page.CanRemove = slices.ContainsFunc(page.Shares, func(share domains.Share) bool { return share.Writable })
 		page.Tables = site.AddressTables()
 		return nil
@@ -129,4 +137,17 @@ func showDomain(r *request) (response, error) {
 	tokens, err := r.Session.Tokens()
 	page.Delegates = slices.DeleteFunc(tokens, func(token api.Token) bool { return !slices.Contains(token.Domains, name) })
 	return show(page), err
+}
+
+// listsDomains reports whether a table gives domains their class.
+func (r *request) listsDomains(table string) bool {
+	if r.domainTables == nil {
+		r.domainTables = []string{}
+		// After an error, no table is known to.
+		r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+			r.domainTables = append(r.domainTables, site.DomainTables()...)
+			return nil
+		})
+	}
+	return slices.Contains(r.domainTables, table)
 }

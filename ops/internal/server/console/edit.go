@@ -2,12 +2,13 @@ package console
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -23,31 +24,42 @@ const (
 const expiryLayout = "2006-01-02 15:04:05"
 
 const (
-	errProblems = wording.FormError("Nothing was saved yet, because this change would cause problems.")
-
 	errPointlessExpiry = wording.FormError("Nothing was saved: when it expires, the entry would return to the same value. " +
 		"To end the entry at that time, tick “Delete it when it expires”.")
+
+	errLostPermanent = wording.FormError("Nothing was saved: the recipients for afterwards only apply if the entry expires and is not deleted.")
+
+	errEmptyPermanent = wording.FormError("Nothing was saved: enter the recipients for afterwards, or tick “Delete it when it expires”.")
 )
 
 // An entryForm creates, changes or deletes one entry.
 //
-// Text and Seen must stay together, so the form has autocomplete=off. Otherwise the browser's Back button would put an
-// old text beside a new condition, and saving it would silently overwrite somebody else's change.
+// Its Seen identifies the item that the form is based on; see seenItem. Text and Seen must stay together, so the form has
+// autocomplete=off. Otherwise the browser's Back button would put an old text beside a new condition, and saving it would silently
+// overwrite somebody else's change.
 type entryForm struct {
 	tableContext
+	review
 
 	Key     string
 	New     bool   // the key can be typed
 	Text    string // the value as the field shows it
 	Note    string
 	Expires string // as it is typed; empty for a permanent entry
-	Seen    string // see seenItem
+
+	// Domain completes a new key that is typed without one. It may be empty.
+	Domain string
+
+	// Afterwards is the text for the permanent value of a temporary list; see HasTwoLists.
+	Afterwards string
 
 	// Final deletes the entry when it expires, instead of returning to its permanent value.
 	Final bool
 
 	// Current is the entry as it is stored, for the description of a temporary one.
 	Current fsm.Entry
+
+	write tables.WriteEntry // what the submitted form asks for
 }
 
 func (entryForm) template() string { return "edit" }
@@ -70,10 +82,16 @@ func (f entryForm) HasPermanent() bool {
 	return f.Current.Permanent != "" || f.Current.Value != "" && f.Current.Expires.IsZero()
 }
 
+// HasTwoLists reports whether the stored entry has one list of recipients until it expires, and another for afterwards.
+func (f entryForm) HasTwoLists() bool {
+	return f.Purpose.List && f.Current.Permanent != ""
+}
+
 // fill sets the fields of the form from an item.
 func (f *entryForm) fill(item dict.Item) {
 	f.Current = fsm.NewItemEntry(nil, item)
 	f.Text = f.formatValue(f.Current.Value)
+	f.Afterwards = f.formatValue(f.Current.Permanent)
 	f.Note = f.Current.Note
 	f.Seen = seenItem(item)
 	if item.IsTemporary() {
@@ -97,18 +115,17 @@ func conditionOfSeen(seen string) fsm.Condition {
 	return fsm.Condition(strings.Trim(seen, `"`))
 }
 
-// details returns the note and the expiry in the form.
-func (f entryForm) details(r *request) (tables.Details, error) {
+// detailsOf returns the note of a form, and an expiry as it was typed, which may be empty.
+func detailsOf(r *request, expires string, zone *time.Location) (tables.Details, error) {
 	var details tables.Details
 	if r.Form.Has("note") {
-		details.Note = new(dict.CleanNote(f.Note))
+		details.Note = new(dict.CleanNote(r.field("note")))
 	}
-	if f.Expires == "" {
+	if expires == "" {
 		return details, nil
 	}
-	details.DropPermanent = f.Final
 	var err error
-	details.Expires, err = dict.ParseExpiry(f.Expires, r.Session.Now())
+	details.Expires, err = dict.ParseExpiry(expires, r.Session.Now().In(zone))
 	if err != nil {
 		return tables.Details{}, wording.FormError(wording.Sentence(err.Error()))
 	}
@@ -117,7 +134,7 @@ func (f entryForm) details(r *request) (tables.Details, error) {
 
 // showNewEntry shows an empty entry form. A table of regular expressions has no single entries, so it gets the rule editor.
 func showNewEntry(r *request) (response, error) {
-	form := entryForm{tableContext: newTableContext(r), Key: string(r.Key), New: true}
+	form := entryForm{tableContext: newTableContext(r), Key: string(r.Key), Domain: r.field("domain"), New: true}
 	if !form.HasEntries {
 		return redirectTo("/tables/" + r.Table + "/import"), nil
 	}
@@ -127,172 +144,145 @@ func showNewEntry(r *request) (response, error) {
 // saveEntry processes an entryForm. The key of an existing entry is in the query, where a browser preserves every
 // byte. The key of a new entry is a field.
 func saveEntry(r *request) (response, error) {
-	form := entryForm{
+	form := readEntryForm(r)
+	if err := form.parse(r); err != nil {
+		return show(form), err
+	}
+	resp, err := previewOrCommit(r, form)
+	if errors.Is(err, tables.ErrChanged) {
+		return form.conflict(r)
+	}
+	return resp, err
+}
+
+func readEntryForm(r *request) *entryForm {
+	form := &entryForm{
 		tableContext: newTableContext(r),
 		Text:         r.corrected(r.Form.Get("value")),
+		Afterwards:   r.corrected(r.Form.Get("afterwards")),
 		Note:         r.field("note"),
 		Expires:      r.field("expires"),
-		Seen:         r.field("seen"),
+		Domain:       r.field("domain"),
 		Final:        r.checked("final"),
 		New:          r.Key == nil,
 	}
+	form.Seen = r.field("seen")
 	if form.New {
-		r.Key = []byte(r.field("key"))
+		key := r.corrected(r.field("key"))
+		if form.Domain != "" && key != "" && !strings.Contains(key, "@") {
+			key += "@" + form.Domain
+		}
+		r.Key = []byte(key)
+	} else {
+		form.Current = fsm.NewItemEntry(nil, r.Session.Item(r.Table, r.FoldedKey()))
 	}
 	form.Key = string(r.Key)
-	stored := r.Session.Item(r.Table, r.FoldedKey())
-	if !form.New {
-		form.Current = fsm.NewItemEntry(nil, stored)
+	if !r.Form.Has("afterwards") {
+		form.Afterwards = form.formatValue(form.Current.Permanent)
 	}
-	write := entryWrite{origin: form, form: form, key: r.FoldedKey()}
-	if r.Form.Has("correct") {
-		return show(form), nil
-	}
+	return form
+}
+
+// parse validates the form, and sets write.
+func (f *entryForm) parse(r *request) error {
+	f.write = tables.WriteEntry{Table: r.Table, Key: r.FoldedKey()}
 	if action := r.field("do"); action == "delete" || action == "end" {
-		write.details.OnlyTemporary = action == "end"
-		return write.submit(r)
-	}
-
-	// A foreign key or an empty value is refused outright, so there is no point in asking for a confirmation first.
-	write.value = []byte(form.parseValue(form.Text))
-	if err := r.Session.RequireKey(r.Table, write.key); err != nil {
-		return show(form), err
-	}
-	if err := dict.CheckUseful(write.key, write.value); err != nil {
-		return show(form), err
-	}
-	var err error
-	write.details, err = form.details(r)
-	if err != nil {
-		return show(form), err
-	}
-	if form.Expires != "" && !form.Final && !form.New && string(write.value) == form.parseValue(string(stored.Permanent.Value)) {
-		return show(form), errPointlessExpiry
-	}
-	return write.submit(r)
-}
-
-// An entryWrite is the change of one entry that a form asks for.
-type entryWrite struct {
-	origin page      // the form, which is shown again after an error
-	form   entryForm // the same input as an entry form, for a conflictPage
-
-	key     []byte
-	value   []byte // nil deletes the entry
-	details tables.Details
-}
-
-// submit makes the change, provided that the entry is still as the form has seen it. If the change looks wrong or would cause
-// problems, the person has to confirm exactly this input first.
-func (w entryWrite) submit(r *request) (response, error) {
-	result, err := w.send(r, true)
-	if err != nil {
-		return w.failed(r, err)
-	}
-	if len(result.Review.Problems) > 0 {
-		r.problems = newProblemsView(result.Review, maxShownProblems)
-	}
-	if result.Refusal != nil {
-		return show(w.origin), result.Refusal
-	}
-	if err := w.checkConfirmed(r); err != nil {
-		return show(w.origin), err
-	}
-
-	r.problems = nil
-	if _, err := w.send(r, false); err != nil {
-		return w.failed(r, err)
-	}
-	return redirectTo(savedEntryPath(r, w.key)), nil
-}
-
-// A confirmation asks the person to confirm the change of one entry.
-type confirmation struct {
-	Input string // identifies the input that the confirmation is for
-
-	// HasTwoWarnings is true if the entry both looks wrong and causes problems. The problems then have a checkbox of their own.
-	HasTwoWarnings bool
-}
-
-// checkConfirmed returns why the change needs a confirmation that the request lacks, or nil.
-func (w entryWrite) checkConfirmed(r *request) error {
-	var objection error
-	if w.value != nil {
-		old := r.Session.Item(r.Table, w.key).Current().Value
-		objection = w.form.checkPlausible(fsm.Change{Key: w.key, Old: old, New: w.value})
-	}
-	asked := &confirmation{
-		Input:          inputDigest(string(w.key), string(w.value), r.field("do")),
-		HasTwoWarnings: objection != nil && r.problems != nil,
-	}
-	if objection == nil && r.problems != nil {
-		objection = errProblems
-	}
-
-	// A form from a node of version 1.1 has neither the field "previewed" nor a second checkbox.
-	lacksSecond := asked.HasTwoWarnings && r.PostForm.Has("previewed") && !r.checked("problems")
-	if objection == nil || r.checked("sure") && !r.editedSincePreview(asked.Input) && !lacksSecond {
+		f.write.OnlyTemporary = action == "end"
 		return nil
 	}
-	r.confirmation = asked
-	return objection
+
+	f.write.Value = []byte(f.parseValue(f.Text))
+	if err := r.Session.RequireKey(r.Table, f.write.Key); err != nil {
+		return err
+	}
+	if err := dict.CheckUseful(f.write.Key, f.write.Value); err != nil {
+		return err
+	}
+	var err error
+	f.write.Details, err = detailsOf(r, f.Expires, time.Local)
+	f.write.DropPermanent = f.Final && f.Expires != ""
+	if err != nil || f.New {
+		return err
+	}
+
+	returns := f.Expires != "" && !f.Final
+	permanent := f.parseValue(string(r.Session.Item(r.Table, f.write.Key).Permanent.Value))
+	if afterwards := f.parseValue(f.Afterwards); f.HasTwoLists() && afterwards != permanent {
+		switch {
+		case afterwards == "" && returns:
+			return errEmptyPermanent
+		case afterwards != "" && !returns:
+			return errLostPermanent
+		case returns:
+			f.write.Permanent = &afterwards
+			permanent = afterwards
+		}
+	}
+	if returns && string(f.write.Value) == permanent {
+		return errPointlessExpiry
+	}
+	return nil
 }
 
-func (w entryWrite) send(r *request, dryRun bool) (service.Result, error) {
-	write := &tables.WriteEntry{Table: r.Table, Key: w.key, Value: w.value, Details: w.details}
-	opts := service.WriteOptions{DryRun: dryRun, If: tables.IfEntry(r.Table, w.key, conditionOfSeen(w.form.Seen).Holds)}
+// preview fails with tables.ErrChanged unless the entry is still as the form has seen it.
+func (f *entryForm) preview(r *request) (*review, error) {
+	f.review = review{
+		Seen:      f.Seen,
+		Previewed: inputDigest(string(f.write.Key), string(f.write.Value), f.parseValue(f.Afterwards), r.field("do")),
+		IsSingle:  true,
+	}
+	result, err := f.send(r, service.WriteOptions{DryRun: true})
+	if err != nil {
+		return nil, err
+	}
+	if f.write.Value != nil {
+		stored := r.Session.Item(r.Table, f.write.Key)
+		changes := []fsm.Change{{Key: f.write.Key, Old: stored.Current().Value, New: f.write.Value}}
+		if f.write.Permanent != nil {
+			changes = append(changes, fsm.Change{Key: f.write.Key, Old: stored.Permanent.Value, New: []byte(*f.write.Permanent)})
+		}
+		f.warnIfAny(f.implausibleWarning(changes...))
+		f.warnIfAny(f.onlyTemporaryWarning())
+	}
+	return &f.review, f.addOutcome(r, result)
+}
+
+// onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.
+func (f *entryForm) onlyTemporaryWarning() *warning {
+	w := &warning{
+		Field:   "temporary",
+		Title:   "Is this change meant to last? If so, also make it under “Recipients afterwards”",
+		Confirm: "No, it applies only until the entry expires",
+	}
+	if !f.HasTwoLists() || f.Expires == "" || f.Final {
+		return w
+	}
+	before := dict.BareRecipients(f.Current.Value)
+	now := dict.BareRecipients(string(f.write.Value))
+	afterwards := dict.BareRecipients(f.parseValue(f.Afterwards))
+	for _, recipient := range before {
+		if !slices.Contains(now, recipient) && slices.Contains(afterwards, recipient) {
+			w.add(recipient + " gets this mail again when the entry expires.")
+		}
+	}
+	for _, recipient := range now {
+		if !slices.Contains(before, recipient) && !slices.Contains(afterwards, recipient) {
+			w.add(recipient + " no longer gets this mail when the entry expires.")
+		}
+	}
+	return w
+}
+
+func (f *entryForm) commit(r *request) (response, error) {
+	if _, err := f.send(r, service.WriteOptions{}); err != nil {
+		return response{}, err
+	}
+	return redirectTo(savedEntryPath(r, f.write.Key)), nil
+}
+
+func (f *entryForm) send(r *request, opts service.WriteOptions) (service.Result, error) {
+	opts.If = tables.IfEntry(r.Table, f.write.Key, conditionOfSeen(f.Seen).Holds)
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Submit(ctx, write, opts)
+		return r.Session.Submit(ctx, &f.write, opts)
 	})
-}
-
-// conflictPage shows the current version of an entry beside the one that could not be saved.
-type conflictPage struct {
-	entryForm // the caller's version, now based on the current one
-
-	Theirs string       // the current value
-	Last   tables.Event // the change that has produced it
-	Action string       // "delete" or "end" if the caller did not want to write the entry
-}
-
-func (conflictPage) template() string { return "conflict" }
-
-// failed returns the response to an error. That is a conflictPage if somebody else has changed the entry.
-func (w entryWrite) failed(r *request, err error) (response, error) {
-	if !api.HasKind(err, api.Changed) {
-		return show(w.origin), err
-	}
-	current := r.Session.Item(r.Table, w.key)
-	if w.isDone(current) {
-		// The form has probably been sent twice.
-		return redirectTo(savedEntryPath(r, w.key)), nil
-	}
-	conflict := api.Errorf(api.Changed, "nothing was saved: somebody else has changed this entry since you opened it")
-	if w.form.Seen == "" {
-		conflict = api.Errorf(api.Changed, "nothing was saved: this entry already exists")
-	}
-
-	page := conflictPage{entryForm: w.form, Last: r.Session.LastChange(r.Table, w.key)}
-	page.Key = string(w.key)
-	page.New = false
-	page.Seen = seenItem(current)
-	page.Current = fsm.NewItemEntry(nil, current)
-	page.Theirs = page.formatValue(page.Current.Value)
-	if w.value == nil {
-		page.Action = r.field("do")
-	}
-	return show(page), conflict
-}
-
-// isDone reports whether an item already is what the write would make of it.
-func (w entryWrite) isDone(item dict.Item) bool {
-	if w.details.OnlyTemporary {
-		return !item.IsTemporary()
-	}
-	layer := item.Current()
-	sameNote := w.details.Note == nil || *w.details.Note == layer.Note
-	// A duration gives a slightly later expiry each time.
-	sameExpiry := w.details.Expires.Sub(item.Expires).Abs() < time.Minute
-	sameEnd := !w.details.DropPermanent || item.Permanent.Value == nil
-	return fsm.IfValue(w.value).Holds(item) && sameNote && sameExpiry && sameEnd
 }

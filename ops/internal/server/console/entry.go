@@ -22,9 +22,9 @@ type entryPage struct {
 	changeList
 
 	Entry    tables.Explanation
-	Editable bool          // the key is that of an entry or a network, and not only a text to test rules with
-	Binary   bool          // a browser would alter the value, so it cannot be edited
-	Route    *route.Result // nil if the key is not an address or the trace has failed
+	Editable bool     // the key is that of an entry or a network, and not only a text to test rules with
+	Binary   bool     // a browser would alter the value, so it cannot be edited
+	Route    *outcome // nil if the key is not an address or the trace has failed
 }
 
 func (entryPage) template() string { return "entry" }
@@ -58,6 +58,7 @@ func showEntry(r *request) (response, error) {
 		page.fill(r.Session.Item(r.Table, []byte(page.Key)))
 		page.Binary = !utf8.ValidString(page.Current.Value) || strings.ContainsAny(page.Current.Value, "\r\n")
 		page.Text = r.corrected(page.Text)
+		page.Afterwards = r.corrected(page.Afterwards)
 	}
 	hasLocalPart := strings.Index(lookup.Asked, "@") > 0
 	if hasLocalPart && !page.Purpose.Blocks {
@@ -67,14 +68,14 @@ func showEntry(r *request) (response, error) {
 }
 
 // tryRoute traces a message to an address. It returns nil on failure, because the page is useful without the trace.
-func tryRoute(r *request, address string) *route.Result {
+func tryRoute(r *request, address string) *outcome {
 	ctx, cancel := context.WithTimeout(r.Context(), entryRouteTimeout)
 	defer cancel()
 	result, err := r.Session.Route(ctx, route.Mail{To: address})
 	if err != nil {
 		return nil
 	}
-	return &result
+	return newOutcome(result)
 }
 
 // savedEntryPath returns the path of an entry's page, with the confirmation of its last change.

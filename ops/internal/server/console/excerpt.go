@@ -1,6 +1,7 @@
 package console
 
 import (
+	"iter"
 	"strconv"
 	"strings"
 
@@ -114,6 +115,8 @@ type difference struct {
 	Rows []differenceRow
 	More int  // number of changes that did not fit
 	Cut  bool // further changes did not fit and were not counted
+
+	deleted map[string]int // the number of entries that addAll has seen deleted, by table
 }
 
 // Len returns the number of changes, as far as they were counted.
@@ -128,6 +131,17 @@ type differenceRow struct {
 	Line   int      // number of the rule in a pattern table; 0 for an entry
 	Before *excerpt // nil if the entry was added
 	After  *excerpt // nil if the entry was deleted
+}
+
+// addAll appends the changes of a preview.
+func (d *difference) addAll(r *request, changes iter.Seq2[string, fsm.Change]) {
+	d.deleted = map[string]int{}
+	for table, change := range changes {
+		d.add(r, table, change, previewSize)
+		if change.New == nil {
+			d.deleted[table]++
+		}
+	}
 }
 
 // add appends a change. If the difference already has limit rows, the change is only counted.

@@ -1,119 +1,131 @@
 package console
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/tables"
+)
+
+const (
+	errUnknownRecipients = wording.FormError("Nothing was saved: a copy cannot be kept, because a table that you cannot read decides " +
+		"where this mail goes now. Ask your mail administrator, or name all recipients and untick “Keep a copy”.")
+
+	errShadowedForward = wording.FormError("Nothing was saved: a table that you cannot change decides where this mail goes, " +
+		"so the forward would have no effect. Ask your mail administrator.")
 )
 
 // forwardPage is the form for a holiday forward: a temporary alias, after which the address works as before.
 type forwardPage struct {
 	tableContext
+	batchPreview
+	lastDay
 
 	Address  string
 	To       string
-	Until    string // the last day
 	KeepCopy bool
 	Note     string
-	Today    string // the earliest value for Until
-
-	// Replaces identifies a forward that the address already has, and that the person has been told about. It may be empty.
-	Replaces string
 }
 
-func (forwardPage) template() string { return "forward" }
-func (forwardPage) title() string    { return "Holiday forward" }
+func (*forwardPage) template() string { return "forward" }
+func (*forwardPage) title() string    { return "Holiday forward" }
 
-// newForwardPage returns the form with the fields of the request. It fails if the table has no aliases.
-func newForwardPage(r *request) (forwardPage, error) {
-	page := forwardPage{
+// forwardMail shows the form, or saves the forward.
+func forwardMail(r *request) (response, error) {
+	page := &forwardPage{
 		tableContext: newTableContext(r),
-		Address:      r.field("address"),
+		lastDay:      readLastDay(r),
+		Address:      r.corrected(r.field("address")),
 		To:           r.corrected(r.field("to")),
-		Until:        r.field("until"),
 		KeepCopy:     r.checked("keep_copy") || !r.isPost(),
 		Note:         r.field("note"),
-		Today:        r.Session.Now().Format(time.DateOnly),
-		Replaces:     r.field("seen"),
 	}
 	if !page.Purpose.List {
-		return forwardPage{}, api.Errorf(api.Refused, "table %s is not a table of aliases", r.Table)
+		return response{}, api.Errorf(api.Refused, "table %s is not a table of aliases", r.Table)
 	}
-	return page, nil
-}
-
-// showForwardForm shows the empty form.
-func showForwardForm(r *request) (response, error) {
-	page, err := newForwardPage(r)
-	if err != nil {
-		return response{}, err
-	}
-	return show(page), nil
-}
-
-// saveForward processes the form.
-func saveForward(r *request) (response, error) {
-	page, err := newForwardPage(r)
-	if err != nil {
-		return response{}, err
-	}
-	if r.Form.Has("correct") {
+	if !r.isPost() {
 		return show(page), nil
 	}
-	if page.Address == "" || page.To == "" || page.Until == "" {
-		return show(page), wording.FormError("Enter the address, where to forward its mail, and the last day.")
-	}
-	key := r.Session.FoldKey(r.Table, []byte(page.Address))
-	if err := r.Session.RequireKey(r.Table, key); err != nil {
-		return show(page), err
-	}
-
-	aliasTables := aliasTablesOf(r)
-	table := decidingTable(r, aliasTables, key)
-	if table != r.Table && r.Session.CheckWritable(table) != nil {
-		return show(page), api.Errorf(api.Refused, "mail for this address is decided by table %s, which you cannot change", table)
-	}
-	r.Table = table
-
-	item := r.Session.Item(r.Table, key)
-	recipients := page.recipients(usualRecipients(r, aliasTables, string(key)))
-	form := entryForm{
-		tableContext: page.tableContext,
-		Text:         strings.Join(recipients, "\n"),
-		Note:         page.Note,
-		Expires:      page.Until,
-		Seen:         seenItem(item),
-	}
-	write := entryWrite{origin: page, form: form, key: key, value: []byte(form.parseValue(form.Text))}
-	write.details, err = form.details(r)
-	if err != nil {
-		return show(page), err
-	}
-	if item.IsTemporary() && page.Replaces != form.Seen && !write.isDone(item) {
-		page.Replaces = form.Seen
-		return show(page), api.Errorf(api.Changed, "nothing was saved yet: mail for this address already goes to %.200s until %s. "+
-			"Save again to replace that", item.Temporary.Value, wording.Time(item.Expires))
-	}
-	return write.submit(r)
+	return previewOrCommit(r, page)
 }
 
-// recipients returns who gets the mail during the holiday.
-func (p forwardPage) recipients(usual string) []string {
-	var recipients []string
-	if p.KeepCopy {
-		recipients = role.SplitRecipients(usual)
+func (p *forwardPage) preview(r *request) (*review, error) {
+	if p.Address == "" || p.To == "" || p.Until == "" {
+		return nil, wording.FormError("Enter the address, where to forward its mail, and the last day.")
 	}
-	for _, to := range role.SplitRecipients(p.To) {
-		if !slices.ContainsFunc(recipients, func(other string) bool { return strings.EqualFold(to, other) }) {
-			recipients = append(recipients, to)
+	edit, err := p.plan(r)
+	if err != nil {
+		return nil, err
+	}
+	current, err := p.previewEdits(r, []tables.Edit{edit}, string(edit.Key), string(edit.Value), p.Until, string(p.Zone))
+	if err != nil {
+		return nil, err
+	}
+
+	p.IsSingle = true
+	item := r.Session.Item(edit.Table, edit.Key)
+	p.warnIfAny(p.implausibleWarning(fsm.Change{Key: edit.Key, Old: item.Current().Value, New: edit.Value}))
+	if item.IsTemporary() && p.Entries > 0 {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "replace",
+			Title:   "This address already has a forward",
+			Items:   []string{fmt.Sprintf("Its mail already goes to %.200s until %s.", item.Temporary.Value, wording.Time(item.Expires))},
+			Confirm: "Replace that forward",
+		})
+	}
+	return current, nil
+}
+
+// plan returns the temporary alias, in the table in which it takes effect.
+func (p *forwardPage) plan(r *request) (tables.Edit, error) {
+	key := r.Session.FoldKey(r.Table, []byte(p.Address))
+	table := decidingTable(r, key)
+	usual, err := r.Session.UsualAlias(r.Context(), table, key)
+	switch {
+	case err != nil:
+		return tables.Edit{}, err
+	case usual.IsShadowed || table != r.Table && r.Session.CheckWritable(table) != nil:
+		return tables.Edit{}, errShadowedForward
+	case usual.IsUnknown && p.KeepCopy:
+		return tables.Edit{}, errUnknownRecipients
+	case len(usual.Values) == 0:
+		usual.Values = []string{guessRecipients(r, table, string(key))}
+	}
+
+	details, err := p.details(r)
+	if err != nil {
+		return tables.Edit{}, err
+	}
+	lists := []string{p.To}
+	if p.KeepCopy {
+		lists = append(usual.Values, p.To)
+	}
+	return tables.Edit{Table: table, Key: key, Value: joinRecipients(lists), Details: details}, nil
+}
+
+func (p *forwardPage) commit(r *request) (response, error) {
+	p.Zone.remember(r)
+	return p.commitToEntry(r)
+}
+
+// joinRecipients returns one list with the recipients of several, each of them once.
+func joinRecipients(lists []string) []byte {
+	var recipients []string
+	seen := map[string]bool{}
+	for _, recipient := range role.SplitRecipients(strings.Join(lists, "\n")) {
+		if folded := strings.ToLower(recipient); !seen[folded] {
+			seen[folded] = true
+			recipients = append(recipients, recipient)
 		}
 	}
-	return recipients
+	return []byte(strings.Join(recipients, ", "))
 }
 
 // aliasTablesOf returns the tables of virtual_alias_maps that the caller may read, in Postfix's order. If the request is about another
@@ -133,8 +145,8 @@ func aliasTablesOf(r *request) []string {
 
 // decidingTable returns the table in which a forward takes effect. That is the request's own, unless Postfix finds the key in an
 // earlier one.
-func decidingTable(r *request, aliasTables []string, key []byte) string {
-	for _, table := range aliasTables {
+func decidingTable(r *request, key []byte) string {
+	for _, table := range aliasTablesOf(r) {
 		if table == r.Table || r.Session.Item(table, key).Current().Value != nil {
 			return table
 		}
@@ -142,27 +154,19 @@ func decidingTable(r *request, aliasTables []string, key []byte) string {
 	return r.Table
 }
 
-// usualRecipients returns where the tables send the mail for an address without a forward. An alias that names its own address
-// delivers to that mailbox.
-func usualRecipients(r *request, aliasTables []string, address string) string {
-	for _, table := range aliasTables {
-		if value := r.Session.Item(table, []byte(address)).Permanent.Value; value != nil {
-			return string(value)
-		}
+// guessRecipients returns where a table that no relay is known to use sends the mail for an address without a forward.
+func guessRecipients(r *request, table, address string) string {
+	if value := r.Session.Item(table, []byte(address)).Permanent.Value; value != nil {
+		return string(value)
 	}
 	at := strings.LastIndexByte(address, '@')
 	if at < 0 {
 		return address
 	}
 	// The new entry hides a catch-all.
-	for _, table := range aliasTables {
-		catchAll := string(r.Session.Item(table, []byte(address[at:])).Current().Value)
-		if strings.HasPrefix(catchAll, "@") {
-			return address[:at] + catchAll
-		}
-		if catchAll != "" {
-			return catchAll
-		}
+	catchAll := string(r.Session.Item(table, []byte(address[at:])).Current().Value)
+	if strings.HasPrefix(catchAll, "@") {
+		return address[:at] + catchAll
 	}
-	return address
+	return cmp.Or(catchAll, address)
 }

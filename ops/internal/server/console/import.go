@@ -188,9 +188,9 @@ func (p *importPage) withAdvice(err error) error {
 	return wording.FormError(wording.Sentence(failure.Text) + " " + advice)
 }
 
-func (p *importPage) commit(r *request, seen string) (response, error) {
+func (p *importPage) commit(r *request) (response, error) {
 	// A tick counts only for the warning that the preview has shown.
-	result, _, err := p.submit(r, tables.ImportOptions{Force: p.needsForce, Keep: p.keptKeys}, seen)
+	result, _, err := p.submit(r, tables.ImportOptions{Force: p.needsForce, Keep: p.keptKeys}, p.Seen)
 	if err != nil {
 		return response{}, err
 	}

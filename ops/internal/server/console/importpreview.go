@@ -92,7 +92,7 @@ func (p *importPage) addChanges(r *request, result service.Result) (newerKeys []
 		case change.Old == nil:
 			list = &p.Added
 		}
-		list.add(r, r.Table, change, previewSize)
+		list.add(r, r.Table, changeOfEntry(r, r.Table, change), previewSize)
 
 		if change.New == nil || p.Rules {
 			continue

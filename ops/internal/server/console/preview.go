@@ -4,12 +4,16 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 )
 
-// A change of several entries takes two requests. The first shows a preview, and the second confirms it.
+// Every form that changes entries goes through previewOrCommit. A change takes two requests: the first shows a preview, and the second
+// confirms it. Only the change of a single entry without a warning is saved at once.
 //
 // The preview and the fields that it was computed from are one form, so whatever a person types after the preview is submitted too.
 // Two hidden fields record what the person has seen: "previewed" identifies the input, and "seen" the changes. If either differs on
@@ -35,6 +39,12 @@ type review struct {
 
 	// Refused is true if the change cannot be saved, whatever the person confirms.
 	Refused bool
+
+	// IsSingle is true if the change concerns one entry, which the form itself shows.
+	IsSingle bool
+
+	// Unchecked says what the search for problems has left out. That needs no confirmation. It may be nil.
+	Unchecked *problemsView
 }
 
 // A warning is one reason to think twice. It has a checkbox of its own, so that confirming it confirms nothing else.
@@ -71,35 +81,57 @@ type proposal interface {
 	// preview fills in the page from a dry run, and returns the page's review. It may be called more than once.
 	preview(r *request) (*review, error)
 
-	// commit makes the change. If it would differ from the one that seen identifies, the error has the kind api.Changed.
-	commit(r *request, seen string) (response, error)
+	// commit makes the change, and redirects to a page that confirms it. If the change would differ from the last preview, the error has
+	// the kind api.Changed.
+	commit(r *request) (response, error)
 }
 
 // previewOrCommit shows the preview of a change. If the request confirms exactly that preview and all of its warnings, it makes
 // the change instead.
 func previewOrCommit(r *request, p proposal) (response, error) {
 	current, err := p.preview(r)
-	if err != nil || !r.confirmsPreview() {
+	if err != nil || r.asksForPreview() {
 		return show(p), err
 	}
+	if current.IsSingle && len(current.Warnings) == 0 {
+		return commitProposal(r, p, current)
+	}
+	if !current.IsSingle && !r.followsPreview() {
+		return show(p), nil
+	}
+	if err := current.checkConfirmed(r); err != nil {
+		return show(p), err
+	}
+	return commitProposal(r, p, current)
+}
+
+// checkConfirmed returns an error unless the request confirms this very preview, and each of its warnings.
+func (v *review) checkConfirmed(r *request) error {
+	// A form from a node of version 1.1 lacks the field "previewed", and has no editable input.
+	isEdited := r.PostForm.Has("previewed") && r.PostForm.Get("previewed") != v.Previewed
+	isOutdated := r.PostForm.Get("seen") != v.Seen
+	lacksTick := slices.ContainsFunc(v.Warnings, func(w *warning) bool { return !r.checked(w.Field) })
 	switch {
-	case r.editedSincePreview(current.Previewed):
-		return show(p), errEditedInput
-	case r.PostForm.Get("seen") != current.Seen:
-		return show(p), errOutdatedPreview
+	case v.IsSingle && (isEdited || isOutdated || !r.followsPreview()):
+		return errUnconfirmed
+	case isEdited:
+		return errEditedInput
+	case isOutdated:
+		return errOutdatedPreview
+	case lacksTick:
+		return errUnconfirmed
+	default:
+		return nil
 	}
-	for _, w := range current.Warnings {
-		if !r.checked(w.Field) {
-			return show(p), errUnconfirmed
-		}
-	}
-	return commitProposal(r, p, current.Seen)
 }
 
 // commitProposal makes a change that needs no further confirmation.
-func commitProposal(r *request, p proposal, seen string) (response, error) {
-	resp, err := p.commit(r, seen)
+func commitProposal(r *request, p proposal, current *review) (response, error) {
+	resp, err := p.commit(r)
 	if err == nil {
+		if current.Unchecked != nil {
+			resp.location += "&unchecked"
+		}
 		return resp, nil
 	}
 	if !api.HasKind(err, api.Changed) {
@@ -111,6 +143,12 @@ func commitProposal(r *request, p proposal, seen string) (response, error) {
 	return show(p), errOutdatedPreview
 }
 
+// redirectWithDone leads to a page, which confirms the change at a raft index.
+func redirectWithDone(path string, query url.Values, index uint64) response {
+	query.Set("done", strconv.FormatUint(index, 10))
+	return redirectTo(path + "?" + query.Encode())
+}
+
 // inputDigest identifies the values of a form's fields.
 func inputDigest(values ...string) string {
 	hash := sha256.New()
@@ -120,13 +158,12 @@ func inputDigest(values ...string) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
-// confirmsPreview reports whether the request asks to save, rather than for a preview.
-func (r *request) confirmsPreview() bool {
-	return r.PostForm.Get("seen") != "" && !r.PostForm.Has("preview") && !r.PostForm.Has("correct")
+// asksForPreview reports whether the request only wants to see the change.
+func (r *request) asksForPreview() bool {
+	return !r.isPost() || r.PostForm.Has("preview") || r.PostForm.Has("correct")
 }
 
-// editedSincePreview reports whether the submitted input, given by its digest, differs from the previewed one. A form
-// without that field comes from a node of version 1.1, and has no editable input.
-func (r *request) editedSincePreview(digest string) bool {
-	return r.PostForm.Has("previewed") && r.PostForm.Get("previewed") != digest
+// followsPreview reports whether the form comes from a page that has shown the change or its entry.
+func (r *request) followsPreview() bool {
+	return r.PostForm.Get("seen") != "" || r.PostForm.Has("previewed")
 }

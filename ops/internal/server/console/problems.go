@@ -3,8 +3,10 @@ package console
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
@@ -23,84 +25,125 @@ type problemsView struct {
 // A problemView is one problem.
 type problemView struct {
 	api.Problem
-	Advice string // the hint, as a sentence for a person without a shell
+	wording.Explanation
 
-	// Correction is the value of the parameter "correct" that applies Suggestion. It is empty if there is none.
+	// Correction is the value of the parameter "correct" that applies Suggestion to the form. It is empty if there is none.
 	Correction string
 
-	// Link leads to the page on which the entry can be changed. It is empty if the problem is in the configuration.
-	Link string
+	// Link leads to the page on which the entry can be fixed, or else seen. It is empty if the problem is not in a raft table.
+	Link   string
+	CanFix bool
 }
 
-func newProblemsView(review api.Review, limit int) *problemsView {
+func newProblemsView(r *request, review api.Review, limit int) *problemsView {
 	view := &problemsView{Unchecked: review.Unchecked, More: max(0, len(review.Problems)-limit)}
+	raftTables := r.Session.TableNames()
 	for _, problem := range review.Problems[:len(review.Problems)-view.More] {
-		view.Problems = append(view.Problems, newProblemView(problem))
+		shown := problemView{Problem: problem, Explanation: wording.Explain(problem)}
+		if r.formHas(problem.Mistake) {
+			shown.Correction = correctionOf(problem)
+		}
+		if problem.Key != "" && slices.Contains(raftTables, problem.Table) {
+			shown.CanFix = r.Session.CheckWritable(problem.Table) == nil
+			shown.Link = shown.linkToEntry(r)
+		}
+		view.Problems = append(view.Problems, shown)
 	}
 	return view
 }
 
-func newProblemView(problem api.Problem) problemView {
-	view := problemView{Problem: problem, Advice: wording.Hint(problem)}
-	query := url.Values{"key": {problem.Key}}
-	if problem.Suggestion != "" && !strings.Contains(problem.Mistake+problem.Suggestion, " ") {
-		view.Correction = problem.Mistake + " " + problem.Suggestion
-		query.Set("correct", view.Correction)
+// correctionOf returns the value of the parameter "correct" for a problem, or "".
+func correctionOf(problem api.Problem) string {
+	if problem.Suggestion == "" || strings.Contains(problem.Mistake+problem.Suggestion, " ") {
+		return ""
 	}
+	return problem.Mistake + " " + problem.Suggestion
+}
+
+func (p problemView) linkToEntry(r *request) string {
+	table := "/tables/" + p.Table
+	query := url.Values{"key": {p.Key}}
+	hasRules := dict.IsPattern(r.Session.TypeOf(p.Table))
 	switch {
-	case problem.Table == "" || problem.Key == "":
-	case problem.Line > 0:
-		view.Link = "/tables/" + problem.Table + "?" + url.Values{"q": {strings.TrimSpace(problem.Key)}}.Encode()
-	default:
-		view.Link = "/tables/" + problem.Table + "/entry?" + query.Encode()
+	case hasRules && p.Line > 0 && p.CanFix:
+		return table + "/import"
+	case hasRules && p.Line > 0:
+		return table + "?" + url.Values{"q": {strings.TrimSpace(p.Key)}}.Encode()
+	case !hasRules && p.CanFix && (p.Kind == api.IneffectiveKey || p.Kind == api.DomainNotHosted):
+		return table + "/rename?" + query.Encode()
 	}
-	return view
+	if correction := correctionOf(p.Problem); correction != "" && p.CanFix {
+		query.Set("correct", correction)
+	}
+	return table + "/entry?" + query.Encode()
 }
 
-// problemsWarning returns the warning about the problems that a dry run has found, or nil if there are none.
-func problemsWarning(result service.Result) *warning {
-	if len(result.Review.Problems) == 0 {
-		return nil
+// splitUnchecked separates the faults in a review from what it has left out. Each result is nil if it would be empty.
+func splitUnchecked(r *request, review api.Review, limit int) (faults, unchecked *problemsView) {
+	if found := review.Problems.Faults(); len(found) > 0 {
+		faults = newProblemsView(r, api.Review{Problems: found}, limit)
 	}
-	return &warning{
-		Field:    "problems",
-		Title:    "This change would cause problems",
-		Confirm:  "I accept these problems",
-		Problems: newProblemsView(result.Review, maxShownProblems),
+	review.Problems = slices.DeleteFunc(slices.Clone(review.Problems), func(problem api.Problem) bool { return problem.Kind != api.Unchecked })
+	if len(review.Problems) > 0 || review.Unchecked > 0 {
+		unchecked = newProblemsView(r, review, limit)
 	}
+	return faults, unchecked
 }
 
 // addOutcome adds what every dry run can object to. It returns the refusal of the change, if there is one. The console never
 // overrides a table's policy for problems.
 func (v *review) addOutcome(r *request, result service.Result) error {
+	var faults *problemsView
+	faults, v.Unchecked = splitUnchecked(r, result.Review, maxShownProblems)
 	if result.Refusal != nil {
 		v.Refused = true
-		r.problems = newProblemsView(result.Review, maxShownProblems)
+		v.Warnings = nil
+		r.problems = faults
 		return result.Refusal
 	}
-	if w := problemsWarning(result); w != nil {
-		v.Warnings = append(v.Warnings, w)
+	if faults != nil {
+		v.Warnings = append(v.Warnings, &warning{
+			Field:    "problems",
+			Title:    "This change would cause problems",
+			Confirm:  "I accept these problems",
+			Problems: faults,
+		})
 	}
 	return nil
+}
+
+// mistakePattern matches an address in a list. It is nil if the address is empty, not UTF-8, or absurdly long.
+func mistakePattern(address string) *regexp.Regexp {
+	pattern, err := regexp.Compile(`(?i)(^|[\s,;<"])` + regexp.QuoteMeta(address) + `($|[\s,;>"])`)
+	if address == "" || err != nil {
+		return nil
+	}
+	return pattern
+}
+
+// formHas reports whether an address is in one of the fields that a correction applies to.
+func (r *request) formHas(address string) bool {
+	pattern := mistakePattern(address)
+	fields := []string{"value", "afterwards", "text", "address", "to", "new", "successor", "postmaster"}
+	return pattern != nil && slices.ContainsFunc(fields, func(name string) bool { return pattern.MatchString(r.Form.Get(name)) })
 }
 
 // corrected returns a text with the correction that the request asks for, if any. The person sees the result before it is saved.
 func (r *request) corrected(text string) string {
 	mistake, suggestion, ok := strings.Cut(r.field("correct"), " ")
-	if !ok {
+	pattern := mistakePattern(mistake)
+	if !ok || pattern == nil || !pattern.MatchString(text) {
 		return text
 	}
-	pattern, err := regexp.Compile(`(?i)(^|[\s,;<"])` + regexp.QuoteMeta(mistake) + `($|[\s,;>"])`)
-	if err != nil {
-		return text // The mistake is not UTF-8, or absurdly long.
-	}
+	r.hasCorrected = true
 	return pattern.ReplaceAllString(text, "${1}"+strings.ReplaceAll(suggestion, "$", "$$")+"${2}")
 }
 
 // problemsPage lists the problems that the tables have now.
 type problemsPage struct {
-	*problemsView
-	Notices []string // say what could not be checked
+	Faults    *problemsView // may be nil
+	Unchecked *problemsView // may be nil
+	Notices   []string      // say what could not be checked
 }
 
 func (problemsPage) template() string { return "problems" }
@@ -112,7 +155,8 @@ func showProblems(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	page := problemsPage{problemsView: newProblemsView(found, previewSize)}
+	var page problemsPage
+	page.Faults, page.Unchecked = splitUnchecked(r, found, previewSize)
 	for _, notice := range found.Notices {
 		// The cause that follows the colon is for an operator.
 		summary, _, _ := strings.Cut(notice, ": ")

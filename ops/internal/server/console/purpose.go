@@ -148,6 +148,17 @@ func (t tableContext) checkPlausible(change fsm.Change) error {
 	return nil
 }
 
+// implausibleWarning lists what checkPlausible objects to.
+func (t tableContext) implausibleWarning(changes ...fsm.Change) *warning {
+	w := &warning{Field: "sure", Title: "This entry looks wrong", Confirm: "Save it as it is"}
+	for _, change := range changes {
+		if err := t.checkPlausible(change); err != nil {
+			w.add(err.Error())
+		}
+	}
+	return w
+}
+
 func (t tableContext) isPlausibleKey(key string) bool {
 	if strings.ContainsAny(key, " \t") && !strings.Contains(key, `"`) {
 		return false

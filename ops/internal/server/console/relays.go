@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 )
 
@@ -17,6 +18,8 @@ type relaysPage struct {
 	Answering int      // number of members that are alive
 	HasLeader bool     // changes can be saved
 	Warnings  []string // for the person to pass on to an operator
+
+	Configurations api.Relays // only on the page of the relays
 }
 
 func (relaysPage) template() string { return "relays" }
@@ -33,7 +36,16 @@ func showRelays(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	page.Configurations = configurationsOf(r)
 	return show(page), nil
+}
+
+// configurationsOf groups the relays by their configuration. A relay that is slow to answer counts with what it has published.
+func configurationsOf(r *request) api.Relays {
+	ctx, cancel := context.WithTimeout(r.Context(), membersTimeout)
+	defer cancel()
+	relays, _ := r.Session.Relays(ctx) // This fails only before the login.
+	return relays
 }
 
 func newRelaysPage(r *request) (relaysPage, error) {

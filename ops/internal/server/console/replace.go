@@ -61,7 +61,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	p.Seen = result.PreviewDigest()
 	p.Skipped = result.Replaced.Skipped
 
-	for table, change := range result.Preview {
+	for table, change := range changedEntries(r, result) {
 		if change.New == nil {
 			p.Difference.add(r, table, change, previewSize)
 		}
@@ -74,7 +74,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 			Confirm: "Delete the aliases that have no recipient left",
 		})
 	}
-	for table, change := range result.Preview {
+	for table, change := range changedEntries(r, result) {
 		if change.New != nil {
 			p.Difference.add(r, table, change, previewSize)
 		}
@@ -82,8 +82,8 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	return &p.review, p.addOutcome(r, result)
 }
 
-func (p *replacePage) commit(r *request, seen string) (response, error) {
-	result, err := p.send(r, seen)
+func (p *replacePage) commit(r *request) (response, error) {
+	result, err := p.send(r, p.Seen)
 	if err != nil {
 		return response{}, err
 	}

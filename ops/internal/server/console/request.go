@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict/csvtable"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/server/gate"
@@ -29,7 +30,11 @@ type request struct {
 
 	problems *problemsView // that keep the request's change from being saved; may be nil
 
-	confirmation *confirmation // nil unless the person can save the form for one entry by confirming it
+	hasCorrected bool // a suggested address has been filled in
+
+	isSought func(fsm.Change) bool // selects the entries that a list of changes shows; nil selects all
+
+	domainTables []string // caches the result of listsDomains; nil until then
 
 	uploadName string // of the uploaded file; empty if there is none
 	uploadErr  error  // why that file is not part of the field "text"
@@ -155,7 +160,7 @@ func (r *request) withQuorum(change func(ctx context.Context) (service.Result, e
 		return err
 	})
 	if err != nil && api.Classify(err).Review != nil {
-		r.problems = newProblemsView(*api.Classify(err).Review, maxShownProblems)
+		r.problems = newProblemsView(r, *api.Classify(err).Review, maxShownProblems)
 	}
 	return result, err
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"errors"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -63,8 +64,19 @@ type view struct {
 	Stale   bool        // this relay may lack recent changes
 	Done    *changeView // the change that the caller has just made; may be nil
 
-	Effects      *problemsView // the problems of a change that was not saved; may be nil
-	Confirmation *confirmation // may be nil
+	Effects       *problemsView // the problems for which a change was refused; may be nil
+	IsUnconfirmed bool          // Problem only asks for a confirmation
+	HasCorrected  bool          // the form shows a suggested address
+
+	holidayZone *time.Location // in which this browser has last entered a date
+}
+
+// InOwnZone formats a time for the zone in which the person has last entered a date. It returns "" if that is the relay's.
+func (v view) InOwnZone(t time.Time) string {
+	if v.holidayZone == time.Local {
+		return ""
+	}
+	return t.In(v.holidayZone).Format("2 Jan 2006, 15:04") + " in " + v.holidayZone.String()
 }
 
 // templateFuncs returns the functions that templates can call.
@@ -74,7 +86,6 @@ func templateFuncs() template.FuncMap {
 	funcs["count"] = wording.Count
 	funcs["when"] = wording.Time
 	funcs["shorten"] = shorten
-	funcs["tone"] = outcomeTone
 	funcs["ordinal"] = func(index int) int { return index + 1 }
 	return funcs
 }
@@ -113,7 +124,8 @@ func (c *console) render(r *request, p page, err error) {
 		v.Done = justCompletedChange(r)
 	}
 	v.Effects = r.problems
-	v.Confirmation = r.confirmation
+	v.IsUnconfirmed = errors.Is(err, errUnconfirmed)
+	v.HasCorrected = r.hasCorrected
 	if status == http.StatusUnauthorized {
 		// That status would oblige the reply to offer HTTP authentication.
 		status = http.StatusForbidden
@@ -146,6 +158,8 @@ func (c *console) newView(r *request, p page) view {
 		URL:   r.URL.RequestURI(),
 		Form:  r.Form,
 		Zone:  time.Now().Format("MST"),
+
+		holidayZone: rememberedZone(r).location(),
 	}
 	// Before the login, a page says nothing about tables or the cluster.
 	if token, ok := r.Session.Caller().Token(); ok {

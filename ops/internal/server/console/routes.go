@@ -60,6 +60,10 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /tables":   {auth.Authenticated, showTables},
 		"GET /problems": {auth.Authenticated, showProblems},
 
+		"GET /person":     {auth.Authenticated, showPerson},
+		"GET /departure":  {auth.WriteSomething, removePerson},
+		"POST /departure": {auth.WriteSomething, removePerson},
+
 		"GET /changes/download": {auth.Authenticated, downloadChanges},
 
 		"GET /domains":         {auth.Authenticated, showDomains},
@@ -81,8 +85,10 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /tables/{table}/import":   {auth.WriteTable, showImportForm},
 		"POST /tables/{table}/import":  {auth.WriteTable, importText},
 		"POST /tables/{table}/delete":  {auth.WriteTable, deleteEntries},
-		"GET /tables/{table}/forward":  {auth.WriteTable, showForwardForm},
-		"POST /tables/{table}/forward": {auth.WriteTable, saveForward},
+		"GET /tables/{table}/forward":  {auth.WriteTable, forwardMail},
+		"POST /tables/{table}/forward": {auth.WriteTable, forwardMail},
+		"GET /tables/{table}/rename":   {auth.WriteTable, renameEntry},
+		"POST /tables/{table}/rename":  {auth.WriteTable, renameEntry},
 
 		"GET /people":         {auth.ManageTokens, showPeople},
 		"POST /people":        {auth.ManageTokens, createToken},

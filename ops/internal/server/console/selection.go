@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"fmt"
 	"net/url"
@@ -10,62 +9,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/listing"
 	"postraft/ops/internal/server/console/wording"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
-
-// A batchPreview is the part of a page that previews edits of several entries, and then makes them atomically.
-type batchPreview struct {
-	review
-	Difference difference
-	Entries    int // that would change
-
-	edits []tables.Edit
-}
-
-// previewEdits fills in the preview. input identifies the fields that the edits come from.
-func (p *batchPreview) previewEdits(r *request, edits []tables.Edit, input ...string) (*review, error) {
-	*p = batchPreview{edits: edits}
-	p.Previewed = inputDigest(input...)
-	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, edits, service.WriteOptions{DryRun: true})
-	})
-	if err != nil {
-		return nil, err
-	}
-	p.Seen = result.PreviewDigest()
-	p.Entries = p.Difference.addPreview(r, result)
-	return &p.review, p.addOutcome(r, result)
-}
-
-// addPreview adds the changes of a dry run, and returns the number of their entries. A key counts once, even if both its permanent
-// and its temporary value change.
-func (d *difference) addPreview(r *request, result service.Result) (entries int) {
-	var last tables.Target
-	for table, change := range result.Preview {
-		if change.IsEmpty() {
-			continue
-		}
-		if table != last.Table || !bytes.Equal(change.Key, last.Key) {
-			entries++
-			last = tables.Target{Table: table, Key: bytes.Clone(change.Key)}
-		}
-		d.add(r, table, change, previewSize)
-	}
-	return entries
-}
-
-// commitEdits makes the previewed edits, and redirects to a page that confirms them.
-func (p *batchPreview) commitEdits(r *request, seen, path string, query url.Values) (response, error) {
-	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, p.edits, service.WriteOptions{If: tables.IfPreview(seen)})
-	})
-	if err != nil {
-		return response{}, err
-	}
-	query.Set("done", fmt.Sprint(result.Index))
-	return redirectTo(path + "?" + query.Encode()), nil
-}
 
 // deletionPage deletes the selected rows of a table, or all entries that match its filter.
 type deletionPage struct {
@@ -116,19 +61,7 @@ func (p *deletionPage) preview(r *request) (*review, error) {
 		return current, err
 	}
 
-	all, err := r.Session.Select(r.Table, listing.Filter{})
-	if err != nil {
-		return nil, err
-	}
-	if excess := r.Session.Settings(r.Table).TooMuchRemoved(min(p.Entries, all.Len()), all.Len()); excess != "" {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "force",
-			Title:   "This deletes much of the table",
-			Items:   []string{wording.Sentence("it would delete " + excess)},
-			Confirm: "Delete that many entries",
-		})
-	}
-	return current, nil
+	return current, p.warnOfRemoval(r, p.Difference)
 }
 
 // selectedKeys returns the keys of the ticked rows, or those of all matches if the form has the field "all".
@@ -162,6 +95,6 @@ func selectedKeys(r *request) ([][]byte, error) {
 	return keys, nil
 }
 
-func (p *deletionPage) commit(r *request, seen string) (response, error) {
-	return p.commitEdits(r, seen, "/tables/"+r.Table, url.Values{})
+func (p *deletionPage) commit(r *request) (response, error) {
+	return p.commitEdits(r, "/tables/"+r.Table, url.Values{})
 }

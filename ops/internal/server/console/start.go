@@ -1,7 +1,7 @@
 package console
 
 import (
-	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -11,19 +11,25 @@ import (
 
 // startPage traces a message. Until an address is entered, it is the overview, with the common tasks.
 type startPage struct {
-	Route       *route.Result // nil if no address was entered
-	UnknownUser bool          // the message is rejected, and creating an alias would fix that
-	HasOptions  bool          // more than the recipient was entered
+	Route       *outcome // nil if no address was entered
+	UnknownUser bool     // the message is rejected, and creating an alias would fix that
+	HasOptions  bool     // more than the recipient was entered
 
-	// These are the tables in which the caller can create an alias or block a sender.
-	Aliases []string
-	Senders []string
+	Relays  []string // to choose from; empty if the cluster has only one with Postfix
+	Aliases string   // the table for the caller's new aliases; may be empty
+	Senders []string // the tables in which the caller can block a sender
 
 	Overview *overview // nil if an address was entered
 }
 
-// recentChanges is the number of changes on the overview.
-const recentChanges = 6
+const (
+	// recentChanges is the number of changes on the overview.
+	recentChanges = 6
+
+	// The overview counts problems only if that does not hold it up.
+	maxCheckedEntries = 50_000
+	countTimeout      = 3 * time.Second
+)
 
 // An overview has the figures of the cluster, as far as the caller may see them.
 type overview struct {
@@ -32,6 +38,10 @@ type overview struct {
 	Tables    int
 	Entries   int
 	Temporary int
+
+	Problems  int
+	IsChecked bool // Problems is known
+	IsPartial bool // the check has left something out
 
 	Changes int // in the last seven days
 	Recent  changeList
@@ -51,6 +61,9 @@ func newOverview(r *request) (*overview, error) {
 		o.Entries += table.Entries
 		o.Temporary += table.Temporary
 	}
+	if o.Entries <= maxCheckedEntries {
+		o.countProblems(r)
+	}
 
 	records, err := allChanges(r)
 	if err != nil {
@@ -68,6 +81,16 @@ func newOverview(r *request) (*overview, error) {
 	return o, nil
 }
 
+// countProblems leaves IsChecked false after an error, which the page of problems then reports.
+func (o *overview) countProblems(r *request) {
+	ctx, cancel := context.WithTimeout(r.Context(), countTimeout)
+	defer cancel()
+	found, err := r.Session.Check(ctx, nil)
+	o.IsChecked = err == nil
+	o.Problems = len(found.Problems.Faults())
+	o.IsPartial = len(found.Problems) > o.Problems
+}
+
 func (*startPage) template() string { return "start" }
 
 func (p *startPage) title() string {
@@ -79,9 +102,11 @@ func (p *startPage) title() string {
 
 // showStart shows the start page.
 func showStart(r *request) (response, error) {
-	page := &startPage{}
-	page.findWritableTables(r)
-
+	page := &startPage{
+		Relays:  relaysToTrace(r),
+		Aliases: aliasTableFor(r),
+		Senders: writableTables(r, role.SenderAccess),
+	}
 	mail := route.Mail{
 		To:      r.field("address"),
 		From:    r.field("from"),
@@ -89,8 +114,9 @@ func showStart(r *request) (response, error) {
 		Helo:    r.field("helo"),
 		Login:   r.field("login"),
 		Service: r.field("service"),
+		Node:    r.field("node"),
 	}
-	page.HasOptions = mail != route.Mail{To: mail.To}
+	page.HasOptions = mail != route.Mail{To: mail.To, Node: mail.Node}
 	if mail.To == "" {
 		var err error
 		page.Overview, err = newOverview(r)
@@ -100,54 +126,39 @@ func showStart(r *request) (response, error) {
 	if err != nil {
 		return show(page), err
 	}
-	page.Route = &result
+	page.Route = newOutcome(result)
 	page.UnknownUser = result.Result == route.Rejected && result.Cause == route.CauseUnknownRecipient
 
 	return show(page), nil
 }
 
-// findWritableTables sets Aliases and Senders.
-func (p *startPage) findWritableTables(r *request) {
+// writableTables returns the tables with a role that the caller may change.
+func writableTables(r *request, wanted role.Role) []string {
 	roles := r.Session.Roles(r.Context())
-	for _, table := range r.Session.TableNames() {
-		if r.Session.CheckWritable(table) != nil {
-			continue
-		}
-		switch roles.Of(table) {
-		case role.Aliases, role.LocalAliases:
-			p.Aliases = append(p.Aliases, table)
-		case role.SenderAccess:
-			p.Senders = append(p.Senders, table)
-		}
-	}
-	if len(p.Aliases) < 2 {
-		return
-	}
-	// The table that Postfix consults first is offered first.
-	order := aliasTablesOf(r)
-	slices.Reverse(order)
-	slices.SortStableFunc(p.Aliases, func(a, b string) int { return cmp.Compare(slices.Index(order, b), slices.Index(order, a)) })
+	return slices.DeleteFunc(r.Session.TableNames(), func(table string) bool {
+		return r.Session.CheckWritable(table) != nil || roles.Of(table) != wanted
+	})
 }
 
-// outcomeTone returns the CSS class for the verdict of a trace. An accepted message is only "good" if it reaches all
-// of its recipients.
-func outcomeTone(result *route.Result) string {
-	switch result.Result {
-	case route.Unknown:
-		return "warn"
-	case route.Rejected:
-		return "bad"
-	case route.Deferred:
-		return "warn"
-	}
-
-	if len(result.Destinations) == 0 {
-		return "warn"
-	}
-	for _, dest := range result.Destinations {
-		if dest.Status != route.StatusDelivered || dest.Cause != "" {
-			return "warn"
+// aliasTableFor returns the table for the caller's new aliases, or "". That is the first one that Postfix consults.
+func aliasTableFor(r *request) string {
+	for _, table := range slices.Concat(aliasTablesOf(r), writableTables(r, role.Aliases), writableTables(r, role.LocalAliases)) {
+		if r.Session.CheckWritable(table) == nil {
+			return table
 		}
 	}
-	return "good"
+	return ""
+}
+
+// relaysToTrace returns the sorted relays with Postfix, unless there is no choice.
+func relaysToTrace(r *request) []string {
+	var names []string
+	for _, group := range configurationsOf(r).Groups {
+		names = append(names, group.Nodes...)
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) < 2 {
+		return nil
+	}
+	return names
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"io"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/listing"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/people"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/tables"
 )
@@ -119,7 +120,7 @@ func (l *entryList) add(r *request, hit tables.Hit) {
 
 // Address returns the search text if it is a complete mail address, and "" otherwise.
 func (l entryList) Address() string {
-	if strings.HasPrefix(l.Search, "@") || !role.IsAddress(l.Search) {
+	if !isPersonalAddress(l.Search) {
 		return ""
 	}
 	return l.Search
@@ -202,7 +203,12 @@ func sortHeadings(filter string, order listing.Order) map[string]heading {
 // searchPage shows the results of a search in all tables.
 type searchPage struct {
 	entryList
+	People        []string // the addresses that match the text as a name; only on the first page
+	HasMorePeople bool
 }
+
+// maxPeople is the number of people that a search lists.
+const maxPeople = 12
 
 func (searchPage) template() string { return "search" }
 func (searchPage) title() string    { return "Search" }
@@ -227,8 +233,19 @@ func showSearch(r *request) (response, error) {
 	}
 	if r.field("from") != "" {
 		page.First = r.linkWith("from", "")
+		return show(page), nil
 	}
-	return show(page), nil
+	err = r.Session.WithPeople(r.Context(), func(directory people.Directory) error {
+		page.People = directory.Search(page.Search, maxPeople+1)
+		return nil
+	})
+	// The page of an address also explains why it does not exist.
+	if address := strings.ToLower(page.Address()); address != "" && !slices.Contains(page.People, address) {
+		page.People = slices.Insert(page.People, 0, address)
+	}
+	page.HasMorePeople = len(page.People) > maxPeople
+	page.People = page.People[:min(len(page.People), maxPeople)]
+	return show(page), err
 }
 
 // downloadTable sends a table as a text file, or the entries that match the filter as CSV.

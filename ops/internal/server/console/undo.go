@@ -10,8 +10,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// undoPage previews an undo that needs a decision: it would cause problems, or some entries have been modified since. Any other
-// undo takes a single click.
+// undoPage previews an undo. That of a single entry takes one click, unless it would cause problems.
 type undoPage struct {
 	review
 	Difference difference
@@ -35,7 +34,7 @@ func (p *undoPage) title() string {
 
 // undoChange reverts the whole change at the raft index in the query.
 func undoChange(r *request) (response, error) {
-	return undo(r, &undoPage{index: r.number("index")})
+	return previewOrCommit(r, &undoPage{index: r.number("index")})
 }
 
 // undoEntry reverts the change of one entry that the query identifies.
@@ -43,38 +42,34 @@ func undoEntry(r *request) (response, error) {
 	if r.Key == nil || (r.field("index") != "" && r.number("index") == 0) {
 		return response{}, api.Errorf(api.Usage, "the link does not name a key and a change")
 	}
-	return undo(r, &undoPage{key: r.FoldedKey(), index: r.number("index")})
-}
-
-func undo(r *request, p *undoPage) (response, error) {
-	if r.confirmsPreview() {
-		return previewOrCommit(r, p)
-	}
-	current, err := p.preview(r)
-	if err != nil || p.Kept > 0 || len(current.Warnings) > 0 {
-		return show(p), err
-	}
-	return commitProposal(r, p, current.Seen)
+	return previewOrCommit(r, &undoPage{key: r.FoldedKey(), index: r.number("index")})
 }
 
 func (p *undoPage) preview(r *request) (*review, error) {
 	*p = undoPage{key: p.key, index: p.index}
-	result, err := p.send(r, true, "")
+	result, err := p.send(r, service.WriteOptions{DryRun: true})
 	if err != nil {
 		return nil, err
 	}
 	p.Seen = result.PreviewDigest()
-	p.Entries = p.Difference.addPreview(r, result)
+	p.Difference.addAll(r, changedEntries(r, result))
+	p.Entries = p.Difference.Len()
 	p.Kept = result.Undone.Kept
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
 	}
+	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0
+	if !p.IsSingle {
+		if err := p.warnOfRemoval(r, p.Difference); err != nil {
+			return nil, err
+		}
+	}
 	return &p.review, p.addOutcome(r, result)
 }
 
-func (p *undoPage) commit(r *request, seen string) (response, error) {
-	result, err := p.send(r, false, seen)
+func (p *undoPage) commit(r *request) (response, error) {
+	result, err := p.send(r, service.WriteOptions{If: tables.IfPreview(p.Seen)})
 	if err != nil {
 		return response{}, err
 	}
@@ -84,8 +79,7 @@ func (p *undoPage) commit(r *request, seen string) (response, error) {
 	return redirectTo(fmt.Sprintf("/changes?undone&done=%d", result.Undone.Index)), nil
 }
 
-func (p *undoPage) send(r *request, dryRun bool, seen string) (service.Result, error) {
-	opts := service.WriteOptions{DryRun: dryRun, If: tables.IfPreview(seen)}
+func (p *undoPage) send(r *request, opts service.WriteOptions) (service.Result, error) {
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		if p.key != nil {
 			return r.Session.UndoEntry(ctx, tables.UndoEntry{Table: r.Table, Key: p.key, Index: p.index}, opts)

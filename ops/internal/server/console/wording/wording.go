@@ -137,17 +137,6 @@ func Warnings(warnings []api.Warning) []string {
 	return messages
 }
 
-// Hint returns the way out of a problem.
-func Hint(problem api.Problem) string {
-	switch problem.Kind {
-	case api.MissingTable, api.UnapprovedTable, api.UnusableTable, api.InvalidConfig, api.FailingSource:
-		// These hints are about configuration files and commands.
-		return askOperator
-	default:
-		return Sentence(problem.Hint)
-	}
-}
-
 // Sentence capitalizes a text and ends it with a full stop, unless it is a question.
 func Sentence(text string) string {
 	first, size := utf8.DecodeRuneInString(text)

@@ -49,3 +49,15 @@ func TestMessages_NoShellAdvice(t *testing.T) {
 		}
 	}
 }
+
+// TestExplain ensures that each kind of problem has words of its own, and that the relays are not part of the text.
+func TestExplain(t *testing.T) {
+	titles := map[string]bool{Explain(api.Problem{Kind: "from a later release"}).Title: true}
+	for _, kind := range api.ProblemKinds() {
+		words := Explain(api.Problem{Kind: kind, Message: "it fails (on mx1, mx2)", Hint: "fix it"}.OnNodes("mx2", "mx1"))
+		if titles[words.Title] || words.Advice == "" || words.Cause+words.Details != "it fails." {
+			t.Errorf("%s: %+v", kind, words)
+		}
+		titles[words.Title] = true
+	}
+}

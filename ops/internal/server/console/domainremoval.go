@@ -1,0 +1,114 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/domains"
+	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// domainRemovalPage previews the removal of a domain with all of its entries, which also ends the rights of its delegates.
+type domainRemovalPage struct {
+	batchPreview
+	Name string
+
+	Staying []domains.Share // in the tables that the caller cannot change
+
+	delegates []service.Delegate
+}
+
+func (*domainRemovalPage) template() string { return "domain-removal" }
+func (p *domainRemovalPage) title() string  { return "Remove " + p.Name + "?" }
+
+// removeDomain previews or makes the removal of the domain in the parameter "name".
+func removeDomain(r *request) (response, error) {
+	name, err := domainField(r, "name")
+	if err != nil {
+		return response{}, err
+	}
+	return previewOrCommit(r, &domainRemovalPage{Name: name})
+}
+
+func (p *domainRemovalPage) preview(r *request) (*review, error) {
+	*p = domainRemovalPage{Name: p.Name}
+	spellings := domains.Spellings(p.Name)
+	var edits []tables.Edit
+	var staysHosted bool
+	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		for _, spelling := range spellings {
+			staysHosted = staysHosted || site.StaysHosted(spelling)
+			p.Staying = append(p.Staying, slices.DeleteFunc(site.Shares(spelling), func(share domains.Share) bool { return share.Writable })...)
+		}
+		var err error
+		edits, err = site.Removal(p.Name)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	// A delegate who can only empty the domain has no say about its other delegates.
+	if !staysHosted || len(r.token().Domains) == 0 {
+		p.delegates, err = r.Session.Delegates(spellings)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(edits) == 0 && !slices.ContainsFunc(p.delegates, func(delegate service.Delegate) bool { return delegate.CanEnd }) {
+		return nil, api.Errorf(api.NotFound, "no table that you may change has entries for %s", p.Name)
+	}
+
+	current, err := p.previewEdits(r, edits, p.Name)
+	if err != nil {
+		return nil, err
+	}
+	if staysHosted {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "hosted",
+			Title:   "The relays remain responsible for this domain",
+			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, mail for these addresses may be rejected."},
+			Confirm: "Delete its entries anyway",
+		})
+	}
+	p.warnOfDelegates()
+	return current, nil
+}
+
+// warnOfDelegates says what becomes of each token, and makes that a part of what the person confirms.
+func (p *domainRemovalPage) warnOfDelegates() {
+	ending := &warning{Field: "tokens", Title: "These tokens lose their right to the domain", Confirm: "End their access, which Undo does not restore"}
+	staying := &warning{Field: "kept_tokens", Title: "These tokens can still change the domain's mail", Confirm: "I will tell the mail administrator"}
+	for _, delegate := range p.delegates {
+		switch {
+		case !delegate.CanEnd:
+			staying.add(delegate.Name + " has rights that you lack.")
+		case delegate.HasOthers:
+			ending.add(delegate.Name + " keeps its other domains.")
+		default:
+			ending.add(delegate.Name + " is revoked, because it has no other domain.")
+		}
+		p.Seen = inputDigest(p.Seen, delegate.Name, fmt.Sprint(delegate.CanEnd, delegate.HasOthers))
+	}
+	p.warnIfAny(ending)
+	p.warnIfAny(staying)
+}
+
+// commit ends the delegations last, because the deletion may still turn out to differ from its preview.
+func (p *domainRemovalPage) commit(r *request) (response, error) {
+	resp, err := p.commitEdits(r, "/domains", url.Values{})
+	if err != nil || len(p.delegates) == 0 {
+		return resp, err
+	}
+	err = r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {
+		return r.Session.EndDelegations(ctx, domains.Spellings(p.Name))
+	})
+	if err != nil {
+		return response{}, wording.FormError("The entries were deleted, but the tokens may still have their rights. Submit this form again.")
+	}
+	return resp, nil
+}

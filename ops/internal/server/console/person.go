@@ -1,0 +1,131 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/internal/people"
+	"postraft/ops/internal/role"
+	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/tables"
+)
+
+// personChanges is the number of changes on the page of a person.
+const personChanges = 10
+
+// personPage shows everything about one address.
+type personPage struct {
+	Address string
+	Route   *outcome // nil if the trace has failed
+
+	// These are the aliases of a people.Person.
+	Forwards entryList
+	Others   entryList
+	Lists    entryList
+	StandsIn entryList
+
+	Entries entryList // of the address in all other tables
+	History changeList
+
+	Aliases string // the table for a holiday forward; empty if the caller cannot make one
+}
+
+func (*personPage) template() string { return "person" }
+func (p *personPage) title() string  { return p.Address }
+
+// addressField returns the address of a person in the field "address".
+func addressField(r *request) (string, error) {
+	address, ok := dict.OneRecipient(r.field("address"))
+	if !ok || !isPersonalAddress(address) {
+		return "", wording.QuotedError(r.field("address"), notAnAddress)
+	}
+	return address, nil
+}
+
+// isPersonalAddress reports whether a text has the form user@domain.
+func isPersonalAddress(text string) bool {
+	return role.IsAddress(text) && !strings.HasPrefix(text, "@")
+}
+
+// showPerson shows the person with the address in the query.
+func showPerson(r *request) (response, error) {
+	address, err := addressField(r)
+	if err != nil {
+		return response{}, err
+	}
+	var person people.Person
+	var otherTables []string
+	err = r.Session.WithPeople(r.Context(), func(directory people.Directory) error {
+		person = directory.Find(address)
+		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(directory.ListTables, table) })
+		return nil
+	})
+	if err != nil {
+		return response{}, err
+	}
+
+	page := &personPage{
+		Address:  person.Address,
+		Route:    tryRoute(r, person.Address),
+		Forwards: listEntries(r, person.Forwards, ""),
+		Others:   listEntries(r, person.Others, person.Address),
+		Lists:    listEntries(r, person.Lists, person.Address),
+		StandsIn: listEntries(r, person.StandsIn, person.Address),
+		Entries:  listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
+	}
+	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
+		page.Aliases = table
+	}
+	page.History, err = historyOfAddress(r, person.Address)
+	return show(page), err
+}
+
+// entriesOfKey returns the entries that some hash tables have for a key.
+func entriesOfKey(r *request, names []string, key string) []people.Entry {
+	var entries []people.Entry
+	for _, table := range names {
+		item := r.Session.Item(table, []byte(key))
+		if item.Current().Value != nil && r.Session.TypeOf(table) == dict.TypeHash && !r.Session.Settings(table).IsCache() {
+			entries = append(entries, people.Entry{Table: table, Key: key, Item: item})
+		}
+	}
+	return entries
+}
+
+// listEntries returns the first page of some entries, with a text highlighted.
+func listEntries(r *request, entries []people.Entry, highlighted string) entryList {
+	list := entryList{Search: highlighted}
+	list.Total = len(entries)
+	for _, entry := range entries[:min(len(entries), pageSize)] {
+		list.add(r, tables.Hit{Table: entry.Table, Entry: fsm.NewItemEntry([]byte(entry.Key), entry.Item)})
+	}
+	return list
+}
+
+// historyOfAddress returns the latest changes of the entries for an address, and those that have added it to a list or removed it.
+func historyOfAddress(r *request, address string) (changeList, error) {
+	records, err := r.Session.Changes(tables.Filter{NoCaches: true})
+	if err != nil {
+		return changeList{}, err
+	}
+	mayContain := tables.ItemMatcher(address)
+	isIn := func(list dict.Layer) bool {
+		return mayContain(nil, dict.PlainItem(list.Value)) && slices.Contains(dict.BareRecipients(string(list.Value)), address)
+	}
+	records = seekChanges(r, records, func(change fsm.Change) bool {
+		before := change.OldItem()
+		after := change.NewItem()
+		return string(change.Key) == address || isIn(before.Permanent) != isIn(after.Permanent) || isIn(before.Current()) != isIn(after.Current())
+	})
+
+	var history changeList
+	for change := range groupByChange(records) {
+		if len(history.Steps) == personChanges {
+			break
+		}
+		history.Steps = append(history.Steps, newChangeView(r, change, rowsPerChange))
+	}
+	return history, nil
+}
