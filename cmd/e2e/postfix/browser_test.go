@@ -139,7 +139,7 @@ func (b *browser) open(path string) *browser {
 }
 
 // nameOf is a script that returns the name of a link, button or field.
-const nameOf = `(e => e == document.body ? "" : (e.labels?.[0] ?? e).textContent.trim() || e.ariaLabel || "")`
+const nameOf = `(e => e == document.body ? "" : e.ariaLabel || (e.labels?.[0] ?? e).textContent.trim())`
 
 // focusByName is a script that focuses the next control whose name begins with its argument.
 const focusByName = `(name => {

@@ -22,6 +22,26 @@ type desk struct {
 	statusPage   string // its URL
 }
 
+// A task is something that a help desk does.
+type task struct {
+	name string
+	do   func()
+}
+
+// tasks returns those of the quick run, and for the long run also those whose pages the tests of package server cover.
+func (d desk) tasks() []task {
+	quick := []task{{"bounce", d.explainBounce}, {"put-back", d.putBack}, {"new", d.newAlias}, {"forward", d.forward},
+		{"departure", d.removeLeaver}, {"block", d.block}, {"relays", d.seeRelays}, {"import", d.importLines},
+		{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules},
+		{"replace", d.replaceDownload}, {"undo-rest", d.undoTheRest}, {"temporary", d.addTemporary}, {"network", d.banNetwork},
+		{"typo", d.correctTypo}, {"domain", d.manageDomain}, {"select", d.deleteSelection}, {"spreadsheet", d.importSpreadsheet},
+		{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview}}
+	long := []task{{"recipient", d.takeOut}, {"successor", d.forwardToSuccessor}, {"moved", d.answerWithNewAddress},
+		{"during-holiday", d.editDuringHoliday}, {"umlaut", d.addUmlautDomain}, {"rename", d.renameKey}, {"delegate", d.workAsDelegate},
+		{"log-search", d.searchLog}}
+	return testkit.Size(quick, append(quick, long...))
+}
+
 // TestConsole ensures that each task of a help desk can be done with the keyboard, and that Postfix follows. The quick run does
 // each task on one screen, the long run on all.
 func TestConsole(t *testing.T) {
@@ -30,13 +50,15 @@ func TestConsole(t *testing.T) {
 	monitor := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	n := newAgent(t, "--api", api, "--http", monitor)
 	p := newPostfix(t, n.runDir(), freePort(t))
-	p.settings["relay_domains"], p.settings["relay_recipient_maps"], p.settings["relocated_maps"] = "", "", ""
+	p.settings["relay_domains"], p.settings["relay_recipient_maps"] = "", ""
+	p.settings["relocated_maps"] = "proxy:raft:moved"
 	p.settings["virtual_alias_domains"] = "alias.test, proxy:raft:domains"
 	p.configure()
 	n.start()
 	n.ready(1)
 	n.must("", "table", "create", "senders")
 	n.must("", "table", "create", "domains")
+	n.must("", "table", "create", "moved")
 	aliases := "info@alias.test ann@corp.test\nsales@alias.test ann@corp.test, bob@corp.test\nbob@alias.test bob@corp.test\n" +
 		"everybody@alias.test "
 	for i := range 60 {
@@ -57,15 +79,7 @@ func TestConsole(t *testing.T) {
 	d.open("/").logIn("no.no").wants("token is invalid").logIn(d.token)
 	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
 	for round := range testkit.Size(1, len(screens)) {
-		for i, task := range []struct {
-			name string
-			do   func()
-		}{{"bounce", d.explainBounce}, {"put-back", d.putBack}, {"new", d.newAlias}, {"forward", d.forward},
-			{"leaver", d.takeOut}, {"block", d.block}, {"relays", d.seeRelays}, {"import", d.importLines},
-			{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules},
-			{"replace", d.replaceDownload}, {"undo-rest", d.undoTheRest}, {"temporary", d.addTemporary}, {"network", d.banNetwork},
-			{"typo", d.correctTypo}, {"domain", d.manageDomain}, {"select", d.deleteSelection}, {"spreadsheet", d.importSpreadsheet},
-			{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview}} {
+		for i, task := range d.tasks() {
 			s := screens[(i+round)%len(screens)]
 			n.must(aliases, "table", "import", "virtual", "-", "--force")
 			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {
@@ -149,7 +163,7 @@ func (d desk) block() {
 }
 
 func (d desk) seeRelays() {
-	d.press("Relays").wants("The cluster is healthy", "reachable").lacks("voter", "leads")
+	d.press("Relays").wants("The cluster is healthy", "reachable", "Group 1").lacks("voter", "leads")
 }
 
 func (d desk) importLines() {
@@ -160,7 +174,9 @@ func (d desk) importLines() {
 	d.postfixGets("hr", "")
 	d.press("Import these").wants("You changed 2 entries of virtual by an import")
 	d.postfixGets("hr", "e@c.testing")
-	d.press("Undo").wants("Undone.")
+	d.press("Undo").wants("To be undone: 2 entries")
+	d.postfixGets("hr", "e@c.testing")
+	d.press("Undo the change").wants("Undone.")
 	d.postfixGets("hr", "")
 	d.postfixGets("info", "ann@corp.test")
 }

@@ -95,11 +95,10 @@ func (d desk) manageDomain() {
 	d.postfix.wantRcpt("a@b.test", "nobody@new.test", "550")
 
 	d.keys("Name of the delegate", "owner").press("Create token").wants("the addresses of new.test")
-	d.relay.must("", "token", "revoke", "owner")
 
-	d.press("Domains").press("new.test").press("Remove the domain").wants("delete 3 entries", postmaster).press("Remove new.test")
-	d.wants("Saved.").lacks("new.test")
-	d.press("Undo").wants("Undone.")
+	d.press("Domains").press("new.test").press("Remove the domain").wants("delete 3 entries", postmaster, "owner is revoked")
+	d.keys("End their access", " ").press("Remove new.test").wants("which removed the domain new.test").lacks("new.test Alias")
+	d.press("Undo").press("Undo the change").wants("Undone.", "revoked the token owner")
 	d.postfix.wantRcpt("a@b.test", postmaster, "250")
 	d.relay.must("", "delete", "domains", "new.test")
 }
@@ -133,7 +132,7 @@ func (d desk) importSpreadsheet() {
 
 func (d desk) forwardForHoliday() {
 	d.press("Holiday forward").keys("Address", "bob@alias.test").keys("Forward to", "eve@corp.test").keys("Last day", "01012099")
-	d.press("Save the forward").wants("Temporary until", "It then returns to bob@corp.test")
+	d.keys("Time zone", "Asia/Tok").press("Save the forward").wants("Temporary until", "1 Jan 2099, 23:59 in Asia/Tokyo", "It then returns to bob@corp.test")
 	d.postfixGets("bob", "bob@corp.test, eve@corp.test")
 	d.open("/tables/virtual?show=temporary").wants("1 match").press("bob@").press("End it now")
 	d.postfixGets("bob", "bob@corp.test")
@@ -151,6 +150,6 @@ func (d desk) exportLog() {
 }
 
 func (d desk) seeOverview() {
-	d.wants("Relays 1 of 1", "Recent changes")
+	d.wants("Relays 1 of 1", "Problems", "Recent changes")
 	d.leadsTo(chromedp.Navigate(d.statusPage)).wants("The node is healthy", "virtual")
 }

@@ -108,9 +108,10 @@ func (s Site) editsFor(wanted []wantedEntry) ([]tables.Edit, error) {
 		if isPlanned || item.Permanent.Value != nil {
 			continue
 		}
-		edit := tables.Edit{Table: table, Key: key, Value: []byte(entry.value), If: fsm.IfItem(item)}
+		edit := tables.Edit{Table: table, Key: key, Value: []byte(entry.value), If: fsm.IfAbsent}
 		if item.IsTemporary() {
 			// The temporary value stays, and the new one takes effect when it expires.
+			edit.If = fsm.IfItem(item)
 			edit.Value = item.Temporary.Value
 			edit.Expires = item.Expires
 			edit.Permanent = new(entry.value)

@@ -254,28 +254,44 @@ func TestConsole_DomainPage(t *testing.T) {
 // TestConsole_Unchecked ensures that what could not be checked is shown, and needs no confirmation.
 func TestConsole_Unchecked(t *testing.T) {
 	t.Parallel()
-	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = nis:boxes")
+	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = hash:/nonexistent/boxes\nvirtual_transport = relay")
 	r.send(303, "Not everything could be checked", "/tables/aliases/entry", "key", "a@example.com", "value", "a@boxes.example")
 	preview := r.send(200, "Not everything could be checked", "/tables/aliases/import", "text", "b@example.com b@boxes.example\n")
 	r.send(303, "Saved.", "/tables/aliases/import", hidden(preview)...)
 	r.shows(false, "No problems were found", "/problems")
 }
 
-// TestConsole_PlainWords ensures that parameters are named only in the details, and that a correct alias gets no warning.
+// TestConsole_PlainWords ensures that parameters are named only in the details.
 func TestConsole_PlainWords(t *testing.T) {
 	t.Parallel()
-	local, r := newSiteDeskWith(t, "virtual_alias_domains = example.com\nsmtpd_helo_restrictions = check_helo_access proxy:raft:missing")
-	r.put("domains", "a@b.example", "OK")
+	for _, lines := range []string{
+		"virtual_alias_domains = example.com\nsmtpd_helo_restrictions = check_helo_access proxy:raft:missing",
+		"smtpd_recipient_restrictions = reject_rbl_client list.example, reject",
+		"smtpd_recipient_restrictions = reject_non_fqdn_sender, reject_unlisted_recipient",
+		"",
+	} {
+		_, r := newSiteDeskWith(t, lines)
+		r.put("domains", "a@b.example", "OK")
+		r.namesNoParameters("/", "/problems", "/relays", "/domains", "/?address=info@example.com", "/?address=no@elsewhere.example",
+			"/?address=no@example.com", "/person?address=bob@example.com")
+	}
+}
+
+func (r *remote) namesNoParameters(paths ...string) {
+	r.t.Helper()
 	hiddenParts := regexp.MustCompile(`(?s)<details.*?</details>|<[^>]*>`)
-	for _, path := range []string{"/", "/problems", "/relays", "/domains", "/?address=info@example.com", "/?address=no@elsewhere.example",
-		"/person?address=bob@example.com"} {
+	for _, path := range paths {
 		visible := hiddenParts.ReplaceAllString(r.shows(true, "</main>", path), " ")
 		if names := regexp.MustCompile(`\b[a-z]+_[a-z_]+\b`).FindAllString(visible, -1); names != nil {
-			t.Errorf("%s names %q: %s", path, names, visible)
+			r.t.Errorf("%s names %q: %s", path, names, visible)
 		}
 	}
+}
 
-	local, r = newSiteDesk(t)
+// TestConsole_DelegateAlias ensures that a correct alias gets no warning, although the delegate may not see its transport.
+func TestConsole_DelegateAlias(t *testing.T) {
+	t.Parallel()
+	local, r := newSiteDesk(t)
 	r.put("transport", "example.com", "relay:[inside.example]")
 	delegate := r.as(local, api.Token{Name: "own", Write: true, Domains: []string{"example.com"}, Tables: []string{"aliases", "recipients"}})
 	page := delegate.send(303, "verdict good", "/tables/aliases/entry", "key", "jobs@example.com", "value", "bob@example.com")

@@ -68,7 +68,7 @@ func TestConsole_TwoDoubts(t *testing.T) {
 	t.Parallel()
 	_, r := newSiteDesk(t)
 	const path = "/tables/aliases/entry"
-	page := r.send(422, "I accept the problems", path, "key", "w w@example.com", "value", "nobody@example.com")
+	page := r.send(422, "I accept these problems", path, "key", "w w@example.com", "value", "nobody@example.com")
 	r.send(422, "does not look like", path, hidden(page, "sure", "on")...)
 	r.send(422, "does not look like", path, hidden(page, "problems", "on")...)
 	r.send(303, "Saved.", path, hidden(page, "sure", "on", "problems", "on")...)

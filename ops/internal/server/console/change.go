@@ -68,6 +68,9 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 			names = append(names, record.Table)
 		}
 		view.addRecord(r, record, maxRows)
+		if isAboutTable(record) && r.isSought != nil {
+			view.addWholeTable(r, record, maxRows)
+		}
 	}
 	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way] + describeDomainChange(r, records)
 
@@ -78,7 +81,7 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 	canRevert := !view.Overtaken || view.hasRevertible
 	// The history of a network can show a part of a change of the rules, which can only be undone as a whole.
 	isPartOfRules := first.Whole && !isAboutTable(first) && dict.IsPattern(r.Session.TypeOf(first.Table))
-	if mayWriteAll && canRevert && !isPartOfRules && !first.EndsTemporary() && mayUndo(r, records) {
+	if mayWriteAll && canRevert && !isPartOfRules && !first.EndsTemporary() && mayUndo(r, records) && !isTableOvertaken(r, records) {
 		view.Undo = undoTarget(records)
 	}
 	return view
@@ -90,6 +93,23 @@ func mayUndo(r *request, records []fsm.TableRecord) bool {
 		return r.Session.MayUndoEntry(r.Context(), first.Table, first.Change)
 	}
 	return r.Session.MayUndo(r.Context(), records[0].Index)
+}
+
+// isTableOvertaken reports whether a change has replaced one hash table, and each of its entries has been changed again since.
+func isTableOvertaken(r *request, records []fsm.TableRecord) bool {
+	record := records[0]
+	if len(records) > 1 || !isAboutTable(record) || record.Op != "replace" || r.Session.TypeOf(record.Table) != dict.TypeHash {
+		return false
+	}
+	compared := 0
+	for change := range r.Session.ExpandRecord(record) {
+		_, canRevert := tables.Revert(change, r.Session.Item(record.Table, change.Key), r.Session.Now())
+		if canRevert || compared == previewSize {
+			return false
+		}
+		compared++
+	}
+	return compared > 0
 }
 
 // addRecord adds the entry of a record to the view.
@@ -210,7 +230,7 @@ func showChange(r *request) (response, error) {
 	view := newChangeView(r, records, previewSize)
 	for _, record := range records {
 		if record.Whole {
-			view.addWholeTable(r, record)
+			view.addWholeTable(r, record, previewSize)
 		}
 	}
 	slices.SortStableFunc(view.Difference.Rows, func(a, b differenceRow) int {
@@ -221,13 +241,16 @@ func showChange(r *request) (response, error) {
 
 // addWholeTable adds the entries that the change of a whole table has affected. There may be millions, so the surplus
 // is not even counted.
-func (v *changeView) addWholeTable(r *request, record fsm.TableRecord) {
+func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows int) {
 	for change := range r.Session.ExpandRecord(record) {
-		if len(v.Difference.Rows) == previewSize {
+		if r.isSought != nil && !r.isSought(change) {
+			continue
+		}
+		if len(v.Difference.Rows) >= maxRows {
 			v.Difference.Cut = true
 			return
 		}
-		v.Difference.add(r, record.Table, change, previewSize)
+		v.Difference.add(r, record.Table, change, maxRows)
 	}
 }
 

@@ -2,7 +2,9 @@ package console
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/route"
@@ -14,7 +16,15 @@ type outcome struct {
 
 	// Tone is the CSS class of the verdict. An accepted message is only "good" if it reaches all of its recipients.
 	Tone string
+
+	// MainSteps are those that a help desk needs. Like the verdict, they name no parameter of Postfix.
+	MainSteps []route.Step
 }
+
+const (
+	faultySetting   = "the configuration of the relay has a fault"
+	decidingSetting = "a setting of the relay decides so"
+)
 
 func newOutcome(result route.Result) *outcome {
 	isDelivered := func(to route.Destination) bool { return to.Status == route.StatusDelivered && to.Cause == "" }
@@ -23,6 +33,7 @@ func newOutcome(result route.Result) *outcome {
 	hasFailure := slices.ContainsFunc(result.Destinations, func(to route.Destination) bool { return !isDelivered(to) && !isWithheld(to) })
 
 	shown := &outcome{Result: result, Tone: "good"}
+	shown.omitParameters()
 	switch {
 	case result.Result == route.Rejected:
 		shown.Tone = "bad"
@@ -34,12 +45,59 @@ func newOutcome(result route.Result) *outcome {
 	return shown
 }
 
+// restrictionName matches the name of an SMTP restriction as a word of a sentence, with the characters around it.
+var restrictionName = regexp.MustCompile(`(^| )(?:reject|defer|permit|check|warn)_[a-z_]+([.,]?(?: |$))`)
+
+func withoutRestrictionNames(sentence string) string {
+	plain := restrictionName.ReplaceAllString(sentence, "${1}a rule of the relay${2}")
+	if strings.HasPrefix(plain, "a rule") {
+		return wording.Sentence(plain)
+	}
+	return plain
+}
+
+// omitParameters sets MainSteps, and rewords what is about the configuration. The details of the page still have the original Steps.
+func (o *outcome) omitParameters() {
+	o.Verdict = withoutRestrictionNames(o.Verdict)
+	reason := decidingSetting
+	if isFaultOfConfig(o.Cause) {
+		reason = faultySetting
+	}
+	for i, to := range o.Destinations {
+		if isFaultOfConfig(to.Cause) {
+			reason = faultySetting
+			o.Destinations[i].Reason = reason
+		}
+	}
+
+	for _, step := range o.Steps {
+		namesParameter := step.Parameter != "" && strings.Contains(step.Why, step.Parameter)
+		switch {
+		case step.Decisive && (namesParameter || reason == faultySetting):
+			step.Why = wording.Sentence(reason)
+			o.Verdict = wording.Sentence(string(o.Result.Result) + ": " + reason)
+			if o.Result.Result == route.Accepted {
+				o.Verdict = wording.Sentence("accepted, but not delivered as usual: " + reason)
+			}
+		case namesParameter || step.Detail && !step.Decisive:
+			continue
+		}
+		step.Why = withoutRestrictionNames(step.Why)
+		o.MainSteps = append(o.MainSteps, step)
+	}
+}
+
+func isFaultOfConfig(cause route.Cause) bool {
+	return slices.Contains([]route.Cause{route.CauseMissingTable, route.CauseUnapprovedTable, route.CauseUnusableTable,
+		route.CauseInvalidConfig}, cause)
+}
+
 // omitFurtherWay words the trace of a caller who may see the recipients of a message, but not how it gets to them. That is normal
 // for a delegate, and no reason for a warning.
 func (o *outcome) omitFurtherWay() {
 	o.Verdict = fmt.Sprintf("Accepted for %s.", wording.Count(len(o.Destinations), "recipient", "recipients"))
 	o.Remarks = append(o.Remarks, "The further way is up to your mail administrator, and is not shown.")
-	o.Steps = slices.DeleteFunc(o.Steps, func(step route.Step) bool { return step.Unknown && !step.Detail })
+	o.MainSteps = slices.DeleteFunc(o.MainSteps, func(step route.Step) bool { return step.Unknown })
 	for i := range o.Destinations {
 		o.Destinations[i].Status = route.StatusDelivered
 	}

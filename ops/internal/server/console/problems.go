@@ -84,6 +84,9 @@ func splitUnchecked(r *request, review api.Review, limit int) (faults, unchecked
 		faults = newProblemsView(r, api.Review{Problems: found}, limit)
 	}
 	review.Problems = slices.DeleteFunc(slices.Clone(review.Problems), func(problem api.Problem) bool { return problem.Kind != api.Unchecked })
+	for _, notice := range review.Notices {
+		review.Problems = append(review.Problems, api.Problem{Kind: api.Unchecked, Message: notice})
+	}
 	if len(review.Problems) > 0 || review.Unchecked > 0 {
 		unchecked = newProblemsView(r, review, limit)
 	}
@@ -143,7 +146,6 @@ func (r *request) corrected(text string) string {
 type problemsPage struct {
 	Faults    *problemsView // may be nil
 	Unchecked *problemsView // may be nil
-	Notices   []string      // say what could not be checked
 }
 
 func (problemsPage) template() string { return "problems" }
@@ -157,10 +159,5 @@ func showProblems(r *request) (response, error) {
 	}
 	var page problemsPage
 	page.Faults, page.Unchecked = splitUnchecked(r, found, previewSize)
-	for _, notice := range found.Notices {
-		// The cause that follows the colon is for an operator.
-		summary, _, _ := strings.Cut(notice, ": ")
-		page.Notices = append(page.Notices, wording.Sentence(summary))
-	}
 	return show(page), nil
 }

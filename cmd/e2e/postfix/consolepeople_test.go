@@ -1,0 +1,96 @@
+package postfix
+
+import (
+	"strings"
+
+	"github.com/chromedp/chromedp/kb"
+)
+
+// This file has the tasks of TestConsole that concern people and delegates.
+
+// addAnna adds a person with a private forward, a second address and a list.
+func (d desk) addAnna() {
+	d.relay.must("anna.berg@alias.test ab@corp.test, anna@private.test\njobs@alias.test anna.berg@alias.test\n"+
+		"team@alias.test anna.berg@alias.test, bob@alias.test\n", "table", "import", "virtual", "-", "--merge")
+}
+
+// removeLeaver finds a person by name, removes her, and undoes that.
+func (d desk) removeLeaver() {
+	d.addAnna()
+	d.press("Find a person").keys("Search all", "anna berg").press("Find").press("anna.berg@")
+	d.wants("anna@private.test", "Other addresses", "jobs@alias.test", "Lists", "team@alias.test", "History")
+	d.press("This person is leaving").press("Preview changes").wants("would change 3 entries").press("Remove anna").wants("Saved.", "Rejected")
+	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
+	d.postfixGets("team", "bob@alias.test")
+	d.press("Undo").press("Undo the change").wants("Undone.")
+	d.postfix.wantRcpt("a@b.test", "jobs@alias.test", "250")
+}
+
+func (d desk) forwardToSuccessor() {
+	d.addAnna()
+	d.press("Departing user").keys("Address", "anna.berg@alias.test").keys("Reject it", kb.ArrowDown).keys("Successor", "bob@alias.test")
+	d.keys("Last day", "01012099").press("Preview changes").keys("jobs@", " ").press("Preview changes").press("Remove anna").wants("Saved.")
+	d.postfixGets("anna.berg", "bob@alias.test")
+	d.relay.must("", "delete", "virtual", "anna.berg@alias.test", "--temporary")
+	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
+	d.postfixGets("jobs", "bob@alias.test")
+}
+
+func (d desk) answerWithNewAddress() {
+	d.addAnna()
+	d.open("/departure?address=anna.berg@alias.test").keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
+	d.press("Preview changes").press("Remove anna").wants("Saved.")
+	for _, address := range []string{"anna.berg@alias.test", "jobs@alias.test"} {
+		if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
+			d.t.Errorf("%s gets %q, %v", address, reply, err)
+		}
+		d.relay.must("", "delete", "moved", address)
+	}
+}
+
+// editDuringHoliday takes a member out of a list that has a forward.
+func (d desk) editDuringHoliday() {
+	erase := func(text string) string { return strings.Repeat(kb.Backspace, len(text)) }
+	d.relay.must("", "put", "virtual", "sales@alias.test", "ann@corp.test, eve@corp.test, bob@corp.test", "--expires", "7d")
+	d.open("/tables/virtual/entry?key=sales@alias.test").add("Recipients until", erase("\nbob@corp.test")).press("Save")
+	d.wants("bob@corp.test gets this mail again").add("Recipients afterwards", erase("\nbob@corp.test")).press("Save").wants("Saved.")
+	d.postfixGets("sales", "ann@corp.test, eve@corp.test")
+	d.press("End it now")
+	d.postfixGets("sales", "ann@corp.test")
+}
+
+func (d desk) addUmlautDomain() {
+	const ascii = "xn--bcher-kva.test"
+	d.open("/domains/new").keys("Domain name", "bücher.test").keys("Postmaster", "ann@corp.test").press("Preview the entries")
+	d.wants("also spell this domain " + ascii).press("Add bücher").wants("also spelled")
+	d.postfix.wantRcpt("a@b.test", "postmaster@"+ascii, "250")
+
+	d.open("/tables/senders/block").keys("Sender", "x@bücher.test").press("Block this").wants("both spellings").press("Block this")
+	d.postfix.wantRcpt("x@"+ascii, "info@alias.test", "554")
+	d.press("Undo").press("Undo the change").wants("Undone.")
+	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("removed the domain bücher.test")
+}
+
+func (d desk) renameKey() {
+	d.relay.must("", "put", "virtual", "help@alias.test:", "ann@corp.test")
+	d.open("/").wants("Problems 1 found").press("Problems").wants("This entry never applies").press("Fix")
+	d.add("Address", kb.Backspace).press("Preview changes").press("Rename to").wants("Saved.")
+	d.postfixGets("help", "ann@corp.test")
+}
+
+func (d desk) workAsDelegate() {
+	delegate := d.relay.must("", "token", "create", "own", "--write", "--domain", "alias.test", "--table", "virtual")
+	d.kimWrites("info", "kim@corp.test")
+	d.relay.must("a@alias.test a@corp.test\na@other.test a@corp.test\n", "table", "import", "virtual", "-", "--merge")
+	d.press("Log out").logIn(delegate).press("Domains").press("alias.test").press("New alias").keys("Address", "jobs")
+	d.keys("Recipients", "bob@alias.test").press("Save").wants("Saved.", "Accepted").lacks("not followed", "may not see")
+	d.postfixGets("jobs", "bob@alias.test")
+	d.press("Changes").press("Undo: kim").wants("Undone.").press("Log out").logIn(d.token)
+	d.relay.must("", "token", "revoke", "own")
+}
+
+func (d desk) searchLog() {
+	d.kimWrites("info", "sought@c.test")
+	d.kimWrites("sales", "another@c.test")
+	d.press("Changes").keys("Address", "sought@c.test").press("Show").wants("kim changed an entry").lacks("another@")
+}
