@@ -105,6 +105,12 @@ func (b *browser) leadsTo(step chromedp.Action[chromedp.Void]) *browser {
 	ctx, cancel := context.WithTimeout(b.ctx, testkit.Patience)
 	defer cancel()
 	b.must(chromedp.RunResponse(ctx, step))
+	return b.look()
+}
+
+// look reads and inspects the present page.
+func (b *browser) look() *browser {
+	b.t.Helper()
 	b.text = strings.Join(strings.Fields(inBrowser(b, chromedp.Evaluate[string]("document.body.innerText"))), " ")
 	if page := fmt.Sprint(b.screen, b.text); !b.checked[page] {
 		b.checked[page] = true

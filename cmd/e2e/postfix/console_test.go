@@ -38,7 +38,7 @@ func (d desk) tasks() []task {
 		{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview}}
 	long := []task{{"recipient", d.takeOut}, {"successor", d.forwardToSuccessor}, {"moved", d.answerWithNewAddress},
 		{"during-holiday", d.editDuringHoliday}, {"umlaut", d.addUmlautDomain}, {"rename", d.renameKey}, {"delegate", d.workAsDelegate},
-		{"log-search", d.searchLog}}
+		{"log-search", d.searchLog}, {"drift", d.compareRelays}}
 	return testkit.Size(quick, append(quick, long...))
 }
 

@@ -1,12 +1,13 @@
 package postfix
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/chromedp/chromedp/kb"
 )
 
-// This file has the tasks of TestConsole that concern people and delegates.
+// This file has the tasks of TestConsole that concern people, delegates and several relays.
 
 // addAnna adds a person with a private forward, a second address and a list.
 func (d desk) addAnna() {
@@ -19,7 +20,8 @@ func (d desk) removeLeaver() {
 	d.addAnna()
 	d.press("Find a person").keys("Search all", "anna berg").press("Find").press("anna.berg@")
 	d.wants("anna@private.test", "Other addresses", "jobs@alias.test", "Lists", "team@alias.test", "History")
-	d.press("This person is leaving").press("Preview changes").wants("would change 3 entries").press("Remove anna").wants("Saved.", "Rejected")
+	d.press("This person is leaving").press("Preview changes").wants("would change 3 entries").keys("End these", " ")
+	d.press("Remove anna").wants("Saved.", "Rejected")
 	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
 	d.postfixGets("team", "bob@alias.test")
 	d.press("Undo").press("Undo the change").wants("Undone.")
@@ -39,7 +41,7 @@ func (d desk) forwardToSuccessor() {
 func (d desk) answerWithNewAddress() {
 	d.addAnna()
 	d.open("/departure?address=anna.berg@alias.test").keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
-	d.press("Preview changes").press("Remove anna").wants("Saved.")
+	d.press("Preview changes").keys("End these", " ").press("Remove anna").wants("Saved.")
 	for _, address := range []string{"anna.berg@alias.test", "jobs@alias.test"} {
 		if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
 			d.t.Errorf("%s gets %q, %v", address, reply, err)
@@ -93,4 +95,26 @@ func (d desk) searchLog() {
 	d.kimWrites("info", "sought@c.test")
 	d.kimWrites("sales", "another@c.test")
 	d.press("Changes").keys("Address", "sought@c.test").press("Show").wants("kim changed an entry").lacks("another@")
+}
+
+// compareRelays uses the console of a node without Postfix, in a site whose two relays differ.
+func (d desk) compareRelays() {
+	api := fmt.Sprintf("127.0.0.1:%d", freePort(d.t))
+	site := newMixedSite(d.t, "--api", api)
+	bare := site.nodes[2]
+	bare.must("", "put", "virtual", "typo@alias.test", "bxo@relay.test", "--force")
+	home := d.url
+	d.url = "https://" + api
+	defer func() {
+		// The cookie of a host is the same for all ports.
+		d.url = home
+		d.open("/").logIn(d.token)
+	}()
+
+	d.open("/").logIn(bare.must("", "token", "create", "desk"))
+	d.keys("Address", "alias@alias.test").press("Trace").wants("Accepted for box@relay.test", "Step by step on n1")
+	d.keys("Relay Automatic", "n2").press("Trace").wants("Step by step on n2").lacks("box@relay.test")
+	d.press("Problems").wants("bxo@relay.test", "On the relay n1.")
+	d.press("Relays").wants("2 different configurations", "Without Postfix n3").lacks("relay_domains")
+	d.keys("Show what differs", kb.Enter).look().wants("relay_domains", "slow/unix").lacks(relayPassword)
 }

@@ -29,13 +29,16 @@ type mixedSite struct {
 	sink     *sink
 }
 
-func newMixedSite(t *testing.T) *mixedSite {
+// newMixedSite starts the site. bareArgs are further flags for the agent without Postfix.
+func newMixedSite(t *testing.T, bareArgs ...string) *mixedSite {
 	needPostfix(t)
 	s := &mixedSite{t: t, sink: newSink(t)}
 	s.nodes = newClusterWith(t, func(n *node) {
 		configDir := filepath.Join(n.dir, "no-postfix")
 		if n.name != "n3" {
 			configDir = s.addPostfix(n).config()
+		} else {
+			n.args = append(n.args, bareArgs...)
 		}
 		// The agents need no sockets of their own.
 		n.args = slices.Delete(n.args, slices.Index(n.args, "--proxymap-socket"), slices.Index(n.args, "--proxy-write-maps")+2)

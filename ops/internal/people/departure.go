@@ -43,7 +43,11 @@ type Plan struct {
 	// Accepted has the traces of those addresses of the person whose mail will still arrive somewhere, once no forward applies.
 	Accepted []route.Result
 
-	// Targets are the hosted addresses to which the person's own alias has led. They may be the person's mailbox, or a colleague.
+	// Ending has the keys of Person.Others that are not handed over.
+	Ending []string
+
+	// Targets are the addresses to which the person's own alias has led, and that are hosted or remain in some list. They may be the
+	// person's mailbox, or a colleague.
 	Targets []string
 }
 
@@ -213,25 +217,32 @@ func (p *planner) finish(person Person) Plan {
 	slices.SortFunc(p.staying, compareEntries)
 	plan.Staying = slices.CompactFunc(p.staying, func(a, b Entry) bool { return compareEntries(a, b) == 0 })
 
-	ended := []string{person.Address}
 	for _, alias := range person.Others {
-		if isUserAddress(alias.Key) && !slices.Contains(p.HandOver, alias.Key) && !slices.Contains(ended, alias.Key) {
-			ended = append(ended, alias.Key)
+		if !slices.Contains(p.HandOver, alias.Key) && !slices.Contains(plan.Ending, alias.Key) {
+			plan.Ending = append(plan.Ending, alias.Key)
 		}
 	}
-	for _, address := range ended {
-		if result := p.trace(address); mayArrive(result) {
+	for _, key := range append([]string{person.Address}, plan.Ending...) {
+		if result := p.trace(key); isUserAddress(key) && mayArrive(result) {
 			plan.Accepted = append(plan.Accepted, result)
 		}
 	}
 	for _, forward := range person.Forwards {
 		for _, recipient := range recipientsOf(forward.Permanent) {
-			if !person.has(recipient) && !slices.Contains(person.private, recipient) {
+			if !person.has(recipient) && (!slices.Contains(person.private, recipient) || p.staysInList(recipient)) {
 				plan.Targets = append(plan.Targets, recipient)
 			}
 		}
 	}
 	return plan
+}
+
+// staysInList reports whether an alias will still have an address among its permanent recipients.
+func (p *planner) staysInList(address string) bool {
+	return slices.ContainsFunc(p.aliasesNaming(address), func(alias Entry) bool {
+		item, isPlanned := p.items[place{table: alias.Table, key: alias.Key}]
+		return !isPlanned || slices.Contains(recipientsOf(item.Permanent), address)
+	})
 }
 
 // editTo returns the edit that gives an entry the values of another item. Its notes stay.

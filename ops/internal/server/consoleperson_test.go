@@ -28,7 +28,8 @@ hanna@example.com     hanna.berg@x.example
 func (r *remote) depart(fields ...string) string {
 	r.t.Helper()
 	preview := r.send(200, "Remove "+anna, "/departure", append(fields, "address", anna)...)
-	return r.send(303, "Saved.", "/departure", hidden(preview, fields...)...)
+	r.send(422, "These addresses end too", "/departure", hidden(preview, fields...)...)
+	return r.send(303, "Saved.", "/departure", hidden(preview, append(fields, "others", "on")...)...)
 }
 
 // TestConsole_Person ensures that a name leads to a person, whose page sorts each alias into the right section.
@@ -137,6 +138,9 @@ func TestConsole_DepartureWithFewRights(t *testing.T) {
 	limited := r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}})
 	limited.send(200, "will not be rejected", "/departure", "address", anna, "outcome", "reject")
 	limited.send(409, "can answer with a new address", "/departure", "address", anna, "outcome", "moved", "successor", "a@new.example")
+
+	r.put("aliases", "club@example.com", "anna@private.example, eve@x.example")
+	r.send(200, "anna@private.example</a>, which stays", "/departure", "address", anna, "outcome", "reject")
 
 	r.put("aliases", "bob@example.com", anna)
 	r.depart("outcome", "reject", "accepted", "on")

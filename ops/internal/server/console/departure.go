@@ -121,8 +121,14 @@ func (p *departurePage) preview(r *request) (*review, error) {
 	return current, nil
 }
 
-// warnOfRemainders adds the warnings about what the change cannot end.
+// warnOfRemainders adds the warnings about what else the change ends, and what it cannot end.
 func (p *departurePage) warnOfRemainders() {
+	ending := &warning{Field: "others", Title: "These addresses end too, unless you hand them over", Confirm: "End these addresses"}
+	for _, key := range p.Plan.Ending {
+		ending.add(key)
+	}
+	p.warnIfAny(ending)
+
 	staying := &warning{Field: "staying", Title: "These entries stay, because you cannot change them here", Confirm: "Change the others anyway"}
 	for _, entry := range p.Plan.Staying {
 		staying.add(entry.Key + " in " + entry.Table)

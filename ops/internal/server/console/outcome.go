@@ -71,7 +71,7 @@ func (o *outcome) omitParameters() {
 	}
 
 	for _, step := range o.Steps {
-		namesParameter := step.Parameter != "" && strings.Contains(step.Why, step.Parameter)
+		namesParameter := step.Parameter != "" && strings.Contains(step.Why, step.Parameter) || strings.Contains(step.Why, " mynetworks")
 		switch {
 		case step.Decisive && (namesParameter || reason == faultySetting):
 			step.Why = wording.Sentence(reason)
