@@ -71,7 +71,8 @@ type Site struct {
 	// NextHop returns the transport for a domain in the form transport:nexthop, or "" if it is not known.
 	NextHop func(domain string) string
 
-	// Trace follows a message as if the tables had the permanent values of a draft. The result is zero if no relay has Postfix.
+	// Trace follows a message as if the tables had the permanent values of a draft. The result is zero if no relay has Postfix,
+	// or if the address is outside Granted.
 	Trace func(address string, draft Draft) route.Result
 }
 

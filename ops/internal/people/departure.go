@@ -143,11 +143,14 @@ func (p *planner) add(parameter, key, value string) bool {
 // close gives an address its Outcome. If that is impossible, it returns an error, and the address is only rejected.
 func (p *planner) close(address string) error {
 	class := p.Classify(domainOf(address))
+	if len(p.Granted) > 0 && !slices.Contains(p.Granted, domainOf(address)) {
+		class = domains.Foreign
+	}
 	if class == domains.Foreign && p.Outcome == Reject {
 		return nil
 	}
 	if class == domains.Foreign {
-		return api.Errorf(api.Refused, "the relays do not get the mail for %s, so it can only be removed from the lists", address)
+		return api.Errorf(api.Refused, "%s is not in one of your domains, so it can only be removed from the lists", address)
 	}
 	// Postfix consults no transport table for an alias domain.
 	refuseWith := func(reply string) bool {

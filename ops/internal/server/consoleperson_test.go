@@ -139,6 +139,12 @@ func TestConsole_DepartureWithFewRights(t *testing.T) {
 	limited.send(200, "will not be rejected", "/departure", "address", anna, "outcome", "reject")
 	limited.send(409, "can answer with a new address", "/departure", "address", anna, "outcome", "moved", "successor", "a@new.example")
 
+	r.put("aliases", "all@shop.example", anna+", eve@x.example")
+	delegate := r.as(local, api.Token{Name: "shop", Write: true, Domains: []string{"shop.example"}})
+	if page := delegate.send(200, "would change 1 entry", "/departure", "address", anna, "outcome", "reject"); strings.Contains(page, "Accepted") {
+		t.Errorf("a delegate learns about an address of another domain: %s", page)
+	}
+
 	r.put("aliases", "club@example.com", "anna@private.example, eve@x.example")
 	r.send(200, "anna@private.example</a>, which stays", "/departure", "address", anna, "outcome", "reject")
 

@@ -157,7 +157,7 @@ func TestConsole_RemovalEndsDelegation(t *testing.T) {
 // TestConsole_BothSpellings ensures that a domain with an umlaut is added, blocked and removed in both forms, whichever is typed.
 func TestConsole_BothSpellings(t *testing.T) {
 	t.Parallel()
-	_, r := newSiteDesk(t)
+	local, r := newSiteDesk(t)
 	spellings := []string{"bücher.example", "xn--bcher-kva.example"}
 	for i, typed := range []string{"Bücher.example", spellings[1]} {
 		kind := []string{"class", "relay_domains", "any_recipient", "on"}
@@ -174,6 +174,9 @@ func TestConsole_BothSpellings(t *testing.T) {
 		r.send(303, "which removed the domain bücher.example", removal, hidden(r.shows(true, "delete 4 entries", removal))...)
 	}
 	r.shows(true, "which removed the domain", "/changes")
+
+	delegate := r.as(local, api.Token{Name: "own", Write: true, Domains: spellings[:1]})
+	delegate.send(422, "may not block the other spelling", "/tables/access/block", "sender", "x@"+spellings[0])
 
 	// Folding would turn the Unicode form into strasse.example.
 	r.send(303, "Saved.", "/tables/access/block", "sender", "xn--strae-oqa.example")

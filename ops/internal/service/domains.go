@@ -76,6 +76,9 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 	}
 	found.Trace = func(address string, draft domains.Draft) route.Result {
 		var result route.Result
+		if s.rights.IsForeignAddress(address) {
+			return result
+		}
 		drafted := s.tracerWith(group.Members[0].Setup, reader, draft)
 		reader.Batch(func() {
 			// An address that no client could send has an empty result.

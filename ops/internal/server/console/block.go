@@ -69,9 +69,14 @@ func (p *blockPage) preview(r *request) (*review, error) {
 
 	var edits []tables.Edit
 	existing := &warning{Field: "replace", Title: "This sender already has an entry", Confirm: "Replace it"}
+	denied := &warning{Field: "spelling", Title: "You may not block the other spelling of this sender", Confirm: "Block only this one"}
 	// Folding depends on the table, so the spelling that was typed is passed on as it is.
-	for _, spelling := range append([]string{sender}, domains.KeySpellings(sender)[1:]...) {
+	for i, spelling := range append([]string{sender}, domains.KeySpellings(sender)[1:]...) {
 		key := r.Session.FoldKey(r.Table, []byte(spelling))
+		if i > 0 && r.Session.RequireKey(r.Table, key) != nil {
+			denied.add(spelling)
+			continue
+		}
 		edits = append(edits, tables.Edit{Table: r.Table, Key: key, Value: []byte(action), Details: details})
 		if old := r.Session.Item(r.Table, key).Current().Value; old != nil {
 			existing.add(fmt.Sprintf("%s: %.200s", key, old))
@@ -84,6 +89,7 @@ func (p *blockPage) preview(r *request) (*review, error) {
 	p.IsSingle = p.Entries <= 1
 	if p.Entries > 0 {
 		p.warnIfAny(existing)
+		p.warnIfAny(denied)
 	}
 	return current, nil
 }
