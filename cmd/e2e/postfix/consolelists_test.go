@@ -132,7 +132,8 @@ func (d desk) importSpreadsheet() {
 
 func (d desk) forwardForHoliday() {
 	d.press("Holiday forward").keys("Address", "bob@alias.test").keys("Forward to", "eve@corp.test").keys("Last day", "01012099")
-	d.keys("Time zone", "Asia/Tok").press("Save the forward").wants("Temporary until", "1 Jan 2099, 23:59 in Asia/Tokyo", "It then returns to bob@corp.test")
+	d.keys("Time zone", "Asia/Tok").press("Save the forward")
+	d.wants("Temporary until", "1 Jan 2099, 23:59 in Asia/Tokyo", "It then returns to bob@corp.test")
 	d.postfixGets("bob", "bob@corp.test, eve@corp.test")
 	d.open("/tables/virtual?show=temporary").wants("1 match").press("bob@").press("End it now")
 	d.postfixGets("bob", "bob@corp.test")

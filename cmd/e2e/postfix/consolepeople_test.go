@@ -38,15 +38,14 @@ func (d desk) forwardToSuccessor() {
 	d.postfixGets("jobs", "bob@alias.test")
 }
 
+// answerWithNewAddress uses a new address each time, because smtpd(8) caches how it has resolved one.
 func (d desk) answerWithNewAddress() {
-	d.addAnna()
-	d.open("/departure?address=anna.berg@alias.test").keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
-	d.press("Preview changes").keys("End these", " ").press("Remove anna").wants("Saved.")
-	for _, address := range []string{"anna.berg@alias.test", "jobs@alias.test"} {
-		if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
-			d.t.Errorf("%s gets %q, %v", address, reply, err)
-		}
-		d.relay.must("", "delete", "moved", address)
+	address := fmt.Sprint(d.theme, d.width, "@alias.test")
+	d.relay.must("", "put", "virtual", address, "ann@corp.test")
+	d.open("/departure?address="+address).keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
+	d.press("Preview changes").press("Remove " + address).wants("Saved.")
+	if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
+		d.t.Errorf("%s gets %q, %v", address, reply, err)
 	}
 }
 
@@ -69,7 +68,7 @@ func (d desk) addUmlautDomain() {
 
 	d.open("/tables/senders/block").keys("Sender", "x@bücher.test").press("Block this").wants("both spellings").press("Block this")
 	d.postfix.wantRcpt("x@"+ascii, "info@alias.test", "554")
-	d.press("Undo").press("Undo the change").wants("Undone.")
+	d.press("Undo").keys("Delete that many", " ").press("Undo the change").wants("Undone.")
 	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("removed the domain bücher.test")
 }
 

@@ -89,7 +89,8 @@ func (n name) addRecipients(found map[string]bool, list dict.Layer) {
 
 // withoutAccent returns the ASCII letter for a lower-case Latin one.
 func withoutAccent(r rune) rune {
-	const accented, plain = "àáâãäåąçćčďèéêëęěìíîïıłñńňòóôõöøőřśšşťùúûüůűýźżž", "aaaaaaacccdeeeeeeiiiiilnnnooooooorssstuuuuuuyzzz"
+	const accented = "àáâãäåąçćčďèéêëęěìíîïıłñńňòóôõöøőřśšşťùúûüůűýźżž"
+	const plain = "aaaaaaacccdeeeeeeiiiiilnnnooooooorssstuuuuuuyzzz"
 	if position := slices.Index([]rune(accented), r); position >= 0 {
 		return rune(plain[position])
 	}

@@ -307,7 +307,8 @@ func TestConsole_Million(t *testing.T) {
 			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"},
 			{"/tables", message.NewPrinter(language.English).Sprint(entries)},
 			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"},
-			{"/person?address=" + last, "Box"}, {"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
+			{"/person?address=" + last, "Box"},
+			{"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
 			{table + "?sort=value", "Box"}, {table + "?sort=length&desc=1", "Count"}, {table + "?desc=1", last},
 			{fmt.Sprint(table, "?sort=value&page=", entries/pageSize/2), "Box"}, {table + "?show=temporary", "no entries"}} {
 			runtime.GC()

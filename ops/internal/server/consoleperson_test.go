@@ -141,7 +141,8 @@ func TestConsole_DepartureWithFewRights(t *testing.T) {
 
 	r.put("aliases", "all@shop.example", anna+", eve@x.example")
 	delegate := r.as(local, api.Token{Name: "shop", Write: true, Domains: []string{"shop.example"}})
-	if page := delegate.send(200, "would change 1 entry", "/departure", "address", anna, "outcome", "reject"); strings.Contains(page, "Accepted") {
+	page := delegate.send(200, "would change 1 entry", "/departure", "address", anna, "outcome", "reject")
+	if strings.Contains(page, "Accepted") {
 		t.Errorf("a delegate learns about an address of another domain: %s", page)
 	}
 

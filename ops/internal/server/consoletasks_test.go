@@ -257,7 +257,8 @@ func TestConsole_DomainPage(t *testing.T) {
 // TestConsole_Unchecked ensures that what could not be checked is shown, and needs no confirmation.
 func TestConsole_Unchecked(t *testing.T) {
 	t.Parallel()
-	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = hash:/nonexistent/boxes\nvirtual_transport = relay")
+	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = hash:/nonexistent/boxes\n"+
+		"virtual_transport = relay")
 	r.send(303, "Not everything could be checked", "/tables/aliases/entry", "key", "a@example.com", "value", "a@boxes.example")
 	preview := r.send(200, "Not everything could be checked", "/tables/aliases/import", "text", "b@example.com b@boxes.example\n")
 	r.send(303, "Saved.", "/tables/aliases/import", hidden(preview)...)

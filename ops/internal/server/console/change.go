@@ -242,8 +242,14 @@ func showChange(r *request) (response, error) {
 // addWholeTable adds the entries that the change of a whole table has affected. There may be millions, so the surplus
 // is not even counted.
 func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows int) {
+	skipped := 0
 	for change := range r.Session.ExpandRecord(record) {
 		if r.isSought != nil && !r.isSought(change) {
+			skipped++
+			if skipped > maxEntriesPerChange && len(v.Difference.Rows) > 0 {
+				v.Difference.Cut = true
+				return
+			}
 			continue
 		}
 		if len(v.Difference.Rows) >= maxRows {

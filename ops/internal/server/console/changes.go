@@ -5,6 +5,7 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"math"
 	"net/url"
 	"slices"
 	"strconv"
@@ -134,7 +135,7 @@ func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
 	}
 	if text := r.field("q"); text != "" {
 		contains := tables.ItemMatcher(text)
-		records = seekChanges(r, records, func(change fsm.Change) bool {
+		records = seekChanges(r, records, math.MaxInt, func(change fsm.Change) bool {
 			return contains(change.Key, change.OldItem()) || contains(change.Key, change.NewItem())
 		})
 	}
@@ -142,12 +143,17 @@ func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
 }
 
 // seekChanges keeps the records of the changes that have a sought entry, and makes the request list only those entries. A change stays
-// complete, because its Undo button reverts all of it.
-func seekChanges(r *request, records []fsm.TableRecord, isSought func(fsm.Change) bool) []fsm.TableRecord {
+// complete, because its Undo button reverts all of it. Only its first maxEntries are examined.
+func seekChanges(r *request, records []fsm.TableRecord, maxEntries int, isSought func(fsm.Change) bool) []fsm.TableRecord {
 	r.isSought = isSought
 	var kept []fsm.TableRecord
 	for change := range groupByChange(records) {
+		examined := 0
 		for entry := range expandRecords(r, change) {
+			examined++
+			if examined > maxEntries {
+				break
+			}
 			if isSought(entry.Change) {
 				kept = append(kept, change...)
 				break

@@ -71,7 +71,7 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 		p.Warnings = append(p.Warnings, &warning{
 			Field:   "hosted",
 			Title:   "The relays remain responsible for this domain",
-			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, mail for these addresses may be rejected."},
+			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, its mail may be rejected."},
 			Confirm: "Delete its entries anyway",
 		})
 	}
@@ -81,8 +81,16 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 
 // warnOfDelegates says what becomes of each token, and makes that a part of what the person confirms.
 func (p *domainRemovalPage) warnOfDelegates() {
-	ending := &warning{Field: "tokens", Title: "These tokens lose their right to the domain", Confirm: "End their access, which Undo does not restore"}
-	staying := &warning{Field: "kept_tokens", Title: "These tokens can still change the domain's mail", Confirm: "I will tell the mail administrator"}
+	ending := &warning{
+		Field:   "tokens",
+		Title:   "These tokens lose their right to the domain",
+		Confirm: "End their access, which Undo does not restore",
+	}
+	staying := &warning{
+		Field:   "kept_tokens",
+		Title:   "These tokens can still change the domain's mail",
+		Confirm: "I will tell the mail administrator",
+	}
 	for _, delegate := range p.delegates {
 		switch {
 		case !delegate.CanEnd:

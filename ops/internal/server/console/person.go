@@ -12,8 +12,13 @@ import (
 	"postraft/ops/tables"
 )
 
-// personChanges is the number of changes on the page of a person.
-const personChanges = 10
+const (
+	// personChanges is the number of changes on the page of a person.
+	personChanges = 10
+
+	// maxEntriesPerChange keeps a huge import from slowing that page down. Its link to all changes has no such limit.
+	maxEntriesPerChange = 20_000
+)
 
 // personPage shows everything about one address.
 type personPage struct {
@@ -114,10 +119,11 @@ func historyOfAddress(r *request, address string) (changeList, error) {
 	isIn := func(list dict.Layer) bool {
 		return mayContain(nil, dict.PlainItem(list.Value)) && slices.Contains(dict.BareRecipients(string(list.Value)), address)
 	}
-	records = seekChanges(r, records, func(change fsm.Change) bool {
+	records = seekChanges(r, records, maxEntriesPerChange, func(change fsm.Change) bool {
 		before := change.OldItem()
 		after := change.NewItem()
-		return string(change.Key) == address || isIn(before.Permanent) != isIn(after.Permanent) || isIn(before.Current()) != isIn(after.Current())
+		changesMembership := isIn(before.Permanent) != isIn(after.Permanent) || isIn(before.Current()) != isIn(after.Current())
+		return string(change.Key) == address || changesMembership
 	})
 
 	var history changeList
