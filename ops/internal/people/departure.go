@@ -248,9 +248,12 @@ func (p *planner) staysInList(address string) bool {
 	})
 }
 
-// editTo returns the edit that gives an entry the values of another item. Its notes stay.
+// editTo returns the edit that gives an entry the values of another item.
 func editTo(at place, before, after dict.Item) tables.Edit {
 	edit := tables.Edit{Table: at.table, Key: []byte(at.key), Value: after.Current().Value, If: fsm.IfItem(before)}
+	if edit.Value != nil {
+		edit.Note = new(after.Current().Note)
+	}
 	if !after.IsTemporary() {
 		return edit
 	}

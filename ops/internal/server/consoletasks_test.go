@@ -107,6 +107,8 @@ func TestConsole_KeepCopy(t *testing.T) {
 
 	forward(r, 303, "Saved.", "anna.berg@example.com", "keep_copy", "on")
 	r.hasValue("aliases", "anna.berg@example.com", "anna.berg@example.com, bob@example.com, eve@elsewhere.example")
+	const path = "/tables/aliases/entry?exact&key=anna.berg@example.com"
+	r.send(422, "bob@example.com gets this mail again", path, hidden(r.shows(true, "Temporary", path), "value", "eve@elsewhere.example")...)
 	forward(r, 303, "Saved.", "bob@example.net", "keep_copy", "on")
 	r.hasValue("aliases", "bob@example.net", "bob@example.com, eve@elsewhere.example")
 }

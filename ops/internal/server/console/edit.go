@@ -242,31 +242,37 @@ func (f *entryForm) preview(r *request) (*review, error) {
 			changes = append(changes, fsm.Change{Key: f.write.Key, Old: stored.Permanent.Value, New: []byte(*f.write.Permanent)})
 		}
 		f.warnIfAny(f.implausibleWarning(changes...))
-		f.warnIfAny(f.onlyTemporaryWarning())
+		f.warnIfAny(f.onlyTemporaryWarning(r))
 	}
 	return &f.review, f.addOutcome(r, result)
 }
 
 // onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.
-func (f *entryForm) onlyTemporaryWarning() *warning {
+func (f *entryForm) onlyTemporaryWarning(r *request) *warning {
 	w := &warning{
 		Field:   "temporary",
 		Title:   "Is this change meant to last? If so, also make it under “Recipients afterwards”",
 		Confirm: "No, it applies only until the entry expires",
 	}
-	if !f.HasTwoLists() || f.Expires == "" || f.Final {
+	if !f.Purpose.List || f.Current.Expires.IsZero() || f.Expires == "" || f.Final {
 		return w
 	}
 	before := dict.BareRecipients(f.Current.Value)
 	now := dict.BareRecipients(string(f.write.Value))
 	afterwards := dict.BareRecipients(f.parseValue(f.Afterwards))
+	if !f.HasTwoLists() {
+		// The forward may cover an alias in a later table. After an error, no such recipients are known.
+		usual, _ := r.Session.UsualAlias(r.Context(), r.Table, f.write.Key)
+		afterwards = dict.BareRecipients(strings.Join(usual.Values, ", "))
+		w.Title = "Is this change meant to last? If so, the address's usual entry has to change too"
+	}
 	for _, recipient := range before {
 		if !slices.Contains(now, recipient) && slices.Contains(afterwards, recipient) {
 			w.add(recipient + " gets this mail again when the entry expires.")
 		}
 	}
 	for _, recipient := range now {
-		if !slices.Contains(before, recipient) && !slices.Contains(afterwards, recipient) {
+		if f.HasTwoLists() && !slices.Contains(before, recipient) && !slices.Contains(afterwards, recipient) {
 			w.add(recipient + " no longer gets this mail when the entry expires.")
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
@@ -86,6 +87,7 @@ func templateFuncs() template.FuncMap {
 	funcs["count"] = wording.Count
 	funcs["when"] = wording.Time
 	funcs["shorten"] = shorten
+	funcs["segments"] = regexp.MustCompile(`[^:/]*[:/]?`).FindAllString // A line may be broken after each.
 	funcs["ordinal"] = func(index int) int { return index + 1 }
 	return funcs
 }
