@@ -31,7 +31,7 @@ func TestReview_Keys(t *testing.T) {
 		"recipients ann@*.example.com OK": "list each domain",
 		"recipients ann@ OK":              "add the domain",
 		"recipients <zoe@example.com> OK": "write zoe@example.com",
-		"recipients Zoe@example.com OK":   "--no-fold",
+		"recipients Zoe@example.com OK":   "write it in lower case",
 		"recipients a*b@example.com OK":   "",
 		"recipients @example.com OK":      "",
 
@@ -49,7 +49,7 @@ func TestReview_Keys(t *testing.T) {
 		"senders <> REJECT":         "",
 		"senders ann@ REJECT":       "",
 
-		"hosts ann@bad.test REJECT":   "check_sender_access",
+		"hosts ann@bad.test REJECT":   "a table of senders",
 		"hosts 203.0.113.0/24 REJECT": "cidr table",
 		"hosts 203.0.113 REJECT":      "",
 	})
