@@ -25,6 +25,7 @@ import (
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/monitor"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
@@ -71,6 +72,7 @@ type agent struct {
 	postfix  postfix.Host
 
 	tableJobs *tableJobs
+	reloads   *mirror.Reloads
 
 	// These are set by open. After a failed open, some are still zero.
 	formatAtStart int // of the data directory
@@ -81,6 +83,7 @@ type agent struct {
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server
+	proxyLogin    *server.ProxyLogin  // nil unless it is configured
 	certificate   apicert.Certificate // of the HTTPS API
 	proxy         *proxy.Server
 	handoff       net.Listener // accepts front ends
@@ -90,7 +93,8 @@ type agent struct {
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 
-	serviceReadyCh chan struct{} // closed once service is set
+	serviceReadyCh chan struct{}     // closed once service is set
+	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result
 
 	tasks    sync.WaitGroup // all goroutines of the agent
 	failedCh chan error     // receives errors that stop or restart the agent
@@ -149,6 +153,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		keyring:        settings.newKeyring(),
 		tableJobs:      newTableJobs(settings),
 		serviceReadyCh: make(chan struct{}),
+		reloadCh:       make(chan chan<- error),
 		failedCh:       make(chan error, 1),
 	}
 	a.keyring.Logger = log
@@ -208,6 +213,9 @@ func (a *agent) wait(ctx context.Context, hangupCh <-chan os.Signal) error {
 			a.notifySystemd("WATCHDOG=1")
 		case <-hangupCh:
 			a.reload(ctx)
+		case resultCh := <-a.reloadCh:
+			a.reload(ctx)
+			resultCh <- a.settings.reloadErr
 		case <-ctx.Done():
 			a.log.Info("agent stopping")
 			return nil

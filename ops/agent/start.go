@@ -70,6 +70,7 @@ func (a *agent) open(ctx context.Context) error {
 		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		Board:         a.board,
 		CheckSettings: a.settings.fileChecker(),
+		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
 	})
 	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)
@@ -86,7 +87,8 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.board.Run, a.service.PublishProfile, a.checkAdoptedFiles)
-	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs)
+	a.reloads = a.newReloads()
+	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
 			Dir:      a.settings.snapshotDir,
@@ -106,7 +108,9 @@ func (a *agent) openAPI() error {
 	if !a.settings.hasAPICertificate() {
 		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
 	}
+	a.proxyLogin = a.settings.proxyLogin()
 	apiServer, err := server.Listen(server.Config{
+		Proxy:      a.proxyLogin,
 		SocketPath: filepath.Join(a.settings.runDir, api.AdminSocket),
 		Service:    a.service,
 		Logger:     a.log,

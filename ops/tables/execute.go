@@ -91,16 +91,26 @@ type Result struct {
 	Index uint64
 
 	// The remaining fields are set by the operations named beside them.
-	Found    bool         // WriteEntry: the entry to delete existed
-	Tag      string       // WriteEntry: fsm.TagOf the new item
+	Found    bool         // WriteEntry: the entry to delete existed; EditMembers: the alias exists
+	Tag      string       // WriteEntry, EditMembers: fsm.TagOf the new item
 	Import   ImportResult // ImportTable, RestoreTable, ApplyStep
 	Lost     int          // ApplyStep: the removed entries that count toward max-removal
 	Lifted   int          // Unban: the keys on which a ban was lifted
 	Replaced Replaced     // ReplaceRecipient
 	Reverted Event        // UndoEntry: the change that was undone
 	Undone   Undone       // UndoChange
+	Applied  Applied      // ApplyDirectory
 
 	Restored []RestoredTable // LoadSnapshot
+}
+
+// setIndex records the index of the commit, which the result of each kind of operation repeats.
+func (r *Result) setIndex(index uint64) {
+	r.Index = index
+	r.Replaced.Index = index
+	r.Undone.Index = index
+	r.Applied.Index = index
+	r.Import.Version = index
 }
 
 // Execute carries out an operation atomically. If the check refuses the plan, the result describes the refused change.
@@ -113,7 +123,7 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 			return Result{}, err
 		}
 	}
-	opts.If = IfAll(n.preconditionIn(op), opts.If)
+	opts.If = IfAll(preconditionOf(op), opts.If)
 	e := execution{node: n, op: op, opts: opts}
 
 	// The tables of this node are usually current, so a small change first does without the round trip of a barrier.
@@ -129,7 +139,7 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 // isSmall reports whether an operation is cheap to plan twice, and makes its commit depend on everything that it has read.
 func isSmall(op Operation) bool {
 	switch op.(type) {
-	case *WriteEntry, *EditEntries, *AlterTable:
+	case *WriteEntry, *EditEntries, *EditMembers, *AlterTable:
 		return true
 	default:
 		return false

@@ -99,6 +99,9 @@ func (op *WriteEntry) network() (netip.Prefix, error) {
 func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
 	isSameTemporary := bytes.Equal(before.Temporary.Value, after.Temporary.Value) && before.Expires.Equal(after.Expires)
 	switch {
+	case after.IsTemporary() && after.Permanent.Value != nil && before.Permanent.Value == nil:
+		after.Permanent.Rank = rank
+		after.Temporary.Rank = rank + 1 // It must still cover the new rule.
 	case after.IsTemporary() && isSameTemporary:
 		after.Temporary.Rank = before.Temporary.Rank
 	case after.IsTemporary():
@@ -112,7 +115,7 @@ func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.stored = p.storedNetwork(name, change)
+	table.writtenKeys = p.storedNetwork(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.
@@ -129,11 +132,11 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 	editor := before.WithText(lines).EditItems()
 	editor.Set(change.Key, withoutText(change.NewItem()))
 
-	table := p.addWhole(name, fsm.ActionText, editor.Table())
+	table := p.addReplacement(name, fsm.ActionText, editor.Table())
 	table.changes = slices.Values([]fsm.Change{change})
-	table.stored = p.storedNetwork(name, change)
-	p.readText(name)
-	p.readKey(name, change.Key)
+	table.writtenKeys = p.storedNetwork(name, change)
+	p.dependOnText(name)
+	p.dependOnKey(name, change.Key)
 	return nil
 }
 

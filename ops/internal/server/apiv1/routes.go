@@ -26,6 +26,7 @@ func endpoints() map[string]endpoint {
 	var (
 		anyToken       = gate.Policy{Needs: auth.Authenticated}
 		anyTokenFresh  = gate.Policy{Needs: auth.Authenticated, Fresh: true}
+		anyUpload      = gate.Policy{Needs: auth.WriteSomething, Stream: true}
 		searchKeys     = gate.Policy{Needs: auth.Authenticated, Fresh: true, AboutKeys: true}
 		replaceKeys    = gate.Policy{Needs: auth.Authenticated, AboutKeys: true}
 		reader         = gate.Policy{Needs: auth.ReadTable, Fresh: true}
@@ -35,6 +36,7 @@ func endpoints() map[string]endpoint {
 		writer         = gate.Policy{Needs: auth.WriteTable}
 		writerOfKeys   = gate.Policy{Needs: auth.WriteTable, AboutKeys: true}
 		writerUpload   = gate.Policy{Needs: auth.WriteTable, Stream: true}
+		manager        = gate.Policy{Needs: auth.ManageTables}
 		admin          = gate.Policy{Needs: auth.ManageTokens}
 		adminFresh     = gate.Policy{Needs: auth.ManageTokens, Fresh: true}
 		operator       = gate.Policy{Needs: auth.OperatorOnly}
@@ -49,6 +51,8 @@ func endpoints() map[string]endpoint {
 		"GET /v1/tables":                  {anyTokenFresh, withResult(listTables)},
 		"GET /v1/tables/{table}":          {reader, getTable},
 		"PUT /v1/tables/{table}":          {writerUpload.WithDryRun(), withResult(importTable)},
+		"PATCH /v1/tables/{table}":        {manager.WithDryRun(), setTable},
+		"DELETE /v1/tables/{table}":       {manager.WithDryRun(), dropTable},
 		"POST /v1/tables/{table}/diff":    {readerUpload.WithDryRun(), diffTable},
 		"POST /v1/tables/{table}/restore": {writer.WithDryRun(), withResult(restoreTable)},
 		"GET /v1/tables/{table}/watch":    {follower, watchTable},
@@ -58,6 +62,7 @@ func endpoints() map[string]endpoint {
 		"POST /v1/tables/{table}/entries":            {readerOfKeys.WithDryRun(), withResult(lookUpKeys)},
 		"GET /v1/tables/{table}/entries/{key...}":    {reader, withResult(getEntry)},
 		"PUT /v1/tables/{table}/entries/{key...}":    {writer.WithDryRun(), putEntry},
+		"PATCH /v1/tables/{table}/entries/{key...}":  {writer.WithDryRun(), editMembers},
 		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
 
 		"POST /v1/tables/{table}/ban":   {writerOfKeys.WithDryRun(), withResult(banKey)},
@@ -73,25 +78,30 @@ func endpoints() map[string]endpoint {
 		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
 		"GET /v1/find":     {searchKeys, withResult(findEntries)},
 		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
+		"POST /v1/apply":   {anyUpload.WithDryRun(), withResult(applyDirectory)},
 		"POST /v1/batch":   {anyToken.WithDryRun(), withResult(applyBatch)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
 		"POST /v1/tokens":          {admin, withResult(createToken)},
+		"PATCH /v1/tokens/{name}":  {admin, withResult(editToken)},
 		"DELETE /v1/tokens/{name}": {admin, withoutResult(revokeToken)},
 
-		"GET /v1/tables/{table}/uses": {operator, withResult(getTableUses)},
-		"POST /v1/commands":           {operator.WithDryRun(), alterTable},
-		"POST /v1/join":               {operator, withoutResult(joinCluster)},
-		"POST /v1/leave":              {operator, withoutResult(leaveCluster)},
-		"DELETE /v1/members/{name}":   {operator, withoutResult(removeMember)},
-		"POST /v1/leader":             {operator, withoutResult(transferLeader)},
-		"POST /v1/keyring":            {operator, withResult(operateKeyring)},
-		"GET /v1/sources":             {operator, withResult(listSources)},
-		"POST /v1/sources/{table}":    {operatorFresh.WithDryRun(), syncSource},
-		"POST /v1/adopted":            {operator, withResult(recordAdoptedFiles)},
-		"GET /v1/snapshot":            {operatorFresh, saveSnapshot},
-		"PUT /v1/snapshot":            {operatorUpload.WithDryRun(), restoreSnapshot},
-		"POST /v1/snapshot/diff":      {operatorUpload.WithDryRun(), withResult(diffSnapshot)},
+		"GET /v1/tables/{table}/uses": {manager, withResult(getTableUses)},
+		"POST /v1/commands":           {manager.WithDryRun(), alterTable},
+
+		"POST /v1/join":             {operator, withoutResult(joinCluster)},
+		"POST /v1/leave":            {operator, withoutResult(leaveCluster)},
+		"DELETE /v1/members/{name}": {operator, withoutResult(removeMember)},
+		"POST /v1/leader":           {operator, withoutResult(transferLeader)},
+		"POST /v1/keyring":          {operator, withResult(operateKeyring)},
+		"GET /v1/sources":           {operator, withResult(listSources)},
+		"POST /v1/sources/{table}":  {operatorFresh.WithDryRun(), syncSource},
+		"POST /v1/adopted":          {operator, withResult(recordAdoptedFiles)},
+		"GET /v1/configuration":     {operator, withResult(getConfiguration)},
+		"POST /v1/reload":           {operator, withoutResult(reloadAgent)},
+		"GET /v1/snapshot":          {operatorFresh, saveSnapshot},
+		"PUT /v1/snapshot":          {operatorUpload.WithDryRun(), restoreSnapshot},
+		"POST /v1/snapshot/diff":    {operatorUpload.WithDryRun(), withResult(diffSnapshot)},
 	}
 }
 
@@ -120,7 +130,7 @@ func NewHandler(g *gate.Gate) http.Handler {
 func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
-		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes)
+		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply)
 		r := g.NewRequest(w, httpReq)
 		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
 		if err != nil {
