@@ -108,17 +108,15 @@ func (p Person) isAloneIn(list dict.Layer) bool {
 	return slices.ContainsFunc(recipients, p.has) && !slices.ContainsFunc(recipients, isSomebodyElse)
 }
 
-// aliasesNaming returns the aliases that have an address as a permanent or a temporary recipient. One may occur twice.
+// aliasesNaming returns the aliases that have an address as a permanent or a temporary recipient.
 func (d Directory) aliasesNaming(address string) []Entry {
 	isAddress := func(recipient string) bool { return recipient == address || withoutExtension(recipient) == address }
 	user, _, _ := strings.Cut(address, "@")
 	var aliases []Entry
 	for _, table := range d.ListTables {
-		for _, text := range []string{address, user + "+"} {
-			for key, item := range d.Containing(table, text) {
-				if slices.ContainsFunc(slices.Concat(recipientsOf(item.Permanent), recipientsOf(item.Temporary)), isAddress) {
-					aliases = append(aliases, Entry{Table: table, Key: string(key), Item: item})
-				}
+		for key, item := range d.Containing(table, user) {
+			if slices.ContainsFunc(slices.Concat(recipientsOf(item.Permanent), recipientsOf(item.Temporary)), isAddress) {
+				aliases = append(aliases, Entry{Table: table, Key: string(key), Item: item})
 			}
 		}
 	}

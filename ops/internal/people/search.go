@@ -1,12 +1,14 @@
 package people
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/textsearch"
 )
 
 // Search returns up to limit addresses for a name or for the start of an address, sorted. An address matches if each word of the text
@@ -23,7 +25,7 @@ func (d Directory) Search(text string, limit int) []string {
 			if len(found) >= limit {
 				break
 			}
-			if name.matches(string(key), item.Permanent.Note) {
+			if name.mayMatch(key, item) && name.matches(string(key), item.Permanent.Note) {
 				found[string(key)] = true
 			}
 			if hasLists {
@@ -41,6 +43,8 @@ type name struct {
 	words     [][]string // each with the ways in which an address may spell it
 	anchor    string     // a part that all of those spellings contain
 	hasDomain bool
+
+	anchorMatcher *textsearch.Matcher
 }
 
 func parseName(text string) name {
@@ -58,7 +62,14 @@ func parseName(text string) name {
 	if parsed.anchor == "" && len(parsed.words) > 0 {
 		parsed.anchor = parsed.words[0][0]
 	}
+	parsed.anchorMatcher = textsearch.New([]byte(parsed.anchor))
 	return parsed
+}
+
+// mayMatch cheaply rules out the many keys that have the anchor only in their domain.
+func (n name) mayMatch(key []byte, item dict.Item) bool {
+	user, _, _ := bytes.Cut(key, []byte("@"))
+	return n.hasDomain || item.Permanent.Note != "" || bytes.Contains(user, []byte(n.anchor))
 }
 
 func (n name) matches(address, note string) bool {
@@ -77,7 +88,7 @@ func (n name) matches(address, note string) bool {
 
 // addRecipients adds the matching recipients of a list.
 func (n name) addRecipients(found map[string]bool, list dict.Layer) {
-	if !strings.Contains(strings.ToLower(string(list.Value)), n.anchor) {
+	if list.Value == nil || !n.anchorMatcher.IsIn(list.Value) {
 		return // Parsing the list would cost much more.
 	}
 	for _, recipient := range recipientsOf(list) {

@@ -44,6 +44,8 @@ func TestConsole_Person(t *testing.T) {
 		r.shows(true, "person?address="+user+"%40example.com", "/search?q="+text)
 	}
 	r.shows(false, "person?address", "/search?q=anna+lind")
+	r.shows(false, "person?address", "/search?q=example.com")
+	r.shows(true, "person?address=anna.berg", "/search?q=anna.berg")
 
 	page := r.shows(true, "anna@private.example", "/person?address=Anna.Berg@example.com")
 	for section, users := range map[string]string{"Forwards": "anna.berg", "Stands in for": "info", "Other addresses": "a ab jobs",

@@ -17,7 +17,7 @@ const (
 	personChanges = 10
 
 	// maxEntriesPerChange keeps a huge import from slowing that page down. Its link to all changes has no such limit.
-	maxEntriesPerChange = 20_000
+	maxEntriesPerChange = 10_000
 )
 
 // personPage shows everything about one address.

@@ -235,6 +235,9 @@ func showSearch(r *request) (response, error) {
 		page.First = r.linkWith("from", "")
 		return show(page), nil
 	}
+	if len(found.Entries) > 0 && isDomainOf(page.Search, found.Entries[0].Key) {
+		return show(page), nil
+	}
 	err = r.Session.WithPeople(r.Context(), func(directory people.Directory) error {
 		page.People = directory.Search(page.Search, maxPeople+1)
 		return nil
@@ -246,6 +249,13 @@ func showSearch(r *request) (response, error) {
 	page.HasMorePeople = len(page.People) > maxPeople
 	page.People = page.People[:min(len(page.People), maxPeople)]
 	return show(page), err
+}
+
+// isDomainOf reports whether a search text with a dot is part of the domain of a key. Such a text is no name, and looking for people
+// would examine every address of that domain.
+func isDomainOf(text, key string) bool {
+	_, domain, _ := strings.Cut(key, "@")
+	return strings.Contains(text, ".") && strings.Contains(domain, strings.ToLower(text))
 }
 
 // downloadTable sends a table as a text file, or the entries that match the filter as CSV.
