@@ -29,7 +29,7 @@ func TestDescribeError(t *testing.T) {
 		{fmt.Errorf("unexpected"), ExitSoftware, "this is a bug"},
 	}
 	for _, test := range tests {
-		message, code := describeError(nil, &commandError{subject: "get t", err: test.err})
+		message, code := describeError(nil, &commandError{command: "get t", err: test.err})
 		if code != test.code || !strings.Contains(message, test.want) {
 			t.Errorf("%v: exit %d with %q, want %d with %q", test.err, code, message, test.code, test.want)
 		}
