@@ -148,7 +148,20 @@ func (c *checker) fixedTables(wanted role) []string {
 
 func (s *sampler) scan(table string) {
 	for key := range s.after(table).After(nil) {
-		s.offer(table, key)
+		if bytes.HasPrefix(key, []byte("@")) {
+			s.offerCatchAll(table, key)
+		} else {
+			s.offer(table, key)
+		}
+	}
+}
+
+// offerCatchAll lets an invented address stand for those that a catch-all accepts, if the change removes its domain.
+func (s *sampler) offerCatchAll(table string, key []byte) {
+	group := s.groups[string(key[1:])]
+	if group != nil && hasRole(s.uses[group.causes[0].table], roleDomains) && group.causes[0].value == "" && !s.isAskedFor(key) {
+		group.total++
+		group.others = append(group.others, sample{entry: entry{table: table, key: sampleAddress(string(key))}})
 	}
 }
 
