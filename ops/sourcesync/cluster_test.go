@@ -159,10 +159,8 @@ func (s *site) startEarlier(node *clustertest.Node, file string) {
 	a := s.newAgent(node, file)
 	s.run(node, a, func(ctx context.Context) {
 		if node.Status().State == "leader" {
-			//lint:ignore SA1019 It stands for the earlier release.
 			a.Lead(ctx, a.service)
 		} else {
-			//lint:ignore SA1019 It stands for the earlier release.
 			a.Run(ctx, node.Node)
 		}
 	})
