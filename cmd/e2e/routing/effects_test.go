@@ -40,14 +40,14 @@ func TestEffects_LikePostfix(t *testing.T) {
 
 	const changesPerSite = 20
 	total := testkit.Size(changesPerSite, 1000)
-	for i := uint64(0); e.seen["changes"] < total && !t.Failed(); i++ {
+	for i := uint64(0); e.seen["changes"] < total; i++ {
 		e.site.resetSound(rand.New(rand.NewPCG(seed, i)))
 		for name := range e.site.tables {
 			e.upload(name)
 		}
 		e.restartForEffects()
 		before := e.sendToAll(e.site.addresses())
-		for goal := e.seen["changes"] + changesPerSite; e.seen["changes"] < goal && !t.Failed(); {
+		for goal := e.seen["changes"] + changesPerSite; e.seen["changes"] < goal; {
 			before = e.tryWish(e.site.wish(), before)
 		}
 	}
@@ -130,10 +130,14 @@ func (e *experiment) harmOf(w wish, before, after map[string]arrival) string {
 	if w.delivers != "" && after[w.delivers].fails {
 		return "mail for " + w.delivers + " fails"
 	}
-	if w.blocks != (route.Mail{}) && e.sendOne(w.blocks, e.site.mailbox(), "blocked")[0] != '5' {
-		return "the message is not blocked"
+	addresses := slices.Sorted(maps.Keys(before))
+	if w.blocks != (route.Mail{}) {
+		working := addresses[slices.IndexFunc(addresses, func(address string) bool { return !before[address].fails })]
+		if e.sendOne(w.blocks, working, "blocked")[0] != '5' {
+			return "the message is not blocked"
+		}
 	}
-	for _, address := range slices.Sorted(maps.Keys(before)) {
+	for _, address := range addresses {
 		was, is := before[address], after[address]
 		switch {
 		case was.fails || address == w.ends:

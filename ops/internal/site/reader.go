@@ -177,10 +177,11 @@ func (r *Reader) askMember(member *Member, req request) (answer, error) {
 		return r.site.ask(ctx, member.ID, req)
 	}
 	if r.own == nil {
-		var err error
-		if r.own, err = r.site.config.Postfix.OpenDir(r.ctx, req.Dir); err != nil {
+		own, err := r.site.config.Postfix.OpenDir(r.ctx, req.Dir)
+		if err != nil {
 			return answer{}, err
 		}
+		r.own = own
 	}
 	return answerAbout(r.ctx, r.own, req), nil
 }

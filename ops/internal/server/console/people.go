@@ -111,7 +111,7 @@ func parseTokenForm(r *request) (api.Token, error) {
 		Manage:  r.checked("manage"),
 	}
 	if !auth.IsTokenName(token.Name) {
-		return api.Token{}, wording.FormError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg, or a mail address.")
+		return api.Token{}, wording.FormError("Use only the letters a to z, digits, dots and hyphens in the name, such as anna.berg, or an email address.")
 	}
 	if r.field("days") == "" {
 		return token, nil
