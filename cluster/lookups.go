@@ -104,6 +104,13 @@ func (g *lookupGuard) statement() freshness.Statement {
 	return freshness.Statement{Run: g.run, Clock: now, Applied: g.toCompare, Waits: g.view.Load().NeedsProof(now)}
 }
 
+// isThisRun reports whether a number is that of this run of the node.
+func (g *lookupGuard) isThisRun(run uint64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return run == g.run
+}
+
 // addProof adds the proof of a leader to the view, unless the proof is for another run of this node.
 func (g *lookupGuard) addProof(leader string, run uint64, p freshness.Proof) {
 	g.mu.Lock()

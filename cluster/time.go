@@ -74,7 +74,7 @@ func (n *Node) clockOffset() time.Duration {
 
 // takeAgreedTime takes the time from a leader's notice, unless that is for an earlier run of this node.
 func (n *Node) takeAgreedTime(told agreedTime) {
-	if told.Epoch != 0 && told.Run == n.lookups.run {
+	if told.Epoch != 0 && n.lookups.isThisRun(told.Run) {
 		n.agreed.Store(int64(told.Epoch))
 	}
 }

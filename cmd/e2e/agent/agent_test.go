@@ -201,7 +201,7 @@ func TestStatus_Fields(t *testing.T) {
 		t.Errorf("members: %v", members)
 	}
 	n.Fails(cli.ExitUsage, []string{"postraft: leave: ", "only voter"}, "leave")
-	n.Fails(cli.ExitNotFound, []string{"remove n9: n9: no such member", "postraft members"}, "remove", "n9")
+	n.Fails(cli.ExitNotFound, []string{"remove n9: no such member", "postraft members"}, "remove", "n9")
 	n.Fails(cli.ExitNotFound, []string{"no such member"}, "transfer-leader", "n9")
 	n.Fails(cli.ExitUsage, []string{"n1 is running", "postraft leave"}, "remove", "n1")
 	n.Fails(cli.ExitTempFail, []string{"same secret"}, "join", "--timeout", "3s", testkit.FreePort(t))

@@ -45,6 +45,8 @@ func TestSource_Check(t *testing.T) {
 	clitest.Has(t, n.Run(args...).Out, "notice: expansion_limit = 1")
 	n = clitest.StartAgent(t, "--source", "t="+args[len(args)-1])
 	n.Finds("t", "hidden@x", "box1,box2")
+	n.WaitFor("the notice", func(status map[string]any) bool { return strings.Contains(fmt.Sprint(status), "expansion_limit = 1") })
+	testkit.Eventually(t, "the notice is logged", func() error { return n.Said("expansion_limit = 1") })
 	for _, told := range []string{n.OK("status"), n.Child.Out.String()} {
 		if !strings.Contains(told, "expansion_limit = 1") || strings.Contains(told, "hidden@x") {
 			t.Errorf("want the setting and no key: %s", told)

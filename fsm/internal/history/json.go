@@ -21,6 +21,7 @@ type recordJSON struct {
 	Token string    `json:"token,omitempty"`
 	User  string    `json:"user,omitempty"`
 	Way   string    `json:"way,omitempty"` // in words
+	Undo  bool      `json:"undo,omitempty"`
 	Whole bool      `json:"whole,omitempty"`
 	Key   string    `json:"key"`
 	Old   *string   `json:"old,omitempty"`
@@ -82,7 +83,8 @@ func (r Record) marshal(name, op string) ([]byte, error) {
 		Node:         r.Node,
 		Token:        r.Token,
 		User:         r.User,
-		Way:          r.Way.String(),
+		Way:          r.releasedWay().String(),
+		Undo:         r.Way == WayUndo,
 		Whole:        r.Whole,
 		Key:          after.Key,
 		Old:          text(r.Old),
@@ -100,6 +102,18 @@ func (r Record) marshal(name, op string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
+// releasedWay returns the way that programs expect in JSON. For them an undo is a command, or the restore of a whole table.
+func (r Record) releasedWay() Way {
+	switch {
+	case r.Way != WayUndo:
+		return r.Way
+	case r.Whole:
+		return WayRestore
+	default:
+		return WayCommand
+	}
+}
+
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *Record) UnmarshalJSON(text []byte) error {
 	var j recordJSON
@@ -110,6 +124,9 @@ func (r *Record) UnmarshalJSON(text []byte) error {
 		Origin: Origin{Node: j.Node, Token: j.Token, User: j.User, Way: Way(max(0, slices.Index(wayNames[:], j.Way)))},
 		Change: diff.Change{Key: entryjson.ToBytes(j.Key, j.KeyBase64)},
 		Whole:  j.Whole,
+	}
+	if j.Undo {
+		r.Way = WayUndo
 	}
 	if j.Old != nil {
 		r.Old = entryjson.ToBytes(*j.Old, j.OldBase64)

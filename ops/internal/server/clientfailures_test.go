@@ -129,16 +129,18 @@ func TestClient_Timeout(t *testing.T) {
 	// On a busy machine, the time may run out before the write is sent. Such an attempt does not count.
 	for timeout := 50 * time.Millisecond; ; timeout *= 2 {
 		disk := newHeldDisk(t)
-		c := serveLocal(t, opstest.NewNode(t, disk.install), nil)
+		node := opstest.NewNode(t, disk.install)
+		c := serveLocal(t, node, nil)
 		disk.hold()
 		err := c.WithTimeout(timeout).Put(t.Context(), "t", []byte("k"), []byte("v"), false)
-		wasSent := len(disk.reached) > 0
 		disk.release()
-		if wasSent && (!errors.As(err, &e) || e.Kind != api.UnknownOutcome) || timeout > testkit.Patience {
-			t.Fatalf("slow agent: %#v", err)
-		}
-		if wasSent {
+		if errors.As(err, &e) && e.Kind == api.UnknownOutcome {
 			break
+		}
+		barrierErr := node.Barrier(t.Context())
+		_, wasWritten := node.FSM().State().Table("t")
+		if err == nil || barrierErr != nil || wasWritten || timeout > testkit.Patience {
+			t.Fatalf("slow agent: %#v; written: %t, %v", err, wasWritten, barrierErr)
 		}
 	}
 	path := filepath.Join(t.TempDir(), "mute")

@@ -176,13 +176,18 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 	for i := range 3 * limit {
 		session := newService(nodes[i%2].Node, limitEntries).Session(auth.Operator())
 		key, value := fmt.Appendf(nil, "key%d", i), []byte("v")
-		op := []tables.Operation{
-			&tables.WriteEntry{Table: "t", Key: key, Value: value},
-			&tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: key, Value: value}, {Table: "u", Key: key, Value: value}}},
-			&tables.ImportTable{Table: "t", Options: tables.ImportOptions{Merge: true}, Entries: opstest.Pairs(string(key), "v")},
-		}[i%3]
 		writers.Go(func() {
-			_, err := session.Submit(t.Context(), op, WriteOptions{})
+			// All writers depend on the whole table, so some are told to try again.
+			var op tables.Operation
+			err := tables.ErrContended
+			for errors.Is(err, tables.ErrContended) && t.Context().Err() == nil {
+				op = []tables.Operation{
+					&tables.WriteEntry{Table: "t", Key: key, Value: value},
+					&tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: key, Value: value}, {Table: "u", Key: key, Value: value}}},
+					&tables.ImportTable{Table: "t", Options: tables.ImportOptions{Merge: true}, Entries: opstest.Pairs(string(key), "v")},
+				}[i%3]
+				_, err = session.Submit(t.Context(), op, WriteOptions{})
+			}
 			if err == nil {
 				accepted.Add(1)
 			} else if !errors.Is(err, errFull) {
