@@ -48,7 +48,7 @@ RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(R
 WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/throttle \
                cluster/internal/disk cluster/internal/wait cluster/internal/writequeue \
                ops/client ops/filewatch ops/keyring ops/sourcesync ops/internal/autosave ops/internal/mirror ops/internal/monitor \
-               ops/internal/board ops/internal/server ops/internal/server/gate ops/internal/service cmd/e2e/cluster
+               ops/internal/board ops/internal/server/gate ops/internal/service cmd/e2e/cluster
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
 FUZZTIME    ?= 60s

@@ -161,6 +161,8 @@ func TestAdoptApply(t *testing.T) {
 	t.Parallel()
 	if testkit.Size(false, true) {
 		t.Run("killed", testApplyKilled)
+		t.Run("type is gone", testApplyTypeIsGone)
+		t.Run("no mirrors", testApplyNoMirrors)
 		t.Run("source", testApplySource)
 	}
 	r := newRelay(t, map[string]string{
@@ -300,9 +302,9 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 	wantAll(t, r.files(), "alias_maps = lmdb:$config_directory/aliases")
 }
 
-// TestAdoptApply_TypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
+// testApplyTypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
 // another type.
-func TestAdoptApply_TypeIsGone(t *testing.T) {
+func testApplyTypeIsGone(t *testing.T) {
 	t.Parallel()
 	needPostfix(t)
 	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
@@ -405,9 +407,9 @@ func testApplySource(t *testing.T) {
 	}
 }
 
-// TestAdoptApply_NoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
+// testApplyNoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
 // gives advice about a slow table without failing.
-func TestAdoptApply_NoMirrors(t *testing.T) {
+func testApplyNoMirrors(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, map[string]string{
 		"alias_maps":    "lmdb:$config_directory/aliases",

@@ -80,6 +80,10 @@ func TestConsole(t *testing.T) {
 	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
 	for round := range testkit.Size(1, len(screens)) {
 		for i, task := range d.tasks() {
+			// A browser is expensive, so "make test" has every third task. The tests of package server have all, without one.
+			if i%testkit.Size(3, 1) != 0 {
+				continue
+			}
 			s := screens[(i+round)%len(screens)]
 			n.must(aliases, "table", "import", "virtual", "-", "--force")
 			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {

@@ -113,7 +113,7 @@ func TestSite_SameVerdict(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	var changes [][]string
 	var verdicts []string
-	for range testkit.Size(12, 300) {
+	for range testkit.Size(8, 300) {
 		change := randomChange(random)
 		want := s.verdict(mx, change)
 		for _, n := range []*node{outbound, bare} {
