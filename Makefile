@@ -43,12 +43,14 @@ HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-dri
 RACE_FLAGS   = -d=checkptr=0 -dwarf=false
 RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
                $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
-# "make test" uses the race detector for the packages that share memory between goroutines, and for the tests of whole clusters of
-# agents. It would triple the time of the others, which compute, compare with other programs, or drive them. "make race" has all.
+# "make test" uses the race detector for the packages that share memory between goroutines. It would triple the time of the others, which
+# compute, compare with other programs, or drive them, and it would compile their large dependencies twice. "make race" has all.
 WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/throttle \
                cluster/internal/disk cluster/internal/wait cluster/internal/writequeue \
-               ops/client ops/filewatch ops/keyring ops/sourcesync ops/internal/autosave ops/internal/mirror ops/internal/monitor \
-               ops/internal/board ops/internal/server/gate ops/internal/service cmd/e2e/cluster
+               ops/client ops/filewatch ops/keyring ops/internal/autosave ops/internal/mirror ops/internal/board \
+               ops/internal/server/gate ops/internal/service
+# "make test" has no time for these tests, which start further servers for variants of what others show. "make long" and "make race" run them.
+VARIANTS     = Adopt_(Site|Leave|ServerBlanks)|Source_(Blanks|TLS|MySQLParameters|PgSQLParameters)|Route_Layouts|Limits_Sources|Run_Scenarios
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
 FUZZTIME    ?= 60s
@@ -134,7 +136,8 @@ with-race: build
 	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
 
 without-race: build
-	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) $(filter-out $(WITH_RACE:%=postraft/%),$(shell $(GO) list ./...))
+	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) -skip '^Test($(VARIANTS))$$' \
+	  $(filter-out $(WITH_RACE:%=postraft/%),$(shell $(GO) list ./...))
 
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:

@@ -216,7 +216,7 @@ func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 		Index:  1,
 		Time:   time.Now(),
 		Whole:  true,
-		Origin: fsm.Origin{Node: "n", Token: "t", User: "u", Way: fsm.WayImport},
+		Origin: fsm.Origin{Node: "n", Token: "t", User: "u", Way: fsm.WayUndo},
 		Change: fsm.NewChange(binary, item, item),
 	}
 	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {
