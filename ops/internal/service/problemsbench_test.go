@@ -50,7 +50,7 @@ func BenchmarkProblems(b *testing.B) {
 		{"put-existing", "aliases", "f%07d@example.com u%07[1]d@example.com, sales@example.com", 0, 2 * time.Millisecond},
 		{"put-mistyped", "aliases", "new%d@example.com v%07[1]d@example.com", 1, 2 * time.Millisecond},
 		{"delete-alias", "aliases", "f%07d@example.com", 0, 250 * time.Millisecond},
-		{"delete-popular", "recipients", "popular%d@example.com", 20, 250 * time.Millisecond},
+		{"delete-popular", "recipients", "popular%d@example.com", 1, 250 * time.Millisecond},
 		{"delete-recipient", "recipients", "u09%05d@example.com", 1, 250 * time.Millisecond},
 	}
 	for _, edit := range edits {

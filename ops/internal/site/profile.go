@@ -33,35 +33,58 @@ type instanceProfile struct {
 	Files   map[string]string `json:"files,omitempty"` // the small public ones in fileParameters, by path
 }
 
-func describeHost(instances []*postfix.Instance, hasMore bool, failure error) hostProfile {
+// A profileInput is what the profile of an instance is built from.
+type profileInput struct {
+	postfix.Setup
+	files map[string]string
+}
+
+// equal relies on package postfix, which returns the same Config until a file of the configuration changes.
+func (in profileInput) equal(other profileInput) bool {
+	return in.Config == other.Config && in.Version == other.Version && maps.Equal(in.Mirrors, other.Mirrors) &&
+		maps.Equal(in.files, other.files)
+}
+
+func describeHost(inputs []profileInput, hasMore bool, failure error) hostProfile {
 	host := hostProfile{HasMore: hasMore}
 	if failure != nil {
 		host.Failure = failure.Error()
 	}
-	for _, instance := range instances {
-		profile := instanceProfile{
-			Profile: instance.Config.Profile(),
-			Version: instance.Version,
-			Mirrors: instance.Mirrors,
-			Files:   map[string]string{},
-		}
-		for _, parameter := range fileParameters {
-			for _, word := range dict.Words(instance.Config.Value(parameter)) {
-				if path := strings.TrimLeft(word, "!"); strings.HasPrefix(path, "/") {
-					profile.addFile(path)
-				}
-			}
-		}
-		host.Instances = append(host.Instances, profile)
+	for _, in := range inputs {
+		host.Instances = append(host.Instances, instanceProfile{
+			Profile: in.Config.Profile(),
+			Version: in.Version,
+			Mirrors: in.Mirrors,
+			Files:   in.files,
+		})
 	}
 	return host
 }
 
-func (p *instanceProfile) addFile(path string) {
-	text, err := postfix.ReadPublicRecipients(path)
-	if err == nil && len(text) <= maxProfileFile {
-		p.Files[path] = string(text)
+func inputsOf(instances []*postfix.Instance) []profileInput {
+	var inputs []profileInput
+	for _, instance := range instances {
+		inputs = append(inputs, profileInput{Setup: instance.Setup, files: readListFiles(instance.Config)})
 	}
+	return inputs
+}
+
+// readListFiles returns the small public files that fileParameters name, by path.
+func readListFiles(config *conf.Config) map[string]string {
+	files := map[string]string{}
+	for _, parameter := range fileParameters {
+		for _, word := range dict.Words(config.Value(parameter)) {
+			path := strings.TrimLeft(word, "!")
+			if !strings.HasPrefix(path, "/") {
+				continue
+			}
+			text, err := postfix.ReadPublicRecipients(path)
+			if err == nil && len(text) <= maxProfileFile {
+				files[path] = string(text)
+			}
+		}
+	}
+	return files
 }
 
 // hostParameters say where an instance lives, and not what it does.

@@ -32,7 +32,7 @@ func postedBy(t *testing.T, mainCF, masterCF string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	posted, err := json.Marshal(describeHost([]*postfix.Instance{{Setup: postfix.Setup{Config: config}}}, false, nil))
+	posted, err := json.Marshal(describeHost([]profileInput{{Setup: postfix.Setup{Config: config}}}, false, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -161,7 +161,7 @@ func (s *Site) serve(ctx context.Context, req request) (answer, error) {
 	instances, err := s.OpenOwn(ctx)
 	defer closeAll(instances)
 	if req.Describe {
-		host, err := json.Marshal(describeHost(instances, false, err))
+		host, err := json.Marshal(describeHost(inputsOf(instances), false, err))
 		return answer{Host: host}, err
 	}
 	position := slices.IndexFunc(instances, func(instance *postfix.Instance) bool { return instance.Config.Dir() == req.Dir })

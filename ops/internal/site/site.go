@@ -8,7 +8,6 @@ package site
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -49,7 +48,9 @@ type Site struct {
 	config Config
 
 	mu         sync.Mutex // guards the fields below
-	posted     []postfix.Setup
+	posted     []profileInput
+	hadMore    bool                   // see hostProfile.HasMore
+	isPosted   bool                   // the board has the profile of posted, without a failure
 	pauseUntil time.Time              // see failurePauseFactor
 	decoded    map[string]decodedHost // by server id
 	view       cachedView
@@ -62,19 +63,11 @@ func New(config Config) *Site {
 
 // Run keeps this node's profile up to date until ctx ends.
 func (s *Site) Run(ctx context.Context) {
-	task.Every(ctx, refreshInterval, func() { s.publish(ctx, always) })
+	task.Every(ctx, refreshInterval, func() { s.publish(ctx) })
 }
 
-// A refresh says when a profile is built again.
-type refresh int
-
-const (
-	always          refresh = iota
-	ifConfigChanged         // not if only a file has changed that a parameter names
-)
-
-// publish posts the profile of this host.
-func (s *Site) publish(ctx context.Context, when refresh) {
+// publish posts the profile of this host if anything has changed that it is built from. Building it takes milliseconds.
+func (s *Site) publish(ctx context.Context) {
 	s.mu.Lock()
 	isPaused := time.Now().Before(s.pauseUntil)
 	s.mu.Unlock()
@@ -94,17 +87,14 @@ func (s *Site) publish(ctx context.Context, when refresh) {
 	if err != nil {
 		s.pauseUntil = time.Now().Add(min(time.Since(start)*failurePauseFactor, maxFailurePause))
 	}
-	isSame := func(instance *postfix.Instance, posted postfix.Setup) bool {
-		return instance.Config == posted.Config && maps.Equal(instance.Mirrors, posted.Mirrors)
-	}
-	if when == ifConfigChanged && err == nil && s.posted != nil && slices.EqualFunc(instances, s.posted, isSame) {
+	inputs := inputsOf(instances)
+	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(inputs, s.posted, profileInput.equal) {
 		return
 	}
-	s.posted = []postfix.Setup{}
-	for _, instance := range instances {
-		s.posted = append(s.posted, instance.Setup)
-	}
-	board.Post(s.config.Board, subject, describeHost(instances, hasMore, err)) // These types always encode.
+	s.posted = inputs
+	s.hadMore = hasMore
+	s.isPosted = err == nil
+	board.Post(s.config.Board, subject, describeHost(inputs, hasMore, err)) // These types always encode.
 }
 
 func closeAll(instances []*postfix.Instance) {
@@ -117,7 +107,7 @@ func closeAll(instances []*postfix.Instance) {
 func (s *Site) View(ctx context.Context) *View {
 	ctx, cancel := context.WithTimeout(ctx, WithinDeadline(ctx, loadTimeout))
 	defer cancel()
-	s.publish(ctx, ifConfigChanged)
+	s.publish(ctx)
 	if slices.ContainsFunc(s.config.Node.Servers(), func(server cluster.Server) bool { return server.IsLeader }) {
 		s.config.Board.WaitCurrent(ctx)
 	}
