@@ -114,6 +114,7 @@ var versionCases = []versionCase{
 		since:   11,
 		mainCF:  "non_bdb_migration_level = enable-redirect\ndefault_database_type = hash\ntransport_maps = hash:{dir}/etc/table\n",
 		replies: map[string]string{"ann": "451 4.3.0"},
+		problem: "cannot be redirected",
 	},
 	{
 		name:    "reject filter",
