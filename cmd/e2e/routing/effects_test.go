@@ -97,7 +97,9 @@ func (e *experiment) tryWish(w wish, before map[string]arrival) map[string]arriv
 	after := e.sendToAll(slices.Concat(slices.Collect(maps.Keys(before)), e.site.addresses()))
 	harm := e.harmOf(w, before, after)
 	e.seen["changes"]++
-	if (harm != "") != (len(review.Problems) > 0) {
+	// No message can show a bad next hop for an address that is forwarded or relocated.
+	isLatent := w.name == "next hop" && before[w.edit.key].copies[w.edit.key] == ""
+	if (harm != "") != (len(review.Problems) > 0) && !isLatent {
 		e.lab.t.Errorf("%s: %v: Postfix shows the harm %q, but the review is %v\nbefore %v\nafter %v\n%v",
 			w.name, w.edit, harm, review.Problems, before, after, e.site.tables)
 	}
