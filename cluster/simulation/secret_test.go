@@ -106,6 +106,8 @@ func TestSecret_MissedRotation(t *testing.T) {
 				w.setSecrets(others, w.secret, next)
 				w.setSecrets(others, []string{next, w.secret}[:keptSecrets]...)
 				w.requireServing(20*time.Second, outdated)
+				// The simulated network has no keepalive, so a connection from before the rotation ends only when a request has failed on it.
+				w.run(70 * time.Second)
 
 				w.heal()
 				w.run(4 * time.Second)
