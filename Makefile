@@ -45,7 +45,7 @@ RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(R
                $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
 # "make test" uses the race detector for the packages that share memory between goroutines. It would triple the time of the others, which
 # compute, compare with other programs, or drive them, and it would compile their large dependencies twice. "make race" has all.
-WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/throttle \
+WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/testkit dict/throttle \
                cluster/internal/disk cluster/internal/wait cluster/internal/writequeue \
                ops/client ops/filewatch ops/keyring ops/internal/autosave ops/internal/mirror ops/internal/board \
                ops/internal/server/gate ops/internal/service

@@ -235,6 +235,22 @@ func methodName(call *ast.CallExpr) string {
 	return selector.Sel.Name
 }
 
+// TestBubbles_ThroughTestkit ensures that no test calls synctest.Test, which can crash the race detector; see testkit.InBubble.
+func TestBubbles_ThroughTestkit(t *testing.T) {
+	for _, file := range parseSources(t, "cmd", "cluster", "fsm", "proxy", "dict", "ops") {
+		if file.pkg == "postraft/dict/testkit" || !slices.Contains(file.imports, "testing/synctest") {
+			continue
+		}
+		ast.Inspect(file.File, func(node ast.Node) bool {
+			call, isCall := node.(*ast.CallExpr)
+			if isCall && methodName(call) == "Test" {
+				t.Errorf("%s calls synctest.Test, instead of testkit.InBubble or testkit.Simulate", file.path)
+			}
+			return true
+		})
+	}
+}
+
 // TestLayout ensures that each package says what it is for.
 func TestLayout(t *testing.T) {
 	documented := map[string]bool{}

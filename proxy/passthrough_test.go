@@ -9,13 +9,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 
 // TestStock_Ages ensures that a connection to the stock service is used again, but not for long: only a new one has the
 // service look for tables whose files have changed.
 func TestStock_Ages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		dialed := 0
 		var open atomic.Int32
 		s := &proxy.Stock{Dial: func(context.Context) (net.Conn, error) {

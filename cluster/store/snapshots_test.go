@@ -4,8 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"postraft/dict/testkit"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,7 +14,7 @@ import (
 // TestSnapshots_Pauses ensures that a snapshot that fails is not tried again all the time, and that the next one is soon made when
 // the disk works again.
 func TestSnapshots_Pauses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s := open(t, dir)
 		defer s.Close()

@@ -5,7 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -15,7 +14,7 @@ import (
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	defer ignoreAbandonedGoroutines()
-	synctest.Test(t, func(t *testing.T) {
+	InBubble(t, func(t *testing.T) {
 		// This runs last. It lets the timers of the libraries run out, which ends their goroutines.
 		t.Cleanup(func() { time.Sleep(10 * time.Minute) })
 		test(t)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestMemoryLimit ensures that the least limit of the process's cgroup, those above it and the machine counts.
@@ -85,7 +87,7 @@ func TestTuneCollector_Garbage(t *testing.T) {
 	t.Setenv("GOGC", "")
 	tables, history := make([]byte, 96<<20), make([]*byte, 36<<17)
 	runtime.GC()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		stop := tuneCollector(memoryLimit("/"))
 		synctest.Wait()
 		runtime.KeepAlive(make([]*byte, 12<<17))
