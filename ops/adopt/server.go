@@ -176,7 +176,7 @@ func (p *Plan) addSources(s *Steps, tables []*Table) {
 		s.Notes = append(s.Notes, "if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 	}
 	s.Notes = append(s.Notes,
-		"one relay with this source is enough; others that have it take over when that one fails",
+		"one relay with this source is enough; defining it on more relays gives failover",
 		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+
 			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))
 }

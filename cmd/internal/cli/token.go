@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 )
 
@@ -91,13 +93,45 @@ func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return c.printResult(tokenCreateResult{Name: token.Name, Token: secret}, "%s", secret)
+	if err := c.printResult(tokenCreateResult{Name: token.Name, Token: secret}, "%s", secret); err != nil {
+		return err
+	}
+	c.warnOfMissingTables(ctx, token.Name, token.Tables)
+	return nil
+}
+
+// warnOfMissingTables warns of each table of a token that does not exist. Such a table is probably mistyped, but it is no error,
+// because it may be created later.
+func (a *app) warnOfMissingTables(ctx context.Context, token string, tables []string) {
+	if len(tables) == 0 {
+		return
+	}
+	existing, err := a.client().Tables(ctx)
+	if err != nil {
+		a.warnf("token %s is stored, but whether its tables exist was not checked: %v", token, err)
+		return
+	}
+	for _, table := range tables {
+		exists := slices.ContainsFunc(existing, func(info fsm.TableInfo) bool { return info.Name == table })
+		if !exists {
+			a.warnf("table %s does not exist; if that is a typo, see postraft table list, and run: postraft token set %s --table NAME",
+				table, token)
+		}
+	}
 }
 
 func newTokenListCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:     "list",
-		Short:   "List the tokens, their rights and their last use",
+		Use:   "list",
+		Short: "List the tokens, their rights and their last use",
+		Long: `Lists the tokens. MAY shows what a token may do within its TABLES and DOMAINS:
+
+  read    read entries
+  write   read and change entries
+  manage  also create, configure, rename and drop tables
+  admin   also manage tokens with the same or fewer rights
+
+BY is who created the token, and USED is its last use, up to five minutes late.`,
 		Example: "  postraft token list",
 		Args:    exactArgs(0),
 		RunE:    a.runE(a.runTokenList),

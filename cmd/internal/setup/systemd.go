@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -35,7 +34,13 @@ func systemctl(ctx context.Context, args ...string) error {
 		return nil
 	}
 	// systemctl says only that a service has failed. The agent has logged why.
-	reason := cmp.Or(lastServiceError(ctx, began), strings.Join(strings.Fields(string(output)), " "), err.Error())
+	reason := lastServiceError(ctx, began)
+	if reason == "" {
+		reason = strings.Join(strings.Fields(string(output)), " ")
+	}
+	if reason == "" {
+		reason = err.Error()
+	}
 	return api.Errorf(api.Config, "systemctl %s: %s", strings.Join(args, " "), reason).
 		Advise("correct that and repeat this command; see also: journalctl -u postraft")
 }
