@@ -41,7 +41,8 @@ HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-dri
                github.com/spf13/... github.com/miekg/... github.com/chromedp/... golang.org/x/text/... go/... \
                postraft/cmd/... postraft/dict/source postraft/ops/adopt postraft/ops/route/...
 RACE_FLAGS   = -d=checkptr=0 -dwarf=false
-RACE         = -race '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
+# The race detector needs cgo. The tags keep Go's own lookup of hosts and users, which the programs are built with.
+RACE         = -race -tags netgo,osusergo '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
                $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
 # "make test" uses the race detector for the packages that share memory between goroutines. It would triple the time of the others, which
 # compute, compare with other programs, or drive them, and it would compile their large dependencies twice. "make race" has all.
@@ -145,7 +146,7 @@ quick:
 	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
-	@LONG=1 sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
+	@LONG=1 $(AS_BUILT) sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
 
 vet:
 	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
