@@ -3,6 +3,7 @@ package tables_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -90,7 +91,6 @@ func restoredCopy(t *testing.T, machine *fsm.FSM) *fsm.FSM {
 
 // TestItems_NoMetadataLeft ensures that a table pays for metadata only while it has some.
 func TestItems_NoMetadataLeft(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		execute(t, node, importOp(t, "", "a 1\nb 2\n", tables.ImportOptions{}))
@@ -113,7 +113,6 @@ func TestItems_NoMetadataLeft(t *testing.T) {
 
 // TestExpiry_AcrossFailover ensures that a temporary value ends once and on time, although the leader that has stored it is gone.
 func TestExpiry_AcrossFailover(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		first := c.Leader()
@@ -154,7 +153,6 @@ func TestExpiry_AcrossFailover(t *testing.T) {
 
 // TestItems_OlderNode ensures that nothing reaches the log that an older node could not apply.
 func TestItems_OlderNode(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = 5 })
 		node := on(c.Leader())
@@ -182,7 +180,6 @@ func TestItems_OlderNode(t *testing.T) {
 // TestUndoChange_KeepModified ensures that the rest of an import can be undone after one of its entries has changed again,
 // whether the history has it as single entries or as a whole.
 func TestUndoChange_KeepModified(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		for name, filler := range map[string]string{"whole": "", "entries": "z " + strings.Repeat("z", 100) + "\n"} {
@@ -199,6 +196,22 @@ func TestUndoChange_KeepModified(t *testing.T) {
 			want["b"] = modelEntry{value: "later"}
 			if got := modelOf(currentTable(node)); undone.Entries != 2 || undone.Kept != 1 || !maps.Equal(got, want) {
 				t.Errorf("%s: %+v left %v", name, undone, got)
+			}
+		}
+	})
+}
+
+// TestImport_OnlyTemporaryValueDiffers ensures that an import which replaces a whole table also changes a temporary value whose note
+// and expiry stay the same.
+func TestImport_OnlyTemporaryValueDiffers(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Nodes[0])
+		expires := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+		for _, value := range []string{"ann@example.com", "bob@example.com"} {
+			text := fmt.Sprintf("key,value,expires\nsales,%s,\naway,%s,%s\n", value, value, expires)
+			execute(t, n, importOp(t, "t.csv", text, tables.ImportOptions{}))
+			if got := n.Item("t", []byte("away")).Temporary.Value; string(got) != value {
+				t.Errorf("the temporary value is %s, want %s", got, value)
 			}
 		}
 	})

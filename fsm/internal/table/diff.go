@@ -14,6 +14,11 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 	if !from.HasMetadata() && !to.HasMetadata() {
 		return entries
 	}
+	return withStoredChanges(from, to, entries)
+}
+
+// withStoredChanges yields the changes of whole items, for the keys of some changed entries and for those whose metadata differs.
+func withStoredChanges(from, to *Table, entries iter.Seq[diff.Change]) iter.Seq[diff.Change] {
 	return func(yield func(diff.Change) bool) {
 		yieldKey := func(key []byte) bool {
 			return yield(diff.NewChange(key, from.Item(key), to.Item(key)))
@@ -42,9 +47,19 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 // DiffMetadata yields the changes of those keys whose note, temporary value or rank differs, sorted by key. For a cidr table, these are
 // the changes of its single networks. A table may be nil.
 func DiffMetadata(from, to *Table) iter.Seq[diff.Change] {
+	return withStoredChanges(from, to, replacedTemporaries(from, to))
+}
+
+// replacedTemporaries yields the changed entries that are temporary in both tables. The metadata does not show those changes, because
+// the current value of an item is stored only in its entry.
+func replacedTemporaries(from, to *Table) iter.Seq[diff.Change] {
 	return func(yield func(diff.Change) bool) {
-		for stored := range diff.Entries(Metadata(from), Metadata(to)) {
-			if !yield(diff.NewChange(stored.Key, from.Item(stored.Key), to.Item(stored.Key))) {
+		if !from.HasMetadata() || !to.HasMetadata() || from.TemporaryLen() == 0 || to.TemporaryLen() == 0 {
+			return
+		}
+		for entry := range diff.Entries(from.Table, to.Table) {
+			isTemporary := from.Item(entry.Key).IsTemporary() && to.Item(entry.Key).IsTemporary()
+			if isTemporary && !yield(entry) {
 				return
 			}
 		}
