@@ -38,7 +38,6 @@ func neverMissing(t *testing.T, n *clustertest.Node, mayMiss func() bool) {
 func TestNode_StartsBehind(t *testing.T) {
 	for name, silent := range map[string]bool{"leader there": false, "leader silent": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			testkit.Simulate(t, func(t *testing.T) {
 				var links network
 				c := clustertest.New(t, 3, links.Join)
@@ -65,7 +64,6 @@ func TestNode_StartsBehind(t *testing.T) {
 // TestNode_SlowLink ensures that a node catches up by a link on which the entries that it lacks take longer than one message
 // may.
 func TestNode_SlowLink(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -87,7 +85,6 @@ func TestNode_SlowLink(t *testing.T) {
 // TestNode_HealedPartition ensures that a node which was cut off for a while keeps answering as long as it has no leader,
 // and answers nothing from the moment that it hears one until it has caught up.
 func TestNode_HealedPartition(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.JoinWithUDP)
@@ -116,7 +113,6 @@ func TestNode_HealedPartition(t *testing.T) {
 // TestNode_SlowFollower ensures that a follower whose link is too slow for the entries soon stops to say "not found", although it
 // hears the leader all the time.
 func TestNode_SlowFollower(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)

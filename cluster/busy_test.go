@@ -43,7 +43,6 @@ func TestNode_SlowStateMachine(t *testing.T) {
 // TestNode_RefusedAfterUnknown ensures that a write whose answer was lost, and whose repetition is refused, ends at once. Else it
 // would keep all other writes of its node waiting.
 func TestNode_RefusedAfterUnknown(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		var n *clustertest.Node

@@ -83,6 +83,11 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 
 	stop := make(chan struct{})
 	var tasks sync.WaitGroup
+	stopTasks := sync.OnceFunc(func() {
+		close(stop)
+		tasks.Wait()
+	})
+	defer stopTasks()
 	var acked sync.Map
 	var longest atomic.Int64
 	for i, n := range followers {
@@ -126,8 +131,7 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 	for _, n := range followers {
 		n.Put("t", "after"+n.Config.Name, "x")
 	}
-	close(stop)
-	tasks.Wait()
+	stopTasks()
 	leader.Config.HeartbeatTimeout = timeout
 	leader.Start()
 	c.Agree()
@@ -141,7 +145,6 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 // TestNode_LoneRestart ensures that a node that restarts while the others are down serves all it had
 // served, says RETRY for what it cannot know, and refuses writes in time.
 func TestNode_LoneRestart(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -181,7 +184,6 @@ func TestNode_LoneRestart(t *testing.T) {
 // TestNode_DoubtfulTail ensures that an entry that a lone node holds without knowing whether it is
 // committed is RETRY there, and settled when the others are back.
 func TestNode_DoubtfulTail(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -288,7 +290,6 @@ func TestNode_JoinAndLeave(t *testing.T) {
 
 // TestNode_WrongSecret ensures that a node with another secret gets nowhere, and that the status says so on both sides.
 func TestNode_WrongSecret(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		stranger := c.Add(func(cfg *cluster.Config) { cfg.Secrets = trust.Secrets{trust.NewSecret()} })
@@ -314,7 +315,6 @@ func TestNode_WrongSecret(t *testing.T) {
 
 // TestNode_NewNodeAlone ensures that a node that knows nothing never says "not found".
 func TestNode_NewNodeAlone(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		lost := c.Add(func(cfg *cluster.Config) { cfg.Join = nil })
@@ -326,7 +326,6 @@ func TestNode_NewNodeAlone(t *testing.T) {
 
 // TestNode_Consistent ensures that a consistent lookup on any node sees a write that was answered elsewhere.
 func TestNode_Consistent(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Nodes[0].Create("t")
@@ -425,7 +424,6 @@ func TestNode_TransferLeader(t *testing.T) {
 // TestNode_FindsAgain ensures that a node that joined by command finds its cluster after a restart without
 // being told again, and that it serves meanwhile.
 func TestNode_FindsAgain(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		c.Nodes[0].Create("t")
@@ -466,7 +464,6 @@ func TestNode_FindsAgain(t *testing.T) {
 // TestNode_JoinRefused ensures that a node that is a cluster of its own is told so when it is to join another one, which does not
 // take it in, and that a new node in the same gossip joins one cluster, not both: it waits until only one has a leader.
 func TestNode_JoinRefused(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		alone := c.Add(func(cfg *cluster.Config) { cfg.Join, cfg.BootstrapExpect = nil, 1 })
@@ -494,7 +491,6 @@ func TestNode_JoinRefused(t *testing.T) {
 // TestTable_ShortDeadlineLongWay ensures that writes with a deadline that is long enough for a request to a leader far away,
 // and too short to make a connection first, come through in the end, also when earlier ones have used up the connections.
 func TestTable_ShortDeadlineLongWay(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		links.Delay(50 * time.Millisecond) // 100 ms for a request, 200 ms and more with a new connection

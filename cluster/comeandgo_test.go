@@ -30,7 +30,6 @@ func wantServers(c *clustertest.Cluster, names ...string) func() error {
 // TestNode_RemoveAfter ensures that a silent nonvoter is removed, although no leader lasts that long. A silent voter must stay
 // until another node has its vote. A removed node that comes back joins again.
 func TestNode_RemoveAfter(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		edit := func(cfg *cluster.Config) { cfg.Voters, cfg.RemoveAfter, cfg.Rejoin = 3, 8*time.Second, true }
 		c := clustertest.New(t, 4, edit)
@@ -60,7 +59,6 @@ func TestNode_RemoveAfter(t *testing.T) {
 
 // TestNode_LeaveKeepsMajority ensures that a voter cannot leave if the others could not continue without it.
 func TestNode_LeaveKeepsMajority(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		followers := c.Followers()
@@ -76,7 +74,6 @@ func TestNode_LeaveKeepsMajority(t *testing.T) {
 
 // TestNode_Zones ensures that the votes leave the zone in which the cluster began, so that changes continue without that zone.
 func TestNode_Zones(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Zone = "east" })
 		west := c.Add(func(cfg *cluster.Config) { cfg.Zone = "west" })
@@ -101,7 +98,6 @@ func TestNode_Zones(t *testing.T) {
 // TestNode_QuickReplacement ensures that a cluster lives on if each node leaves as soon as the next one is ready. A node that was
 // removed meanwhile knows none of the new ones, and must still find out that its tables are outdated.
 func TestNode_QuickReplacement(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		edit := func(cfg *cluster.Config) { cfg.StableFor, cfg.Rejoin = time.Hour, true }
 		c := clustertest.New(t, 1, clustertest.Growing, edit)
@@ -131,7 +127,6 @@ func TestNode_QuickReplacement(t *testing.T) {
 
 // TestNode_LeaveTogether ensures that the leader and all other voters but one can leave at the same time.
 func TestNode_LeaveTogether(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 4)
 		followers := c.Followers()
@@ -152,7 +147,6 @@ func TestNode_LeaveTogether(t *testing.T) {
 
 // TestNode_LeaveAnswerLost ensures that Leave ends if the node was removed without an answer. No leader speaks to it any more.
 func TestNode_LeaveAnswerLost(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2)
 		n := c.Followers()[0]

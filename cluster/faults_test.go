@@ -51,7 +51,6 @@ func tryStart(n *clustertest.Node) (err error) {
 // through the others and lookups everywhere, that its own writes are refused with the reason, and that it
 // continues on its own when there is room again.
 func TestNode_DiskFull(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c, disks := onFaultyDisks(t, 3)
 		old := c.Leader()
@@ -101,7 +100,6 @@ func TestNode_DiskFull(t *testing.T) {
 // TestNode_AllDisksFull ensures that writes are refused in time with the reason while no node has room, that
 // lookups continue, and that writes resume by themselves.
 func TestNode_AllDisksFull(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c, disks := onFaultyDisks(t, 3)
 		leader := c.Leader()
@@ -136,7 +134,6 @@ func TestNode_AllDisksFull(t *testing.T) {
 
 // TestNode_CloseOnBrokenDisk ensures that a node whose disk never works again can be stopped.
 func TestNode_CloseOnBrokenDisk(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c, disks := onFaultyDisks(t, 1)
 		n := c.Nodes[0]
@@ -185,7 +182,6 @@ func TestNode_SlowDisk(t *testing.T) {
 // TestNode_Diverged ensures that a node whose tables differ from the others' at one index is found, answers
 // no lookup from them, discards them, and has the right ones after its next start.
 func TestNode_Diverged(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.CheckEvery = 300 * time.Millisecond })
 		c.Leader().Create("t")
@@ -264,7 +260,6 @@ func corruptEntry(t *testing.T, cfg cluster.Config, key string) {
 // TestNode_Damage ensures that damaged files are named with the command that repairs them, and that this
 // command repairs them: the node comes back as a new server with everything.
 func TestNode_Damage(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -318,7 +313,6 @@ func TestNode_Damage(t *testing.T) {
 // TestDiscard_FormsNothing ensures that a node which has discarded its data forms no new cluster, even where
 // --bootstrap-expect 1 would.
 func TestDiscard_FormsNothing(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]
@@ -341,7 +335,6 @@ func TestDiscard_FormsNothing(t *testing.T) {
 // TestDiscard_Twice ensures that the tables which a node has discarded stay until it has others, even if it is to discard its
 // data again.
 func TestDiscard_Twice(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]
@@ -363,7 +356,6 @@ func TestDiscard_Twice(t *testing.T) {
 // TestDiscard_PledgesNothing ensures that a node which has discarded its data does not let others form a new cluster
 // with it.
 func TestDiscard_PledgesNothing(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		n := c.Nodes[0]
@@ -385,7 +377,6 @@ func TestDiscard_PledgesNothing(t *testing.T) {
 // TestNode_WrongAnswersNothing ensures that a node that knows its tables to be wrong answers nothing from them: no lookup, no
 // consistent one, no snapshot, and no write, whose outcome they would tell.
 func TestNode_WrongAnswersNothing(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]

@@ -14,7 +14,6 @@ import (
 
 // TestForm_AfterFailedCoordinator ensures that a cluster forms although a node that did not see all others has taken pledges.
 func TestForm_AfterFailedCoordinator(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c, links := clustertest.New(t, 0), &network{}
 		add := func(name string) *clustertest.Node {
@@ -40,7 +39,6 @@ func TestForm_AfterFailedCoordinator(t *testing.T) {
 // TestForm_PledgeHolds ensures that a node stays pledged to a coordinator that may have formed a cluster, and that it pledges
 // nothing once it has seen a cluster.
 func TestForm_PledgeHolds(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		links := &network{}
 		c := clustertest.New(t, 0)

@@ -126,7 +126,6 @@ func TestNode_KeyRotation(t *testing.T) {
 
 // TestNode_KeyRemovalThenHandOver ensures that raft's idle connections, which a removal has closed, cost nothing.
 func TestNode_KeyRemovalThenHandOver(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newPatient(t, 3)
 		ctx := t.Context()

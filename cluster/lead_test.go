@@ -42,7 +42,6 @@ func TestNode_LeadsOnceItCanWrite(t *testing.T) {
 
 // TestNode_LeaderRefusesOne ensures that a voter which a firewall keeps from the leader's port does not take the leader for dead.
 func TestNode_LeaderRefusesOne(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var refuse atomic.Bool
 		var refused atomic.Int64
@@ -82,7 +81,6 @@ func TestNode_LeaderRefusesOne(t *testing.T) {
 // TestNode_TransferToSilent ensures that writes continue when the leadership is to go to a voter that the leader cannot reach, and
 // that the caller is told why it stays.
 func TestNode_TransferToSilent(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -107,7 +105,6 @@ func TestNode_TransferToSilent(t *testing.T) {
 // TestNode_LeaderBackBeforeTurn ensures that a voter calls no election against a leader that has restarted and won a later term
 // before it is that voter's turn.
 func TestNode_LeaderBackBeforeTurn(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 3 * time.Second }) // no other election
 		leader := c.Leader()

@@ -31,7 +31,6 @@ func wantVoters(c *clustertest.Cluster, n int, names ...string) func() error {
 // TestNode_DeadVoterReplaced ensures that a stand-by votes in place of a voter that stays silent, that the
 // dead one is a non-voter when it is back, and that a node that never votes is passed over.
 func TestNode_DeadVoterReplaced(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.DeadAfter = 3, time.Second })
 		c.Leader().Create("t")
@@ -66,7 +65,6 @@ func TestNode_DeadVoterReplaced(t *testing.T) {
 
 // TestNode_NotBelowQuorum ensures that silence costs no vote where there is nobody to take it.
 func TestNode_NotBelowQuorum(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.DeadAfter = 300 * time.Millisecond })
 		c.Leader().Create("t")
@@ -83,7 +81,6 @@ func TestNode_NotBelowQuorum(t *testing.T) {
 
 // TestNode_SevenAgents ensures that of seven nodes that form a cluster five vote.
 func TestNode_SevenAgents(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 7)
 		c.Eventually("five vote", wantVoters(c, 5))
@@ -99,7 +96,6 @@ func TestNode_SevenAgents(t *testing.T) {
 // TestNode_TooManyVoters ensures that a vote is taken away when the cluster shall keep fewer, or a voter shall
 // not vote any more, even where that is the leader.
 func TestNode_TooManyVoters(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 4)
 		c.Leader().Create("t")
@@ -121,7 +117,6 @@ func TestNode_TooManyVoters(t *testing.T) {
 // TestNode_KilledEarly ensures that a node which has nobody to join, and is killed as soon as its cluster has formed, finds
 // the others again.
 func TestNode_KilledEarly(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		first := c.Nodes[0]
@@ -145,7 +140,6 @@ func TestNode_KilledEarly(t *testing.T) {
 // TestNode_SameName ensures that a second agent with the name of a live one ends with a clear message, and
 // the first one notices nothing.
 func TestNode_SameName(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		second := c.Add(func(cfg *cluster.Config) { cfg.Name = "n2" })
@@ -165,7 +159,6 @@ func TestNode_SameName(t *testing.T) {
 
 // TestNode_SameDataDirectory ensures that of two agents with copies of one data directory the younger ends.
 func TestNode_SameDataDirectory(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		original := c.Followers()[0]
@@ -192,7 +185,6 @@ func TestNode_SameDataDirectory(t *testing.T) {
 // TestNode_ForeignNamesake ensures that a member that is down keeps its place when an agent of its name turns up
 // that belongs to another cluster and is refused.
 func TestNode_ForeignNamesake(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		foreign := c.Add(func(cfg *cluster.Config) { cfg.Name, cfg.Join, cfg.BootstrapExpect = "n2", nil, 1 })
@@ -215,7 +207,6 @@ func TestNode_ForeignNamesake(t *testing.T) {
 
 // TestNode_TenAgents ensures that ten nodes which join one after the other settle on five voters, and that all of them work.
 func TestNode_TenAgents(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
 		for range 9 { // the leader takes in about one a second
@@ -243,7 +234,6 @@ func TestNode_TenAgents(t *testing.T) {
 // TestNode_RemoveKilled ensures that a node that was killed is known to be gone, and can be removed, at once, and that
 // it ends permanently should it come back.
 func TestNode_RemoveKilled(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 4)
 		killed := c.Followers()[0]
@@ -291,7 +281,6 @@ func TestNode_RemoveKilled(t *testing.T) {
 // TestNode_AdmissionLost ensures that a new node joins on its own if the leader that has added it is lost before any other node
 // knows of it.
 func TestNode_AdmissionLost(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		fresh := c.Add()

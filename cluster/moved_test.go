@@ -22,7 +22,6 @@ func giveNewAddress(c *clustertest.Cluster, n *clustertest.Node) {
 // TestNode_NewAddress ensures that a node which starts at another address is reached there long before gossip has given up the
 // old address. It stays reached until then, also after one more start. It never misses what was written meanwhile.
 func TestNode_NewAddress(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -67,7 +66,6 @@ func TestNode_NewAddress(t *testing.T) {
 // TestNode_NewAddressIsNeeded ensures that a leader is elected soon if a majority needs a node that has moved, and whose
 // log is too short to win.
 func TestNode_NewAddressIsNeeded(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -86,7 +84,6 @@ func TestNode_NewAddressIsNeeded(t *testing.T) {
 // TestNode_StartsUnreachable ensures that a node does not answer from old tables while the others have a leader that cannot reach
 // it. Its address may be new, or a name that the others still resolve to the old host.
 func TestNode_StartsUnreachable(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = 2 * time.Second })
@@ -109,7 +106,6 @@ func TestNode_StartsUnreachable(t *testing.T) {
 func TestNode_CopyTakesOver(t *testing.T) {
 	for name, runs := range map[string]bool{"the original starts later": false, "the original was not reached": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			testkit.Simulate(t, func(t *testing.T) {
 				var links network
 				c := clustertest.New(t, 3, links.Join)

@@ -16,7 +16,6 @@ import (
 // TestNode_SharedName ensures that a cluster in which an earlier version has given two servers the same name reports that, and
 // that one of them can be removed by its id.
 func TestNode_SharedName(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]
@@ -45,7 +44,6 @@ func TestNode_SharedName(t *testing.T) {
 // TestNode_DamagedID ensures that a node whose id file is damaged says so, instead of taking a new id for its old data, and that
 // both repairs in the message work.
 func TestNode_DamagedID(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]

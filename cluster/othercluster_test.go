@@ -44,7 +44,6 @@ func warnsOf(n *clustertest.Node, others ...string) func() error {
 // TestRecovery_LostServersReturn ensures that a recovered node keeps what was written to it when the servers that were given
 // up for lost run again with their old disks, and that each of the three says that there are two clusters.
 func TestRecovery_LostServersReturn(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -84,7 +83,6 @@ func TestRecovery_LostServersReturn(t *testing.T) {
 
 // TestRecovery_Two ensures that two survivors that were both recovered say so.
 func TestRecovery_Two(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2)
 		for _, n := range c.Nodes {
@@ -100,7 +98,6 @@ func TestRecovery_Two(t *testing.T) {
 
 // TestRecovery_Killed ensures that a node whose recovery was killed continues, as the old server or as the new one.
 func TestRecovery_Killed(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)
 		n := c.Nodes[0]

@@ -47,7 +47,6 @@ func TestNode_SlowDisks(t *testing.T) {
 
 // TestNode_OneWay ensures that a restarted node becomes ready although a firewall blocks its way to the leader's port.
 func TestNode_OneWay(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -65,7 +64,6 @@ func TestNode_OneWay(t *testing.T) {
 // TestNode_Suspended ensures that a node whose clock stood still, as in a virtual machine that was suspended, answers nothing before
 // the leader has proved again that its tables are current.
 func TestNode_Suspended(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -85,7 +83,6 @@ func TestNode_Suspended(t *testing.T) {
 
 // TestNode_OtherRun ensures that a proof for a former run of a node proves nothing to this one.
 func TestNode_OtherRun(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -105,7 +102,6 @@ func TestNode_OtherRun(t *testing.T) {
 
 // TestNode_Untold ensures that a node to which the leader proves nothing, as one of version 1.0 does, asks it and keeps answering.
 func TestNode_Untold(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -120,7 +116,6 @@ func TestNode_Untold(t *testing.T) {
 
 // TestNode_SilentHosts ensures that hosts which do not answer delay nothing for the others.
 func TestNode_SilentHosts(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 5, links.Join)
@@ -137,7 +132,6 @@ func TestNode_SilentHosts(t *testing.T) {
 
 // TestNode_LongWay ensures that nodes far from each other form a cluster.
 func TestNode_LongWay(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		links.Delay(150 * time.Millisecond) // a round trip takes 300 ms

@@ -17,7 +17,6 @@ import (
 // TestNode_CommitsOnlyTheLeadersEntries ensures that a node does not commit what a former leader has left in its log, when the next
 // leader has committed other entries with these indexes and has not sent them yet.
 func TestNode_CommitsOnlyTheLeadersEntries(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2)
 		n := c.Followers()[0]
@@ -50,7 +49,6 @@ func TestNode_CommitsOnlyTheLeadersEntries(t *testing.T) {
 
 // TestNode_AfterSnapshot ensures that a node needs no snapshot twice.
 func TestNode_AfterSnapshot(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2)
 		n := c.Followers()[0]
@@ -99,7 +97,6 @@ func TestNode_AfterSnapshot(t *testing.T) {
 
 // TestNode_SendsOnlySafeMessages ensures that a leader cannot mislead a follower that trusts raft's messages.
 func TestNode_SendsOnlySafeMessages(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2)
 		m := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1, PrevLogTerm: 1, LeaderCommitIndex: 2}

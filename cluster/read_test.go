@@ -23,7 +23,6 @@ func lookupConsistent(ctx context.Context, n *clustertest.Node, key []byte) (val
 // TestNode_ConsistentReadAsksVoters ensures that a leader which is cut off from the other voters, and does not know it yet,
 // answers no consistent read although a nonvoter still listens to it: the others have a leader of their own, and newer data.
 func TestNode_ConsistentReadAsksVoters(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

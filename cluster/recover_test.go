@@ -15,7 +15,6 @@ import (
 // TestRecovery ensures that one survivor of a lost majority becomes a cluster of its own with every entry it
 // has, and that the others join it with empty directories and not with their old ones.
 func TestRecovery(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")

@@ -41,7 +41,6 @@ func compacted(t *testing.T) *clustertest.Node {
 // TestNode_WatermarkLost ensures that a node whose watermark did not reach the disk before the power went starts
 // from its snapshot, which is committed to its end, and has every entry again once there is a leader.
 func TestNode_WatermarkLost(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := compacted(t)
 		n.Put("t", "new", "v")
@@ -72,7 +71,6 @@ func TestNode_WatermarkLost(t *testing.T) {
 // TestNode_StaleFromTheStart ensures that a node with a bound on staleness, restarted without a leader, answers
 // nothing: it does not know for how long it was down.
 func TestNode_StaleFromTheStart(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2, func(cfg *cluster.Config) { cfg.MaxStaleness = time.Hour })
 		c.Leader().Create("t")
@@ -150,7 +148,6 @@ func snapshotOf(t *testing.T, donor, to *clustertest.Node, ahead uint64) {
 // TestNode_LogBeforeSnapshot ensures that a log which ends before the snapshot is gone after the start: the next entries of the
 // leader do not follow on it, so each would be refused.
 func TestNode_LogBeforeSnapshot(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -174,7 +171,6 @@ func TestNode_LogBeforeSnapshot(t *testing.T) {
 // TestNode_KilledWithSnapshot ensures that a node continues which was killed when it had taken over the leader's
 // snapshot and not yet cut its log, which ends before the snapshot, or has an end that was never committed.
 func TestNode_KilledWithSnapshot(t *testing.T) {
-	t.Parallel()
 	for name, test := range map[string]struct {
 		uncommitted int
 		ahead       uint64
@@ -183,7 +179,6 @@ func TestNode_KilledWithSnapshot(t *testing.T) {
 		"snapshot ahead of raft": {ahead: 3}, // of a node that has applied its own log before raft did
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			testkit.Simulate(t, func(t *testing.T) {
 				c := clustertest.New(t, 3)
 				c.Leader().Create("t")
@@ -226,7 +221,6 @@ func TestNode_KilledWithSnapshot(t *testing.T) {
 // TestNode_KilledWhileForming ensures that a node forms its cluster which was killed when raft had stored the first term and not
 // yet the first configuration.
 func TestNode_KilledWhileForming(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 0)
 		n := c.Add()
@@ -244,7 +238,6 @@ func TestNode_KilledWhileForming(t *testing.T) {
 // TestNode_LargeLog ensures that a log of few but large entries is cut, as a start reads all of it.
 func TestNode_LargeLog(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := clustertest.New(t, 1).Nodes[0]
 		n.Create("t")

@@ -52,7 +52,6 @@ func heal(t *testing.T, c *clustertest.Cluster) {
 // TestNode_AppliedEntriesReplaced ensures that a node which has applied entries that the cluster has no more, because data
 // directories were set back to backups, takes everything from the cluster again and says so.
 func TestNode_AppliedEntriesReplaced(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		back, away, untouched := c.Nodes[0], c.Nodes[1], c.Nodes[2]
@@ -87,7 +86,6 @@ func TestNode_AppliedEntriesReplaced(t *testing.T) {
 // TestNode_AllSetBack ensures the same where all data directories are set back to backups that were taken one after the
 // other.
 func TestNode_AllSetBack(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")

@@ -49,7 +49,6 @@ func free(t *testing.T, dir string) int {
 // TestTransfer_FullDiskUnnoticed ensures that a voter on a full disk is no successor, although a few more entries still fit into
 // the last block of its log.
 func TestTransfer_FullDiskUnnoticed(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const size = 2 << 20
 		disks := map[string]string{}
@@ -80,7 +79,6 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 // from the first.
 func TestSnapshot_NoRoom(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const mb, longLog = 1 << 20, 40 << 20 // a node makes a snapshot to shorten such a log
 		tables := testkit.Size(6*mb, longLog)

@@ -30,7 +30,6 @@ func troubles(n *clustertest.Node) string {
 
 // TestStatus_MemberAway ensures that a member that was killed is called failed.
 func TestStatus_MemberAway(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		asked, away := c.Followers()[0], c.Followers()[1]
@@ -47,7 +46,6 @@ func TestStatus_MemberAway(t *testing.T) {
 
 // TestStatus ensures that a cluster that is well has nothing to warn of, and that its tables contain every committed entry.
 func TestStatus(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		for _, n := range c.Nodes {
@@ -101,7 +99,6 @@ func showFault(c *clustertest.Cluster, nodes []*clustertest.Node, member, text s
 // TestFault_BlockedPort ensures that every node names a voter whose port a firewall blocks, and a new node that cannot join for
 // the same reason; that the log does so once; and that all is well when the ports are open.
 func TestFault_BlockedPort(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		var log bytes.Buffer // each node writes to it through the same handler; read when all have ended
@@ -144,7 +141,6 @@ func TestFault_BlockedPort(t *testing.T) {
 // TestFault_BlockedLeader ensures that a leader hands over if a firewall blocks its port: the others cannot send it their
 // changes.
 func TestFault_BlockedLeader(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, links.Join)
@@ -166,7 +162,6 @@ func TestFault_BlockedLeader(t *testing.T) {
 
 // TestFault_FullDisk ensures that every node says that the disk of one is full, also when the leader changes meanwhile.
 func TestFault_FullDisk(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c, disks := onFaultyDisks(t, 3)
 		full := c.Followers()[0]
@@ -187,7 +182,6 @@ func TestFault_FullDisk(t *testing.T) {
 
 // TestLog_Restarts ensures that raft and memberlist log no warning when nodes stop, are killed, and start again.
 func TestLog_Restarts(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var log bytes.Buffer
 		logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))

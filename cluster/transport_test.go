@@ -13,7 +13,6 @@ import (
 // TestNode_BackSoon ensures that a node that was down for a while sees what is written, and may write, as soon as it is
 // back. Raft alone lets it wait for up to as long as it was down, here for 2.4 s.
 func TestNode_BackSoon(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		links := new(network)
 		patient := func(cfg *cluster.Config) {

@@ -16,7 +16,6 @@ import (
 // TestNode_GivenUp ensures that a write whose caller gave up without a leader, and was told that it did not
 // happen, does not happen later with the writes that it would have gone together with.
 func TestNode_GivenUp(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -73,7 +72,6 @@ func single(t *testing.T, n *clustertest.Node, limit, during time.Duration) (wai
 // TestNode_WaitsOnce ensures that a client with a single thread and many updates waits only once while there is no majority, and
 // that its updates are made as soon as there is one again.
 func TestNode_WaitsOnce(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)
 		c.Leader().Create("t")
@@ -108,7 +106,6 @@ func TestNode_WaitsOnce(t *testing.T) {
 // TestNode_WaitsSeldom ensures that such a client hardly waits if its node gets the leader's entries but
 // cannot reach the leader, and that its updates are made soon after the node can.
 func TestNode_WaitsSeldom(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		var links network
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {

@@ -11,6 +11,9 @@ import (
 // Simulate runs a test on the clock of package synctest. That clock advances only while all goroutines of the test wait, so timers
 // take no real time, and the speed of the machine cannot affect the result. The test must not wait for real sockets or processes.
 // Package clustertest gives it a simulated network.
+//
+// In a package that also has tests on the real clock, do not call t.Parallel first. A simulation computes without a pause, and with
+// the race detector it would share a single processor with those tests; see InBubble.
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	defer ignoreAbandonedGoroutines()

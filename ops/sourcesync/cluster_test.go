@@ -258,7 +258,6 @@ func (s *site) isOwnedOn(node *clustertest.Node) {
 
 // TestSite_Failover ensures that a source is read by one node that can read it, and that this node is replaced only when it fails.
 func TestSite_Failover(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		first, second, third := s.Leader(), s.Followers()[0], s.Followers()[1]
@@ -295,7 +294,6 @@ func TestSite_Failover(t *testing.T) {
 // TestSite_DifferentDefinitions ensures that a node with another definition is reported, and takes over only when the reader gives up the
 // source. Meanwhile the table stays owned by its source, even after restarts.
 func TestSite_DifferentDefinitions(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		plain, owner, rival := s.Leader(), s.Followers()[0], s.Followers()[1]
@@ -342,7 +340,6 @@ func TestSite_DifferentDefinitions(t *testing.T) {
 
 // TestSite_SyncAnywhere ensures that a node without the source can preview, be refused and force a sync, and that all show a loss.
 func TestSite_SyncAnywhere(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		plain, owner := s.Followers()[0], s.Followers()[1]
@@ -398,7 +395,6 @@ func TestSite_SyncAnywhere(t *testing.T) {
 // TestSite_EarlierLeader ensures that a leader of an earlier release is the only reader of its sources, and that the other nodes agree on
 // a reader for those that it cannot read.
 func TestSite_EarlierLeader(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		earlier, first, second := s.Leader(), s.Followers()[0], s.Followers()[1]
@@ -425,7 +421,6 @@ func TestSite_EarlierLeader(t *testing.T) {
 // TestSite_EarlierFollower ensures that a follower of an earlier release learns the sources of all nodes, and that its own are reported
 // if nobody reads them.
 func TestSite_EarlierFollower(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		leader, earlier, owner := s.Leader(), s.Followers()[0], s.Followers()[1]

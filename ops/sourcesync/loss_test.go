@@ -11,7 +11,6 @@ import (
 
 // TestSources_LossLastsADay ensures that the oldest and the newest loss of a table are shown, each for a day.
 func TestSources_LossLastsADay(t *testing.T) {
-	t.Parallel()
 	testkit.InBubble(t, func(t *testing.T) {
 		s := &lossTracker{}
 		for was := range uint64(3) {

@@ -46,7 +46,6 @@ func gone(c *clustertest.Cluster, nodes []*clustertest.Node, table string, keys 
 // TestNode_Expiry ensures that entries which nobody writes expire on all nodes, that one that is written again and again
 // never does, whatever becomes of the leader, and that a node which was down comes to the same.
 func TestNode_Expiry(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		const life = time.Second
@@ -115,7 +114,6 @@ func TestNode_Expiry(t *testing.T) {
 // TestNode_MaxEntries ensures that a cache that is written through all nodes never shows more entries than it may, and
 // that an import which would not fit is refused.
 func TestNode_MaxEntries(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		createWith(t, c.Nodes[0], "cache", dict.Settings{MaxEntries: 10})
@@ -153,7 +151,6 @@ func TestNode_MaxEntries(t *testing.T) {
 // TestNode_SettingsKept ensures that snapshots carry the settings of tables, and that loads and restores of versions
 // keep them.
 func TestNode_SettingsKept(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		n, ctx := c.Nodes[0], t.Context()
@@ -225,7 +222,6 @@ func TestNode_SettingsKept(t *testing.T) {
 // TestNode_RestoreBeforeLimit ensures that a dropped table comes back with all entries that it had at a version, also
 // where it got a limit for fewer of them later.
 func TestNode_RestoreBeforeLimit(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n, ctx := newCluster(t, 1).Nodes[0], t.Context()
 		n.Create("t")
@@ -305,7 +301,6 @@ func TestTable_MaxStaleness(t *testing.T) {
 // TestNode_ExpiryHeldUp ensures that the time for which the log does not take a command that tells time makes nothing older
 // that was written meanwhile.
 func TestNode_ExpiryHeldUp(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		disk := &testkit.Disk{}
 		n := newWith(t, 1, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault }).Nodes[0]
@@ -325,7 +320,6 @@ func TestNode_ExpiryHeldUp(t *testing.T) {
 
 // TestNode_ImportIntoFull ensures that a table which holds as many entries as it may is equal to what is imported.
 func TestNode_ImportIntoFull(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newCluster(t, 1).Nodes[0]
 		createWith(t, n, "t", dict.Settings{MaxEntries: 10})

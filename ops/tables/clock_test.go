@@ -16,7 +16,6 @@ import (
 // TestExpiry_OneWrongClock ensures that a temporary value lasts as long as it should if the node that writes it and leads has a wrong
 // clock, also while another voter is down. The others must keep answering, and name the node.
 func TestExpiry_OneWrongClock(t *testing.T) {
-	t.Parallel()
 	for _, test := range []struct{ atStart, later time.Duration }{
 		{atStart: time.Hour, later: time.Hour},
 		{atStart: -time.Hour, later: -time.Hour},
@@ -24,7 +23,6 @@ func TestExpiry_OneWrongClock(t *testing.T) {
 		{atStart: time.Hour, later: -time.Hour},
 	} {
 		t.Run(fmt.Sprint(test.atStart, ",", test.later), func(t *testing.T) {
-			t.Parallel()
 			testkit.Simulate(t, func(t *testing.T) {
 				var offset atomic.Int64
 				offset.Store(int64(test.atStart))

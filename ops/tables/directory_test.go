@@ -38,7 +38,6 @@ func directoryOp(t *testing.T, n tables.Node, namesAndTexts ...string) *tables.A
 
 // TestApplyDirectory_ConcurrentWriter ensures that an entry which arrives between the plan and the commit is not lost unseen.
 func TestApplyDirectory_ConcurrentWriter(t *testing.T) {
-	t.Parallel()
 	for _, text := range []string{"a 1\n", "# note\na 1\n"} {
 		testkit.Simulate(t, func(t *testing.T) {
 			n := on(newCluster(t, 1).Leader())
@@ -61,7 +60,6 @@ func TestApplyDirectory_ConcurrentWriter(t *testing.T) {
 
 // TestApplyDirectory_EvictedHistory ensures that a flood of temporary entries neither hides a change of others nor invents one.
 func TestApplyDirectory_EvictedHistory(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		marks := execute(t, n, directoryOp(t, n, "t", "a 1\n", "u", "a 1\n")).Applied.Marks()
@@ -93,7 +91,6 @@ func TestApplyDirectory_EvictedHistory(t *testing.T) {
 
 // TestApplyDirectory_OlderNode ensures that an apply works during an upgrade, and that an undo which cannot work says so.
 func TestApplyDirectory_OlderNode(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newWith(t, 2, func(config *cluster.Config) { config.CommandLevel = 6 }).Leader())
 		execute(t, n, directoryOp(t, n, "t", "a 1\n"))

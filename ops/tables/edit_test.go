@@ -33,7 +33,6 @@ func importAliases(t *testing.T, n tables.Node, table string, count int, value s
 // TestReplace_Concurrent ensures that replacements on several nodes lose none of each other's changes, and that readers see each
 // of them in both tables or in none.
 func TestReplace_Concurrent(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		importAliases(t, on(c.Leader()), "t", 2, "p0.0, p1.0, p2.0")
@@ -62,7 +61,6 @@ func TestReplace_Concurrent(t *testing.T) {
 // TestReplace_Many ensures that a replacement that is larger than a log entry is one step, and is undone as one.
 func TestReplace_Many(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, testkit.Size(1, 3))
 		n, count := on(c.Nodes[len(c.Nodes)-1]), testkit.Size(10, 10_000)
@@ -87,7 +85,6 @@ func TestReplace_Many(t *testing.T) {
 
 // TestUndoStep_Refusals ensures that undo reverts neither a part of a step, nor more than one.
 func TestUndoStep_Refusals(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newCluster(t, 1).Leader()
 		n, k := on(node), []byte("k")
@@ -120,7 +117,6 @@ func TestUndoStep_Refusals(t *testing.T) {
 
 // TestEdit_OlderNode ensures that a cluster with an older node refuses a batch, and says what to do.
 func TestEdit_OlderNode(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newWith(t, 2, func(cfg *cluster.Config) { cfg.CommandLevel = 2 }).Leader()
 		n.Create("t")
@@ -139,7 +135,6 @@ func TestEdit_OlderNode(t *testing.T) {
 
 // TestFind_Pages ensures that the pages of a search have each hit once, in any case.
 func TestFind_Pages(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		importAliases(t, n, "t", testkit.Size(1000, 1_000_000), "ann.miller@example.com, Bob.Smith@example.org")
@@ -166,7 +161,6 @@ func TestFind_Pages(t *testing.T) {
 
 // TestFind_PartsOfKeys ensures that each part of a key is found, although a table stores only once what its keys share.
 func TestFind_PartsOfKeys(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		for _, keys := range [][]string{{"Jö.jo.Ann@X.org", "Jö.jo.bob@X.org"}, {"aÄb", "aÖb"}, {"abÄc", "acĄc"}, {"ab@c", "abab@c"}} {

@@ -25,7 +25,6 @@ func interfering(t *testing.T, n tables.Node, write func(attempt int) tables.Ope
 
 // TestExecute_BesideOtherKeys ensures that permanent writes to other keys neither starve an operation, nor are lost by it.
 func TestExecute_BesideOtherKeys(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}))
@@ -63,7 +62,6 @@ func TestExecute_BesideOtherKeys(t *testing.T) {
 }
 
 func TestExecute_GivesUpOnOneBusyKey(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		execute(t, node, importOp(t, "", "a 0\n", tables.ImportOptions{}))
@@ -78,7 +76,6 @@ func TestExecute_GivesUpOnOneBusyKey(t *testing.T) {
 }
 
 func TestExecute_NoChangeCommitsNothing(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		expires := time.Now().Add(time.Hour)
@@ -108,7 +105,6 @@ func TestExecute_NoChangeCommitsNothing(t *testing.T) {
 
 // TestIfNoChangeSince_SeesNewVersion ensures that a slow sync notices a later one that has found nothing to change.
 func TestIfNoChangeSince_SeesNewVersion(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}))
@@ -123,7 +119,6 @@ func TestIfNoChangeSince_SeesNewVersion(t *testing.T) {
 }
 
 func TestExecute_InsertedRuleIsOneChange(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		const rules = "/a/ OK\n/b/ OK\n/c/ OK\n"
@@ -139,7 +134,6 @@ func TestExecute_InsertedRuleIsOneChange(t *testing.T) {
 
 // TestDeprecatedMethods ensures that the methods which predate Execute still do their work, within the limits of the tables.
 func TestDeprecatedMethods(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		ctx := t.Context()

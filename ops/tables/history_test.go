@@ -12,7 +12,6 @@ import (
 // TestNode_VersionsBeforeImports ensures that the history of a table names the version before an import that changed only some
 // of its entries, and how many it had.
 func TestNode_VersionsBeforeImports(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newCluster(t, 1).Nodes[0]
 		imported(t, n, tables.ImportOptions{}, numbered(100, same))
@@ -36,7 +35,6 @@ func TestNode_VersionsBeforeImports(t *testing.T) {
 // TestNode_UndoWrongImport ensures that every node can restore a large table that an import has replaced by one line, and that
 // neither this nor a busy table makes a node forget another table.
 func TestNode_UndoWrongImport(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		entries := testkit.Size(10_000, 400_000) // the tests of package fsm reach the limits of the history with less
 		c := newCluster(t, 3)
@@ -82,7 +80,6 @@ func TestNode_UndoWrongImport(t *testing.T) {
 
 // TestNode_RestoreFolding ensures that restored keys are found, even if the table has folded its keys in another way since.
 func TestNode_RestoreFolding(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newCluster(t, 1).Nodes[0]
 		load := func(key string, opts tables.ImportOptions) uint64 {

@@ -61,7 +61,6 @@ func stretched(count int, value func(i int) string) iter.Seq2[[]byte, []byte] {
 // TestNode_Import ensures that an import is seen as a whole on every node, that small and large ones
 // count rightly, and that an equal one writes nothing.
 func TestNode_Import(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Followers()[0]
@@ -166,7 +165,6 @@ func imported(t *testing.T, n *clustertest.Node, opts tables.ImportOptions,
 // TestNode_ImportMinimal ensures that of a large import only what has changed goes into the log, that nothing does where
 // nothing has.
 func TestNode_ImportMinimal(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 50_000 / stretch
 		c := newCluster(t, 3)
@@ -203,7 +201,6 @@ func TestNode_ImportMinimal(t *testing.T) {
 // TestNode_ImportContended ensures that an import of many changes makes the table what it is to be while others write to
 // it, and tells which version it took the place of.
 func TestNode_ImportContended(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 20_000 / stretch
 		c := newCluster(t, 3)
@@ -238,7 +235,6 @@ func TestNode_ImportContended(t *testing.T) {
 // TestNode_ImportNewTable ensures that nobody finds a table that an import makes empty, or in part: a key that is
 // not found bounces mail.
 func TestNode_ImportNewTable(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -276,7 +272,6 @@ func TestNode_ImportNewTable(t *testing.T) {
 
 // TestNode_ImportMinimalFromFollower ensures that a node that does not lead sends only what has changed, too.
 func TestNode_ImportMinimalFromFollower(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 50_000 / stretch
 		c := newCluster(t, 2)
@@ -292,7 +287,6 @@ func TestNode_ImportMinimalFromFollower(t *testing.T) {
 // TestNode_ImportIntoEmpty ensures that an import into a table that is empty or not there leaves nothing where the entries
 // break off, are not in order, or are more than the table may have; and that the next one works.
 func TestNode_ImportIntoEmpty(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 40_000 / stretch
 		c := newCluster(t, 3)
@@ -369,7 +363,6 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 // TestImport_IfDigestOfRules ensures that of two changes of a pattern table, both made on the condition that it is as it was,
 // only one succeeds.
 func TestImport_IfDigestOfRules(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		n := on(c.Leader())

@@ -124,7 +124,6 @@ func TestNode_ImportOver(t *testing.T) {
 // TestNode_ImportOverFails ensures that a table is as it was where an import over it breaks off, is not in order, or does
 // more than it may.
 func TestNode_ImportOverFails(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 20_000 / stretch
 		c := newCluster(t, 2)
@@ -203,7 +202,6 @@ func TestNode_ImportOverFails(t *testing.T) {
 // TestNode_ImportOverMeanwhile ensures that an import makes the table what was imported, keeps within its limits and counts
 // what it has done when others have changed the table while its entries came.
 func TestNode_ImportOverMeanwhile(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 20_000 / stretch
 		c := newCluster(t, 2)
@@ -307,7 +305,6 @@ func TestNode_ImportOverMeanwhile(t *testing.T) {
 // TestNode_ImportIntoFilledMeanwhile ensures that an import into a table that is not there does not empty the one that somebody
 // else has made and filled while its entries came.
 func TestNode_ImportIntoFilledMeanwhile(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		count := 20_000 / stretch // more than one chunk
 		c := newCluster(t, 2)

@@ -28,7 +28,6 @@ func warns(n *clustertest.Node, text string) error {
 // TestNode_TableLimit ensures that the least limit of all voters counts on each node: what makes the tables grow beyond it is an
 // ErrRetry that says so, everything else works, and the status warns from 80 % on.
 func TestNode_TableLimit(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const mb = 1 << 20
 		limits := []int64{0, 1 << 40, 4 * mb}
@@ -93,7 +92,6 @@ func TestNode_TableLimit(t *testing.T) {
 // TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes continue everywhere, it goes
 // on serving, and every node warns of it.
 func TestNode_SmallNonvoter(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const mb = 1 << 20
 		c := newWith(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, 100*mb })
@@ -118,7 +116,6 @@ func TestNode_SmallNonvoter(t *testing.T) {
 
 // TestImport_AfterCrashedImport ensures that the chunks of a sender that has crashed do not keep its import from being repeated.
 func TestImport_AfterCrashedImport(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		entries := generation(2000, strings.Repeat("v", 100))
 		content, err := packed.Build(entries)

@@ -306,10 +306,8 @@ func (s *scenario) step() {
 // TestOperations_LikeModel ensures that every operation treats values, notes and expiries as the manual says, that its dry run
 // predicts it, and that no writer of other keys starves it.
 func TestOperations_LikeModel(t *testing.T) {
-	t.Parallel()
 	for _, typ := range []string{dict.TypeHash, dict.TypeCIDR} {
 		t.Run(typ, func(t *testing.T) {
-			t.Parallel()
 			testkit.Simulate(t, func(t *testing.T) {
 				c := newCluster(t, 2)
 				s := &scenario{

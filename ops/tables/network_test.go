@@ -22,7 +22,6 @@ func textOf(entries iter.Seq2[[]byte, []byte]) string {
 // TestNetworks ensures that put and delete give a cidr table the text that a person would have written, and that lookups agree
 // with that text.
 func TestNetworks(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		const block = "if 10.0.0.0/8\n10.2.0.0/16 inner\nendif\n"

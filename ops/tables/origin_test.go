@@ -34,7 +34,6 @@ func one(key, value string) iter.Seq2[[]byte, []byte] {
 // TestNode_Origin ensures that every node tells on which one, and by what means, a change was made, also after it has
 // read its log again.
 func TestNode_Origin(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.Nodes[0].Create("t")

@@ -30,7 +30,6 @@ func pass(t *testing.T, n *clustertest.Node, name string, hours int) {
 // TestNode_ImportRefreshes ensures that an import counts as a write of each entry that it repeats, however it finds that nothing
 // differs, and that entries which no import repeats expire.
 func TestNode_ImportRefreshes(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		n := c.Followers()[0]

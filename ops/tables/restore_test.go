@@ -49,7 +49,6 @@ func put(table, key, value string) fsm.Op {
 // TestNode_RestoreManyTables ensures that a snapshot of thousands of small tables is restored with few log entries.
 func TestNode_RestoreManyTables(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const count = 5000
 		n := newCluster(t, 1).Nodes[0]
@@ -76,7 +75,6 @@ func TestNode_RestoreManyTables(t *testing.T) {
 // TestNode_RestoreSlowly ensures that a restore may take longer than a load may stand still.
 func TestNode_RestoreSlowly(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
 		disk := &testkit.Disk{}
@@ -126,7 +124,6 @@ func craftedFile(t *testing.T, typ, key, value string) []byte {
 
 // TestNode_RestoreCrafted ensures that a snapshot file brings in no entry that the cluster would not take on its own.
 func TestNode_RestoreCrafted(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newCluster(t, 1).Nodes[0]
 		for _, c := range []struct{ typ, key, value string }{
@@ -149,7 +146,6 @@ func TestNode_RestoreCrafted(t *testing.T) {
 // TestNode_Snapshot ensures that a saved snapshot restores the tables, whole or one at a time, and that
 // a damaged one changes nothing.
 func TestNode_Snapshot(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		ctx := context.Background()

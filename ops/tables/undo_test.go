@@ -57,7 +57,6 @@ func digests(n tables.Node) []string {
 // for changes, and that it evicts no other change.
 func TestUndoStep_LargeValues(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newCluster(t, 1).Leader()
 		n := on(node)
@@ -81,7 +80,6 @@ func TestUndoStep_LargeValues(t *testing.T) {
 // nothing is answered from the gap that its evicted changes leave.
 func TestUndo_AfterHeavyWriter(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newCluster(t, 1).Leader()
 		n := on(node)
@@ -134,7 +132,6 @@ func TestUndo_AfterHeavyWriter(t *testing.T) {
 // TestUndoStep_SeveralWholeTables ensures that a restore of several tables is undone atomically even if one holds rules, and
 // that later entries are kept.
 func TestUndoStep_SeveralWholeTables(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newCluster(t, 1).Leader()
 		n := on(node)
@@ -176,7 +173,6 @@ func TestUndoStep_SeveralWholeTables(t *testing.T) {
 // TestStatus_HistoryLoss ensures that the status names a table whose history was discarded, and the reason.
 func TestStatus_HistoryLoss(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 10 << 20 }).Leader()
 		n := on(node)

@@ -53,7 +53,6 @@ func follow(t *testing.T, n *clustertest.Node, from *uint64, count int) []string
 // TestNode_Watch ensures that a watch on any node sees every change once and in order, from an index on, through a
 // change of the leader, and what an import and a dropped table change.
 func TestNode_Watch(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Followers()[0]
@@ -107,7 +106,6 @@ func TestNode_Watch(t *testing.T) {
 // TestNode_WatchRename ensures that a watch of a renamed table goes back to changes under its old name, and that a watch of the
 // old name sees that the entries are gone.
 func TestNode_WatchRename(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Followers()[0]
@@ -157,7 +155,6 @@ func TestNode_WatchRename(t *testing.T) {
 // TestNode_WatchBusy ensures that no watch misses a change of a table that changes all the time.
 func TestNode_WatchBusy(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newCluster(t, 1).Nodes[0]
 		n.Create("t")
@@ -197,7 +194,6 @@ func TestNode_WatchBusy(t *testing.T) {
 // TestNode_RestoreVersion ensures that a table goes back to what it was at an index, by all kinds of changes, and that
 // a key tells its history.
 func TestNode_RestoreVersion(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		n := c.Followers()[0]
@@ -246,7 +242,6 @@ func TestNode_RestoreVersion(t *testing.T) {
 // TestNode_HistoryForgets ensures that a history is bounded and says where it begins.
 func TestNode_HistoryForgets(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		n := c.Nodes[0]
@@ -276,7 +271,6 @@ func TestNode_HistoryForgets(t *testing.T) {
 // TestTable_DeleteIf ensures that a delete which rests on what its sender has seen spares an entry that was written
 // since, on whatever node, and that a cluster with a node which does not know such deletes makes plain ones.
 func TestTable_DeleteIf(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		a, b := c.Leader(), c.Followers()[0]
@@ -320,7 +314,6 @@ func TestTable_DeleteIf(t *testing.T) {
 // TestNode_OlderNode ensures that a leader takes no command that a node of the cluster cannot carry out, for the node would
 // end; that it names the node; and that other writes continue.
 func TestNode_OlderNode(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newWith(t, 3, func(cfg *cluster.Config) {
 			cfg.CommandLevel = 2
@@ -357,7 +350,6 @@ func TestNode_OlderNode(t *testing.T) {
 
 // TestWatch_Renamed ensures that who watches a table sees the entries of another one that takes its place.
 func TestWatch_Renamed(t *testing.T) {
-	t.Parallel()
 	testkit.Simulate(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		n := on(c.Nodes[0])
