@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -126,12 +127,25 @@ func sameBody(e exchange, body []byte, varying []string) bool {
 	case strings.HasSuffix(e.Reply.Header["Content-Type"], "json") || json.Valid(e.Reply.body()):
 		var got, want any
 		return json.Unmarshal(body, &got) == nil && json.Unmarshal(e.Reply.body(), &want) == nil &&
-			includesJSON(got, want, varying)
+			includesJSON(got, withoutTokenContent(want), varying)
 	case strings.HasPrefix(e.Target, "/v1/snapshot"):
 		return slices.Equal(snapshotDigests(body), snapshotDigests(e.Reply.body()))
 	default:
 		return bytes.Equal(body, e.Reply.body())
 	}
+}
+
+// withoutTokenContent removes what depends on the content of the token table from a list of tables, because tokens are random.
+func withoutTokenContent(document any) any {
+	list, _ := document.([]any)
+	for _, element := range list {
+		table, _ := element.(map[string]any)
+		if table["name"] == dict.TokenTable {
+			delete(table, "digest")
+			delete(table, "bytes")
+		}
+	}
+	return document
 }
 
 // snapshotDigests returns the names and digests of the tables in a snapshot file, or nil if it is invalid.
