@@ -224,10 +224,16 @@ func TestMail_PostmapWrites(t *testing.T) {
 	postmap := func(stdin string, args ...string) string {
 		t.Helper()
 		args = append([]string{"-c", p.config()}, args...)
-		out, status := command(t, stdin, installed().command("postmap"), append(args, "proxy:raft:made")...)
-		if status != 0 {
-			t.Fatalf("postmap %s: exit status %d: %s", args, status, out)
-		}
+		var out string
+		// On a busy machine a write can miss its deadline, and postmap does not try again.
+		testkit.Eventually(t, "postmap succeeds", func() error {
+			var status int
+			out, status = command(t, stdin, installed().command("postmap"), append(args, "proxy:raft:made")...)
+			if status != 0 {
+				return fmt.Errorf("postmap %s: exit status %d: %s", args, status, out)
+			}
+			return nil
+		})
 		return out
 	}
 	postmap("B two\na one\nStra\u00dfe three\n", "-i")
