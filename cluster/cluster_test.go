@@ -58,23 +58,20 @@ func TestNode_ReadYourWrites(t *testing.T) {
 	c.Agree()
 }
 
-// TestNode_LeaderKilled ensures that a leader whose process ends costs writes less time than the heartbeat timeout, no
-// lookup and no acknowledged write, and that all nodes agree when it is back.
+// TestNode_LeaderKilled ensures that a leader whose process ends costs no acknowledged write and no lookup. In "make long", writes
+// also pause for less than the heartbeat timeout; package simulation shows that on the simulated clock.
 func TestNode_LeaderKilled(t *testing.T) {
 	t.Parallel()
-	const timeout = 20 * time.Second // a busy machine may need longer, if votes are split
-	testkit.Promptly(t, "the longest pause between two writes", timeout, func() time.Duration { return killLeader(t, timeout) })
+	// On a slow disk the early election can fail. The next one waits for this timeout, so it must be far below testkit.Patience.
+	const timeout = 2 * time.Second
+	testkit.Promptly(t, "the longest pause between two writes", timeout/2, func() time.Duration { return killLeader(t, timeout) })
 }
 
-// killLeader kills the leader of a cluster that is in use, and returns the longest pause between two writes. The followers have
+// killLeader kills the leader of a cluster that is in use, and returns the longest pause between two writes. The nodes have
 // this heartbeat timeout.
 func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 	t.Helper()
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
-		if cfg.Name != "n1" { // which leads first
-			cfg.HeartbeatTimeout = timeout
-		}
-	})
+	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = timeout })
 	c.Leader().Create("t")
 	c.Agree()
 	followers := c.Followers()
@@ -132,7 +129,6 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 		n.Put("t", "after"+n.Config.Name, "x")
 	}
 	stopTasks()
-	leader.Config.HeartbeatTimeout = timeout
 	leader.Start()
 	c.Agree()
 	acked.Range(func(key, _ any) bool {

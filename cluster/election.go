@@ -12,7 +12,8 @@ package cluster
 // A firewall can produce the second sign alone, or the first two. Such a leader must not be deposed: if this node won the election,
 // it could not send any entries to that server.
 //
-// All voters see an exit at the same moment. So that they do not split the vote, they take turns in the order of their ids.
+// All voters see an exit at the same moment. So that they do not split the vote, they take turns in the order of their ids. Each
+// has one turn. If a slow disk or link makes the turns overlap and nobody wins, raft's own timeout starts the next election.
 //
 // A mistake here can cost an unnecessary election, but no data: raft lets any server start an election at any time.
 
@@ -30,7 +31,7 @@ import (
 )
 
 const (
-	// electionTurn is the time that each voter has to win its election, before the next voter starts one. An election takes less.
+	// electionTurn is the time that each voter has to win its election, before the next voter starts one. Most elections take less.
 	electionTurn = 400 * time.Millisecond
 
 	// disconnectTimeout is how long the third sign may take to follow the second.
@@ -40,16 +41,23 @@ const (
 	promotionCheckInterval = time.Second
 )
 
+// A watchedLeader is a leader whose process this node watches. The zero value stands for none.
+type watchedLeader struct {
+	id      string
+	address string
+	term    uint64
+}
+
 // watchLeader keeps a connection to the current leader open, and starts an election when the leader's process has exited. It
 // returns when the node ends.
 func (r *raftNode) watchLeader(port *peer.Port) {
-	lastConnected := "" // the leader that has shown the first sign, if any
+	var lastConnected watchedLeader // the leader that has shown the first sign, if any
 	for r.ctx.Err() == nil {
-		// The term is read before the leader. If an election comes in between, the term is too old rather than too new, so
-		// electSuccessor sees that a later term has a leader, and does nothing.
-		term := r.CurrentTerm()
-		leader, address, leadership := r.leader()
-		if leader == "" || leader == r.id {
+		leader, leadership := r.leaderToWatch(lastConnected)
+		if leader.id != lastConnected.id {
+			lastConnected = watchedLeader{}
+		}
+		if leader.id == "" || leader.id == r.id {
 			<-leadership.Done()
 			continue
 		}
@@ -60,19 +68,34 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 		}
 
 		// Hold fails if it cannot connect. Otherwise it blocks until the connection or the leadership ends.
-		err := port.Hold(leadership, address)
+		err := port.Hold(leadership, leader.address)
 		if err == nil {
 			lastConnected = leader
 			continue
 		}
-		if leader == lastConnected && errors.Is(err, syscall.ECONNREFUSED) {
-			lastConnected = "" // Each ended connection justifies at most one election.
-			if r.awaitDisconnect(port, leader) {
-				r.electSuccessor(leader, term)
+		if leader.id == lastConnected.id && errors.Is(err, syscall.ECONNREFUSED) {
+			lastConnected = watchedLeader{} // Each ended connection justifies at most one election.
+			if r.awaitDisconnect(port, leader.id) {
+				r.electSuccessor(leader.id, leader.term)
 			}
 		}
 		r.backOff(r.ctx)
 	}
+}
+
+// leaderToWatch returns the current leader, and a context that ends when the leader changes.
+//
+// Raft forgets the leader when a candidate asks for a vote, which can happen before this node has seen the exit. If that candidate
+// cannot win, this voter must still take its turn. So it watches the previous leader until it knows another or is a candidate itself.
+func (r *raftNode) leaderToWatch(previous watchedLeader) (watchedLeader, context.Context) {
+	// The term is read before the leader. If an election comes in between, the term is too old rather than too new, so
+	// electSuccessor sees that a later term has a leader, and does nothing.
+	term := r.CurrentTerm()
+	id, address, leadership := r.leader()
+	if id == "" && r.State() == raft.Follower && r.isVoter(r.id) {
+		return previous, leadership
+	}
+	return watchedLeader{id: id, address: address, term: term}, leadership
 }
 
 // awaitDisconnect reports whether all of the leader's connections to this node end within disconnectTimeout.

@@ -1,0 +1,112 @@
+package simulation
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/internal/simnet"
+)
+
+// longHeartbeat sets the elections that wait for the heartbeat timeout well apart from those that do not.
+const longHeartbeat = 10 * time.Second
+
+func withLongHeartbeat(cfg *cluster.Config) {
+	cfg.HeartbeatTimeout = longHeartbeat
+}
+
+// TestLeaderExit ensures that writes do not wait for the heartbeat timeout when the leader's process has exited.
+func TestLeaderExit(t *testing.T) {
+	cases := map[string]struct {
+		site  site
+		pause time.Duration
+	}{
+		"three voters":     {site: site{expect: 3, voters: 3}, pause: 100 * time.Millisecond},
+		"five voters":      {site: site{expect: 5, voters: 5}, pause: 100 * time.Millisecond},
+		"two data centres": {site: site{expect: 3, voters: 3, roundTrip: 40 * time.Millisecond}, pause: time.Second},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, c.site, func(w *world) {
+				w.found(withLongHeartbeat)
+				w.settle()
+				w.kill(w.leader())
+				w.wantWritesWithin(c.pause)
+			})
+		})
+	}
+}
+
+// TestLeaderExit_FirstVoterBehind ensures that the second voter takes its turn if the first one lacks an entry, and cannot win.
+func TestLeaderExit_FirstVoterBehind(t *testing.T) {
+	for name, lateVoter := range map[string]int{"the first sees the exit late": 0, "the second sees the exit late": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+				w.found(withLongHeartbeat)
+				w.settle()
+				leader := w.leader()
+				followers := w.followers()
+				w.dropLargePackets(followers[0])
+				w.writeLargeValue(leader)
+
+				w.drop("the leader's entries, and its packets to the late voter", func(p simnet.Packet) bool {
+					return isBetween(p, leader, followers[lateVoter]) || p.From.Addr() == leader.ip && p.Size > 0
+				})
+				w.kill(leader)
+				w.run(200 * time.Millisecond)
+				w.heal()
+				w.wantWritesWithin(2 * time.Second) // A dropped attempt to connect is repeated after a second.
+			})
+		})
+	}
+}
+
+// TestLeaderExit_SplitVote ensures that raft's own timeout ends an early election in which each voter has voted for itself.
+func TestLeaderExit_SplitVote(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		w.found(withLongHeartbeat)
+		w.settle()
+		leader := w.leader()
+		followers := w.followers()
+		w.drop("packets between the followers", func(p simnet.Packet) bool {
+			return isBetween(p, followers[0], followers[1]) || isBetween(p, followers[1], followers[0])
+		})
+		w.kill(leader)
+		w.run(time.Second)
+		for _, a := range followers {
+			if state := a.node.Status().State; state != "candidate" {
+				w.t.Fatalf("%s is a %s, and has not taken its turn", a, state)
+			}
+		}
+		w.heal()
+		w.wantWritesWithin(2 * longHeartbeat)
+	})
+}
+
+// settle pauses the writer, and waits until all nodes have the same log.
+func (w *world) settle() {
+	w.checker.writer.paused = true
+	w.run(2 * time.Second)
+}
+
+// wantWritesWithin writes through each running agent, and fails the test if one of the writes takes longer than limit.
+func (w *world) wantWritesWithin(limit time.Duration) {
+	w.t.Helper()
+	agents := w.running()
+	var writes []func(context.Context) error
+	for _, a := range agents {
+		node := a.node
+		writes = append(writes, func(ctx context.Context) error {
+			return w.checker.writer.write(ctx, node, []byte(a.name+"@example.com"), []byte("OK"))
+		})
+	}
+	for i, err := range w.commands(limit, writes...) {
+		if err != nil {
+			w.t.Errorf("a write through %s, within %v: %v", agents[i], limit, err)
+		}
+	}
+}
