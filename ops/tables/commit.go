@@ -9,22 +9,32 @@ import (
 	"postraft/fsm"
 )
 
-// commit replicates the plan, in the form that form.go chooses. It returns fsm.ErrConflict if the plan is outdated.
+// This file sends a plan to the state machine, in the form that form.go chooses.
+//
+// Invariant: of all the log entries that a plan sends, only the last one changes a table. So a plan that a cluster with older nodes
+// has refused can be sent again in an older form.
+
+// commit replicates the plan. It returns fsm.ErrConflict if the plan is outdated.
 func (p *Plan) commit(ctx context.Context) error {
 	result, err := p.send(ctx, p.chooseForm())
-	// Only an import can exceed max-removal. err says so too, but cannot name the table and the remedy.
 	if result.Status == fsm.TooMuch {
+		// The state machine has enforced max-removal on an import. err says so too, but cannot name the table and the remedy.
 		return removalLimitError(p.result.Import.Table, result.Text, nil)
 	}
 	if err != nil {
 		return err
 	}
+	p.recordCommit(result)
+	return nil
+}
+
+// recordCommit completes the result of the plan with what only the state machine knows.
+func (p *Plan) recordCommit(result fsm.Result) {
 	p.result.setIndex(result.Index)
 	// An unconditional import may have replaced a newer version than it was planned for.
 	if result.PreviousVersion != 0 {
 		p.result.Import.Was = result.PreviousVersion
 	}
-	return nil
 }
 
 func (p *Plan) send(ctx context.Context, chosen form) (fsm.Result, error) {
@@ -63,42 +73,47 @@ func (p *Plan) sendWrite(ctx context.Context) (fsm.Result, error) {
 	return result, err
 }
 
-// sendStaged sends the plan in chunks, and then the command that applies them. If some node is too old for that command, it tries the
-// oldest form.
+// sendStaged sends the plan in chunks, and then the command that applies them.
 func (p *Plan) sendStaged(ctx context.Context, chosen form) (fsm.Result, error) {
 	stage, err := p.buildStage(chosen)
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	if stage.isUnconditional() {
+	switch {
+	case stage.isUnconditional():
 		// This stage cannot conflict and has no older form, so nothing will need the entries again.
 		p.releaseEntries()
 		return p.sendOrAskForUpgrade(ctx, stage)
-	}
-	if p.dropsTable() {
+	case p.dropsTable():
 		// No older form drops a table together with other changes.
 		return p.sendOrAskForUpgrade(ctx, stage)
+	default:
+		return p.sendOrFallBack(ctx, stage)
 	}
+}
 
+// sendOrFallBack sends a stage. If some node is too old for it, the plan is sent again in its oldest form.
+func (p *Plan) sendOrFallBack(ctx context.Context, stage *stage) (fsm.Result, error) {
 	result, err := p.node.sendStage(ctx, p.way, stage)
 	if !errors.Is(err, cluster.ErrRefused) {
 		return result, err
 	}
-	// The refusal has changed no table. If there is no older form after all, the same stage is refused again.
-	stage, err = p.buildStage(p.fallBackToOldestForm())
+	// The oldest form may be the one that was just refused. That happens only during an upgrade, and costs one needless attempt.
+	oldest, err := p.buildStage(p.fallBackToOldestForm())
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	return p.sendOrAskForUpgrade(ctx, stage)
+	return p.sendOrAskForUpgrade(ctx, oldest)
 }
 
 // sendOrAskForUpgrade sends a stage for which there is no older form.
 func (p *Plan) sendOrAskForUpgrade(ctx context.Context, stage *stage) (fsm.Result, error) {
+	purpose := stage.purpose()
 	result, err := p.node.sendStage(ctx, p.way, stage)
 	if errors.Is(err, cluster.ErrRefused) {
 		return result, &Refusal{
 			Reason: ErrUpgradeNeeded,
-			Text:   fmt.Sprintf("%v; to %s, upgrade all relays", err, stage.purpose()),
+			Text:   fmt.Sprintf("%v; to %s, upgrade all relays", err, purpose),
 		}
 	}
 	return result, err

@@ -161,7 +161,7 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 	applied.Tables = append(applied.Tables, AppliedTable{
 		Table:     file.Table,
 		Created:   before == nil,
-		Modified:  table.writes(),
+		Modified:  table.needsCommit(),
 		Added:     changed.added,
 		Changed:   changed.changed,
 		Removed:   changed.removed,
@@ -169,7 +169,7 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 		version:   versionOf(before),
 		signature: wanted.after.PermanentSignature(),
 	})
-	if !table.writes() {
+	if !table.needsCommit() {
 		p.Tables = p.Tables[:len(p.Tables)-1]
 		return nil
 	}

@@ -197,7 +197,7 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error) {
 	plan := newPlan(e.node, kind)
 	err := e.decide(plan)
-	commits := err == nil && !e.opts.DryRun && plan.writes()
+	commits := err == nil && !e.opts.DryRun && plan.needsCommit()
 	if plan.MayBeStale() && !commits {
 		// Only a commit verifies what the plan has read. Every other outcome needs current tables.
 		return Result{}, fsm.ErrConflict

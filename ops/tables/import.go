@@ -20,7 +20,12 @@ import (
 //
 // Options.DryRun is ignored; ExecuteOptions.DryRun decides.
 //
-// An ImportTable serves one call of Execute. That calls validate and load once, and then plan for each attempt, which only reads it.
+// An ImportTable serves one call of Execute, which changes it in this order:
+//
+//  1. validate fills in the defaults of Options.
+//  2. load consumes Entries.
+//  3. plan runs once for each attempt, and changes nothing.
+//  4. A commit that will not be repeated releases the loaded entries.
 type ImportTable struct {
 	Table   string
 	Options ImportOptions
@@ -146,22 +151,25 @@ func (op *ImportTable) plan(p *Plan) error {
 	table.limits = newImportLimits(opts, before, op.loaded, changed)
 	p.result.Import.NoUTF8 = opts.NoUTF8
 
-	// The caller wants a new version even of an unchanged table, and a commit needs something to write. A table that does not exist is
-	// written anyway. An empty one, or one with rules, keeps its version.
-	if opts.NewVersion && !table.writes() && opts.Type == dict.TypeHash {
-		table.writtenKeys = firstEntryAgain(before)
-		p.dependOnPermanent(op.Table)
+	if opts.NewVersion && opts.Type == dict.TypeHash {
+		table.ensureNewVersion(before)
 	}
 	p.finishImport(op.Table, op.loaded)
 	p.release = func() { op.loaded = nil }
 	return nil
 }
 
-// firstEntryAgain yields a write without effect, which gives a table a new version. It yields nothing for an empty table.
-func firstEntryAgain(table *fsm.Table) iter.Seq[fsm.Change] {
-	key, _, found := table.Next(nil)
-	if !found {
-		return noChanges
+// ensureNewVersion makes the commit give a hash table a new version even if no entry differs, by writing one entry of visible again.
+// visible is the part of the table that the caller may write. If it is empty, the table keeps its version.
+func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
+	if t.needsCommit() {
+		return
 	}
-	return slices.Values([]fsm.Change{fsm.NewChange(key, table.Item(key), table.Item(key))})
+	t.plan.dependOnPermanent(t.Name)
+	key, _, found := visible.Next(nil)
+	if !found {
+		return
+	}
+	item := visible.Item(key)
+	t.writtenKeys = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
 }

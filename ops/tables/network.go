@@ -2,49 +2,23 @@ package tables
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"iter"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 )
 
-// This file writes single networks of a cidr table. A new network is an item that precedes the imported text. A network that the
-// text already has is changed there, because its position among the other rules matters.
-
-// itemKey returns the key under which a table holds an item. Only the networks of a cidr table have several spellings.
-func itemKey(table *fsm.Table, key []byte) []byte {
-	if table == nil || table.Type != dict.TypeCIDR {
-		return key
-	}
-	network, err := pattern.ParseNetwork(string(key))
-	if err != nil {
-		return key
-	}
-	return pattern.AppendNetwork(nil, network)
-}
-
-// itemWithText returns the item of a network, completed by the rule that the text has for it.
-func itemWithText(table *fsm.Table, network netip.Prefix) dict.Item {
-	item := table.Item(pattern.AppendNetwork(nil, network))
-	if item.Permanent.Rank > 0 {
-		return item
-	}
-	return item.WithPermanent(pattern.FindNetwork(pattern.Text(table.After(nil)), network))
-}
-
-// withoutText is the inverse of itemWithText. A rule of the text needs an item only for its note.
-func withoutText(item dict.Item) dict.Item {
-	if item.Permanent.Rank == 0 && item.Permanent.Note == "" {
-		return item.WithPermanent(nil)
-	}
-	return item
-}
+// This file writes single networks of a cidr table.
+//
+// Such a table has two parts. Its text holds the imported rules, in their order. The networks that were written one by one are items,
+// and precede the text: the higher the rank of an item, the earlier it matches. Rank 0 marks a rule that is in the text.
+//
+// Invariant: a rule that exists keeps its place, and a new one precedes all others. So a new network becomes an item with the highest
+// rank, and a network that the text already has is changed there.
 
 // planNetwork plans the write of one network.
 func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
@@ -55,28 +29,41 @@ func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
 	if err != nil {
 		return err
 	}
+	key := pattern.AppendNetwork(nil, network)
 
-	// A ban must not take longer in a long table, so it does not read the text.
-	readsText := op.DropPermanent || op.Expires.IsZero() && !op.OnlyTemporary
-	before := table.Item(pattern.AppendNetwork(nil, network))
-	if readsText {
+	// Reading the text takes long in a large table. Temporary writes, such as bans, are frequent and do without it.
+	before := table.Item(key)
+	if op.mayChangePermanent() {
 		before = itemWithText(table, network)
 	}
+	// The rank exceeds the raft index, and also the ranks of a table that was restored from another cluster.
+	newRank := max(p.state.Index, table.TopRank()) + 1
+	after := op.assignRanks(before, op.apply(before, op.Value), newRank)
 	p.result.Found = op.finds(before)
-	// A table that was restored from another cluster can have ranks above the index.
-	after := op.ranked(before, op.apply(before, op.Value), max(p.state.Index, table.TopRank())+1)
 	p.result.Tag = fsm.TagOf(after)
 
-	// A rule that precedes the text can hide one in the text, which a deletion must not uncover.
-	deletesAll := op.Value == nil && !op.OnlyTemporary
-	isInText := before.Permanent.Value != nil && before.Permanent.Rank == 0
-	change := fsm.NewChange(pattern.AppendNetwork(nil, network), before, after)
-	if deletesAll || isInText && !bytes.Equal(before.Permanent.Value, after.Permanent.Value) {
-		text := pattern.RewriteNetwork(pattern.Text(table.After(nil)), network, after.Permanent.Value)
-		return p.addNetworkWithText(op.Table, change, text)
+	change := fsm.NewChange(key, before, after)
+	if !op.rewritesText(before, after) {
+		p.addNetwork(op.Table, change)
+		return nil
 	}
-	p.addNetwork(op.Table, change)
-	return nil
+	text := pattern.RewriteNetwork(textOf(table), network, after.Permanent.Value)
+	return p.addNetworkWithText(op.Table, change, text)
+}
+
+// mayChangePermanent reports whether the write can concern the permanent value of its key.
+func (op *WriteEntry) mayChangePermanent() bool {
+	isTemporary := !op.Expires.IsZero() || op.OnlyTemporary
+	return !isTemporary || op.DropPermanent
+}
+
+// rewritesText reports whether the write, which turns the item before into after, must also be made in the text.
+func (op *WriteEntry) rewritesText(before, after dict.Item) bool {
+	if op.Value == nil && !op.OnlyTemporary {
+		return true // The item may hide a rule of the text for the same network, which its deletion must not uncover.
+	}
+	isInText := before.Permanent.Value != nil && before.Permanent.Rank == 0
+	return isInText && !bytes.Equal(before.Permanent.Value, after.Permanent.Value)
 }
 
 // network validates the key and the value as the parts of a rule.
@@ -95,19 +82,28 @@ func (op *WriteEntry) network() (netip.Prefix, error) {
 	return network, nil
 }
 
-// ranked returns the item after the write with a rank for its new rule. A rule that exists keeps its place.
-func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
+// assignRanks returns after, the item that the write produces, with ranks from newRank up for the rules that are new.
+func (op *WriteEntry) assignRanks(before, after dict.Item, newRank uint64) dict.Item {
+	hadPermanent := before.Permanent.Value != nil
+	if !after.IsTemporary() {
+		if op.Value != nil && !hadPermanent {
+			after.Permanent.Rank = newRank
+		}
+		return after
+	}
+
 	isSameTemporary := bytes.Equal(before.Temporary.Value, after.Temporary.Value) && before.Expires.Equal(after.Expires)
 	switch {
-	case after.IsTemporary() && after.Permanent.Value != nil && before.Permanent.Value == nil:
-		after.Permanent.Rank = rank
-		after.Temporary.Rank = rank + 1 // It must still cover the new rule.
-	case after.IsTemporary() && isSameTemporary:
+	case after.Permanent.Value != nil && !hadPermanent:
+		// A permanent rule is added underneath a temporary one, which must still match first.
+		after.Permanent.Rank = newRank
+		after.Temporary.Rank = newRank + 1
+	case isSameTemporary:
+		// The write changes only a note, or the permanent value underneath.
 		after.Temporary.Rank = before.Temporary.Rank
-	case after.IsTemporary():
-		after.Temporary.Rank = rank
-	case op.Value != nil && before.Permanent.Value == nil:
-		after.Permanent.Rank = rank
+	default:
+		// The temporary rule is new, or has another value or expiry.
+		after.Temporary.Rank = newRank
 	}
 	return after
 }
@@ -115,7 +111,7 @@ func (op *WriteEntry) ranked(before, after dict.Item, rank uint64) dict.Item {
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.writtenKeys = p.storedNetwork(name, change)
+	table.writtenKeys = p.storedItemChange(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.
@@ -132,107 +128,17 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 	editor := before.WithText(lines).EditItems()
 	editor.Set(change.Key, withoutText(change.NewItem()))
 
+	// The commit replaces the whole text, but people are shown the one network instead of the lines that differ.
 	table := p.addReplacement(name, fsm.ActionText, editor.Table())
 	table.changes = slices.Values([]fsm.Change{change})
-	table.writtenKeys = p.storedNetwork(name, change)
+	table.writtenKeys = p.storedItemChange(name, change)
 	p.dependOnText(name)
 	p.dependOnKey(name, change.Key)
 	return nil
 }
 
-// storedNetwork yields what the change of a network means for the items that precede the text.
-func (p *Plan) storedNetwork(name string, change fsm.Change) iter.Seq[fsm.Change] {
+// storedItemChange yields the part of a network's change that is stored as an item and not in the text, if there is one.
+func (p *Plan) storedItemChange(name string, change fsm.Change) iter.Seq[fsm.Change] {
 	stored := fsm.NewChange(change.Key, p.Peek(name).Item(change.Key), withoutText(change.NewItem()))
 	return filter(slices.Values([]fsm.Change{stored}), isEffective)
-}
-
-// addTextEvents adds the changes of a cidr table's text that have concerned one network to the history of that network.
-func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name string, key []byte) {
-	network, err := pattern.ParseNetwork(string(key))
-	if err != nil {
-		return
-	}
-	itemIn := func(table *fsm.Table) dict.Item {
-		if table == nil || table.Type != dict.TypeCIDR {
-			return dict.Item{}
-		}
-		return itemWithText(table, network)
-	}
-
-	records, _ := n.FSM().History().Records(state, name)
-	for _, record := range records {
-		if !record.Whole || record.Way == fsm.WayRename {
-			continue
-		}
-		after, known := n.FSM().History().At(state, name, record.Index)
-		record.Change = fsm.NewChange(pattern.AppendNetwork(nil, network), itemIn(record.Before), itemIn(after))
-		position, isListed := slices.BinarySearchFunc(history.Events, record.Index, func(event Event, index uint64) int {
-			return cmp.Compare(event.Index, index)
-		})
-		if !known || isListed || record.IsEmpty() {
-			continue
-		}
-		history.Events = slices.Insert(history.Events, position, record)
-		if history.Newest == nil || history.Newest.Index < record.Index {
-			history.Newest = new(record)
-		}
-	}
-}
-
-// keepRuleNotes gives the rules in the text of an imported cidr table the notes that their networks had before. editor edits that table.
-func keepRuleNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
-	notes := map[string]string{}
-	for network, item := range before.AnnotatedItems() {
-		if item.Permanent.Note != "" {
-			notes[string(network)] = item.Permanent.Note
-		}
-	}
-	if len(notes) == 0 {
-		return
-	}
-	var network []byte
-	for rule := range pattern.NetworkRules(pattern.Text(imported.After(nil))) {
-		network = pattern.AppendNetwork(network[:0], rule.Network)
-		note := notes[string(network)]
-		if note == "" {
-			continue
-		}
-		item := editor.Item(network)
-		item.Permanent = dict.Layer{Value: []byte(rule.Result), Note: note}
-		editor.Set(network, item)
-		delete(notes, string(network)) // Only the first rule of a network counts.
-	}
-}
-
-// matchedItem returns the item that has answered a lookup.
-func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
-	if !match.Found || !table.HasMetadata() {
-		return dict.PlainItem(match.Value)
-	}
-	if table.Type != dict.TypeCIDR {
-		return table.Item(key)
-	}
-	item := table.Item(itemKey(table, []byte(strings.Fields(match.Rule)[0])))
-	if !bytes.Equal(item.Current().Value, match.Value) {
-		return dict.PlainItem(match.Value) // a rule for the same network inside an IF
-	}
-	return item
-}
-
-// Item returns everything that a table holds for a folded key. For a cidr table, the key is a network and not an address to look up.
-func (n Node) Item(name string, key []byte) dict.Item {
-	table, _ := n.FSM().State().Table(name)
-	return itemOf(table, key)
-}
-
-// itemOf is Node.Item for one version of a table, which may be nil.
-func itemOf(table *fsm.Table, key []byte) dict.Item {
-	if table == nil || table.Type != dict.TypeCIDR {
-		return table.Item(key)
-	}
-	network, err := pattern.ParseNetwork(string(key))
-	if err != nil {
-		return dict.Item{}
-	}
-	return itemWithText(table, network)
 }

@@ -137,9 +137,9 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 	}
 }
 
-// writes reports whether the plan has anything to commit.
-func (p *Plan) writes() bool {
-	return slices.ContainsFunc(p.Tables, (*TableChange).writes)
+// needsCommit reports whether the plan has anything to commit.
+func (p *Plan) needsCommit() bool {
+	return slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
 }
 
 // addEdit adds the change of some keys of a table, which must exist. changes must ascend by key, and be safe to iterate more than once.

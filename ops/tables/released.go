@@ -52,7 +52,7 @@ func (p *Plan) wholeStage() *stage {
 	commit.Restore = true
 	for _, table := range p.Tables {
 		after := table.After()
-		if after != nil && table.writes() {
+		if after != nil && table.needsCommit() {
 			stage.parts = append(stage.parts, restoredPart(table.Name, after, p.now))
 		}
 	}

@@ -42,7 +42,6 @@ type stage struct {
 	parts    []part // consumed by sendStage: each block is released once it is sent
 	final    fsm.Body
 	versions map[string]uint64 // that the tables must have, besides the conditions of final
-	hasItems bool              // set by sendStage
 }
 
 // A part is staged content for one table.
@@ -66,11 +65,11 @@ func (s *stage) isUnconditional() bool {
 	return isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(s.versions) == 0
 }
 
-// purpose says for what a stage that was refused needs newer nodes.
+// purpose says for what the stage would need newer nodes, if the cluster refused it. The stage must not have been sent yet.
 func (s *stage) purpose() string {
 	commit, isWhole := s.final.(*fsm.StageCommit)
 	switch {
-	case s.hasItems:
+	case slices.ContainsFunc(s.parts, func(p part) bool { return p.items != nil }):
 		return "use notes, temporary entries and single networks"
 	case !isWhole:
 		return "change several entries atomically"
@@ -83,7 +82,6 @@ func (s *stage) purpose() string {
 
 // sendStage sends the chunks of a stage and then its final command. If any step fails, the tables do not change.
 func (n Node) sendStage(ctx context.Context, way fsm.Way, s *stage) (fsm.Result, error) {
-	s.hasItems = slices.ContainsFunc(s.parts, func(p part) bool { return p.items != nil })
 	if err := n.sendChunks(ctx, s); err != nil {
 		n.abortStage(s.id)
 		if errors.Is(err, dict.ErrUnknownOutcome) {
@@ -99,64 +97,9 @@ func (n Node) sendStage(ctx context.Context, way fsm.Way, s *stage) (fsm.Result,
 	return result, err
 }
 
-// applyIf applies a command on the condition that some tables have these versions. It returns an error if the command was not
-// applied.
-func (n Node) applyIf(ctx context.Context, way fsm.Way, versions map[string]uint64, body fsm.Body) (fsm.Result, error) {
-	if len(versions) > 0 {
-		body = &fsm.IfUnchanged{Versions: versions, Then: fsm.Nested{Body: body}}
-	}
-	result, err := n.Apply(ctx, &fsm.Command{Origin: fsm.Origin{Way: way}, Body: body})
-	if err != nil {
-		return result, err
-	}
-	return result, result.Err()
-}
-
-// writeOne replicates a single update or deletion, on the condition that some tables have these versions.
-func (n Node) writeOne(ctx context.Context, write fsm.Op, versions map[string]uint64) (fsm.Result, error) {
-	var result fsm.Result
-	var err error
-	if n.Token == "" && n.User == "" && len(versions) == 0 {
-		// Write merges the writes of concurrent callers into one command. That command can
-		// carry neither their names nor their conditions.
-		result, err = n.Write(ctx, write)
-	} else {
-		result, err = n.applyIf(ctx, fsm.WayUnknown, versions, &fsm.Write{Ops: []fsm.Op{write}})
-	}
-	if err != nil {
-		return result, fmt.Errorf("write to table %s: %w", write.Table, err)
-	}
-	return result, nil
-}
-
 // sendChunks sends the parts of a stage in log entries of about chunkBytes.
 func (n Node) sendChunks(ctx context.Context, s *stage) error {
-	chunk := &fsm.StageChunk{ID: s.id, Number: 1}
-	size := 0
-	flush := func() error {
-		err := n.sendChunk(ctx, chunk)
-		chunk = &fsm.StageChunk{ID: s.id, Number: chunk.Number + 1}
-		size = 0
-		return err
-	}
-
-	add := func(header fsm.StagePart, blocks iter.Seq[[]byte]) error {
-		chunk.Parts = append(chunk.Parts, header)
-		size += len(header.Table) + partOverhead
-		for block := range blocks {
-			if size+len(block) > chunkBytes && size > partOverhead {
-				if err := flush(); err != nil {
-					return err
-				}
-				// A part without a name continues the previous table.
-				chunk.Parts = make([]fsm.StagePart, 1)
-			}
-			last := &chunk.Parts[len(chunk.Parts)-1]
-			last.Blocks = append(last.Blocks, bytes.Clone(block))
-			size += len(block)
-		}
-		return nil
-	}
+	w := &chunkWriter{node: n, chunk: &fsm.StageChunk{ID: s.id, Number: 1}}
 
 	// The items go first, so that a cluster that does not support them refuses before it has received a large table.
 	for i := range s.parts {
@@ -166,7 +109,7 @@ func (n Node) sendChunks(ctx context.Context, s *stage) error {
 		}
 		blocks := part.items.Drain()
 		part.items = nil
-		if err := add(fsm.StagePart{Table: part.table, Type: fsm.TypeItems}, blocks); err != nil {
+		if err := w.add(ctx, fsm.StagePart{Table: part.table, Type: fsm.TypeItems}, blocks); err != nil {
 			return err
 		}
 	}
@@ -174,11 +117,45 @@ func (n Node) sendChunks(ctx context.Context, s *stage) error {
 		part := &s.parts[i]
 		blocks := part.entries.Drain()
 		part.entries = nil
-		if err := add(fsm.StagePart{Table: part.table, Type: part.typ, Settings: part.settings}, blocks); err != nil {
+		if err := w.add(ctx, fsm.StagePart{Table: part.table, Type: part.typ, Settings: part.settings}, blocks); err != nil {
 			return err
 		}
 	}
-	return flush()
+	return w.flush(ctx)
+}
+
+// A chunkWriter collects blocks in a chunk, and sends the chunk when it is full.
+type chunkWriter struct {
+	node  Node
+	chunk *fsm.StageChunk // not sent yet
+	size  int             // of chunk, in bytes
+}
+
+// add adds the blocks of one part, which header describes.
+func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter.Seq[[]byte]) error {
+	w.chunk.Parts = append(w.chunk.Parts, header)
+	w.size += len(header.Table) + partOverhead
+	for block := range blocks {
+		if w.size+len(block) > chunkBytes && w.size > partOverhead {
+			if err := w.flush(ctx); err != nil {
+				return err
+			}
+			// A part without a name continues the previous table.
+			w.chunk.Parts = make([]fsm.StagePart, 1)
+		}
+		last := &w.chunk.Parts[len(w.chunk.Parts)-1]
+		last.Blocks = append(last.Blocks, bytes.Clone(block))
+		w.size += len(block)
+	}
+	return nil
+}
+
+// flush sends the chunk, and begins the next one.
+func (w *chunkWriter) flush(ctx context.Context) error {
+	full := w.chunk
+	w.chunk = &fsm.StageChunk{ID: full.ID, Number: full.Number + 1}
+	w.size = 0
+	return w.node.sendChunk(ctx, full)
 }
 
 // sendChunk sends one chunk. If there is no memory for it, the stages of senders that have crashed make way.

@@ -10,6 +10,9 @@ import (
 )
 
 // A TableChange is the part of a Plan that concerns one table.
+//
+// A check that decides by what the change does must use Changes or Inspect. Like Plan.Read, they add conditions to the commit, so that
+// the decision still holds then. The other methods, like Plan.Peek, add none.
 type TableChange struct {
 	Name string
 
@@ -25,12 +28,19 @@ type TableChange struct {
 	// changes are the entries that differ, as people know them. For the text of a pattern table they are lines.
 	changes iter.Seq[fsm.Change]
 
-	// The commit carries out action with the entries of after, and then gives the keys in writtenKeys their new items. For an edit,
-	// after may be nil. For any other action, nil means that the table will not exist.
+	// The commit first carries out action, and then gives the keys in writtenKeys their new items.
+	//
+	//	action                                    takes its entries from   writtenKeys holds
+	//	ActionEdit                                nowhere                  all keys that are written
+	//	ActionImport, ActionText, ActionRestore   after                    the items that are written on top, such as notes
+	//	ActionMerge                               merged                   the same
+	//	ActionDrop                                nowhere                  nothing
+	//
+	// For an edit, after may be nil, and After derives it. For any other action, nil means that the table will not exist.
 	action      fsm.Action
 	after       *fsm.Table
 	writtenKeys iter.Seq[fsm.Change]
-	merged      *packed.Table // the entries for fsm.ActionMerge
+	merged      *packed.Table
 
 	// isBlind is true for the write of one bare value that does not depend on the key's item.
 	isBlind bool
@@ -62,13 +72,13 @@ func (t *TableChange) Changes() iter.Seq[fsm.Change] {
 func (t *TableChange) dependOnChanges() {
 	switch t.action {
 	case fsm.ActionEdit:
-		t.isBlind = false
+		t.isBlind = false // The commit then checks the item of each key.
 	case fsm.ActionImport, fsm.ActionMerge:
 		t.plan.dependOnPermanent(t.Name)
 	case fsm.ActionText:
 		t.plan.dependOnText(t.Name)
 	default:
-		t.plan.Read(t.Name)
+		t.plan.dependOnWholeTable(t.Name)
 	}
 }
 
@@ -119,8 +129,8 @@ func (t *TableChange) changesAnything() bool {
 	return t.action != fsm.ActionEdit || hasAny(t.changes)
 }
 
-// writes reports whether the commit has anything to do for the table.
-func (t *TableChange) writes() bool {
+// needsCommit reports whether the commit has anything to do for the table.
+func (t *TableChange) needsCommit() bool {
 	return t.action != fsm.ActionEdit || hasAny(t.writtenKeys)
 }
 
@@ -130,68 +140,6 @@ func (t *TableChange) newRules() *fsm.Table {
 		return nil
 	}
 	return t.after
-}
-
-// An Effect compares a table before and after a change.
-type Effect struct {
-	Before *fsm.Table // nil if the table does not exist
-
-	Added   int
-	Changed int
-	Removed int
-}
-
-// EntriesBefore returns the number of entries before the change.
-func (e Effect) EntriesBefore() int {
-	if e.Before == nil {
-		return 0
-	}
-	return e.Before.Len()
-}
-
-// Inspect returns the effect of the change on the current content of the table. It makes the commit depend on the table's permanent
-// values.
-func (t *TableChange) Inspect() Effect {
-	t.plan.dependOnPermanent(t.Name)
-	counts := count(t.Changes())
-	return Effect{
-		Before:  t.plan.Peek(t.Name),
-		Added:   counts.added,
-		Changed: counts.changed,
-		Removed: counts.removed,
-	}
-}
-
-// counts summarizes changes. The permanent and the temporary value of one key count as two entries.
-type counts struct {
-	added   int
-	changed int
-	removed int
-	empty   int   // added or changed entries that dict.CheckUseful refuses
-	bytes   int64 // size of the keys and their new values
-}
-
-func count(changes iter.Seq[fsm.Change]) counts {
-	var c counts
-	for change := range fsm.ByLayer(changes) {
-		switch {
-		case change.New == nil:
-			c.removed++
-		case change.Old == nil:
-			c.added++
-		default:
-			c.changed++
-		}
-		if change.New != nil && !sameValue(change.Old, change.New) && dict.CheckUseful(change.Key, change.New) != nil {
-			c.empty++
-		}
-		c.bytes += int64(len(change.Key) + len(change.New))
-	}
-	return c
-}
-
-func (c counts) total() int {
-	return c.added + c.changed + c.removed
 }
 
 // sameValue compares two values. Nil stands for no entry, which differs from an empty value.

@@ -80,9 +80,9 @@ func (op *UndoEntry) planText(p *Plan, table *fsm.Table, revert fsm.Change) erro
 	}
 	var earlier []byte
 	if op.event.Before != nil {
-		earlier = pattern.Text(op.event.Before.After(nil))
+		earlier = textOf(op.event.Before)
 	}
-	text, ok := pattern.RestoreNetwork(pattern.Text(table.After(nil)), earlier, network)
+	text, ok := pattern.RestoreNetwork(textOf(table), earlier, network)
 	if !ok {
 		return fmt.Errorf("%w: the place of the rule in the text of table %s no longer exists; put the network again, or import the text",
 			cluster.ErrRefused, op.Table)

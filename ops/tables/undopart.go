@@ -20,6 +20,8 @@ type tablePart struct {
 
 	// evicted is not nil if the history no longer shows what after should be.
 	evicted error
+
+	reverted int // the number of entries that the undo changes; known once the part is checked
 }
 
 // findPart returns what the log entry at index has done to a table. ok is false if it has not
@@ -49,87 +51,86 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 
 // resultEvictedError returns the error for a change of a whole table that cannot be told apart
 // from later changes, because some of those were evicted.
-func (p tablePart) resultEvictedError(completeAfter uint64) error {
-	subject := fmt.Sprintf("the result of change %d in table %s is", p.records[0].Index, p.name)
+func (part tablePart) resultEvictedError(completeAfter uint64) error {
+	subject := fmt.Sprintf("the result of change %d in table %s is", part.records[0].Index, part.name)
 	err := incompleteHistoryError(subject, completeAfter)
-	if p.before() == nil {
+	if part.before() == nil {
 		return err
 	}
 	return &Refusal{
 		Reason: ErrResultEvicted,
 		Text:   err.Error(),
-		Table:  p.name,
-		Index:  p.before().Version,
+		Table:  part.name,
+		Index:  part.before().Version,
 	}
 }
 
 // isWhole reports whether the history has one record for the whole table instead of one per entry.
-func (p tablePart) isWhole() bool {
-	return p.records[0].Whole
+func (part tablePart) isWhole() bool {
+	return part.records[0].Whole
 }
 
-// before returns the table before a change of the whole table, or nil if it did not exist.
-func (p tablePart) before() *fsm.Table {
-	return p.records[0].Before
+// before returns the table before the change. It is nil if the table did not exist, and for every part that is not whole.
+func (part tablePart) before() *fsm.Table {
+	return part.records[0].Before
 }
 
 // isEmpty reports whether the log entry only wrote what the table already had.
-func (p tablePart) isEmpty() bool {
-	if p.isWhole() {
-		return p.before() != nil && Signature(p.before()) == Signature(p.after) && !hasAny(p.changes())
+func (part tablePart) isEmpty() bool {
+	if part.isWhole() {
+		return part.before() != nil && Signature(part.before()) == Signature(part.after) && !hasAny(part.changes())
 	}
-	return !slices.ContainsFunc(p.records, func(r fsm.Record) bool { return !r.IsEmpty() })
+	return !slices.ContainsFunc(part.records, func(r fsm.Record) bool { return !r.IsEmpty() })
 }
 
 // isStructural reports whether the part cannot be undone entry by entry: it changed rules, or the
 // existence, type or key folding of the table.
-func (p tablePart) isStructural() bool {
-	if !p.isWhole() {
+func (part tablePart) isStructural() bool {
+	if !part.isWhole() {
 		return false
 	}
-	before := p.before()
-	if before == nil || p.after == nil || dict.IsPattern(before.Type) {
+	before := part.before()
+	if before == nil || part.after == nil || dict.IsPattern(before.Type) {
 		return true
 	}
-	return before.Type != p.after.Type || before.Settings.NoUTF8 != p.after.Settings.NoUTF8
+	return before.Type != part.after.Type || before.Settings.NoUTF8 != part.after.Settings.NoUTF8
 }
 
 // isAlwaysRevertible reports whether the change can be undone even if it is large or has created the table. An apply promises that,
 // because its tables depend on each other. So does an undo.
-func (p tablePart) isAlwaysRevertible() bool {
-	way := p.records[0].Way
+func (part tablePart) isAlwaysRevertible() bool {
+	way := part.records[0].Way
 	return way == fsm.WayApply || way == fsm.WayUndo
 }
 
 // isUntouchedSince reports whether the table is still as a change of the whole table left it.
-func (p tablePart) isUntouchedSince() bool {
-	if p.current == nil || p.after == nil {
-		return p.current == p.after
+func (part tablePart) isUntouchedSince() bool {
+	if part.current == nil || part.after == nil {
+		return part.current == part.after
 	}
-	if p.before() == nil {
+	if part.before() == nil {
 		// The table is to be dropped, which would lose later notes and networks too.
-		return p.current.Type == p.after.Type && !hasAny(fsm.DiffItems(p.after, p.current))
+		return part.current.Type == part.after.Type && !hasAny(fsm.DiffItems(part.after, part.current))
 	}
-	return p.current.Digest() == p.after.Digest()
+	return part.current.Digest() == part.after.Digest()
 }
 
-// isCheaperToReplace reports whether the part, which has changed the given number of entries, is
-// best undone by putting the previous version back. An import would hold two more copies of most
-// of the table in memory. A cache is never replaced, because it would lose its write order.
-func (p tablePart) isCheaperToReplace(entries int) bool {
-	if p.before() == nil || p.current == nil || entries <= p.before().Len()/2 {
+// isCheaperToRestore reports whether putting the previous version back costs less than reverting the entries, which would hold two more
+// copies of most of the table in memory. A cache is never restored, because it would lose its write order.
+func (part tablePart) isCheaperToRestore() bool {
+	if part.before() == nil || part.current == nil || part.reverted <= part.before().Len()/2 {
 		return false
 	}
-	return p.current.Settings == p.before().Settings && !p.current.Settings.IsCache()
+	return part.current.Settings == part.before().Settings && !part.current.Settings.IsCache()
 }
 
 // changes yields the changed entries. A key is valid only until the next iteration.
-func (p tablePart) changes() iter.Seq[fsm.Change] {
-	if p.isWhole() {
-		return fsm.DiffItems(p.before(), p.after)
+func (part tablePart) changes() iter.Seq[fsm.Change] {
+	if part.isWhole() {
+		return fsm.DiffItems(part.before(), part.after)
 	}
 	return func(yield func(fsm.Change) bool) {
-		for _, record := range p.records {
+		for _, record := range part.records {
 			if record.IsEmpty() {
 				continue
 			}
@@ -141,57 +142,69 @@ func (p tablePart) changes() iter.Seq[fsm.Change] {
 }
 
 // visibleChanges is changes with the lines of a pattern table compared as a preview shows them.
-func (p tablePart) visibleChanges() iter.Seq[fsm.Change] {
-	if p.isWhole() {
-		return changesBetween(p.before(), p.after)
+func (part tablePart) visibleChanges() iter.Seq[fsm.Change] {
+	if part.isWhole() {
+		return changesBetween(part.before(), part.after)
 	}
-	return p.changes()
+	return part.changes()
 }
 
 // planRestore adds the change that puts the previous version of the table back.
-func (p tablePart) planRestore(plan *Plan) {
+func (part tablePart) planRestore(plan *Plan) {
 	plan.Forced = true
-	plan.addReplacement(p.name, fsm.ActionRestore, p.before())
-	plan.Read(p.name)
+	plan.addReplacement(part.name, fsm.ActionRestore, part.before())
+	plan.dependOnWholeTable(part.name)
 }
 
 // planRevert adds the change that reverts the part, and keeps what has changed since.
-func (p tablePart) planRevert(plan *Plan) {
-	if !p.isStructural() {
-		plan.addEdit(p.name, p.reverts(plan.now))
-		if p.isWhole() && plan.attempt != afterConflict {
-			plan.dependOnPermanent(p.name) // This spares a large change the conditions of its keys.
-		}
+func (part tablePart) planRevert(plan *Plan) {
+	if part.isStructural() {
+		part.planStructuralRevert(plan)
+		return
+	}
+	plan.addEdit(part.name, part.reverts(plan.now))
+
+	// For a large change, one condition on all permanent values is cheaper than one for each key. But writers of other keys break it,
+	// so after a conflict the keys get their own conditions, and the undo cannot starve.
+	if part.isWhole() && plan.attempt != afterConflict {
+		plan.dependOnPermanent(part.name)
+	}
+}
+
+// planStructuralRevert is planRevert for a part that cannot be reverted entry by entry.
+func (part tablePart) planStructuralRevert(plan *Plan) {
+	plan.Forced = true
+	if part.before() == nil {
+		// The change has created the table.
+		plan.addReplacement(part.name, fsm.ActionDrop, nil)
+		plan.dependOnWholeTable(part.name)
 		return
 	}
 
-	plan.Forced = true
-	if p.before() == nil {
-		plan.addReplacement(p.name, fsm.ActionDrop, nil)
-		plan.Read(p.name)
+	reverted := part.revertedTable(plan.now)
+	changesOnlyRules := part.current != nil && part.current.Type == reverted.Type && dict.IsPattern(reverted.Type)
+	if changesOnlyRules {
+		table := plan.addReplacement(part.name, fsm.ActionText, reverted)
+		table.writtenKeys = fsm.DiffMetadata(part.current, reverted)
+		plan.dependOnText(part.name)
 		return
 	}
-	after := p.revertedTable(plan.now)
-	if p.current == nil || p.current.Type != after.Type || !dict.IsPattern(after.Type) {
-		plan.addReplacement(p.name, fsm.ActionRestore, after)
-		plan.Read(p.name)
-		return
-	}
-	table := plan.addReplacement(p.name, fsm.ActionText, after)
-	table.writtenKeys = fsm.DiffMetadata(p.current, after)
-	plan.dependOnText(p.name)
+
+	// The change has dropped the table, or changed its type or key folding.
+	plan.addReplacement(part.name, fsm.ActionRestore, reverted)
+	plan.dependOnWholeTable(part.name)
 }
 
 // reverts yields the changes that revert the entries which have not been modified again, ordered by key.
-func (p tablePart) reverts(now time.Time) iter.Seq[fsm.Change] {
-	changes := p.changes()
-	if !p.isWhole() {
+func (part tablePart) reverts(now time.Time) iter.Seq[fsm.Change] {
+	changes := part.changes()
+	if !part.isWhole() {
 		byKey := func(a, b fsm.Change) int { return bytes.Compare(a.Key, b.Key) }
 		changes = slices.Values(slices.SortedStableFunc(changes, byKey))
 	}
 	return func(yield func(fsm.Change) bool) {
 		for change := range changes {
-			revert, ok := Revert(change, p.current.Item(change.Key), now)
+			revert, ok := Revert(change, part.current.Item(change.Key), now)
 			if ok && !yield(revert) {
 				return
 			}
@@ -200,9 +213,9 @@ func (p tablePart) reverts(now time.Time) iter.Seq[fsm.Change] {
 }
 
 // revertedTable returns the table before a structural change, with the notes and temporary values that were written since.
-func (p tablePart) revertedTable(now time.Time) *fsm.Table {
-	editor := restoredOver(p.current, p.before(), now).EditItems()
-	for later := range fsm.DiffMetadata(p.after, p.current) {
+func (part tablePart) revertedTable(now time.Time) *fsm.Table {
+	editor := restoredOver(part.current, part.before(), now).EditItems()
+	for later := range fsm.DiffMetadata(part.after, part.current) {
 		was := later.OldItem().At(now)
 		is := later.NewItem().At(now)
 		if was.Equal(is) {

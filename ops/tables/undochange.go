@@ -24,7 +24,16 @@ type Undone struct {
 // maxKeptSample limits Undone.KeptSample.
 const maxKeptSample = 200
 
-// A Guard returns an error for each table or key that the caller may not change.
+// add adds the outcome for further tables.
+func (u *Undone) add(other Undone) {
+	u.Tables = append(u.Tables, other.Tables...)
+	u.Entries += other.Entries
+	u.Kept += other.Kept
+	room := maxKeptSample - len(u.KeptSample)
+	u.KeptSample = append(u.KeptSample, other.KeptSample[:min(room, len(other.KeptSample))]...)
+}
+
+// A Guard returns an error for each table or key that the caller may not change. Both functions must be set.
 type Guard struct {
 	Table func(table string) error
 	Key   func(table string, key []byte) error // the key is nil for the table as a whole
@@ -62,31 +71,39 @@ func (op *UndoChange) plan(p *Plan) error {
 		return err
 	}
 	undone := &p.result.Undone
-	entries := map[string]int{} // by table
-	for _, part := range parts {
-		earlier := undone.Entries
-		if err := op.checkPart(p, part, undone); err != nil {
+	for i := range parts {
+		outcome, err := op.checkPart(p, parts[i])
+		if err != nil {
 			return err
 		}
-		entries[part.name] = undone.Entries - earlier
-		undone.Tables = append(undone.Tables, part.name)
+		parts[i].reverted = outcome.Entries
+		undone.add(outcome)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
 		return fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
 	}
-
 	p.way = fsm.WayUndo
-	if op.canRestore(p, parts, undone.Entries) {
-		for _, part := range parts {
-			part.planRestore(p)
+	return op.planParts(p, parts, undone.Entries)
+}
+
+// planParts adds the changes that undo the parts, which have the given number of entries in total. A table is either restored, which
+// puts back its previous version with its settings, or reverted, which keeps what has changed since.
+func (op *UndoChange) planParts(p *Plan, parts []tablePart, entries int) error {
+	if len(parts) > 1 {
+		// One edit of several tables can neither be larger than MaxEdits nor change a table as a whole.
+		isTooLarge := entries > MaxEdits
+		if (isTooLarge || slices.ContainsFunc(parts, tablePart.isStructural)) && op.canRestore(parts...) {
+			for _, part := range parts {
+				part.planRestore(p)
+			}
+			return nil
 		}
-		return nil
-	}
-	if len(parts) > 1 && undone.Entries > MaxEdits && !parts[0].isAlwaysRevertible() {
-		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
+		if isTooLarge && !parts[0].isAlwaysRevertible() {
+			return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
+		}
 	}
 	for _, part := range parts {
-		if op.canRestore(p, []tablePart{part}, entries[part.name]) {
+		if op.canRestore(part) && part.isCheaperToRestore() {
 			part.planRestore(p)
 		} else {
 			part.planRevert(p)
@@ -95,19 +112,16 @@ func (op *UndoChange) plan(p *Plan) error {
 	return nil
 }
 
-// canRestore reports whether the parts, which have changed the given number of entries, are best undone by putting back the previous
-// versions of their tables, with their settings. That is only right while nothing else has changed those tables.
-func (op *UndoChange) canRestore(p *Plan, parts []tablePart, entries int) bool {
+// canRestore reports whether the previous versions of the parts' tables may be put back. The history must have them, nothing else may
+// have changed the tables since, and the caller must be allowed to replace them.
+func (op *UndoChange) canRestore(parts ...tablePart) bool {
 	for _, part := range parts {
 		isNewest := part.current != nil && part.current.Version == op.Index
 		if !isNewest || part.before() == nil || op.Guard.Key(part.name, nil) != nil {
 			return false
 		}
 	}
-	if len(parts) == 1 {
-		return parts[0].isCheaperToReplace(entries)
-	}
-	return entries > MaxEdits || slices.ContainsFunc(parts, tablePart.isStructural)
+	return true
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {
@@ -119,7 +133,7 @@ func (op *UndoChange) refuse(reason error, table, why string) error {
 	}
 }
 
-// findParts returns what the log entry has done to each table that it has changed.
+// findParts returns what the log entry has done to each table that it has modified, or why that cannot be undone.
 func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	history := n.FSM().History()
 	var parts []tablePart
@@ -135,35 +149,10 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 		}
 		parts = append(parts, part)
 	}
-	completeAfter := history.CompleteSince()
-	if len(parts) == 0 {
-		subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
-		if op.Index > completeAfter {
-			return nil, fmt.Errorf("%s %w", subject, ErrForgotten)
-		}
-		return nil, incompleteHistoryError(subject, completeAfter)
+	if err := op.checkHistory(parts, history.CompleteSince()); err != nil {
+		return nil, err
 	}
 
-	first := parts[0].records[0]
-	if first.Way == fsm.WayRename {
-		return nil, op.refuse(ErrUndoRename, "", "it renamed a table")
-	}
-	if first.EndsTemporary() {
-		return nil, undoExpiryError(op.Index)
-	}
-	if len(parts) < int(first.Together) {
-		return nil, incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
-	}
-	for _, part := range parts {
-		if part.evicted != nil {
-			return nil, part.evicted
-		}
-	}
-	// Independent single writes can be replicated in the same log entry.
-	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
-	if first.Way == fsm.WayCommand && first.Together == 0 && severalRecords {
-		return nil, fmt.Errorf("%w: separate changes share index %d; name the table and key", cluster.ErrRefused, op.Index)
-	}
 	parts = slices.DeleteFunc(parts, tablePart.isEmpty)
 	if len(parts) == 0 {
 		return nil, fmt.Errorf("%w: change %d did not modify any entry, so there is nothing to undo", cluster.ErrRefused, op.Index)
@@ -171,37 +160,73 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	return parts, nil
 }
 
-// checkPart adds the entries of a part to the counts in undone, or returns why the part cannot be undone.
-func (op *UndoChange) checkPart(p *Plan, part tablePart, undone *Undone) error {
+// checkHistory returns an error unless the parts are the whole of one change, of a kind that can be undone. The history is complete
+// after the given index.
+func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) error {
+	if len(parts) == 0 {
+		subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
+		if op.Index > completeAfter {
+			return fmt.Errorf("%s %w", subject, ErrForgotten)
+		}
+		return incompleteHistoryError(subject, completeAfter)
+	}
+
+	first := parts[0].records[0]
+	if first.Way == fsm.WayRename {
+		return op.refuse(ErrUndoRename, "", "it renamed a table")
+	}
+	if first.EndsTemporary() {
+		return undoExpiryError(op.Index)
+	}
+	if len(parts) < int(first.Together) {
+		return incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
+	}
+	for _, part := range parts {
+		if part.evicted != nil {
+			return part.evicted
+		}
+	}
+	// Independent single writes can be replicated in the same log entry.
+	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
+	if first.Way == fsm.WayCommand && first.Together == 0 && severalRecords {
+		return fmt.Errorf("%w: separate changes share index %d; name the table and key", cluster.ErrRefused, op.Index)
+	}
+	return nil
+}
+
+// checkPart returns what undoing one part would do, or why the part cannot be undone.
+func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
+	outcome := Undone{Tables: []string{part.name}}
+	changed := 0
 	for change := range part.visibleChanges() {
 		if err := op.Guard.Key(part.name, change.Key); err != nil {
-			return err
+			return Undone{}, err
 		}
-		undone.Entries++
+		changed++
 	}
 	if part.isStructural() {
-		return op.checkStructuralPart(part)
+		outcome.Entries = changed
+		return outcome, op.checkStructuralPart(part)
 	}
 
 	if part.current == nil {
-		return noTableError(part.name)
+		return Undone{}, noTableError(part.name)
 	}
 	for change := range part.changes() {
-		_, canRevert := Revert(change, part.current.Item(change.Key), p.now)
-		switch {
-		case canRevert:
-		case op.KeepModified:
-			undone.Entries--
-			undone.Kept++
-			if len(undone.KeptSample) < maxKeptSample {
-				undone.KeptSample = append(undone.KeptSample, Target{Table: part.name, Key: bytes.Clone(change.Key)})
-			}
-		default:
+		if _, canRevert := Revert(change, part.current.Item(change.Key), p.now); canRevert {
+			continue
+		}
+		if !op.KeepModified {
 			who := p.node.whoChanged(part.name, change.Key, op.Index)
-			return fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
+			return Undone{}, fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
+		}
+		outcome.Kept++
+		if len(outcome.KeptSample) < maxKeptSample {
+			outcome.KeptSample = append(outcome.KeptSample, Target{Table: part.name, Key: bytes.Clone(change.Key)})
 		}
 	}
-	return nil
+	outcome.Entries = changed - outcome.Kept
+	return outcome, nil
 }
 
 func (op *UndoChange) checkStructuralPart(part tablePart) error {
