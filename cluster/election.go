@@ -5,7 +5,7 @@ package cluster
 //
 // Invariant: this node starts an early election only against a leader that has shown all three signs of an exit:
 //
-//  1. A connection that this node had to the leader has ended.
+//  1. A connection that this node had to the leader has ended, on either side.
 //  2. The leader's port refuses a new connection.
 //  3. The leader's own connections to this node have ended too.
 //
@@ -86,7 +86,7 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 // leaderToWatch returns the current leader, and a context that ends when the leader changes.
 //
 // Raft forgets the leader when a candidate asks for a vote, which can happen before this node has seen the exit. If that candidate
-// cannot win, this voter must still take its turn. So it watches the previous leader until it knows another or is a candidate itself.
+// cannot win, this voter must still take its turn. So a voter that follows nobody continues to watch the previous leader.
 func (r *raftNode) leaderToWatch(previous watchedLeader) (watchedLeader, context.Context) {
 	// The term is read before the leader. If an election comes in between, the term is too old rather than too new, so
 	// electSuccessor sees that a later term has a leader, and does nothing.
@@ -118,8 +118,13 @@ func (r *raftNode) electSuccessor(exitedLeader string, exitedTerm uint64) {
 
 	for r.ctx.Err() == nil && r.State() == raft.Follower {
 		term := r.CurrentTerm()
+		hasLeader := r.leaderID() != ""
+		if !hasLeader {
+			// When a candidate asks for a vote, raft forgets the leader at once, but shows the new term only when it is on disk.
+			term = max(term, exitedTerm+1)
+		}
 		switch {
-		case term != exitedTerm && r.leaderID() != "":
+		case term != exitedTerm && hasLeader:
 			// A later term has a leader, which watchLeader must now watch. It may be the previous leader, after a quick restart.
 			return
 		case time.Now().Before(startAt):

@@ -87,6 +87,32 @@ func TestLeaderExit_SplitVote(t *testing.T) {
 	})
 }
 
+// TestLeaderExit_AfterTransfer ensures that a leader which hands over and exits at once causes no second election.
+func TestLeaderExit_AfterTransfer(t *testing.T) {
+	for name, successor := range map[string]int{"to the first voter": 0, "to the second voter": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, site{expect: 3, voters: 3, roundTrip: 100 * time.Millisecond}, func(w *world) {
+				w.found(withLongHeartbeat)
+				w.settle()
+				leader := w.leader()
+				next := w.followers()[successor]
+				term := leader.node.Status().Term
+
+				// w.stop would let a tick pass between the two steps.
+				if err := leader.node.TransferLeader(w.t.Context(), next.name); err != nil {
+					w.t.Fatal(err)
+				}
+				w.kill(leader)
+				w.run(5 * time.Second)
+				if status := next.node.Status(); status.State != "leader" || status.Term != term+1 {
+					w.t.Errorf("%s is a %s in term %d, want the leader of term %d", next, status.State, status.Term, term+1)
+				}
+			})
+		})
+	}
+}
+
 // settle pauses the writer, and waits until all nodes have the same log.
 func (w *world) settle() {
 	w.checker.writer.paused = true
