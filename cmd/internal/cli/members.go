@@ -126,7 +126,7 @@ func newLeaveCommand(a *app) *cobra.Command {
 		Short: "Permanently remove this node from the cluster",
 		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
 and only starts again with --reset. Postfix defers mail that needs a raft table from then on, so first stop Postfix, or switch
-it to local tables by running the commands that "postraft adopt --leave --yes" prints.
+it to local tables with "postraft adopt --leave --apply".
 
 To take a node down temporarily, just stop its agent: it remains a member.`,
 		Example: "  postraft leave",

@@ -52,7 +52,7 @@ func newTokenCreateCommand(a *app) *cobra.Command {
 		Use:   "create NAME",
 		Short: "Create a token and print it; it cannot be shown again",
 		Example: `  postraft token create help-desk --table virtual_alias --write --expires 90d
-  postraft token create anna --domain example.com --write --admin`,
+  postraft token create anna --domain example.com --table virtual_alias --write`,
 		Args: exactArgs(1),
 		RunE: a.runE(c.run),
 	}
