@@ -9,19 +9,27 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // noLogin is the login uid of a process that no login has started.
 const noLogin = math.MaxUint32
 
-// validName matches the names that the history accepts. Those from a directory may have a domain.
-var validName = regexp.MustCompile(`^[\pL\d_.@\\$-]{1,64}$`)
+// maxNameLength is in characters. It is not part of nameSyntax, where it would cost every command 2 MB and several milliseconds.
+const maxNameLength = 64
+
+var nameSyntax = regexp.MustCompile(`^[\pL\d_.@\\$-]+$`)
+
+// isValidName reports whether the history accepts a name. Those from a directory may have a domain.
+func isValidName(name string) bool {
+	return utf8.RuneCountInString(name) <= maxNameLength && nameSyntax.MatchString(name)
+}
 
 // Of returns the name of the user who has logged in, and has then started a process under another uid, as with sudo or su. Linux
 // keeps that user's uid. Where it does not tell, or /etc/passwd lacks the name, the name that the process claims counts. The result is
 // empty if neither names anybody.
 func Of(pid, uid int, claimed string) string {
-	if !validName.MatchString(claimed) || claimed == "root" {
+	if !isValidName(claimed) || claimed == "root" {
 		claimed = ""
 	}
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/loginuid", pid)) // Without the file, the number is invalid.
@@ -30,7 +38,7 @@ func Of(pid, uid int, claimed string) string {
 		return claimed
 	}
 	number := strconv.FormatUint(login, 10)
-	if account, err := user.LookupId(number); err == nil && validName.MatchString(account.Username) {
+	if account, err := user.LookupId(number); err == nil && isValidName(account.Username) {
 		return account.Username
 	}
 	if claimed != "" {
