@@ -40,10 +40,11 @@ ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/inter
 HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-driver/... github.com/prometheus/... google.golang.org/... \
                github.com/spf13/... github.com/miekg/... github.com/chromedp/... golang.org/x/text/... go/... \
                postraft/cmd/... postraft/dict/source postraft/ops/adopt postraft/ops/route/...
-RACE_FLAGS   = -d=checkptr=0 -dwarf=false
+# Inlining takes a quarter of the compiler's time, and gains little beside the calls of the race detector.
+RACE_FLAGS   = -d=checkptr=0 -dwarf=false -l
 # The race detector needs cgo. The tags keep Go's own lookup of hosts and users, which the programs are built with.
-RACE         = -race -tags netgo,osusergo '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -race=false') \
-               $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N -l')
+RACE         = -race -tags netgo,osusergo '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -l=0 -race=false') \
+               $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N')
 # "make test" uses the race detector for the packages that share memory between goroutines. It would triple the time of the others, which
 # compute, compare with other programs, or drive them, and it would compile their large dependencies twice. "make race" has all.
 WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/testkit dict/throttle \
@@ -52,6 +53,11 @@ WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust p
                ops/internal/server/gate ops/internal/service
 # "make test" has no time for these tests, which start further servers for variants of what others show. "make long" and "make race" run them.
 VARIANTS     = Adopt_(Site|Leave|ServerBlanks)|Source_(Blanks|TLS|MySQLParameters|PgSQLParameters)|Route_Layouts|Limits_Sources|Run_Scenarios
+# These packages only drive the programs, so optimizing them would cost more time than it saves.
+DRIVERS      = postraft/cmd/e2e/... postraft/cmd/bench postraft/cmd/chaos github.com/chromedp/... github.com/go-json-experiment/... \
+               github.com/gobwas/... github.com/hanwen/...
+# The slowest packages start first. Otherwise one of them would still run when all others have ended.
+SLOWEST      = cmd/e2e/postfix cmd/e2e/agent cmd/e2e/routing cmd/e2e/sources ops/internal/server cmd/chaos cmd/e2e/tables
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
 FUZZTIME    ?= 60s
@@ -137,8 +143,8 @@ with-race: build
 	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
 
 without-race: build
-	@$(AS_BUILT) sh .ci/test '$(GO)' $(TESTFLAGS) -skip '^Test($(VARIANTS))$$' \
-	  $(filter-out $(WITH_RACE:%=postraft/%),$(shell $(GO) list ./...))
+	@$(AS_BUILT) sh .ci/test '$(GO)' $(DRIVERS:%='-gcflags=%=-dwarf=false -N -l') $(TESTFLAGS) -skip '^Test($(VARIANTS))$$' \
+	  $(SLOWEST:%=postraft/%) $(filter-out $(WITH_RACE:%=postraft/%) $(SLOWEST:%=postraft/%),$(shell $(GO) list ./...))
 
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:

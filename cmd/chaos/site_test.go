@@ -129,7 +129,7 @@ func build(ctx context.Context, t testing.TB, dir string, clocks bool) string {
 		return path
 	}
 	path := filepath.Join(dir, "postraft")
-	args := []string{"build", "-trimpath", "-o", path} // as in the Makefile, so that the build cache has most packages
+	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", path} // as in the Makefile, so that the build cache has most packages
 	env := append(os.Environ(), "CGO_ENABLED=0")
 	if os.Getenv("CHAOS_RACE") == "1" {
 		args, env = append(args, "-race"), append(os.Environ(), "CGO_ENABLED=1")

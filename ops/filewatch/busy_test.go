@@ -11,11 +11,11 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
@@ -26,11 +26,20 @@ type site struct {
 	node tables.Node
 }
 
+// noSources stands for a cluster without sources. The real ones would bring in all database drivers, which take long to compile.
+type noSources struct {
+	service.Sources // A watched file needs none of the other methods.
+}
+
+func (noSources) SourceOf(string) (api.SourceState, bool) {
+	return api.SourceState{}, false
+}
+
 // newSites returns a function that adds a watched file to one node.
 func newSites(t *testing.T) func(t *testing.T, fileName string) *site {
 	node := opstest.NewNode(t, nil)
 	logger := slog.New(slog.DiscardHandler)
-	svc := service.New(service.Config{Node: node.Node, Sources: sourcesync.New(sourcesync.Config{}), Logger: logger})
+	svc := service.New(service.Config{Node: node.Node, Sources: noSources{}, Logger: logger})
 	return func(t *testing.T, fileName string) *site {
 		return &site{t: t, node: node, Watcher: &Watcher{
 			Table:    strings.NewReplacer("/", ".", "#", ".").Replace(t.Name()),

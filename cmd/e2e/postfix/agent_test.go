@@ -44,7 +44,7 @@ func program(t *testing.T, name string) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	cmd := exec.Command("go", "build", "-trimpath", "-o", path, "postraft/cmd/"+name)
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "postraft/cmd/"+name)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that most is compiled already
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", name, err, out)

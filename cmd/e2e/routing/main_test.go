@@ -35,7 +35,7 @@ func runWithPrograms(m *testing.M) (int, error) {
 	}
 
 	// These are the settings of the Makefile, so most packages are compiled already.
-	build := exec.Command("go", "build", "-trimpath", "-o", dir, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", dir, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
 	if err != nil {

@@ -17,7 +17,7 @@ func TestUpgrade_Exports(t *testing.T) {
 	}
 	for _, dir := range programs {
 		// With the settings of the Makefile, most packages are compiled already.
-		build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", os.DevNull, "./"+dir)
+		build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", os.DevNull, "./"+dir)
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
 		if output, err := build.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", dir, err, output)
