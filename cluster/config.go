@@ -46,6 +46,7 @@ type Config struct {
 	WatchedFiles []WatchedFile // of this node; see Node.WatchedFiles
 
 	LogFault     func() error  // for tests: called before each write of the log, which fails with its error; nil is none
+	TermFault    func() error  // for tests: like LogFault, for the writes of raft's term and vote
 	MaxStaleness time.Duration // lookups return ErrRetry after this long without contact to a leader; 0: never
 	Version      string        // of the program, as Members reports it
 

@@ -51,11 +51,11 @@ type watchedLeader struct {
 // watchLeader keeps a connection to the current leader open, and starts an election when the leader's process has exited. It
 // returns when the node ends.
 func (r *raftNode) watchLeader(port *peer.Port) {
-	var lastConnected watchedLeader // the leader that has shown the first sign, if any
+	var suspect watchedLeader // the leader that has shown the first sign, if any
 	for r.ctx.Err() == nil {
-		leader, leadership := r.leaderToWatch(lastConnected)
-		if leader.id != lastConnected.id {
-			lastConnected = watchedLeader{}
+		leader, leadership := r.leaderToWatch(suspect)
+		if leader.id != suspect.id {
+			suspect = watchedLeader{} // A sign counts only against the leader that has shown it.
 		}
 		if leader.id == "" || leader.id == r.id {
 			<-leadership.Done()
@@ -70,11 +70,12 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 		// Hold fails if it cannot connect. Otherwise it blocks until the connection or the leadership ends.
 		err := port.Hold(leadership, leader.address)
 		if err == nil {
-			lastConnected = leader
+			suspect = leader
 			continue
 		}
-		if leader.id == lastConnected.id && errors.Is(err, syscall.ECONNREFUSED) {
-			lastConnected = watchedLeader{} // Each ended connection justifies at most one election.
+		showsSecondSign := leader.id == suspect.id && errors.Is(err, syscall.ECONNREFUSED)
+		if showsSecondSign {
+			suspect = watchedLeader{} // Each ended connection justifies at most one election.
 			if r.awaitDisconnect(port, leader.id) {
 				r.electSuccessor(leader.id, leader.term)
 			}
@@ -86,14 +87,14 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 // leaderToWatch returns the current leader, and a context that ends when the leader changes.
 //
 // Raft forgets the leader when a candidate asks for a vote, which can happen before this node has seen the exit. If that candidate
-// cannot win, this voter must still take its turn. So a voter that follows nobody continues to watch the previous leader.
-func (r *raftNode) leaderToWatch(previous watchedLeader) (watchedLeader, context.Context) {
+// cannot win, this voter must still take its turn. So a voter that follows nobody continues to watch the suspect.
+func (r *raftNode) leaderToWatch(suspect watchedLeader) (watchedLeader, context.Context) {
 	// The term is read before the leader. If an election comes in between, the term is too old rather than too new, so
 	// electSuccessor sees that a later term has a leader, and does nothing.
 	term := r.CurrentTerm()
 	id, address, leadership := r.leader()
 	if id == "" && r.State() == raft.Follower && r.isVoter(r.id) {
-		return previous, leadership
+		return suspect, leadership
 	}
 	return watchedLeader{id: id, address: address, term: term}, leadership
 }
@@ -114,25 +115,26 @@ func (r *raftNode) electSuccessor(exitedLeader string, exitedTerm uint64) {
 		return // This node is not a voter.
 	}
 	startAt := time.Now().Add(time.Duration(votersAhead) * electionTurn)
-	awaitedTerm := exitedTerm // the newest term whose election has had its turn
+	awaitedTerm := exitedTerm // the newest term whose candidate has been given a turn
 
-	for r.ctx.Err() == nil && r.State() == raft.Follower {
+	for {
+		// Raft shows the term of a candidate only when it is on disk. A slow voter would otherwise miss an election, and depose its winner.
+		r.awaitMainLoop(r.ctx)
 		term := r.CurrentTerm()
-		hasLeader := r.leaderID() != ""
-		if !hasLeader {
-			// When a candidate asks for a vote, raft forgets the leader at once, but shows the new term only when it is on disk.
-			term = max(term, exitedTerm+1)
-		}
 		switch {
-		case term != exitedTerm && hasLeader:
+		case r.ctx.Err() != nil || r.State() != raft.Follower:
+			return // The node ends, or raft's own timeout has started an election.
+		case term != exitedTerm && r.leaderID() != "":
 			// A later term has a leader, which watchLeader must now watch. It may be the previous leader, after a quick restart.
 			return
+		case term != awaitedTerm:
+			// Another voter has started an election. It gets a whole turn, even if it is late.
+			awaitedTerm = term
+			if time.Until(startAt) < electionTurn {
+				startAt = time.Now().Add(electionTurn)
+			}
 		case time.Now().Before(startAt):
 			r.backOff(r.ctx)
-		case term != awaitedTerm:
-			// Another voter has started an election, which gets one more turn to finish.
-			awaitedTerm = term
-			startAt = time.Now().Add(electionTurn)
 		default:
 			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(exitedLeader))
 			r.startElection()

@@ -99,6 +99,7 @@ func (n *Node) start() (err error) {
 		NodeName:    n.cfg.Name,
 		LeaderLease: n.cfg.leaderLease(),
 		LogFault:    n.cfg.LogFault,
+		TermFault:   n.cfg.TermFault,
 		Events:      n.events,
 		Logger:      n.logger,
 	})

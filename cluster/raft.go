@@ -223,6 +223,12 @@ func (r *raftNode) await(ctx context.Context, future raft.Future) error {
 	}
 }
 
+// awaitMainLoop waits until raft's main loop has finished what it is doing, or ctx or the node ends.
+func (r *raftNode) awaitMainLoop(ctx context.Context) {
+	// The main loop answers this request in every state, and writes nothing for it. The answer does not matter.
+	r.await(ctx, r.VerifyLeader())
+}
+
 // lastApplied returns the newest entry in this node's tables.
 func (r *raftNode) lastApplied() consensus.Position {
 	s := r.fsm.State()

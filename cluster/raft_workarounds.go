@@ -128,7 +128,7 @@ func (t *transport) changeAddress(ctx context.Context, id raft.ServerID, address
 	case <-time.After(100 * time.Millisecond):
 	}
 	committed := t.raft.AddNonvoter(id, address, 0, enqueueTimeout)
-	t.raft.await(ctx, t.raft.VerifyLeader()) // the main loop answers this after it has written the address
+	t.raft.awaitMainLoop(ctx) // The main loop writes the address.
 	return committed
 }
 

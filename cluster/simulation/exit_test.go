@@ -7,6 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
+	"postraft/dict/testkit"
 )
 
 // longHeartbeat sets the elections that wait for the heartbeat timeout well apart from those that do not.
@@ -64,6 +65,27 @@ func TestLeaderExit_FirstVoterBehind(t *testing.T) {
 	}
 }
 
+// TestLeaderExit_OneTurnEach ensures that the second voter waits for only one turn if the first one cannot win.
+func TestLeaderExit_OneTurnEach(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		w.found(withLongHeartbeat)
+		w.settle()
+		leader := w.leader()
+		w.dropLargePackets(w.followers()[0])
+		w.writeLargeValue(leader)
+
+		second := w.followers()[1]
+		w.heal()
+		w.drop("the leader's entries", func(p simnet.Packet) bool { return p.From.Addr() == leader.ip && p.Size > 0 })
+		w.kill(leader)
+		w.run(600 * time.Millisecond)
+		if state := second.node.Status().State; state != "leader" {
+			w.t.Errorf("%s is a %s", second, state)
+		}
+	})
+}
+
 // TestLeaderExit_SplitVote ensures that raft's own timeout ends an early election in which each voter has voted for itself.
 func TestLeaderExit_SplitVote(t *testing.T) {
 	t.Parallel()
@@ -95,21 +117,41 @@ func TestLeaderExit_AfterTransfer(t *testing.T) {
 			simulate(t, site{expect: 3, voters: 3, roundTrip: 100 * time.Millisecond}, func(w *world) {
 				w.found(withLongHeartbeat)
 				w.settle()
-				leader := w.leader()
-				next := w.followers()[successor]
-				term := leader.node.Status().Term
-
-				// w.stop would let a tick pass between the two steps.
-				if err := leader.node.TransferLeader(w.t.Context(), next.name); err != nil {
-					w.t.Fatal(err)
-				}
-				w.kill(leader)
-				w.run(5 * time.Second)
-				if status := next.node.Status(); status.State != "leader" || status.Term != term+1 {
-					w.t.Errorf("%s is a %s in term %d, want the leader of term %d", next, status.State, status.Term, term+1)
-				}
+				w.wantOneElectionFor(w.followers()[successor])
 			})
 		})
+	}
+}
+
+// TestLeaderExit_SlowVoter ensures that a voter which is slow to store the term of a handover does not depose the successor.
+func TestLeaderExit_SlowVoter(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		disks := map[string]*testkit.Disk{}
+		w.found(withLongHeartbeat, func(cfg *cluster.Config) {
+			disks[cfg.Name] = &testkit.Disk{}
+			cfg.TermFault = disks[cfg.Name].Fault
+		})
+		w.settle()
+		disks[w.followers()[0].name].Slow(time.Second)
+		w.wantOneElectionFor(w.followers()[1])
+	})
+}
+
+// wantOneElectionFor has the leader hand over to next and exit at once. It fails the test if another election follows.
+func (w *world) wantOneElectionFor(next *agent) {
+	w.t.Helper()
+	leader := w.leader()
+	term := leader.node.Status().Term
+
+	// w.stop would let a tick pass between the two steps.
+	if err := leader.node.TransferLeader(w.t.Context(), next.name); err != nil {
+		w.t.Fatal(err)
+	}
+	w.kill(leader)
+	w.run(8 * time.Second)
+	if status := next.node.Status(); status.State != "leader" || status.Term != term+1 {
+		w.t.Errorf("%s is a %s in term %d, want the leader of term %d", next, status.State, status.Term, term+1)
 	}
 }
 

@@ -154,6 +154,7 @@ func (l raftLog) GetLog(index uint64, log *raft.Log) error {
 // candidate of an earlier vote would get the new vote, whatever its log lacks. So stable writes the term second.
 type stable struct {
 	raft.StableStore
+	fault    func() error // see Options.TermFault
 	disk     *Disk
 	voteTerm uint64 // held back; only raft's main loop writes
 }
@@ -178,7 +179,20 @@ func (s *stable) SetUint64(key []byte, value uint64) error {
 }
 
 func (s *stable) write(do func() error) error {
-	return endIfClosed(s.disk.retry("write term and vote", do))
+	return endIfClosed(s.disk.retry("write term and vote", withFault(s.fault, do)))
+}
+
+// withFault returns a write that first calls the fault of a test, if there is one, and fails with its error.
+func withFault(fault, write func() error) func() error {
+	if fault == nil {
+		return write
+	}
+	return func() error {
+		if err := fault(); err != nil {
+			return err
+		}
+		return write()
+	}
 }
 
 func endIfClosed(err error) error {

@@ -235,14 +235,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 
 // retry calls write until it no longer fails because of the disk.
 func (l *Log) retry(what string, write func() error) error {
-	return l.disk.retry(what, func() error {
-		if l.opts.LogFault != nil {
-			if err := l.opts.LogFault(); err != nil {
-				return err
-			}
-		}
-		return write()
-	})
+	return l.disk.retry(what, withFault(l.opts.LogFault, write))
 }
 
 // tail returns the last segment, or nil if there is none.

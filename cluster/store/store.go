@@ -37,7 +37,8 @@ type Stores struct {
 
 // Options configure the stores.
 type Options struct {
-	LogFault func() error // for tests: called before each write of the log, which fails with its error; nil is none
+	LogFault  func() error // for tests: called before each write of the log, which fails with its error; nil is none
+	TermFault func() error // for tests: like LogFault, for the writes of raft's term and vote
 
 	segmentSize int64 // of the log, in bytes; 0 is the default
 }
@@ -60,7 +61,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 		return s, fmt.Errorf("open %s: %w", stablePath, err)
 	}
 	s.closers = append(s.closers, db.Close)
-	s.Stable = &stable{StableStore: db, disk: s.Disk}
+	s.Stable = &stable{StableStore: db, disk: s.Disk, fault: opts.TermFault}
 	if s.Watermark, err = openWatermark(filepath.Join(dir, "applied")); err != nil {
 		return s, err
 	}

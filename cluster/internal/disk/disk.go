@@ -25,6 +25,7 @@ type Config struct {
 	NodeName    string
 	LeaderLease time.Duration // sets how long a write may take before the disk counts as stuck
 	LogFault    func() error  // see store.Options
+	TermFault   func() error  // see store.Options
 	Events      *event.Counters
 	Logger      *slog.Logger
 }
@@ -59,7 +60,8 @@ func Open(cfg Config) (*Disk, error) {
 	clusterID, _ := d.Dir.Read(store.ClusterFile) // After an error, the next leader sends the id again.
 	d.clusterID.Store(&clusterID)
 
-	d.Stores, err = store.Open(string(d.Dir), store.Options{LogFault: cfg.LogFault}, logbridge.Raft(cfg.Logger), cfg.Logger)
+	options := store.Options{LogFault: cfg.LogFault, TermFault: cfg.TermFault}
+	d.Stores, err = store.Open(string(d.Dir), options, logbridge.Raft(cfg.Logger), cfg.Logger)
 	if err != nil {
 		return nil, err
 	}
