@@ -11,7 +11,7 @@ import (
 
 // This file sends a plan to the state machine, in the form that form.go chooses.
 //
-// Invariant: of all the log entries that a plan sends, only the last one changes a table. So a plan that a cluster with older nodes
+// Invariant: of all the log entries that a commit sends, only the last one changes a table. So a plan that a cluster with older nodes
 // has refused can be sent again in an older form.
 
 // commit replicates the plan. It returns fsm.ErrConflict if the plan is outdated.
@@ -52,7 +52,7 @@ func (p *Plan) send(ctx context.Context, chosen form) (fsm.Result, error) {
 func (p *Plan) sendWrite(ctx context.Context) (fsm.Result, error) {
 	table := p.Tables[0]
 	write := fsm.Op{Kind: fsm.OpUpdate, Way: p.way, Table: table.Name}
-	for change := range table.writtenKeys {
+	for change := range table.itemWrites {
 		write.Key = change.Key
 		write.Value = change.New
 	}
@@ -150,7 +150,7 @@ func (p *Plan) releaseEntries() {
 		table.after = nil
 		table.merged = nil
 		table.changes = noChanges
-		table.writtenKeys = noChanges
+		table.itemWrites = noChanges
 	}
 	if p.release != nil {
 		p.release()

@@ -60,7 +60,7 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
 		table = p.addReplacement(c.table, c.action, c.after)
 		table.changes = changes
-		table.writtenKeys = c.items
+		table.itemWrites = c.items
 		table.merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
 		if !c.isAbsolute {

@@ -84,7 +84,7 @@ func (p *Plan) fallBackToOldestForm() form {
 	for _, table := range p.Tables {
 		p.dependOnWholeTable(table.Name)
 	}
-	if p.isDifference() && count(p.Tables[0].writtenKeys).total() == 1 {
+	if p.isDifference() && count(p.Tables[0].itemWrites).total() == 1 {
 		return formDifference
 	}
 	return p.olderForm()
@@ -112,7 +112,7 @@ func (p *Plan) wideConditionsCouldStarve() bool {
 			return true
 		}
 		// A conflict has shown that there are other writers. Only an fsm.Commit adds items to a whole table without a wide condition.
-		if p.attempt == afterConflict && table.action != fsm.ActionEdit && hasAny(table.writtenKeys) {
+		if p.attempt == afterConflict && table.action != fsm.ActionEdit && hasAny(table.itemWrites) {
 			return true
 		}
 	}
@@ -138,6 +138,6 @@ func (t *TableChange) hasNarrowConditions() bool {
 	case t.action == fsm.ActionEdit:
 		return false // An fsm.StageEdit has conditions on keys too.
 	default:
-		return len(dependency.keys) > 0 || hasAny(t.writtenKeys)
+		return len(dependency.keys) > 0 || hasAny(t.itemWrites)
 	}
 }

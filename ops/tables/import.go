@@ -25,7 +25,7 @@ import (
 //  1. validate fills in the defaults of Options.
 //  2. load consumes Entries.
 //  3. plan runs once for each attempt, and changes nothing.
-//  4. A commit that will not be repeated releases the loaded entries.
+//  4. If the commit is a stage that cannot conflict, it releases the loaded entries.
 type ImportTable struct {
 	Table   string
 	Options ImportOptions
@@ -171,5 +171,5 @@ func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
 		return
 	}
 	item := visible.Item(key)
-	t.writtenKeys = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
+	t.itemWrites = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
 }

@@ -17,8 +17,9 @@ import (
 // Such a table has two parts. Its text holds the imported rules, in their order. The networks that were written one by one are items,
 // and precede the text: the higher the rank of an item, the earlier it matches. Rank 0 marks a rule that is in the text.
 //
-// Invariant: a rule that exists keeps its place, and a new one precedes all others. So a new network becomes an item with the highest
-// rank, and a network that the text already has is changed there.
+// Invariant: a permanent rule that exists keeps its place, and a new rule precedes all others. So a new network becomes an item with the
+// highest rank, and a network that the text already has is changed there. A temporary rule counts as new when its value or its expiry
+// changes, or when a permanent rule is added underneath it.
 
 // planNetwork plans the write of one network.
 func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
@@ -111,7 +112,7 @@ func (op *WriteEntry) assignRanks(before, after dict.Item, newRank uint64) dict.
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.writtenKeys = p.storedItemChange(name, change)
+	table.itemWrites = p.storedItemChange(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.
@@ -131,7 +132,7 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 	// The commit replaces the whole text, but people are shown the one network instead of the lines that differ.
 	table := p.addReplacement(name, fsm.ActionText, editor.Table())
 	table.changes = slices.Values([]fsm.Change{change})
-	table.writtenKeys = p.storedItemChange(name, change)
+	table.itemWrites = p.storedItemChange(name, change)
 	p.dependOnText(name)
 	p.dependOnKey(name, change.Key)
 	return nil

@@ -114,7 +114,7 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	}
 
 	conditions, err := t.plan.node.pack(func(yield func(key, value []byte) bool) {
-		for change := range t.writtenKeys {
+		for change := range t.itemWrites {
 			if !yield(change.Key, conditionOf(change.Key)) {
 				return
 			}
@@ -130,19 +130,19 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	return editor.Table(), nil
 }
 
-// packedChanges has TableChange.writtenKeys in the form in which they are sent.
+// packedChanges has TableChange.itemWrites in the form in which they are sent.
 type packedChanges struct {
 	deletes *packed.Table // keys
 	values  *packed.Table // key -> value
 	items   *packed.Table // key -> encoded item; nil if there are none
 }
 
-// packChanges partitions writtenKeys. An edit sends only the value of a key that has no note or expiry, which is shorter, and which every
+// packChanges partitions itemWrites. An edit sends only the value of a key that has no note or expiry, which is shorter, and which every
 // release understands. Any other action sends its values as entries, so all its written keys are items.
 func (t *TableChange) packChanges() (packedChanges, error) {
 	isEdit := t.action == fsm.ActionEdit
 	sendsValueOnly := func(change fsm.Change) bool { return isEdit && change.Items == nil }
-	values, deletes, err := t.plan.node.packChanges(filter(t.writtenKeys, sendsValueOnly))
+	values, deletes, err := t.plan.node.packChanges(filter(t.itemWrites, sendsValueOnly))
 	if err != nil {
 		return packedChanges{}, err
 	}
@@ -155,7 +155,7 @@ func (t *TableChange) packChanges() (packedChanges, error) {
 		return changes, nil
 	}
 	items, err := t.plan.node.pack(func(yield func(key, value []byte) bool) {
-		for change := range t.writtenKeys {
+		for change := range t.itemWrites {
 			if !sendsValueOnly(change) && !yield(change.Key, change.NewItem().Encode()) {
 				return
 			}

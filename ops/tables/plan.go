@@ -153,9 +153,9 @@ func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
 		action:  fsm.ActionEdit,
 		changes: filter(changes, isEffective),
 	}
-	table.writtenKeys = table.changes
+	table.itemWrites = table.changes
 	if p.Peek(name).Settings.IsCache() {
-		table.writtenKeys = filter(changes, func(change fsm.Change) bool { return change.New != nil || isEffective(change) })
+		table.itemWrites = filter(changes, func(change fsm.Change) bool { return change.New != nil || isEffective(change) })
 	}
 	p.Tables = append(p.Tables, table)
 	return table
@@ -166,14 +166,14 @@ func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
 func (p *Plan) addReplacement(name string, action fsm.Action, after *fsm.Table) *TableChange {
 	before := p.Peek(name)
 	table := &TableChange{
-		Name:        name,
-		Creates:     before == nil,
-		Structural:  true,
-		plan:        p,
-		action:      action,
-		changes:     changesBetween(before, after),
-		writtenKeys: noChanges,
-		after:       after,
+		Name:       name,
+		Creates:    before == nil,
+		Structural: true,
+		plan:       p,
+		action:     action,
+		changes:    changesBetween(before, after),
+		itemWrites: noChanges,
+		after:      after,
 	}
 	p.Tables = append(p.Tables, table)
 	return table

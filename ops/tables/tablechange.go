@@ -11,8 +11,13 @@ import (
 
 // A TableChange is the part of a Plan that concerns one table.
 //
-// A check that decides by what the change does must use Changes or Inspect. Like Plan.Read, they add conditions to the commit, so that
-// the decision still holds then. The other methods, like Plan.Peek, add none.
+// Other writers can get in between a check of the change and its commit, so a check chooses its view by what it decides on:
+//
+//	to decide on                      use                  which
+//	old values, or counts             Changes, Inspect     make the commit fail if those are outdated, like Plan.Read
+//	only what is written              Writes               adds no condition, like Plan.Peek
+//	the answers to lookups            PeekChanges          adds no condition
+//	the answers after an expiry       PeekCoveredChanges   adds no condition
 type TableChange struct {
 	Name string
 
@@ -28,24 +33,25 @@ type TableChange struct {
 	// changes are the entries that differ, as people know them. For the text of a pattern table they are lines.
 	changes iter.Seq[fsm.Change]
 
-	// The commit first carries out action, and then gives the keys in writtenKeys their new items.
+	// The commit first carries out action, and then writes the new items of itemWrites.
 	//
-	//	action                                    takes its entries from   writtenKeys holds
+	//	action                                    takes its entries from   itemWrites holds
 	//	ActionEdit                                nowhere                  all keys that are written
 	//	ActionImport, ActionText, ActionRestore   after                    the items that are written on top, such as notes
 	//	ActionMerge                               merged                   the same
 	//	ActionDrop                                nowhere                  nothing
 	//
 	// For an edit, after may be nil, and After derives it. For any other action, nil means that the table will not exist.
-	action      fsm.Action
-	after       *fsm.Table
-	writtenKeys iter.Seq[fsm.Change]
-	merged      *packed.Table
+	action     fsm.Action
+	after      *fsm.Table
+	itemWrites iter.Seq[fsm.Change]
+	merged     *packed.Table
 
-	// isBlind is true for the write of one bare value that does not depend on the key's item.
+	// isBlind is true for a write of one value that says nothing about its note or expiry. It is sent without a condition on the key,
+	// so concurrent writers of that key do not conflict.
 	isBlind bool
 
-	limits *importLimits // nil unless the change is subject to the limits of an import
+	limits *importLimits // nil unless isImport
 }
 
 // After returns the table as it will be after the change, or nil if it will not exist. The caller must not use the result once the
@@ -55,7 +61,7 @@ func (t *TableChange) After() *fsm.Table {
 		return t.after
 	}
 	editor := t.plan.Peek(t.Name).EditItems()
-	for change := range t.writtenKeys {
+	for change := range t.itemWrites {
 		editor.Set(change.Key, change.NewItem())
 	}
 	return editor.Table()
@@ -91,8 +97,14 @@ func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
 func (t *TableChange) PeekCoveredChanges() iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for change := range t.changes {
+			if !change.NewItem().IsTemporary() {
+				continue
+			}
 			covered := fsm.Change{Key: change.Key, Old: change.OldItem().Permanent.Value, New: change.NewItem().Permanent.Value}
-			if change.NewItem().IsTemporary() && !covered.IsEmpty() && !yield(covered) {
+			if covered.IsEmpty() {
+				continue
+			}
+			if !yield(covered) {
 				return
 			}
 		}
@@ -114,10 +126,15 @@ func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 
 // KeepsPermanentValues reports whether the change concerns only notes and temporary values that an import or a sync leaves in place.
 func (t *TableChange) KeepsPermanentValues() bool {
-	if t.Structural || t.limits != nil {
+	if t.Structural || t.isImport() {
 		return false
 	}
 	return !hasAny(filter(t.changes, changesPermanentValue)) && !hasAny(filter(t.changes, altersCopiedValue))
+}
+
+// isImport reports whether the change gives the table its whole content, as an import, a sync, an apply and a restore do.
+func (t *TableChange) isImport() bool {
+	return t.limits != nil
 }
 
 func changesPermanentValue(change fsm.Change) bool {
@@ -131,7 +148,7 @@ func (t *TableChange) changesAnything() bool {
 
 // needsCommit reports whether the commit has anything to do for the table.
 func (t *TableChange) needsCommit() bool {
-	return t.action != fsm.ActionEdit || hasAny(t.writtenKeys)
+	return t.action != fsm.ActionEdit || hasAny(t.itemWrites)
 }
 
 // newRules returns the table after the change if that has other rules to compile, and otherwise nil.

@@ -76,7 +76,7 @@ func (op *UndoChange) plan(p *Plan) error {
 		if err != nil {
 			return err
 		}
-		parts[i].reverted = outcome.Entries
+		parts[i].entriesToUndo = outcome.Entries
 		undone.add(outcome)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
@@ -90,7 +90,8 @@ func (op *UndoChange) plan(p *Plan) error {
 // puts back its previous version with its settings, or reverted, which keeps what has changed since.
 func (op *UndoChange) planParts(p *Plan, parts []tablePart, entries int) error {
 	if len(parts) > 1 {
-		// One edit of several tables can neither be larger than MaxEdits nor change a table as a whole.
+		// Restoring is preferred if the change is too large for an edit of several tables, or concerns a table as a whole. Where that is
+		// impossible, only an apply or an undo is reverted at any size.
 		isTooLarge := entries > MaxEdits
 		if (isTooLarge || slices.ContainsFunc(parts, tablePart.isStructural)) && op.canRestore(parts...) {
 			for _, part := range parts {
@@ -182,8 +183,8 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 		return incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
 	}
 	for _, part := range parts {
-		if part.evicted != nil {
-			return part.evicted
+		if part.evictedErr != nil {
+			return part.evictedErr
 		}
 	}
 	// Independent single writes can be replicated in the same log entry.
@@ -198,7 +199,7 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 	outcome := Undone{Tables: []string{part.name}}
 	changed := 0
-	for change := range part.visibleChanges() {
+	for change := range part.previewChanges() {
 		if err := op.Guard.Key(part.name, change.Key); err != nil {
 			return Undone{}, err
 		}

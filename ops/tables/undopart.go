@@ -18,10 +18,10 @@ type tablePart struct {
 	after   *fsm.Table   // the table just after the log entry; only set if isWhole
 	current *fsm.Table   // nil if the table does not exist now
 
-	// evicted is not nil if the history no longer shows what after should be.
-	evicted error
+	// evictedErr is not nil if the history no longer shows what after should be.
+	evictedErr error
 
-	reverted int // the number of entries that the undo changes; known once the part is checked
+	entriesToUndo int // known once the part is checked
 }
 
 // findPart returns what the log entry at index has done to a table. ok is false if it has not
@@ -43,7 +43,7 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 		after, known := history.At(state, name, index)
 		part.after = after
 		if !known {
-			part.evicted = part.resultEvictedError(completeAfter)
+			part.evictedErr = part.resultEvictedError(completeAfter)
 		}
 	}
 	return part, true
@@ -118,7 +118,7 @@ func (part tablePart) isUntouchedSince() bool {
 // isCheaperToRestore reports whether putting the previous version back costs less than reverting the entries, which would hold two more
 // copies of most of the table in memory. A cache is never restored, because it would lose its write order.
 func (part tablePart) isCheaperToRestore() bool {
-	if part.before() == nil || part.current == nil || part.reverted <= part.before().Len()/2 {
+	if part.before() == nil || part.current == nil || part.entriesToUndo <= part.before().Len()/2 {
 		return false
 	}
 	return part.current.Settings == part.before().Settings && !part.current.Settings.IsCache()
@@ -141,8 +141,8 @@ func (part tablePart) changes() iter.Seq[fsm.Change] {
 	}
 }
 
-// visibleChanges is changes with the lines of a pattern table compared as a preview shows them.
-func (part tablePart) visibleChanges() iter.Seq[fsm.Change] {
+// previewChanges is changes with the lines of a pattern table compared as a preview shows them.
+func (part tablePart) previewChanges() iter.Seq[fsm.Change] {
 	if part.isWhole() {
 		return changesBetween(part.before(), part.after)
 	}
@@ -185,7 +185,7 @@ func (part tablePart) planStructuralRevert(plan *Plan) {
 	changesOnlyRules := part.current != nil && part.current.Type == reverted.Type && dict.IsPattern(reverted.Type)
 	if changesOnlyRules {
 		table := plan.addReplacement(part.name, fsm.ActionText, reverted)
-		table.writtenKeys = fsm.DiffMetadata(part.current, reverted)
+		table.itemWrites = fsm.DiffMetadata(part.current, reverted)
 		plan.dependOnText(part.name)
 		return
 	}
