@@ -23,11 +23,22 @@ func isExcused(status string, took, serverWaits time.Duration) bool {
 	return testkit.Size(status == retry && took >= serverWaits, false)
 }
 
-// steadily looks an alias up.
-func steadily(c *client) error {
+// A steadyClient looks an alias up while agents restart.
+type steadyClient struct {
+	*client
+
+	// lastServed is a time before the current outage began. A front end waits only once in an outage, and then answers RETRY at once.
+	lastServed time.Time
+}
+
+func (c *steadyClient) lookUpAlias() error {
 	began := time.Now()
 	status, value, err := c.lookup("raft:virtual", "alias@alias.test")
-	if err == nil && (status == ok && value == "box@relay.test" || isExcused(status, time.Since(began), agentWait)) {
+	switch {
+	case err == nil && status == ok && value == "box@relay.test":
+		c.lastServed = began
+		return nil
+	case err == nil && isExcused(status, time.Since(c.lastServed), agentWait):
 		return nil
 	}
 	return fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
@@ -105,12 +116,12 @@ func TestRestart_Rolling(t *testing.T) {
 	defer work.Wait()
 	defer stop.Store(true)
 	for range 4 {
+		c := &steadyClient{client: p.client("proxymap"), lastServed: time.Now()}
 		work.Go(func() {
-			c := p.client("proxymap")
 			defer c.close()
 			for ; !stop.Load(); time.Sleep(pace) {
 				began := time.Now()
-				if err := steadily(c); err != nil {
+				if err := c.lookUpAlias(); err != nil {
 					t.Error(err)
 					return
 				}
