@@ -31,17 +31,18 @@ type steadyClient struct {
 	lastServed time.Time
 }
 
-func (c *steadyClient) lookUpAlias() error {
+// lookUpAlias reports whether the alias was served. It returns an error for every other answer that is not excused.
+func (c *steadyClient) lookUpAlias() (bool, error) {
 	began := time.Now()
 	status, value, err := c.lookup("raft:virtual", "alias@alias.test")
 	switch {
 	case err == nil && status == ok && value == "box@relay.test":
 		c.lastServed = began
-		return nil
+		return true, nil
 	case err == nil && isExcused(status, time.Since(c.lastServed), agentWait):
-		return nil
+		return false, nil
 	}
-	return fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
+	return false, fmt.Errorf("lookup: status %s, value %q, %v", status, value, err)
 }
 
 // TestRestart_UnderTraffic ensures that among the lookups of 50 clients the agent and the front end can be killed, stopped
@@ -121,11 +122,14 @@ func TestRestart_Rolling(t *testing.T) {
 			defer c.close()
 			for ; !stop.Load(); time.Sleep(pace) {
 				began := time.Now()
-				if err := c.lookUpAlias(); err != nil {
+				isServed, err := c.lookUpAlias()
+				if err != nil {
 					t.Error(err)
 					return
 				}
-				lookups.Add(1)
+				if isServed {
+					lookups.Add(1)
+				}
 				if took := int64(time.Since(began)); took > worst.Load() {
 					worst.Store(took)
 				}
@@ -166,12 +170,12 @@ func TestRestart_Rolling(t *testing.T) {
 		})
 	}
 	for i, n := range nodes {
-		from := lookups.Load()
 		turns[i].Add(1)
 		n.end(syscall.SIGTERM)
 		n.start()
 		n.ready(3)
 		turns[i].Add(1)
+		from := lookups.Load()
 		within(t, 15*time.Second, "lookups after the restart", func() error {
 			if got := lookups.Load() - from; got < 500 {
 				return fmt.Errorf("%d", got)
