@@ -31,6 +31,9 @@ type TableChange struct {
 	plan *Plan
 
 	// changes are the entries that differ, as people know them. For the text of a pattern table they are lines.
+	//
+	// Invariant: changes describes the whole effect of action and itemWrites together. Checks and previews read only the former, and the
+	// commit sends only the latter.
 	changes iter.Seq[fsm.Change]
 
 	// The commit first carries out action, and then writes the new items of itemWrites.
@@ -47,8 +50,8 @@ type TableChange struct {
 	itemWrites iter.Seq[fsm.Change]
 	merged     *packed.Table
 
-	// isBlind is true for a write of one value that says nothing about its note or expiry. It is sent without a condition on the key,
-	// so concurrent writers of that key do not conflict.
+	// isBlind is true for a write of one value that says nothing about its note or expiry. Unless a check reads the key, it is sent
+	// without a condition, so concurrent writers of that key do not conflict.
 	isBlind bool
 
 	limits *importLimits // nil unless isImport
@@ -132,7 +135,7 @@ func (t *TableChange) KeepsPermanentValues() bool {
 	return !hasAny(filter(t.changes, changesPermanentValue)) && !hasAny(filter(t.changes, altersCopiedValue))
 }
 
-// isImport reports whether the change gives the table its whole content, as an import, a sync, an apply and a restore do.
+// isImport reports whether the change is subject to the limits of an import, as a sync, an apply and a restore also are.
 func (t *TableChange) isImport() bool {
 	return t.limits != nil
 }
@@ -153,7 +156,10 @@ func (t *TableChange) needsCommit() bool {
 
 // newRules returns the table after the change if that has other rules to compile, and otherwise nil.
 func (t *TableChange) newRules() *fsm.Table {
-	if t.action == fsm.ActionEdit || t.after == nil || !dict.IsPattern(t.after.Type) || t.plan.command != nil {
+	if t.plan.command != nil {
+		return nil // A rename or a change of settings keeps the rules.
+	}
+	if t.action == fsm.ActionEdit || t.after == nil || !dict.IsPattern(t.after.Type) {
 		return nil
 	}
 	return t.after

@@ -18,7 +18,7 @@ type tablePart struct {
 	after   *fsm.Table   // the table just after the log entry; only set if isWhole
 	current *fsm.Table   // nil if the table does not exist now
 
-	// evictedErr is not nil if the history no longer shows what after should be.
+	// evictedErr is not nil if the history no longer shows what after should be. Such a part is refused before it is planned.
 	evictedErr error
 
 	entriesToUndo int // known once the part is checked
@@ -151,7 +151,7 @@ func (part tablePart) previewChanges() iter.Seq[fsm.Change] {
 
 // planRestore adds the change that puts the previous version of the table back.
 func (part tablePart) planRestore(plan *Plan) {
-	plan.Forced = true
+	plan.Forced = true // The limits have accepted this content before.
 	plan.addReplacement(part.name, fsm.ActionRestore, part.before())
 	plan.dependOnWholeTable(part.name)
 }
@@ -173,7 +173,7 @@ func (part tablePart) planRevert(plan *Plan) {
 
 // planStructuralRevert is planRevert for a part that cannot be reverted entry by entry.
 func (part tablePart) planStructuralRevert(plan *Plan) {
-	plan.Forced = true
+	plan.Forced = true // The limits have accepted this content before.
 	if part.before() == nil {
 		// The change has created the table.
 		plan.addReplacement(part.name, fsm.ActionDrop, nil)
@@ -213,6 +213,11 @@ func (part tablePart) reverts(now time.Time) iter.Seq[fsm.Change] {
 }
 
 // revertedTable returns the table before a structural change, with the notes and temporary values that were written since.
+//
+//	since the change, a key has got    its permanent value and note come from    its temporary value comes from
+//	nothing                            before the change                         before the change
+//	only another temporary value       before the change                         now
+//	another note, or a single rule     now                                       now
 func (part tablePart) revertedTable(now time.Time) *fsm.Table {
 	editor := restoredOver(part.current, part.before(), now).EditItems()
 	for later := range fsm.DiffMetadata(part.after, part.current) {
