@@ -67,7 +67,8 @@ func (r *raftNode) watchLeader(port *peer.Port) {
 			continue
 		}
 
-		// Hold fails if it cannot connect. Otherwise it blocks until the connection or the leadership ends.
+		// Hold fails if it cannot connect. Otherwise it blocks until the connection ends, which is the first sign. That includes the end of
+		// the leadership, at which this node closes the connection itself: the other two signs must still follow.
 		err := port.Hold(leadership, leader.address)
 		if err == nil {
 			suspect = leader
@@ -114,33 +115,37 @@ func (r *raftNode) electSuccessor(exitedLeader string, exitedTerm uint64) {
 	if votersAhead < 0 {
 		return // This node is not a voter.
 	}
-	startAt := time.Now().Add(time.Duration(votersAhead) * electionTurn)
-	awaitedTerm := exitedTerm // the newest term whose candidate has been given a turn
+	startAt := afterTurns(votersAhead)
+	seenTerm := exitedTerm
 
 	for {
 		// Raft shows the term of a candidate only when it is on disk. A slow voter would otherwise miss an election, and depose its winner.
 		r.awaitMainLoop(r.ctx)
-		term := r.CurrentTerm()
-		switch {
-		case r.ctx.Err() != nil || r.State() != raft.Follower:
+		if r.ctx.Err() != nil || r.State() != raft.Follower {
 			return // The node ends, or raft's own timeout has started an election.
-		case term != exitedTerm && r.leaderID() != "":
-			// A later term has a leader, which watchLeader must now watch. It may be the previous leader, after a quick restart.
-			return
-		case term != awaitedTerm:
-			// Another voter has started an election. It gets a whole turn, even if it is late.
-			awaitedTerm = term
-			if time.Until(startAt) < electionTurn {
-				startAt = time.Now().Add(electionTurn)
-			}
-		case time.Now().Before(startAt):
-			r.backOff(r.ctx)
-		default:
+		}
+		term := r.CurrentTerm()
+		if term != exitedTerm && r.leaderID() != "" {
+			return // A later term has a leader. It may be the previous one, after a quick restart.
+		}
+		if term != seenTerm {
+			// Another voter has started an election. Its turn and the remaining ones count from now, so they stay apart if it is late.
+			seenTerm = term
+			startAt = afterTurns(max(1, votersAhead))
+			votersAhead--
+		}
+		if !time.Now().Before(startAt) {
 			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(exitedLeader))
 			r.startElection()
 			return
 		}
+		r.backOff(r.ctx)
 	}
+}
+
+// afterTurns returns the time at which this many turns end, if the first one begins now.
+func afterTurns(turns int) time.Time {
+	return time.Now().Add(time.Duration(turns) * electionTurn)
 }
 
 // startElection makes this node a candidate at once. It sends its own raft the request that a leader uses to transfer its

@@ -86,6 +86,35 @@ func TestLeaderExit_OneTurnEach(t *testing.T) {
 	})
 }
 
+// TestLeaderExit_LateCandidate ensures that the turns of the other voters stay apart if the first one asks for their votes late.
+func TestLeaderExit_LateCandidate(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 5, voters: 5}, func(w *world) {
+		disks := w.foundWithFaultyTerms()
+		w.settle()
+		leader := w.leader()
+		voters := w.followers()
+		w.dropLargePackets(voters[0])
+		w.writeLargeValue(leader)
+
+		w.heal()
+		w.drop("the leader's entries, and all that the second voter sends to later ones", func(p simnet.Packet) bool {
+			isToLaterVoter := isBetween(p, voters[1], voters[2]) || isBetween(p, voters[1], voters[3])
+			return isToLaterVoter || p.From.Addr() == leader.ip && p.Size > 0
+		})
+		disks[voters[0].name].Slow(time.Hour)
+		w.kill(leader)
+		w.run(300 * time.Millisecond)
+		disks[voters[0].name].Heal()
+
+		// The second voter's turn lasts from 0.7 to 1.1 s.
+		w.run(700 * time.Millisecond)
+		if second, third := voters[1].node.Status().State, voters[2].node.Status().State; second != "candidate" || third != "follower" {
+			w.t.Errorf("the second voter is a %s and the third a %s, want a candidate and a follower", second, third)
+		}
+	})
+}
+
 // TestLeaderExit_SplitVote ensures that raft's own timeout ends an early election in which each voter has voted for itself.
 func TestLeaderExit_SplitVote(t *testing.T) {
 	t.Parallel()
@@ -127,15 +156,21 @@ func TestLeaderExit_AfterTransfer(t *testing.T) {
 func TestLeaderExit_SlowVoter(t *testing.T) {
 	t.Parallel()
 	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
-		disks := map[string]*testkit.Disk{}
-		w.found(withLongHeartbeat, func(cfg *cluster.Config) {
-			disks[cfg.Name] = &testkit.Disk{}
-			cfg.TermFault = disks[cfg.Name].Fault
-		})
+		disks := w.foundWithFaultyTerms()
 		w.settle()
 		disks[w.followers()[0].name].Slow(time.Second)
 		w.wantOneElectionFor(w.followers()[1])
 	})
+}
+
+// foundWithFaultyTerms is found with a long heartbeat, and with disks on which a test can delay terms and votes. It returns them by node name.
+func (w *world) foundWithFaultyTerms() map[string]*testkit.Disk {
+	disks := map[string]*testkit.Disk{}
+	w.found(withLongHeartbeat, func(cfg *cluster.Config) {
+		disks[cfg.Name] = &testkit.Disk{}
+		cfg.TermFault = disks[cfg.Name].Fault
+	})
+	return disks
 }
 
 // wantOneElectionFor has the leader hand over to next and exit at once. It fails the test if another election follows.
