@@ -92,6 +92,7 @@ type agent struct {
 	instance      proxy.Instance  // the last answer of postconf(1)
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
+	stopBoard     func() // set by serve
 
 	serviceReadyCh chan struct{}     // closed once service is set
 	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result

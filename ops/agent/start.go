@@ -86,7 +86,7 @@ func (a *agent) open(ctx context.Context) error {
 
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
-	a.jobs = append(a.jobs, a.board.Run, a.service.PublishProfile, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
@@ -150,8 +150,12 @@ func (a *agent) openProxymap(ctx context.Context) error {
 	return nil
 }
 
-// serve starts all tasks of an open agent. They end with ctx.
+// serve starts all tasks of an open agent. They end with ctx, except for the board.
 func (a *agent) serve(ctx context.Context) {
+	boardCtx, stopBoard := context.WithCancel(context.WithoutCancel(ctx))
+	a.stopBoard = stopBoard
+	a.tasks.Go(func() { a.board.Run(boardCtx) })
+
 	for _, job := range a.jobs {
 		a.tasks.Go(func() { job(ctx) })
 	}

@@ -70,6 +70,8 @@ func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	if err := withTimeout(apiDrainTimeout, a.apiServer.Shutdown); err != nil {
 		a.log.Warn("API requests were interrupted", "err", err)
 	}
+	// Soon after a start, the changes in progress still wait for the board's first exchange.
+	a.stopBoard()
 	withTimeout(monitorDrainTimeout, a.monitor.Shutdown)
 
 	if leave {
