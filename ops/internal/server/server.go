@@ -179,12 +179,21 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.gate.StopStreams()
 
 	// Operators go first, because a silent remote connection could use up all the time.
-	localErr := s.local.Shutdown(ctx)
-	remoteErr := s.remote.Shutdown(ctx)
+	localErr := drain(ctx, s.local)
+	remoteErr := drain(ctx, s.remote)
 	if err := errors.Join(localErr, remoteErr); err != nil {
 		s.local.Close()
 		s.remote.Close()
 		return fmt.Errorf("finish the requests in progress: %w", err)
 	}
 	return nil
+}
+
+// drain is server.Shutdown, but fails only if requests are still in progress when ctx ends. Shutdown looks at ever longer intervals,
+// so it misses those that end shortly before that. A second call looks once more.
+func drain(ctx context.Context, server *http.Server) error {
+	if err := server.Shutdown(ctx); ctx.Err() == nil {
+		return err
+	}
+	return server.Shutdown(ctx)
 }
