@@ -80,6 +80,17 @@ func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
 	return imported
 }
 
+// mergeBytes estimates the memory that withPermanentValues takes for a merge. Other imports use the loaded entries as they are.
+func (op *ImportTable) mergeBytes(before *fsm.Table) int64 {
+	if !op.Options.Merge || before == nil || before.Len() == 0 {
+		return 0
+	}
+	// Each merged entry makes a copy of the leaf that it falls into, which has at most this many entries.
+	const leafEntries = 256
+	copied := min(before.Len(), op.loaded.Len()*leafEntries)
+	return before.Size()/int64(before.Len())*int64(copied) + op.loaded.Bytes()
+}
+
 // adjustNotes carries the notes of a cidr table over to its new text, or removes those that a complete file no longer has.
 func (op *ImportTable) adjustNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
 	if before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before) {
