@@ -59,9 +59,14 @@ func TestContainers(t *testing.T) {
 		if lost := slices.IndexFunc(l.answered, func(w answered) bool { return !have[w.key] }); lost >= 0 {
 			t.Errorf("%s has lost %v", n.name, l.answered[lost])
 		}
-		if members, err := admin.Members(t.Context()); err != nil || len(members) != 5 {
-			t.Errorf("members of %s: %v, %v", n.name, members, err)
-		}
+		// A removed node is listed for as long as this node's gossip has not noticed its end.
+		testkit.Eventually(t, n.name+" lists five members", func() error {
+			members, err := admin.Members(t.Context())
+			if err == nil && len(members) != 5 {
+				return fmt.Errorf("it lists %v", members)
+			}
+			return err
+		})
 	}
 	t.Logf("%d containers; %d writes were answered; %d lookups found their key, %d got RETRY", f.started, len(l.answered),
 		l.found.Load(), l.deferred.Load())
