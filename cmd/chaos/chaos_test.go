@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	shortRun        = 15 * time.Second
+	shortRun        = 10 * time.Second
 	shortSeed       = 1
 	formTimeout     = 60 * time.Second
 	wholeCheckEvery = 5 // number of steps between two comparisons of all tables
@@ -92,11 +92,7 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	if err != nil {
 		t.Fatalf("no cluster forms: %v; logs: %s", err, logs)
 	}
-	end := set.duration
-	if set.duration > shortRun {
-		end += rec.now() // The build with clock faults can take minutes, which would leave no time for any fault.
-	}
-	counts := run(ctx, l, newPlan(set.seed, faults), end)
+	counts := run(ctx, l, newPlan(set.seed, faults), set.duration)
 	violations, steps := rec.report()
 	for _, v := range violations {
 		t.Error(v)
@@ -106,6 +102,9 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	}
 	if len(violations) > 0 {
 		t.Logf("seed %d, the steps were:\n%s", set.seed, strings.Join(steps, "\n"))
+	}
+	if rec.faults.Load() == 0 && !t.Failed() {
+		t.Error("no fault was injected")
 	}
 	if l.expiries.checked == 0 && set.duration > shortRun && counts["clocks"] == 0 && !t.Failed() {
 		t.Error("no temporary entry was seen to end")
@@ -132,9 +131,9 @@ func listCounts(faults []fault, counts map[string]int) (lines string) {
 	return lines
 }
 
-// run runs the load and the steps of the plan. It returns at the time end of the record, or when an invariant was violated.
+// run runs the load and the steps of the plan. It returns after duration, or when an invariant was violated.
 // counts says how often each fault came, by name.
-func run(ctx context.Context, l *load, p *plan, end time.Duration) (counts map[string]int) {
+func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts map[string]int) {
 	counts = map[string]int{}
 	rec := l.s.record
 	working, stop := context.WithCancel(ctx)
@@ -143,6 +142,7 @@ func run(ctx context.Context, l *load, p *plan, end time.Duration) (counts map[s
 	defer workers.Wait()
 	defer stop()
 	l.healed(ctx, true)
+	end := rec.now() + duration // On a busy machine, the preparations could otherwise leave no time for any fault.
 	for i := 1; ctx.Err() == nil && rec.now() < end; i++ {
 		s := p.next()
 		if !sleep(ctx, s.calm) {

@@ -41,7 +41,7 @@
 //
 //	make chaos DURATION=1h SEED=7
 //
-// The closing lines say how often each fault came. A run of 15 s without clock faults and lasting faults is part of the normal
+// The closing lines say how often each fault came. A run of 10 s without clock faults and lasting faults is part of the normal
 // tests. A violation ends the run. The test then prints the invariant, the latest operations on the key, the seed and all steps,
 // and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
 //
