@@ -2,6 +2,7 @@ package apiv1
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -50,7 +51,9 @@ func checkSite(r *gate.Request) (api.Review, error) {
 	return r.Session.Check(r.Context(), r.URL.Query()["table"])
 }
 
-// writeChangeReply answers a change that has no result of its own.
+// writeChangeReply answers a change that has no result of its own. It gives the index of the change itself, if there is one, because
+// scripts pass that to undo.
 func writeChangeReply(r *gate.Request, result service.Result) {
-	writeJSON(r, api.ChangeReply{Changed: result.Changed, Review: result.Review})
+	index := cmp.Or(result.Index, r.Session.AppliedIndex())
+	writeJSONAt(r, index, api.ChangeReply{Changed: result.Changed, Review: result.Review})
 }
