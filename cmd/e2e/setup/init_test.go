@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -114,7 +115,17 @@ func TestInit_Cluster(t *testing.T) {
 		t.Errorf("no warning of two voters: %q", result.Err)
 	}
 	second.startAgent()
+	// An interrupted init leaves a node that is already a member, but not yet a voter.
+	testkit.Eventually(t, "mx2 has joined", func() error {
+		if status := second.Run("status", "--json"); !strings.Contains(status.Out, `"ready": true`) {
+			return errors.New(status.Out + status.Err)
+		}
+		return nil
+	})
 	joined := second.mustInit(invitation, "--join", "-")
+	if !strings.Contains(joined.Out, "The voters are: mx1 mx2") {
+		t.Errorf("init has returned before the node could vote: %q", joined.Out)
+	}
 	if got := second.OK("get", "--local", "virtual", "info@example.com"); got != "alice@example.com\n" {
 		t.Errorf("init has returned before the node caught up: %q", got)
 	}

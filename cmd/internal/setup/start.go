@@ -23,7 +23,6 @@ const (
 // for the duration of patience. Without a service, it waits for an agent that is already running.
 func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error) {
 	began := time.Now()
-	wasMember := p.node.isMember()
 	wasRunning := p.node.isRunning(ctx)
 	if err := p.startAgent(ctx); err != nil {
 		return Result{}, err
@@ -35,11 +34,10 @@ func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error
 	if err := p.checkCluster(ctx); err != nil {
 		return Result{}, err
 	}
-	if !wasMember {
-		// A node that remains a non-voter has joined all the same, and its status has a warning.
-		if promoted, err := p.wait(ctx, promotionTime, p.hasFinalRole); err == nil {
-			status = promoted
-		}
+	// A member waits too, because an interrupted init may have started it a moment ago. A node that remains a non-voter has joined all
+	// the same, and its status has a warning.
+	if promoted, err := p.wait(ctx, promotionTime, p.hasFinalRole); err == nil {
+		status = promoted
 	}
 	if err := p.endBootstrap(ctx, patience); err != nil {
 		return Result{}, err
