@@ -99,11 +99,12 @@ func (o *ownSource) recordRead(took time.Duration, notices []string) {
 	o.readTimes = o.readTimes[max(0, len(o.readTimes)-readTimesKept):]
 }
 
-// readCost returns how long a read takes when nothing delays it, or 0 before the first.
+// readCost returns how long a read takes when nothing delays it, or 0 until that is known. The first read of a cold server
+// must not delay new mailboxes for a minute.
 func (o *ownSource) readCost() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.readTimes) == 0 {
+	if len(o.readTimes) < readTimesKept {
 		return 0
 	}
 	return slices.Min(o.readTimes)
