@@ -63,7 +63,9 @@ func TestSource_SQLComparison(t *testing.T) {
 			const query = "query = SELECT r.host FROM relay r WHERE r.domain = '%s' ORDER BY priority\n"
 			const dump = "dump_query = SELECT domain, host FROM relay "
 			ordered := file("ordered", query+dump+"ORDER BY priority")
-			shuffled := file("shuffled", dump+"ORDER BY "+c.random)
+			// A slow machine leaves time for only one reading to confirm an order, so the same one must not come twice by chance.
+			const manyHosts = "dump_query = SELECT a.domain, CONCAT(a.host, b.host, c.host) FROM relay a, relay b, relay c "
+			shuffled := file("shuffled", manyHosts+"ORDER BY "+c.random)
 			n := clitest.StartAgent(t, "--source", "ordered="+ordered+" shuffled="+shuffled, "--source-interval", "1h")
 
 			n.Finds("ordered", "a.example", "primary,backup")
@@ -72,7 +74,7 @@ func TestSource_SQLComparison(t *testing.T) {
 			if got, want := n.OK("get", "ordered", "a.example"), postmapQuery(t, site, "a.example", ordered); got != want {
 				t.Errorf("after a swap: %q, and %q in Postfix", got, want)
 			}
-			n.Finds("shuffled", "b.example", "b")
+			n.OK("source", "sync", "shuffled")
 			for range 6 {
 				clitest.Has(t, n.OK("source", "sync", "shuffled"), "0 changed")
 			}
