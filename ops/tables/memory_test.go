@@ -1,46 +1,141 @@
 package tables_test
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
-	"postraft/dict/budget"
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/tables"
 )
 
-// TestImport_MergeNeedsRoom ensures that a merge is refused if the part of the table that it copies does not fit the memory budget.
-func TestImport_MergeNeedsRoom(t *testing.T) {
+// warns returns an error if no warning of a node has this text.
+func warns(n *clustertest.Node, text string) error {
+	if !slices.ContainsFunc(on(n).Status().Warnings, func(w string) bool { return strings.Contains(w, text) }) {
+		return fmt.Errorf("%s warns of %q", n.Config.Name, on(n).Status().Warnings)
+	}
+	return nil
+}
+
+// TestNode_TableLimit ensures that the least limit of all voters counts on each node: what makes the tables grow beyond it is an
+// ErrRetry that says so, everything else works, and the status warns from 80 % on.
+func TestNode_TableLimit(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		const entries = 4000 // of 1 kB
-		n := newCluster(t, 1).Nodes[0]
-		if _, err := importInto(t.Context(), on(n), "t", tables.ImportOptions{}, generation(entries, strings.Repeat("v", 1000))); err != nil {
-			t.Fatal(err)
-		}
-		oneMegabyte := budget.New(budget.Config{Limit: 1 << 20, InUse: func() int64 { return 0 }})
-		mergeEvery := func(nth int) error {
-			limited := on(n)
-			limited.Memory = oneMegabyte.NewReservation("")
-			defer limited.Memory.Release()
-			_, err := importInto(t.Context(), limited, "t", tables.ImportOptions{Merge: true}, numbered(entries, func(i int) string {
-				if i%nth != 0 {
-					return ""
-				}
-				return "merged"
-			}))
+		const mb = 1 << 20
+		limits := []int64{0, 1 << 40, 4 * mb}
+		c := newWith(t, 3, func(cfg *cluster.Config) { cfg.MaxTableBytes, limits = limits[0], limits[1:] })
+		n, ctx := c.Nodes[0], patient(t)
+		value := func(letter string, size int) string { return strings.Repeat(letter, size) }
+		load := func(table string, entries int, value string, merge bool) error {
+			_, err := importInto(ctx, on(n), table, tables.ImportOptions{Merge: merge}, generation(entries, value))
 			return err
 		}
+		accepted := func(what string, err error) {
+			t.Helper()
+			if err != nil {
+				t.Errorf("%s: %v", what, err)
+			}
+		}
+		refused := func(what string, err error) {
+			t.Helper()
+			if !errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "max_table_bytes on n3 is") {
+				t.Errorf("%s: %v", what, err)
+			}
+		}
+		put := func(i int, value string) error {
+			return n.TryPut("t", fmt.Sprintf("user%06d@example.com", i), value, testkit.Patience)
+		}
 
-		before := n.Status().Tables[0].Digest
-		if err := mergeEvery(4); !errors.Is(err, budget.ErrExhausted) {
-			t.Errorf("a merge that copies the whole table: %v, want %v", err, budget.ErrExhausted)
+		accepted("import of 3 MB", load("t", 300, value("a", 10_000), false))
+		if warns(n, "max_table_bytes") == nil {
+			t.Errorf("warned at 3 of 4 MB: %q", on(n).Status().Warnings)
 		}
-		if n.Status().Tables[0].Digest != before {
-			t.Error("the refused merge has changed the table")
+		refused("import of 5 MB", load("t", 500, value("b", 10_000), false))
+		refused("import of 2 MB into another table", load("other", 200, value("b", 10_000), false))
+		refused("merge of 3 MB into the table", load("t", 290, value("a", 20_000), true))
+		accepted("import of 3.5 MB", load("t", 350, value("c", 10_000), false))
+		for _, n := range c.Nodes {
+			c.Eventually("a warning at 3.5 of 4 MB", func() error { return warns(n, "max_table_bytes on n3 is 4.0 MB") })
 		}
-		if err := mergeEvery(entries / 2); err != nil {
-			t.Errorf("a merge of two entries: %v", err)
+
+		// Now the tables are larger than what one node allows.
+		c.Nodes[2].Kill()
+		c.Nodes[2].Config.MaxTableBytes = mb
+		c.Nodes[2].Start()
+		c.Eventually("the others know the new limit", func() error { return warns(n, " is 1.0 MB") })
+		refused("a longer value", put(1, value("d", 20_000)))
+		refused("a new entry", put(1000, "e"))
+		refused("a new table", alter(ctx, on(n), &fsm.Create{Table: "new", Type: dict.TypeHash}))
+		accepted("a value of the same length", put(2, value("e", 10_000)))
+		accepted("a shorter value", put(2, "f"))
+		_, err := n.Delete(ctx, "t", "user000003@example.com")
+		accepted("a delete", err)
+		accepted("an import that replaces all by as much", load("t", 348, value("g", 10_000), false))
+		accepted("an import that removes a third", load("t", 240, value("g", 10_000), false))
+		accepted("a drop", alter(ctx, on(n), &fsm.Drop{Table: "t"}))
+		accepted("an import into the empty cluster", load("t", 50, value("h", 10_000), false))
+		if warns(n, "max_table_bytes") == nil {
+			t.Errorf("warned at 0.5 of 1 MB: %q", on(n).Status().Warnings)
+		}
+		c.Agree()
+	})
+}
+
+// TestNode_SmallNonvoter ensures that the tables may outgrow what a node without a vote allows: changes continue everywhere, it goes
+// on serving, and every node warns of it.
+func TestNode_SmallNonvoter(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const mb = 1 << 20
+		c := newWith(t, 3, func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, 100*mb })
+		small := c.Add(func(cfg *cluster.Config) { cfg.Voters, cfg.MaxTableBytes = 3, mb })
+		small.WaitReady()
+		entries := generation(200, strings.Repeat("a", 10_000))
+		if _, err := importInto(patient(t), on(c.Nodes[0]), "t", tables.ImportOptions{}, entries); err != nil {
+			t.Fatalf("import of 2 MB: %v", err)
+		}
+		for _, n := range c.Nodes {
+			n.Put("t", "written at "+n.Config.Name, "v")
+		}
+		c.Agree()
+		for _, n := range c.Nodes {
+			small.Want("t", "written at "+n.Config.Name, "v")
+			if err := warns(n, "max_table_bytes on n4 is 1.0 MB"); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+// TestImport_AfterCrashedImport ensures that the chunks of a sender that has crashed do not keep its import from being repeated.
+func TestImport_AfterCrashedImport(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		entries := generation(2000, strings.Repeat("v", 100))
+		content, err := packed.Build(entries)
+		if err != nil {
+			t.Fatal(err)
+		}
+		limit := fsm.SizeOf(dict.TypeHash, content) * 3 / 2
+		node := on(newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = limit }).Leader())
+		part := fsm.StagePart{Table: "t", Type: dict.TypeHash}
+		for block := range content.Drain() {
+			part.Blocks = append(part.Blocks, bytes.Clone(block))
+		}
+		result, err := node.Apply(t.Context(), &fsm.Command{Body: &fsm.StageChunk{ID: fsm.ID{1}, Number: 1, Parts: []fsm.StagePart{part}}})
+		if err != nil || result.Err() != nil {
+			t.Fatal(err, result)
+		}
+
+		_, err = importInto(patient(t), node, "t", tables.ImportOptions{}, entries)
+		if err != nil || len(node.FSM().Stages()) > 0 {
+			t.Errorf("%v, with the stages %v", err, node.FSM().Stages())
 		}
 	})
 }
