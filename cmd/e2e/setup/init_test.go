@@ -115,17 +115,7 @@ func TestInit_Cluster(t *testing.T) {
 		t.Errorf("no warning of two voters: %q", result.Err)
 	}
 	second.startAgent()
-	// An interrupted init leaves a node that is already a member, but not yet a voter.
-	testkit.Eventually(t, "mx2 has joined", func() error {
-		if status := second.Run("status", "--json"); !strings.Contains(status.Out, `"ready": true`) {
-			return errors.New(status.Out + status.Err)
-		}
-		return nil
-	})
 	joined := second.mustInit(invitation, "--join", "-")
-	if !strings.Contains(joined.Out, "The voters are: mx1 mx2") {
-		t.Errorf("init has returned before the node could vote: %q", joined.Out)
-	}
 	if got := second.OK("get", "--local", "virtual", "info@example.com"); got != "alice@example.com\n" {
 		t.Errorf("init has returned before the node caught up: %q", got)
 	}
@@ -148,6 +138,25 @@ func TestInit_Cluster(t *testing.T) {
 		if h.read(h.config)+h.read(h.secret) != before {
 			t.Error("a repeated init has changed the files")
 		}
+	}
+}
+
+// TestInit_ResumedJoin ensures that init waits for the vote of a node that an interrupted init has already made a member.
+func TestInit_ResumedJoin(t *testing.T) {
+	t.Parallel()
+	first, _ := startFirst(t)
+	invitation := first.OK("invite")
+	second := newHost(t, "mx2")
+	second.mustInit(invitation, "--join", "-", "--no-start")
+	second.startAgent()
+	testkit.Eventually(t, "mx2 has joined", func() error {
+		if status := second.Run("status", "--json"); !strings.Contains(status.Out, `"ready": true`) {
+			return errors.New(status.Out + status.Err)
+		}
+		return nil
+	})
+	if joined := second.mustInit(invitation, "--join", "-"); !strings.Contains(joined.Out, "The voters are: mx1 mx2") {
+		t.Errorf("init has returned before the node could vote: %q", joined.Out)
 	}
 }
 
