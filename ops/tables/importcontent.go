@@ -85,10 +85,14 @@ func (op *ImportTable) mergeBytes(before *fsm.Table) int64 {
 	if !op.Options.Merge || before == nil || before.Len() == 0 {
 		return 0
 	}
-	// Each merged entry makes a copy of the leaf that it falls into, which has at most this many entries.
-	const leafEntries = 256
-	copied := min(before.Len(), op.loaded.Len()*leafEntries)
-	return before.Size()/int64(before.Len())*int64(copied) + op.loaded.Bytes()
+	copied := before.Size()
+	if op.loaded.Len() <= before.Len()/8 {
+		// A small merge copies only the leaf that each entry falls into. A leaf has up to this many bytes, or one larger entry.
+		const leafBytes = 2048
+		averageEntry := before.Size() / int64(before.Len())
+		copied = min(copied, int64(op.loaded.Len())*max(leafBytes, averageEntry))
+	}
+	return copied + op.loaded.Bytes()
 }
 
 // adjustNotes carries the notes of a cidr table over to its new text, or removes those that a complete file no longer has.

@@ -39,8 +39,8 @@ func TestImport_MergeNeedsRoom(t *testing.T) {
 		if n.Status().Tables[0].Digest != before {
 			t.Error("the refused merge has changed the table")
 		}
-		if err := mergeEvery(entries / 2); err != nil {
-			t.Errorf("a merge of two entries: %v", err)
+		if err := mergeEvery(40); err != nil {
+			t.Errorf("a merge that copies few leaves: %v", err)
 		}
 	})
 }
