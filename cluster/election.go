@@ -115,32 +115,63 @@ func (r *raftNode) electSuccessor(exitedLeader string, exitedTerm uint64) {
 	if votersAhead < 0 {
 		return // This node is not a voter.
 	}
-	startAt := afterTurns(votersAhead)
-	seenTerm := exitedTerm
-
-	for {
-		// Raft shows the term of a candidate only when it is on disk. A slow voter would otherwise miss an election, and depose its winner.
-		r.awaitMainLoop(r.ctx)
-		if r.ctx.Err() != nil || r.State() != raft.Follower {
-			return // The node ends, or raft's own timeout has started an election.
-		}
-		term := r.CurrentTerm()
-		if term != exitedTerm && r.leaderID() != "" {
-			return // A later term has a leader. It may be the previous one, after a quick restart.
-		}
-		if term != seenTerm {
-			// Another voter has started an election. Its turn and the remaining ones count from now, so they stay apart if it is late.
-			seenTerm = term
-			startAt = afterTurns(max(1, votersAhead))
-			votersAhead--
-		}
-		if !time.Now().Before(startAt) {
-			r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(exitedLeader))
-			r.startElection()
-			return
-		}
+	t := &turn{
+		exitedLeader: exitedLeader,
+		exitedTerm:   exitedTerm,
+		seenTerm:     exitedTerm,
+		votersAhead:  votersAhead,
+		startAt:      afterTurns(votersAhead),
+	}
+	for !r.tryTurn(t) {
 		r.backOff(r.ctx)
 	}
+}
+
+// A turn is this voter's place in an early election.
+type turn struct {
+	exitedLeader string
+	exitedTerm   uint64
+	seenTerm     uint64 // the term of the latest candidate, or exitedTerm before the first
+	votersAhead  int    // the voters before this one that have not been candidates yet
+	startAt      time.Time
+}
+
+// noteCandidate records that another voter has started an election in this term. Its turn and the remaining ones count from now, so they
+// stay apart if it is late.
+func (t *turn) noteCandidate(term uint64) {
+	t.seenTerm = term
+	t.startAt = afterTurns(max(1, t.votersAhead))
+	t.votersAhead = max(0, t.votersAhead-1)
+}
+
+// tryTurn starts an election if this voter's turn has come. It reports whether the turn is over, because it was taken or is not needed.
+//
+// An election is for the term after raft's current one, whichever that is by then. If raft heard of another election between the decision
+// and the start, this voter would depose its winner. So raft gets no requests from other nodes meanwhile.
+func (r *raftNode) tryTurn(t *turn) (isOver bool) {
+	if err := r.transport.forwarding.Acquire(r.ctx); err != nil {
+		return true
+	}
+	defer r.transport.forwarding.Release()
+
+	// Raft may still be storing the term of the last request, and shows it only afterwards.
+	r.awaitMainLoop(r.ctx)
+	if r.ctx.Err() != nil || r.State() != raft.Follower {
+		return true // The node ends, or raft's own timeout has started an election.
+	}
+	term := r.CurrentTerm()
+	if term != t.exitedTerm && r.leaderID() != "" {
+		return true // A later term has a leader. It may be the previous one, after a quick restart.
+	}
+	if term != t.seenTerm {
+		t.noteCandidate(term)
+	}
+	if time.Now().Before(t.startAt) {
+		return false
+	}
+	r.logger.Info("the leader's process has exited; starting an election", "leader", nameOf(t.exitedLeader))
+	r.startElection()
+	return true
 }
 
 // afterTurns returns the time at which this many turns end, if the first one begins now.

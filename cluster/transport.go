@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/logbridge"
+	"postraft/cluster/internal/wait"
 )
 
 // transport is raft's TCP transport. This node can also use it to send requests to its own raft. The workarounds for faults
@@ -20,14 +21,27 @@ type transport struct {
 	turns    chan struct{}                 // has an element for each large message under way; see bulkTurns
 	changing atomic.Pointer[addressChange] // the latest change of an address; nil before the first
 	received atomic.Uint64                 // counts the entries and the bytes of snapshots that have arrived
+
+	// forwarding is held while a request of another node is passed to raft. Any other holder keeps those requests waiting.
+	forwarding wait.Lock
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {
-	return &transport{raft: r, requests: make(chan raft.RPC), turns: make(chan struct{}, bulkTurns),
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: peers.port.RaftStream(), MaxPool: 3, Timeout: 10 * time.Second, Logger: logbridge.RaftTransport(r.logger),
-			MaxRPCsInFlight: maxRPCsInFlight, ServerAddressProvider: peers,
-		})}
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:                peers.port.RaftStream(),
+		MaxPool:               3,
+		Timeout:               10 * time.Second,
+		Logger:                logbridge.RaftTransport(r.logger),
+		MaxRPCsInFlight:       maxRPCsInFlight,
+		ServerAddressProvider: peers,
+	})
+	return &transport{
+		NetworkTransport: network,
+		raft:             r,
+		requests:         make(chan raft.RPC),
+		turns:            make(chan struct{}, bulkTurns),
+		forwarding:       wait.NewLock(),
+	}
 }
 
 // Consumer implements raft.Transport.
@@ -38,7 +52,11 @@ func (t *transport) forwardRequests() {
 	for t.raft.ctx.Err() == nil {
 		select {
 		case r := <-t.NetworkTransport.Consumer():
+			if err := t.forwarding.Acquire(t.raft.ctx); err != nil {
+				return
+			}
 			t.forward(r)
+			t.forwarding.Release()
 		case <-t.raft.ctx.Done():
 		}
 	}

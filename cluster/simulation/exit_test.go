@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -146,7 +147,9 @@ func TestLeaderExit_AfterTransfer(t *testing.T) {
 			simulate(t, site{expect: 3, voters: 3, roundTrip: 100 * time.Millisecond}, func(w *world) {
 				w.found(withLongHeartbeat)
 				w.settle()
-				w.wantOneElectionFor(w.followers()[successor])
+				next := w.followers()[successor]
+				term := w.handOverAndExit(next)
+				w.wantLastingLeader(next, term)
 			})
 		})
 	}
@@ -159,9 +162,45 @@ func TestLeaderExit_SlowVoter(t *testing.T) {
 		disks := w.foundWithFaultyTerms()
 		w.settle()
 		disks[w.followers()[0].name].Slow(time.Second)
-		w.wantOneElectionFor(w.followers()[1])
+		next := w.followers()[1]
+		term := w.handOverAndExit(next)
+		w.wantLastingLeader(next, term)
 	})
 }
+
+// TestLeaderExit_StalledDecision ensures that a voter does not depose the successor if it hears of the handover after it has decided to
+// take its turn. A slow log holds the voter up at that point, as the scheduler of a busy host can.
+func TestLeaderExit_StalledDecision(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		logs := map[string]*testkit.Disk{}
+		w.found(withLongHeartbeat, func(cfg *cluster.Config) {
+			logs[cfg.Name] = &testkit.Disk{}
+			cfg.Logger = slog.New(slowLog{disk: logs[cfg.Name]})
+		})
+		w.settle()
+		voter := w.followers()[0]
+		next := w.followers()[1]
+
+		w.drop("the successor's packets to the voter", func(p simnet.Packet) bool { return isBetween(p, next, voter) })
+		logs[voter.name].Slow(3 * time.Second)
+		term := w.handOverAndExit(next)
+		w.run(100 * time.Millisecond)
+		w.heal()
+		w.wantLastingLeader(next, term)
+	})
+}
+
+// A slowLog is a slog.Handler that waits for a disk at each record. The handlers of package slog would hold a mutex meanwhile, which stops
+// the simulated clock.
+type slowLog struct {
+	disk *testkit.Disk
+}
+
+func (l slowLog) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelInfo }
+func (l slowLog) Handle(context.Context, slog.Record) error        { return l.disk.Fault() }
+func (l slowLog) WithAttrs([]slog.Attr) slog.Handler               { return l }
+func (l slowLog) WithGroup(string) slog.Handler                    { return l }
 
 // foundWithFaultyTerms is found with a long heartbeat, and with disks on which a test can delay terms and votes. It returns them by node name.
 func (w *world) foundWithFaultyTerms() map[string]*testkit.Disk {
@@ -173,8 +212,8 @@ func (w *world) foundWithFaultyTerms() map[string]*testkit.Disk {
 	return disks
 }
 
-// wantOneElectionFor has the leader hand over to next and exit at once. It fails the test if another election follows.
-func (w *world) wantOneElectionFor(next *agent) {
+// handOverAndExit has the leader hand over to next and exit at once. It returns the term that follows the leader's.
+func (w *world) handOverAndExit(next *agent) uint64 {
 	w.t.Helper()
 	leader := w.leader()
 	term := leader.node.Status().Term
@@ -184,9 +223,15 @@ func (w *world) wantOneElectionFor(next *agent) {
 		w.t.Fatal(err)
 	}
 	w.kill(leader)
+	return term + 1
+}
+
+// wantLastingLeader fails the test unless an agent leads in this term after all turns of an early election have passed.
+func (w *world) wantLastingLeader(a *agent, term uint64) {
+	w.t.Helper()
 	w.run(8 * time.Second)
-	if status := next.node.Status(); status.State != "leader" || status.Term != term+1 {
-		w.t.Errorf("%s is a %s in term %d, want the leader of term %d", next, status.State, status.Term, term+1)
+	if status := a.node.Status(); status.State != "leader" || status.Term != term {
+		w.t.Errorf("%s is a %s in term %d, want the leader of term %d", a, status.State, status.Term, term)
 	}
 }
 
