@@ -77,7 +77,6 @@ func TestLeaderExit_OneTurnEach(t *testing.T) {
 		w.writeLargeValue(leader)
 
 		second := w.followers()[1]
-		w.heal()
 		w.drop("the leader's entries", func(p simnet.Packet) bool { return p.From.Addr() == leader.ip && p.Size > 0 })
 		w.kill(leader)
 		w.run(600 * time.Millisecond)
@@ -98,7 +97,6 @@ func TestLeaderExit_LateCandidate(t *testing.T) {
 		w.dropLargePackets(voters[0])
 		w.writeLargeValue(leader)
 
-		w.heal()
 		w.drop("the leader's entries, and all that the second voter sends to later ones", func(p simnet.Packet) bool {
 			isToLaterVoter := isBetween(p, voters[1], voters[2]) || isBetween(p, voters[1], voters[3])
 			return isToLaterVoter || p.From.Addr() == leader.ip && p.Size > 0

@@ -53,7 +53,7 @@ func (w *world) partition(agents ...*agent) {
 	w.applyLinks()
 }
 
-// drop installs a firewall or a faulty link.
+// drop installs a firewall or a faulty link. It replaces the previous one in one step, whereas heal would let held packets through.
 func (w *world) drop(what string, drops func(simnet.Packet) bool) {
 	w.record("drop %s", what)
 	w.links.drops = drops
