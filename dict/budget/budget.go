@@ -28,10 +28,10 @@ var ErrExhausted = errors.New("the memory budget is full")
 
 // Fractions of the limit.
 const (
-	// largestShare is the fraction that one reservation of an owner may reserve.
+	// largestShare is the fraction that one request of an owner may reserve.
 	largestShare = 2
 
-	// othersShare is the fraction that the reservations of an owner may use besides the largest one. Of several large uploads,
+	// othersShare is the fraction that the requests of an owner may use besides the largest one. Of several large uploads,
 	// one therefore succeeds.
 	othersShare = 4
 
@@ -69,6 +69,10 @@ type Budget struct {
 type claim struct {
 	reserved int64 // counts in addition to the heap
 	input    int64 // is a part of the heap
+}
+
+func (c claim) plus(more claim) claim {
+	return claim{reserved: c.reserved + more.reserved, input: c.input + more.input}
 }
 
 // A Refusal describes work that a Budget has refused.
@@ -135,18 +139,21 @@ func (b *Budget) checkShareLocked(r *Reservation, wanted claim) error {
 	if r.owner == "" {
 		return nil
 	}
-	if most := b.config.Limit / largestShare; wanted.reserved > most {
+	byRequest := map[*Reservation]claim{r.request: wanted}
+	for other, granted := range b.claims {
+		if other != r && other.owner == r.owner {
+			byRequest[other.request] = byRequest[other.request].plus(granted)
+		}
+	}
+	if most := b.config.Limit / largestShare; byRequest[r.request].reserved > most {
 		return fmt.Errorf("%w: one request of a token may take at most %s", ErrExhausted, FormatSize(most))
 	}
 
-	total := wanted.reserved + wanted.input
-	largest := total
-	for other, granted := range b.claims {
-		if other != r && other.owner == r.owner {
-			size := granted.reserved + granted.input
-			total += size
-			largest = max(largest, size)
-		}
+	var total, largest int64
+	for _, claimed := range byRequest {
+		size := claimed.reserved + claimed.input
+		total += size
+		largest = max(largest, size)
 	}
 	if most := b.config.Limit / othersShare; total-largest > most {
 		return fmt.Errorf("%w: the parallel requests of one token may take at most %s", ErrExhausted, FormatSize(most))

@@ -74,6 +74,17 @@ func TestBudget_Shares(t *testing.T) {
 	wantGranted(t, "another owner", b.NewReservation("b").Reserve(40*mb))
 }
 
+// TestBudget_Siblings ensures that the reservations of one request count as one request, and not as parallel ones.
+func TestBudget_Siblings(t *testing.T) {
+	b := newBudget(new(int64(0)))
+	merge := b.NewReservation("a")
+	upload := merge.NewInput()
+	wantGranted(t, "an upload", upload.Add(30*mb))
+	wantGranted(t, "the copy that it is merged into", merge.Sibling().Reserve(40*mb))
+	wantRefused(t, "more than half in two steps", merge.Sibling().Reserve(11*mb))
+	wantRefused(t, "a parallel request", b.NewReservation("a").Reserve(26*mb))
+}
+
 // TestInput_Limit ensures that entries end at the limit for one input, and that the consumer can tell.
 func TestInput_Limit(t *testing.T) {
 	memory := smallInputs()

@@ -15,8 +15,9 @@ var errReleased = errors.New("the work that has reserved this memory has ended")
 // The first refusal is final: all later calls return the same error. A caller therefore learns from Err why its work has
 // failed, even if the error has passed through a parser that describes it in its own words.
 type Reservation struct {
-	budget *Budget
-	owner  string
+	budget  *Budget
+	owner   string
+	request *Reservation // the first one among its siblings
 
 	mu        sync.Mutex // guards the fields below
 	wanted    claim
@@ -32,15 +33,17 @@ func (b *Budget) NewReservation(owner string) *Reservation {
 	if b == nil {
 		return nil
 	}
-	return &Reservation{budget: b, owner: owner}
+	r := &Reservation{budget: b, owner: owner}
+	r.request = r
+	return r
 }
 
-// Sibling returns another empty Reservation of the same owner. A stream uses one for each message.
+// Sibling returns another empty Reservation for a step of the same request, which can release it before the request ends.
 func (r *Reservation) Sibling() *Reservation {
 	if r == nil {
 		return nil
 	}
-	return r.budget.NewReservation(r.owner)
+	return &Reservation{budget: r.budget, owner: r.owner, request: r.request}
 }
 
 // Reserve announces that the caller is about to allocate n bytes. They stay reserved until Release.
@@ -67,8 +70,7 @@ func (r *Reservation) grow(n int64, more claim) error {
 		return errReleased
 	}
 
-	r.wanted.reserved += more.reserved
-	r.wanted.input += more.input
+	r.wanted = r.wanted.plus(more)
 	r.unchecked += n
 	if r.unchecked <= step {
 		return nil
