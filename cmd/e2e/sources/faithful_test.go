@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,6 +76,12 @@ func TestSource_SQLComparison(t *testing.T) {
 				t.Errorf("after a swap: %q, and %q in Postfix", got, want)
 			}
 			n.OK("source", "sync", "shuffled")
+			hosts := strings.Split(strings.TrimSpace(n.OK("get", "shuffled", "b.example")), ",")
+			slices.Sort(hosts)
+			const wantHosts = "bbackupb bbackupbackup bbackupprimary bbb bbbackup bbprimary bprimaryb bprimarybackup bprimaryprimary"
+			if got := strings.Join(hosts, " "); got != wantHosts {
+				t.Errorf("the shuffled hosts are %q, want %q", got, wantHosts)
+			}
 			for range 6 {
 				clitest.Has(t, n.OK("source", "sync", "shuffled"), "0 changed")
 			}
