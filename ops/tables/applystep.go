@@ -58,7 +58,7 @@ func (op *ApplyStep) plan(p *Plan) error {
 	}
 
 	change := p.Tables[0]
-	if change.isImport() && change.limits.removed > 0 {
+	if change.hasImportLimits() && change.limits.removed > 0 {
 		change.limits.removed = op.countLost(p.Peek(op.Table), change)
 		p.result.Lost = change.limits.removed
 	}

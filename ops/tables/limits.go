@@ -84,7 +84,7 @@ func isBlank(table *packed.Table) bool {
 // CheckContent refuses an import that is probably the result of a mistake: one that adds empty
 // keys or values, or creates a table from an empty text. A forced import passes.
 func (t *TableChange) CheckContent() error {
-	if !t.isImport() || t.plan.Forced {
+	if !t.hasImportLimits() || t.plan.Forced {
 		return nil
 	}
 	if t.limits.empty > 0 {
@@ -100,7 +100,7 @@ func (t *TableChange) CheckContent() error {
 // CheckRemovalLimit refuses an import that deletes more entries than the table's max-removal
 // allows. A forced import passes.
 func (t *TableChange) CheckRemovalLimit() error {
-	if !t.isImport() || t.plan.Forced || !t.limits.settings.HasRemovalLimit() {
+	if !t.hasImportLimits() || t.plan.Forced || !t.limits.settings.HasRemovalLimit() {
 		return nil
 	}
 	excess := t.limits.settings.TooMuchRemoved(t.limits.removed, t.limits.entries)
@@ -113,7 +113,7 @@ func (t *TableChange) CheckRemovalLimit() error {
 // CheckMaxEntries refuses an import that grows a table beyond its max-entries. Forcing does not
 // help, because the state machine would evict the surplus at once.
 func (t *TableChange) CheckMaxEntries() error {
-	if !t.isImport() || t.limits.added == 0 {
+	if !t.hasImportLimits() || t.limits.added == 0 {
 		return nil
 	}
 	limit := t.limits.settings.MaxEntries

@@ -54,7 +54,7 @@ type TableChange struct {
 	// without a condition, so concurrent writers of that key do not conflict.
 	isBlind bool
 
-	limits *importLimits // nil unless isImport
+	limits *importLimits // nil unless hasImportLimits
 }
 
 // After returns the table as it will be after the change, or nil if it will not exist. The caller must not use the result once the
@@ -129,14 +129,14 @@ func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 
 // KeepsPermanentValues reports whether the change concerns only notes and temporary values that an import or a sync leaves in place.
 func (t *TableChange) KeepsPermanentValues() bool {
-	if t.Structural || t.isImport() {
+	if t.Structural || t.hasImportLimits() {
 		return false
 	}
 	return !hasAny(filter(t.changes, changesPermanentValue)) && !hasAny(filter(t.changes, altersCopiedValue))
 }
 
-// isImport reports whether the change is subject to the limits of an import, as a sync, an apply and a restore also are.
-func (t *TableChange) isImport() bool {
+// hasImportLimits reports whether the change is subject to the limits of an import, as a sync, an apply and a restore also are.
+func (t *TableChange) hasImportLimits() bool {
 	return t.limits != nil
 }
 
