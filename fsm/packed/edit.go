@@ -19,6 +19,12 @@ type Editor struct {
 // Edit returns an Editor for the next version of t.
 func (t *Table) Edit() *Editor { return &Editor{t: *t} }
 
+// EditBytes estimates the memory that an Editor takes to write one key. It copies the key's leaf, which has several entries or one large one.
+func (t *Table) EditBytes() int64 {
+	averageEntry := t.Bytes() / int64(max(1, t.Len()))
+	return max(leafSize, averageEntry)
+}
+
 // Table returns the edited table. The Editor must not be used after that.
 func (e *Editor) Table() *Table {
 	if e.t.root != nil {

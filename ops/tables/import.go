@@ -137,11 +137,13 @@ func (op *ImportTable) plan(p *Plan) error {
 	if opts.Merge && opts.changesFolding(before) {
 		return fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
 	}
-	// Once the wanted content exists, the budget finds it in the heap.
-	memory := p.node.Memory.Sibling()
-	defer memory.Release()
-	if err := memory.Reserve(op.mergeBytes(before)); err != nil {
-		return err
+	if opts.Merge {
+		// Only a merge copies entries. Once the copy exists, the budget finds it in the heap.
+		memory := p.node.Memory.Sibling()
+		defer memory.Release()
+		if err := memory.Reserve(before.MergeSize(op.loaded)); err != nil {
+			return err
+		}
 	}
 	wanted, err := op.contentFor(before, p.now)
 	if err != nil {

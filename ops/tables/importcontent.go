@@ -80,21 +80,6 @@ func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
 	return imported
 }
 
-// mergeBytes estimates the memory that withPermanentValues takes for a merge. Other imports use the loaded entries as they are.
-func (op *ImportTable) mergeBytes(before *fsm.Table) int64 {
-	if !op.Options.Merge || before == nil || before.Len() == 0 {
-		return 0
-	}
-	copied := before.Size()
-	if op.loaded.Len() <= before.Len()/8 {
-		// A small merge copies only the leaf that each entry falls into. A leaf has up to this many bytes, or one larger entry.
-		const leafBytes = 2048
-		averageEntry := before.Size() / int64(before.Len())
-		copied = min(copied, int64(op.loaded.Len())*max(leafBytes, averageEntry))
-	}
-	return copied + op.loaded.Bytes()
-}
-
 // adjustNotes carries the notes of a cidr table over to its new text, or removes those that a complete file no longer has.
 func (op *ImportTable) adjustNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
 	if before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before) {

@@ -64,9 +64,14 @@ func cursorOf(t *packed.Table) *packed.Cursor {
 	return t.Cursor()
 }
 
+// IsSmallMerge reports whether Merge edits base, which is then faster than building a new table.
+func IsSmallMerge(base, over *packed.Table) bool {
+	return over.Len() <= base.Len()/8
+}
+
 // Merge returns base with the entries of over added.
 func Merge(base, over *packed.Table) *packed.Table {
-	if over.Len() <= base.Len()/8 { // Editing is then faster than building a new table.
+	if IsSmallMerge(base, over) {
 		e := base.Edit()
 		for key, value := range over.All() {
 			e.Put(key, value)

@@ -3,6 +3,7 @@ package table
 import (
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -41,6 +42,18 @@ func (t *Table) Size() int64 {
 		return 0
 	}
 	return StoredSize(t) + rulesSize(t.Type, t.Table)
+}
+
+// MergeSize estimates the memory that DraftMerge takes besides t and over, in bytes. It is 0 if t is nil or empty.
+func (t *Table) MergeSize(over *packed.Table) int64 {
+	if t == nil || t.Len() == 0 {
+		return 0
+	}
+	copied := t.Size()
+	if diff.IsSmallMerge(t.Table, over) {
+		copied = min(copied, int64(over.Len())*t.EditBytes())
+	}
+	return copied + over.Bytes()
 }
 
 // StoredSize returns the size of a table without its compiled rules. It is 0 if t is nil.
