@@ -186,13 +186,11 @@ func (q *Queue) finishFirst(done outcome) {
 	q.requests[0] = nil
 	q.requests = q.requests[1:]
 
+	isAwaited := r.doneCh != nil
 	switch {
-	case r.doneCh != nil:
-		r.doneCh <- done
-		if done.err == nil {
-			q.report(effectLost, nil)
-		}
-	case done.err != nil:
+	case isAwaited && done.err == nil:
+		q.report(effectLost, nil)
+	case !isAwaited && done.err != nil:
 		// The text of the error may name a key, and warnings are logged.
 		refusal := api.Errorf(api.Refused, "a change of table %s has failed with the error kind %s", r.change.Table, api.Classify(done.err).Kind)
 		q.report(effectLost, refusal.Advise("to see the reason, run postraft ban with --dry-run"))
@@ -201,6 +199,11 @@ func (q *Queue) finishFirst(done outcome) {
 		q.hasBacklog = false
 		q.report(effectWaiting, nil)
 		q.report(effectUnsaved, removeIfExists(q.path))
+	}
+
+	// The outcome comes last, so that its receiver finds the warnings up to date.
+	if isAwaited {
+		r.doneCh <- done
 	}
 }
 
