@@ -166,6 +166,8 @@ func TestAdopt_GeneratedFile(t *testing.T) {
 	n.End(syscall.SIGTERM)
 	n = clitest.StartAgentIn(t, n.Dir, "--watch-file", "transport="+path)
 	n.Finds("transport", "list.test", "lmtp:[y.test]")
+	// An attempt before the election leaves a warning, which the watcher clears only after the entries are visible.
+	n.WarnsOfFile("")
 	if out := n.OK("status"); strings.Contains(out, path) {
 		t.Errorf("with watch_file: %s", out)
 	}
