@@ -203,8 +203,15 @@ func (b *browser) download(link, name string) string {
 	b.keys(link, kb.Enter)
 	path := filepath.Join(dir, name)
 	testkit.Eventually(b.t, "the browser has saved "+name, func() error {
-		_, err := os.Stat(path)
-		return err
+		info, err := os.Stat(path)
+		if err != nil {
+			return err
+		}
+		// Chromium reserves the name with an empty file, and then renames the complete download to it.
+		if info.Size() == 0 {
+			return fmt.Errorf("%s is empty", path)
+		}
+		return nil
 	})
 	return path
 }
