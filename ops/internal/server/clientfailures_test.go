@@ -138,7 +138,8 @@ func TestClient_Timeout(t *testing.T) {
 			break
 		}
 		barrierErr := node.Barrier(t.Context())
-		_, wasWritten := node.FSM().State().Table("t")
+		table, _ := node.FSM().State().Table("t")
+		_, wasWritten := table.Get([]byte("k"))
 		if err == nil || barrierErr != nil || wasWritten || timeout > testkit.Patience {
 			t.Fatalf("slow agent: %#v; written: %t, %v", err, wasWritten, barrierErr)
 		}
