@@ -74,6 +74,8 @@ func _() {
 	_ = cluster.Config{Secrets: new(cluster.Config).Secrets}
 	var _ *time.Duration = &new(cluster.Config).StableFor
 	_ = cluster.Config{StableFor: new(cluster.Config).StableFor}
+	var _ *func() error = &new(cluster.Config).TermFault
+	_ = cluster.Config{TermFault: new(cluster.Config).TermFault}
 	var _ *string = &new(cluster.Config).Version
 	_ = cluster.Config{Version: new(cluster.Config).Version}
 	var _ *int = &new(cluster.Config).Voters

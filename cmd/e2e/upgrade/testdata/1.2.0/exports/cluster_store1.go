@@ -66,6 +66,8 @@ func _() {
 	var _ cluster_store.Options
 	var _ *func() error = &new(cluster_store.Options).LogFault
 	_ = cluster_store.Options{LogFault: new(cluster_store.Options).LogFault}
+	var _ *func() error = &new(cluster_store.Options).TermFault
+	_ = cluster_store.Options{TermFault: new(cluster_store.Options).TermFault}
 	const _ = cluster_store.PledgeFile
 	const _ = cluster_store.ReadyMark
 	const _ = cluster_store.RecoveredID

@@ -76,6 +76,7 @@ func _() {
 	_ = (*fsm.Table)(nil).DraftMerge
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).Drain
 	var _ func() *fsm_packed.Editor = (*fsm.Table)(nil).Edit
+	var _ func() int64 = (*fsm.Table)(nil).EditBytes
 	_ = (*fsm.Table)(nil).EditItems
 	var _ func(key []byte) time.Time = (*fsm.Table)(nil).Expiry
 	var _ func(key []byte) (value []byte, ok bool) = (*fsm.Table)(nil).Get
@@ -86,6 +87,7 @@ func _() {
 	_ = (*fsm.Table)(nil).Listing
 	var _ func(key []byte, flags dict.Flags) (dict_pattern.Match, error) = (*fsm.Table)(nil).Match
 	var _ func(key []byte, flags dict.Flags, budget int) (dict_pattern.Match, error) = (*fsm.Table)(nil).MatchWithin
+	var _ func(over *fsm_packed.Table) int64 = (*fsm.Table)(nil).MergeSize
 	var _ func(after []byte) (key []byte, value []byte, ok bool) = (*fsm.Table)(nil).Next
 	var _ func() bool = (*fsm.Table)(nil).Overdue
 	var _ func() *fsm_packed.Table = (*fsm.Table)(nil).Permanent

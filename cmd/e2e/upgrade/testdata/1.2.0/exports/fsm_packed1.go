@@ -46,6 +46,7 @@ func _() {
 	var _ func() fsm_packed.Digest = (*fsm_packed.Table)(nil).Digest
 	var _ func() iter.Seq[[]byte] = (*fsm_packed.Table)(nil).Drain
 	var _ func() *fsm_packed.Editor = (*fsm_packed.Table)(nil).Edit
+	var _ func() int64 = (*fsm_packed.Table)(nil).EditBytes
 	var _ func(key []byte) (value []byte, ok bool) = (*fsm_packed.Table)(nil).Get
 	var _ func() int = (*fsm_packed.Table)(nil).Len
 	var _ func(after []byte) (key []byte, value []byte, ok bool) = (*fsm_packed.Table)(nil).Next
