@@ -130,10 +130,8 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 	editor.Set(change.Key, withoutText(change.NewItem()))
 
 	// The commit replaces the whole text, but people are shown the one network instead of the lines that differ.
-	table := p.addReplacement(name, fsm.ActionText, editor.Table())
+	table := p.addRules(name, editor.Table(), p.storedItemChange(name, change))
 	table.changes = slices.Values([]fsm.Change{change})
-	table.itemWrites = p.storedItemChange(name, change)
-	p.dependOnText(name)
 	p.dependOnKey(name, change.Key)
 	return nil
 }

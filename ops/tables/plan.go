@@ -179,6 +179,14 @@ func (p *Plan) addReplacement(name string, action fsm.Action, after *fsm.Table) 
 	return table
 }
 
+// addRules adds a change that gives a pattern table the text of after, and then writes some items. The commit depends on the current text.
+func (p *Plan) addRules(name string, after *fsm.Table, itemWrites iter.Seq[fsm.Change]) *TableChange {
+	table := p.addReplacement(name, fsm.ActionText, after)
+	table.itemWrites = itemWrites
+	p.dependOnText(name)
+	return table
+}
+
 func isEffective(change fsm.Change) bool {
 	return !change.IsEmpty()
 }

@@ -190,3 +190,20 @@ func TestStatus_HistoryLoss(t *testing.T) {
 		}
 	})
 }
+
+// TestUndoChange_RecreatedWithOtherType ensures that an undo does not replace a table that has since been created again with the same
+// rules, but with another type.
+func TestUndoChange_RecreatedWithOtherType(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "/old/ REJECT\n", tables.ImportOptions{Type: dict.TypeRegexp}))
+		imported := execute(t, node, importOp(t, "", "/new/ REJECT\n", tables.ImportOptions{Type: dict.TypeRegexp}))
+		execute(t, node, &tables.AlterTable{Command: &fsm.Drop{Table: "t"}})
+		execute(t, node, importOp(t, "", "/new/ REJECT\n", tables.ImportOptions{Type: dict.TypePCRE}))
+
+		_, err := node.Execute(t.Context(), &tables.UndoChange{Index: imported.Index, Guard: allowAll()}, tables.ExecuteOptions{})
+		if typ := currentTable(node).Type; !errors.Is(err, tables.ErrChanged) || typ != dict.TypePCRE {
+			t.Errorf("the undo returned %v and left a table of type %s, want ErrChanged and pcre", err, typ)
+		}
+	})
+}

@@ -71,58 +71,26 @@ func (op *UndoChange) plan(p *Plan) error {
 		return err
 	}
 	undone := &p.result.Undone
-	for i := range parts {
-		outcome, err := op.checkPart(p, parts[i])
+	var undos []tableUndo
+	for _, part := range parts {
+		outcome, err := op.checkPart(p, part)
 		if err != nil {
 			return err
 		}
-		parts[i].entriesToUndo = outcome.Entries
+		undos = append(undos, tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)})
 		undone.add(outcome)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
 		return fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
 	}
 	p.way = fsm.WayUndo
-	return op.planParts(p, parts, undone.Entries)
+	return op.planUndos(p, undos, undone.Entries)
 }
 
-// planParts adds the changes that undo the parts, which have the given number of entries in total. A table is either restored, which
-// puts back its previous version with its settings, or reverted, which keeps what has changed since.
-func (op *UndoChange) planParts(p *Plan, parts []tablePart, entries int) error {
-	if len(parts) > 1 {
-		// Restoring is preferred if the change is too large for an edit of several tables, or concerns a table as a whole. Where that is
-		// impossible, only an apply or an undo is reverted at any size.
-		isTooLarge := entries > MaxEdits
-		if (isTooLarge || slices.ContainsFunc(parts, tablePart.isStructural)) && op.canRestore(parts...) {
-			for _, part := range parts {
-				part.planRestore(p)
-			}
-			return nil
-		}
-		if isTooLarge && !parts[0].isAlwaysRevertible() {
-			return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
-		}
-	}
-	for _, part := range parts {
-		if op.canRestore(part) && part.isCheaperToRestore() {
-			part.planRestore(p)
-		} else {
-			part.planRevert(p)
-		}
-	}
-	return nil
-}
-
-// canRestore reports whether the previous versions of the parts' tables may be put back. The history must have them, nothing else may
-// have changed the tables since, and the caller must be allowed to replace them.
-func (op *UndoChange) canRestore(parts ...tablePart) bool {
-	for _, part := range parts {
-		isNewest := part.current != nil && part.current.Version == op.Index
-		if !isNewest || part.before() == nil || op.Guard.Key(part.name, nil) != nil {
-			return false
-		}
-	}
-	return true
+// canRestore returns tableUndo.canRestore.
+func (op *UndoChange) canRestore(part tablePart) bool {
+	isNewest := part.current != nil && part.current.Version == op.Index
+	return isNewest && part.before != nil && op.Guard.Key(part.name, nil) == nil
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {
@@ -183,8 +151,8 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 		return incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
 	}
 	for _, part := range parts {
-		if part.evictedErr != nil {
-			return part.evictedErr
+		if part.kind == evictedResult {
+			return op.resultEvictedError(part)
 		}
 	}
 	// Independent single writes can be replicated in the same log entry.
@@ -193,6 +161,22 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 		return fmt.Errorf("%w: separate changes share index %d; name the table and key", cluster.ErrRefused, op.Index)
 	}
 	return nil
+}
+
+// resultEvictedError returns the error for a change of a whole table that cannot be told apart from later changes, because some of those
+// were evicted.
+func (op *UndoChange) resultEvictedError(part tablePart) error {
+	subject := fmt.Sprintf("the result of change %d in table %s is", op.Index, part.name)
+	err := incompleteHistoryError(subject, part.completeAfter)
+	if part.before == nil {
+		return err
+	}
+	return &Refusal{
+		Reason: ErrResultEvicted,
+		Text:   err.Error(),
+		Table:  part.name,
+		Index:  part.before.Version,
+	}
 }
 
 // checkPart returns what undoing one part would do, or why the part cannot be undone.
@@ -234,11 +218,11 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	if err := op.Guard.Key(part.name, nil); err != nil {
 		return err
 	}
-	if part.before() == nil && !part.isAlwaysRevertible() {
+	if part.kind == createdTable && !part.isApplyOrUndo() {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
 		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
 	}
-	if !part.isUntouchedSince() {
+	if part.isModifiedSince() {
 		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
 	}
 	return nil

@@ -1,0 +1,127 @@
+package tables
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"postraft/fsm"
+)
+
+// This file adds the undo of a log entry to a plan. There are two methods for each table:
+//
+//   - A restore puts back the previous version, which the history holds. It needs no copy of the entries, but would lose any later change.
+//   - A revert applies the opposite change to the current table, and so keeps later changes.
+//
+// Invariant: an undo never overwrites a later change. UndoChange.checkPart has verified that for the tables of the plan, and the
+// dependencies that are added here make the commit fail if that no longer holds.
+
+// A tableUndo is a tablePart that UndoChange.checkPart has accepted.
+type tableUndo struct {
+	tablePart
+	entries    int  // how many the undo changes
+	canRestore bool // before and current are set, nothing has changed the table since, and the caller may replace it
+}
+
+// planUndos adds the undo of each table to the plan. entries is the sum over all of them.
+func (op *UndoChange) planUndos(plan *Plan, undos []tableUndo, entries int) error {
+	hasSeveralTables := len(undos) > 1
+	exceedsBatch := hasSeveralTables && entries > MaxEdits
+	mixesStructure := hasSeveralTables && slices.ContainsFunc(undos, tableUndo.isStructural)
+	canRestoreAll := !slices.ContainsFunc(undos, func(undo tableUndo) bool { return !undo.canRestore })
+
+	if exceedsBatch && !canRestoreAll && !undos[0].isApplyOrUndo() {
+		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
+	}
+	// Restoring all tables takes one command that every release can apply, whatever their size.
+	restoresAll := canRestoreAll && (exceedsBatch || mixesStructure)
+	for _, undo := range undos {
+		if restoresAll || undo.prefersRestore() {
+			undo.replaceWith(plan, fsm.ActionRestore, undo.before)
+		} else {
+			undo.revert(plan)
+		}
+	}
+	return nil
+}
+
+// prefersRestore reports whether a restore has the same effect as a revert, and costs less. A revert of most of a table would hold two
+// more copies of it in memory.
+func (undo tableUndo) prefersRestore() bool {
+	if !undo.canRestore || undo.entries <= undo.before.Len()/2 {
+		return false
+	}
+	// A restore would also put back the previous settings, and lose the order in which a cache was written.
+	return undo.current.Settings == undo.before.Settings && !undo.current.Settings.IsCache()
+}
+
+// replaceWith replaces or drops the table, on the condition that nothing changes it before the commit.
+func (undo tableUndo) replaceWith(plan *Plan, action fsm.Action, table *fsm.Table) {
+	plan.Forced = true // The limits have accepted this content before.
+	plan.addReplacement(undo.name, action, table)
+	plan.dependOnWholeTable(undo.name)
+}
+
+func (undo tableUndo) revert(plan *Plan) {
+	switch undo.kind {
+	case editedEntries:
+		// The records are in the order of their writing, and an edit needs ascending keys.
+		byKey := func(a, b fsm.Change) int { return bytes.Compare(a.Key, b.Key) }
+		sorted := slices.SortedStableFunc(undo.changes(), byKey)
+		plan.addEdit(undo.name, undo.opposites(slices.Values(sorted), plan.now))
+
+	case replacedEntries:
+		plan.addEdit(undo.name, undo.opposites(undo.changes(), plan.now))
+		// An edit is correct without this wider dependency, which lets the commit send one condition instead of one per key. Writers of
+		// other keys violate it, so it is left out after a conflict, and the undo cannot starve.
+		if plan.attempt != afterConflict {
+			plan.dependOnPermanent(undo.name)
+		}
+
+	case replacedRules:
+		reverted := undo.revertedTable(plan.now)
+		plan.Forced = true // The limits have accepted these rules before.
+		plan.addRules(undo.name, reverted, fsm.DiffMetadata(undo.current, reverted))
+
+	case createdTable:
+		undo.replaceWith(plan, fsm.ActionDrop, nil)
+
+	case droppedTable, convertedTable:
+		undo.replaceWith(plan, fsm.ActionRestore, undo.revertedTable(plan.now))
+	}
+}
+
+// opposites yields the opposite of each change whose key has not been modified since.
+func (undo tableUndo) opposites(changes iter.Seq[fsm.Change], now time.Time) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for change := range changes {
+			opposite, isUnmodified := Revert(change, undo.current.Item(change.Key), now)
+			if isUnmodified && !yield(opposite) {
+				return
+			}
+		}
+	}
+}
+
+// revertedTable returns the previous version of the table, with the notes, temporary values and single networks that were written since.
+//
+// For example, an import removes the rule "192.0.2.1 OK", and fail2ban then blocks that address for an hour. After the undo of the import,
+// the address is still blocked, and the rule applies again when the hour is over.
+func (undo tableUndo) revertedTable(now time.Time) *fsm.Table {
+	reverted := restoredOver(undo.current, undo.before, now).EditItems()
+	for later := range fsm.DiffMetadata(undo.after, undo.current) {
+		oldItem := later.OldItem().At(now)
+		newItem := later.NewItem().At(now)
+		if oldItem.Equal(newItem) {
+			continue // A temporary value has merely expired.
+		}
+		onlyTemporaryDiffers := oldItem.WithoutTemporary().Equal(newItem.WithoutTemporary())
+		if onlyTemporaryDiffers {
+			newItem.Permanent = reverted.Item(later.Key).Permanent
+		}
+		reverted.Set(later.Key, newItem)
+	}
+	return reverted.Table()
+}
