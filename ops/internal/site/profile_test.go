@@ -60,7 +60,7 @@ func TestProfile_HasNoSecrets(t *testing.T) {
 func TestView_Groups(t *testing.T) {
 	posts := map[string][]byte{
 		"mx1":  postedBy(t, "myhostname = mx1.example.com\n", ""),
-		"mx2":  postedBy(t, "myhostname = mx2.example.com\n", ""),
+		"mx2":  postedBy(t, "myhostname = mx2.example.com\ndata_directory = /srv/data\nqueue_directory = /srv/queue\n", ""),
 		"mx3":  postedBy(t, "myhostname = mx3.example.com\nrelay_domains = example.org\n", ""),
 		"mx4":  postedBy(t, "myhostname = mx4.example.com\n", "587 inet n - n - - smtpd -o sender_bcc_maps=proxy:raft:bcc\n"),
 		"bare": []byte(`{"instances":null}`),

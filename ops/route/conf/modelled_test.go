@@ -57,7 +57,8 @@ func TestIsModelled(t *testing.T) {
 		"address_verify_transport_maps":       true,
 		"dovecot_destination_recipient_limit": true,
 		"smtpd_tls_key_file":                  false,
-		"data_directory":                      false,
+		"data_directory":                      true,
+		"command_directory":                   false,
 		"insiders_only":                       false,
 		"":                                    false,
 	} {
