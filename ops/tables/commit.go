@@ -52,7 +52,7 @@ func (p *Plan) send(ctx context.Context, chosen form) (fsm.Result, error) {
 func (p *Plan) sendWrite(ctx context.Context) (fsm.Result, error) {
 	table := p.Tables[0]
 	write := fsm.Op{Kind: fsm.OpUpdate, Way: p.way, Table: table.Name}
-	for change := range table.itemWrites {
+	for change := range table.payload.itemWrites {
 		write.Key = change.Key
 		write.Value = change.New
 	}
@@ -147,12 +147,10 @@ func (p *Plan) requiredVersions() map[string]uint64 {
 // committed again afterwards.
 func (p *Plan) releaseEntries() {
 	for _, table := range p.Tables {
-		table.after = nil
-		table.merged = nil
 		table.changes = noChanges
-		table.itemWrites = noChanges
+		table.payload = payload{action: table.payload.action, itemWrites: noChanges}
 	}
-	if p.release != nil {
-		p.release()
+	if p.hooks.releaseEntries != nil {
+		p.hooks.releaseEntries()
 	}
 }

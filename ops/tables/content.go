@@ -60,8 +60,8 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
 		table = p.addReplacement(c.table, c.action, c.after)
 		table.changes = changes
-		table.itemWrites = c.items
-		table.merged = c.merged
+		table.payload.itemWrites = c.items
+		table.payload.merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
 		if !c.isAbsolute {
 			p.readReplaced(c)
@@ -69,7 +69,7 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 	default:
 		table = p.addEdit(c.table, changes)
 		if !p.node.hasDomains() {
-			table.after = c.after
+			table.payload.after = c.after
 		}
 		if p.attempt != afterConflict {
 			p.dependOnPermanent(c.table)
@@ -119,7 +119,7 @@ func (p *Plan) finishImport(name string, imported *packed.Table) {
 	if before := p.Peek(name); before == nil || before.Settings.ExpireAfter == 0 {
 		imported = nil
 	}
-	p.finish = func(ctx context.Context) error {
+	p.hooks.afterCommit = func(ctx context.Context) error {
 		if imported != nil {
 			if err := p.node.renew(ctx, name, p.way, imported); err != nil {
 				return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)

@@ -66,7 +66,7 @@ func (p *Plan) findDrift(table *TableChange, mark Mark) {
 
 	reverts := revertedEntries(table.changes, base, p.now)
 	if dict.IsPattern(current.Type) {
-		reverts = revertedRules(base, current, table.after)
+		reverts = revertedRules(base, current, table.payload.after)
 	}
 	drift := &p.result.Applied.Drift
 	for change := range reverts {

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"bytes"
 	"iter"
 
 	"postraft/dict"
@@ -67,4 +68,34 @@ func count(changes iter.Seq[fsm.Change]) counts {
 
 func (c counts) total() int {
 	return c.added + c.changed + c.removed
+}
+
+func isEffective(change fsm.Change) bool {
+	return !change.IsEmpty()
+}
+
+// noChanges is the empty sequence of changes.
+func noChanges(func(fsm.Change) bool) {}
+
+// filter yields the changes that keep accepts.
+func filter(changes iter.Seq[fsm.Change], keep func(fsm.Change) bool) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		for change := range changes {
+			if keep(change) && !yield(change) {
+				return
+			}
+		}
+	}
+}
+
+func hasAny(changes iter.Seq[fsm.Change]) bool {
+	for range changes {
+		return true
+	}
+	return false
+}
+
+// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
+func sameValue(a, b []byte) bool {
+	return bytes.Equal(a, b) && (a == nil) == (b == nil)
 }

@@ -61,7 +61,7 @@ func (op *WriteEntry) plan(p *Plan) error {
 	change := fsm.NewChange(op.Key, before, op.apply(before, op.Value))
 	p.result.Tag = fsm.TagOf(change.NewItem())
 	edit := p.addEdit(op.Table, slices.Values([]fsm.Change{change}))
-	edit.isBlind = op.IsZero()
+	edit.payload.isBlind = op.IsZero()
 	return nil
 }
 

@@ -211,8 +211,8 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 			return Result{}, err
 		}
 	}
-	if plan.finish != nil {
-		err = plan.finish(ctx)
+	if plan.hooks.afterCommit != nil {
+		err = plan.hooks.afterCommit(ctx)
 	}
 	return plan.result, err
 }

@@ -69,7 +69,7 @@ func (p *Plan) olderForm() form {
 	if p.isBlindWrite() {
 		return formWrite
 	}
-	if p.dropsOthers || p.mixesActions() || p.Tables[0].action != fsm.ActionEdit {
+	if p.dropsOthers || p.mixesActions() || p.Tables[0].payload.action != fsm.ActionEdit {
 		return formWhole
 	}
 	// The history shows a difference as one import. For a command it must instead say that the keys were changed together.
@@ -84,7 +84,7 @@ func (p *Plan) fallBackToOldestForm() form {
 	for _, table := range p.Tables {
 		p.dependOnWholeTable(table.Name)
 	}
-	if p.isDifference() && count(p.Tables[0].itemWrites).total() == 1 {
+	if p.isDifference() && count(p.Tables[0].payload.itemWrites).total() == 1 {
 		return formDifference
 	}
 	return p.olderForm()
@@ -92,13 +92,13 @@ func (p *Plan) fallBackToOldestForm() form {
 
 // isBlindWrite reports whether the plan writes one value, whatever the key has.
 func (p *Plan) isBlindWrite() bool {
-	return len(p.Tables) == 1 && p.Tables[0].isBlind && len(p.dependencyOn(p.Tables[0].Name).keys) == 0
+	return len(p.Tables) == 1 && p.Tables[0].payload.isBlind && len(p.dependencyOn(p.Tables[0].Name).keys) == 0
 }
 
 // isDifference reports whether the plan edits one known version of one hash table.
 func (p *Plan) isDifference() bool {
 	table := p.Tables[0]
-	if len(p.Tables) > 1 || table.action != fsm.ActionEdit {
+	if len(p.Tables) > 1 || table.payload.action != fsm.ActionEdit {
 		return false
 	}
 	return p.dependencyOn(table.Name).wholeTable && p.Peek(table.Name).Type == dict.TypeHash
@@ -112,7 +112,7 @@ func (p *Plan) wideConditionsCouldStarve() bool {
 			return true
 		}
 		// A conflict has shown that there are other writers. Only an fsm.Commit adds items to a whole table without a wide condition.
-		if p.attempt == afterConflict && table.action != fsm.ActionEdit && hasAny(table.itemWrites) {
+		if p.attempt == afterConflict && table.payload.action != fsm.ActionEdit && hasAny(table.payload.itemWrites) {
 			return true
 		}
 	}
@@ -120,11 +120,11 @@ func (p *Plan) wideConditionsCouldStarve() bool {
 }
 
 func (p *Plan) dropsTable() bool {
-	return slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.action == fsm.ActionDrop })
+	return slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.payload.action == fsm.ActionDrop })
 }
 
 func (p *Plan) mixesActions() bool {
-	return slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.action != p.Tables[0].action })
+	return slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.payload.action != p.Tables[0].payload.action })
 }
 
 // hasNarrowConditions reports whether the change has a condition that only an fsm.Commit can express.
@@ -135,9 +135,9 @@ func (t *TableChange) hasNarrowConditions() bool {
 		return false
 	case dependency.permanent, dependency.text:
 		return true
-	case t.action == fsm.ActionEdit:
+	case t.payload.action == fsm.ActionEdit:
 		return false // An fsm.StageEdit has conditions on keys too.
 	default:
-		return len(dependency.keys) > 0 || hasAny(t.itemWrites)
+		return len(dependency.keys) > 0 || hasAny(t.payload.itemWrites)
 	}
 }

@@ -163,7 +163,7 @@ func (op *ImportTable) plan(p *Plan) error {
 		table.ensureNewVersion(before)
 	}
 	p.finishImport(op.Table, op.loaded)
-	p.release = func() { op.loaded = nil }
+	p.hooks.releaseEntries = func() { op.loaded = nil }
 	return nil
 }
 
@@ -179,5 +179,5 @@ func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
 		return
 	}
 	item := visible.Item(key)
-	t.itemWrites = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
+	t.payload.itemWrites = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
 }

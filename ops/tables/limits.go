@@ -237,3 +237,19 @@ func (n Node) checkExcess(plan *Plan, growth int64) error {
 func excessOf(rules *pattern.Rules, typ string, entries *packed.Table) int64 {
 	return max(0, rules.Bytes()-pattern.Footprint(typ, entries.Len(), entries.Bytes()))
 }
+
+// hasImportLimits reports whether the change is subject to the limits of an import, as a sync, an apply and a restore also are.
+func (t *TableChange) hasImportLimits() bool {
+	return t.limits != nil
+}
+
+// newRules returns the table after the change if that has other rules to compile, and otherwise nil.
+func (t *TableChange) newRules() *fsm.Table {
+	if t.plan.command != nil {
+		return nil // A rename or a change of settings keeps the rules.
+	}
+	if t.payload.action == fsm.ActionEdit || t.payload.after == nil || !dict.IsPattern(t.payload.after.Type) {
+		return nil
+	}
+	return t.payload.after
+}

@@ -112,7 +112,7 @@ func (op *WriteEntry) assignRanks(before, after dict.Item, newRank uint64) dict.
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.itemWrites = p.storedItemChange(name, change)
+	table.payload.itemWrites = p.storedItemChange(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.

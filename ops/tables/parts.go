@@ -38,7 +38,7 @@ func (p *Plan) commitStage() (*stage, error) {
 func (t *TableChange) commitDetails() fsm.TableCommit {
 	before := t.plan.Peek(t.Name)
 	dependency := t.plan.dependencyOn(t.Name)
-	details := fsm.TableCommit{Action: t.action, CheckedVersion: t.checkedVersion()}
+	details := fsm.TableCommit{Action: t.payload.action, CheckedVersion: t.checkedVersion()}
 	if dependency.permanent {
 		details.IfPermanent = before.PermanentSignature()
 	}
@@ -52,7 +52,7 @@ func (t *TableChange) commitDetails() fsm.TableCommit {
 func (t *TableChange) checkedVersion() *uint64 {
 	before := t.plan.Peek(t.Name)
 	mayHaveLimit := before == nil || before.Settings.HasRemovalLimit()
-	if t.action != fsm.ActionImport || t.plan.Forced || !mayHaveLimit {
+	if t.payload.action != fsm.ActionImport || t.plan.Forced || !mayHaveLimit {
 		return nil
 	}
 	return new(versionOf(before))
@@ -82,13 +82,13 @@ func (t *TableChange) parts() ([]part, error) {
 }
 
 func (t *TableChange) entriesPart(changes packedChanges) part {
-	switch t.action {
+	switch t.payload.action {
 	case fsm.ActionImport, fsm.ActionMerge, fsm.ActionText:
 		imported := t.importedPart()
 		imported.items = changes.items
 		return imported
 	case fsm.ActionRestore:
-		return restoredPart(t.Name, t.after, t.plan.now) // It has all items of the table, and thus the changed ones.
+		return restoredPart(t.Name, t.payload.after, t.plan.now) // It has all items of the table, and thus the changed ones.
 	default:
 		return part{table: t.Name, typ: dict.TypeHash, entries: changes.values, items: changes.items}
 	}
@@ -114,7 +114,7 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	}
 
 	conditions, err := t.plan.node.pack(func(yield func(key, value []byte) bool) {
-		for change := range t.itemWrites {
+		for change := range t.payload.itemWrites {
 			if !yield(change.Key, conditionOf(change.Key)) {
 				return
 			}
@@ -130,7 +130,7 @@ func (t *TableChange) keyConditions() (*packed.Table, error) {
 	return editor.Table(), nil
 }
 
-// packedChanges has TableChange.itemWrites in the form in which they are sent.
+// packedChanges has payload.itemWrites in the form in which they are sent.
 type packedChanges struct {
 	deletes *packed.Table // keys
 	values  *packed.Table // key -> value
@@ -140,9 +140,9 @@ type packedChanges struct {
 // packChanges partitions itemWrites. An edit sends only the value of a key that has no note or expiry, which is shorter, and which every
 // release understands. Any other action sends its values as entries, so all its written keys are items.
 func (t *TableChange) packChanges() (packedChanges, error) {
-	isEdit := t.action == fsm.ActionEdit
+	isEdit := t.payload.action == fsm.ActionEdit
 	sendsValueOnly := func(change fsm.Change) bool { return isEdit && change.Items == nil }
-	values, deletes, err := t.plan.node.packChanges(filter(t.itemWrites, sendsValueOnly))
+	values, deletes, err := t.plan.node.packChanges(filter(t.payload.itemWrites, sendsValueOnly))
 	if err != nil {
 		return packedChanges{}, err
 	}
@@ -150,12 +150,12 @@ func (t *TableChange) packChanges() (packedChanges, error) {
 
 	// An import that is sent as an edit has after, and each pass over its keys compares two large tables. So this pass is skipped if it
 	// cannot find anything.
-	neitherHasMetadata := t.after != nil && !t.after.HasMetadata() && !t.comparesItems()
+	neitherHasMetadata := t.payload.after != nil && !t.payload.after.HasMetadata() && !t.comparesItems()
 	if isEdit && neitherHasMetadata {
 		return changes, nil
 	}
 	items, err := t.plan.node.pack(func(yield func(key, value []byte) bool) {
-		for change := range t.itemWrites {
+		for change := range t.payload.itemWrites {
 			if !sendsValueOnly(change) && !yield(change.Key, change.NewItem().Encode()) {
 				return
 			}

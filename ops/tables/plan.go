@@ -24,54 +24,52 @@ type Plan struct {
 	// Forced is true if the request asks to override the safety limits, or restores content that was accepted before.
 	Forced bool
 
-	planInputs
-	commitOptions
-
-	dependencies map[string]*dependency // by table name
-	result       Result                 // completed by commit
-}
-
-// planInputs is what a plan is made from. It never changes.
-type planInputs struct {
+	// The plan is made from these fields, which operations only read.
 	node          Node
 	state         *fsm.State
 	now           time.Time
 	attempt       attemptKind
 	isConditional bool // the caller has a Precondition
-}
 
-// commitOptions is what the plan method of an operation may set besides the tables. The fields are independent of each other, except that
-// command excludes dropsOthers.
-type commitOptions struct {
-	way fsm.Way // how the history says that the change was made
+	// The operation fills in the remaining fields.
+	dependencies map[string]*dependency // by table name; checks and the commit can add to them
+	way          fsm.Way                // the label of the change in the history, such as "import" or "undo"
+	result       Result                 // the commit adds the raft index
+	hooks        commitHooks
 
-	// command, if not nil, is committed instead of Plan.Tables, which then only describe it. It serves the changes that are not about
-	// entries, such as a rename.
+	// command is set only by AlterTable, whose changes are not about entries. It is committed instead of Tables, which then only describe it.
 	command fsm.Body
 
-	// dropsOthers makes the restore of a snapshot drop every table that it lacks.
+	// dropsOthers is set only by LoadSnapshot. The commit then drops every table that the snapshot lacks.
 	dropsOthers bool
+}
 
-	// release, if not nil, is called when no further attempt can follow. It lets go of the operation's own reference to its entries.
-	release func()
+// commitHooks let an operation take part in the commit. Either may be nil.
+type commitHooks struct {
+	// releaseEntries is called once no further attempt can follow. It drops the operation's reference to a large upload, so that the memory
+	// is freed while the upload is sent.
+	releaseEntries func()
 
-	// finish, if not nil, completes the operation once the tables are as planned.
-	finish func(ctx context.Context) error
+	// afterCommit is called once the tables are as planned, even if there was nothing to commit.
+	afterCommit func(ctx context.Context) error
 }
 
 // A dependency says which parts of one table must be unchanged at the commit.
 type dependency struct {
 	wholeTable bool     // everything, including whether the table exists; the other fields then do not matter
 	permanent  bool     // all permanent values
-	text       bool     // the rules of a pattern table, without the networks that were put into it one by one
+	text       bool     // the imported rules of a pattern table; a network that "put" or "ban" has added is a key instead
 	keys       [][]byte // the items of these keys
 }
 
 func newPlan(node Node, attempt attemptKind) *Plan {
 	return &Plan{
-		planInputs:    planInputs{node: node, state: node.FSM().State(), now: node.Now(), attempt: attempt},
-		commitOptions: commitOptions{way: fsm.WayCommand},
-		dependencies:  map[string]*dependency{},
+		node:         node,
+		state:        node.FSM().State(),
+		now:          node.Now(),
+		attempt:      attempt,
+		way:          fsm.WayCommand,
+		dependencies: map[string]*dependency{},
 	}
 }
 
@@ -99,7 +97,7 @@ func (p *Plan) dependOnText(name string) {
 	p.dependencyOn(name).text = true
 }
 
-// dependOnKey is needed only for a key that the plan does not write. The commit checks the others anyway.
+// dependOnKey is needed only for a key that the plan does not write. The commit checks the others anyway. The plan keeps key.
 func (p *Plan) dependOnKey(name string, key []byte) {
 	dependency := p.dependencyOn(name)
 	dependency.keys = append(dependency.keys, key)
@@ -140,74 +138,4 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 // needsCommit reports whether the plan has anything to commit.
 func (p *Plan) needsCommit() bool {
 	return slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
-}
-
-// addEdit adds the change of some keys of a table, which must exist. changes must ascend by key, and be safe to iterate more than once.
-//
-// People are shown only the changes that have an effect, and normally only those are written. A cache is also sent a value that it already
-// has, because writing it renews the entry.
-func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
-	table := &TableChange{
-		Name:    name,
-		plan:    p,
-		action:  fsm.ActionEdit,
-		changes: filter(changes, isEffective),
-	}
-	table.itemWrites = table.changes
-	if p.Peek(name).Settings.IsCache() {
-		table.itemWrites = filter(changes, func(change fsm.Change) bool { return change.New != nil || isEffective(change) })
-	}
-	p.Tables = append(p.Tables, table)
-	return table
-}
-
-// addReplacement adds a change that makes a table equal to after. Nil stands for no table. It adds no dependency, so a caller
-// that has derived after from the current table must do that.
-func (p *Plan) addReplacement(name string, action fsm.Action, after *fsm.Table) *TableChange {
-	before := p.Peek(name)
-	table := &TableChange{
-		Name:       name,
-		Creates:    before == nil,
-		Structural: true,
-		plan:       p,
-		action:     action,
-		changes:    changesBetween(before, after),
-		itemWrites: noChanges,
-		after:      after,
-	}
-	p.Tables = append(p.Tables, table)
-	return table
-}
-
-// addRules adds a change that gives a pattern table the text of after, and then writes some items. The commit depends on the current text.
-func (p *Plan) addRules(name string, after *fsm.Table, itemWrites iter.Seq[fsm.Change]) *TableChange {
-	table := p.addReplacement(name, fsm.ActionText, after)
-	table.itemWrites = itemWrites
-	p.dependOnText(name)
-	return table
-}
-
-func isEffective(change fsm.Change) bool {
-	return !change.IsEmpty()
-}
-
-// noChanges is the empty sequence of changes.
-func noChanges(func(fsm.Change) bool) {}
-
-// filter yields the changes that keep accepts.
-func filter(changes iter.Seq[fsm.Change], keep func(fsm.Change) bool) iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		for change := range changes {
-			if keep(change) && !yield(change) {
-				return
-			}
-		}
-	}
-}
-
-func hasAny(changes iter.Seq[fsm.Change]) bool {
-	for range changes {
-		return true
-	}
-	return false
 }

@@ -36,8 +36,8 @@ func (p *Plan) wholeStage() *stage {
 	if len(p.Tables) == 1 {
 		table := p.Tables[0]
 		version, isRead := stage.versions[table.Name]
-		if (table.action == fsm.ActionImport || table.action == fsm.ActionMerge) && !isRead {
-			commit.Merge = table.action == fsm.ActionMerge
+		if (table.payload.action == fsm.ActionImport || table.payload.action == fsm.ActionMerge) && !isRead {
+			commit.Merge = table.payload.action == fsm.ActionMerge
 			commit.CheckedVersion = table.checkedVersion()
 			stage.parts = []part{table.importedPart()}
 			return stage
@@ -61,14 +61,14 @@ func (p *Plan) wholeStage() *stage {
 
 // importedPart returns the part for fsm.ActionImport, fsm.ActionMerge or fsm.ActionText, without items.
 func (t *TableChange) importedPart() part {
-	entries := t.after.Table
+	entries := t.payload.after.Table
 	switch {
-	case t.action == fsm.ActionMerge:
-		entries = t.merged
-	case t.after.Type == dict.TypeHash:
-		entries = t.after.Permanent()
+	case t.payload.action == fsm.ActionMerge:
+		entries = t.payload.merged
+	case t.payload.after.Type == dict.TypeHash:
+		entries = t.payload.after.Permanent()
 	}
-	return part{table: t.Name, typ: t.after.Type, settings: t.after.Settings, entries: entries}
+	return part{table: t.Name, typ: t.payload.after.Type, settings: t.payload.after.Settings, entries: entries}
 }
 
 // restoredPart returns the part that restores a version of a table. It leaves out the temporary values that have expired, which an

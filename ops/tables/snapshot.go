@@ -102,8 +102,8 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		}
 	}
 
-	p.release = func() { op.content = nil }
-	p.finish = func(ctx context.Context) error {
+	p.hooks.releaseEntries = func() { op.content = nil }
+	p.hooks.afterCommit = func(ctx context.Context) error {
 		for _, name := range op.restored {
 			if err := p.node.restoreWriteOrder(ctx, name, op.writeOrders[name]); err != nil {
 				return fmt.Errorf("restore snapshot: %w: all entries are restored, but not the order of the cache %s: %v",

@@ -15,8 +15,8 @@ import (
 //   - A restore puts back the previous version, which the history holds. It needs no copy of the entries, but would lose any later change.
 //   - A revert applies the opposite change to the current table, and so keeps later changes.
 //
-// Invariant: an undo never overwrites a later change. UndoChange.checkPart has verified that for the tables of the plan, and the
-// dependencies that are added here make the commit fail if that no longer holds.
+// Invariant: an undo never overwrites a later change of an entry. UndoChange.checkPart has verified that for the tables of the plan, and
+// the dependencies that are added here make the commit fail if that no longer holds.
 
 // A tableUndo is a tablePart that UndoChange.checkPart has accepted.
 type tableUndo struct {
@@ -106,6 +106,7 @@ func (undo tableUndo) opposites(changes iter.Seq[fsm.Change], now time.Time) ite
 }
 
 // revertedTable returns the previous version of the table, with the notes, temporary values and single networks that were written since.
+// A permanent value that has got a note stays with that note.
 //
 // For example, an import removes the rule "192.0.2.1 OK", and fail2ban then blocks that address for an hour. After the undo of the import,
 // the address is still blocked, and the rule applies again when the hour is over.
