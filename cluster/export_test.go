@@ -96,7 +96,9 @@ func (n *Node) Move(server *Node, address string) error {
 }
 
 // NoticeEnd has this node find that the process of a leader of this term has ended.
-func (n *Node) NoticeEnd(leader *Node, term uint64) { n.raft.electSuccessor(leader.id, term) }
+func (n *Node) NoticeEnd(leader *Node, term uint64) {
+	n.raft.electSuccessor(watchedLeader{id: leader.id, term: term})
+}
 
 // GossipAddressOf returns where this node's gossip has heard another node.
 func (n *Node) GossipAddressOf(other *Node) string {

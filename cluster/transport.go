@@ -22,8 +22,8 @@ type transport struct {
 	changing atomic.Pointer[addressChange] // the latest change of an address; nil before the first
 	received atomic.Uint64                 // counts the entries and the bytes of snapshots that have arrived
 
-	// forwarding is held while a request of another node is passed to raft. Any other holder keeps those requests waiting.
-	forwarding wait.Lock
+	// incomingLock is held while a request of another node is passed to raft. Any other holder keeps those requests waiting.
+	incomingLock wait.Lock
 }
 
 func newTransport(r *raftNode, peers *peers) *transport {
@@ -40,7 +40,7 @@ func newTransport(r *raftNode, peers *peers) *transport {
 		raft:             r,
 		requests:         make(chan raft.RPC),
 		turns:            make(chan struct{}, bulkTurns),
-		forwarding:       wait.NewLock(),
+		incomingLock:     wait.NewLock(),
 	}
 }
 
@@ -52,11 +52,11 @@ func (t *transport) forwardRequests() {
 	for t.raft.ctx.Err() == nil {
 		select {
 		case r := <-t.NetworkTransport.Consumer():
-			if err := t.forwarding.Acquire(t.raft.ctx); err != nil {
+			if err := t.incomingLock.Acquire(t.raft.ctx); err != nil {
 				return
 			}
 			t.forward(r)
-			t.forwarding.Release()
+			t.incomingLock.Release()
 		case <-t.raft.ctx.Done():
 		}
 	}

@@ -49,15 +49,16 @@ func (n *Node) queueWrite(ctx context.Context, w *writequeue.Write) (fsm.Result,
 // errorOf returns the error for the caller of a write. Every such error is a dict.ErrRetry, so that Postfix defers the message.
 func errorOf(o writequeue.Outcome) error {
 	switch o.State {
+	case writequeue.Done:
+		return nil
 	case writequeue.Waiting:
 		return fmt.Errorf("%w: %w", ErrNoLeader, o.Cause)
-	case writequeue.Sent:
-		// The cause is not wrapped. It could be an error that makes the caller believe that nothing has happened.
-		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.Cause)
 	case writequeue.Refused:
 		return refusedWriteError{cause: o.Cause}
+	default:
+		// The cause is not wrapped. It could be an error that makes the caller believe that nothing has happened.
+		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.Cause)
 	}
-	return nil
 }
 
 // A refusedWriteError says that the leader has rejected a write. It matches dict.ErrRetry, but leaves out its text "try again
