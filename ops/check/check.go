@@ -136,9 +136,19 @@ func (s *Site) Audit(ctx context.Context, tables Tables, names []string) Report 
 	return s.audit(ctx, tables, func(table string) bool { return len(names) == 0 || slices.Contains(names, table) })
 }
 
+// AuditRaftTables is Audit for all that AuditFiles leaves out.
+func (s *Site) AuditRaftTables(ctx context.Context, tables Tables) Report {
+	return s.audit(ctx, tables, func(table string) bool { return !belongsToHost(table) })
+}
+
 // AuditFiles is Audit for the configurations and the tables outside postraft.
 func (s *Site) AuditFiles(ctx context.Context, tables Tables) Report {
-	return s.audit(ctx, tables, func(table string) bool { return table == "" || isFileTable(table) })
+	return s.audit(ctx, tables, belongsToHost)
+}
+
+// belongsToHost reports whether a name stands for the configuration or a table outside postraft.
+func belongsToHost(table string) bool {
+	return table == "" || isFileTable(table)
 }
 
 // audit checks the wanted tables. The empty name stands for the configuration and the tables outside postraft.

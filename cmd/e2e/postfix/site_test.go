@@ -76,16 +76,22 @@ func (s *mixedSite) addPostfix(n *node) *postfix {
 	return p
 }
 
+// problemsOf returns the problems that a command reports, whatever its exit status.
+func problemsOf(t *testing.T, n *node, args ...string) api.Problems {
+	t.Helper()
+	out, _ := n.run("", append(args, "--json")...)
+	var review api.Review
+	if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&review); err != nil {
+		t.Fatalf("%q on %s: %v: %s", args, n.name, err, out)
+	}
+	return review.Problems
+}
+
 // verdict returns the problems that a dry run of a change reports on a node.
 func (s *mixedSite) verdict(n *node, change []string) string {
 	s.t.Helper()
-	out, _ := n.run("", append(change, "--dry-run", "--json")...)
-	var review api.Review
-	if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&review); err != nil {
-		s.t.Fatalf("%q on %s: %v: %s", change, n.name, err, out)
-	}
 	var problems []string
-	for _, problem := range review.Problems {
+	for _, problem := range problemsOf(s.t, n, append(change, "--dry-run")...) {
 		problems = append(problems, fmt.Sprint(problem.Kind, " ", problem.Key, " ", problem.NodeNames()))
 	}
 	return strings.Join(problems, "; ")
@@ -185,4 +191,44 @@ func (s *mixedSite) describesSite(n *node) {
 		}
 		return nil
 	})
+}
+
+// TestSite_MissingFile ensures that check reports a missing file once for each relay that lacks it, and not for the other relays with
+// the same configuration.
+func TestSite_MissingFile(t *testing.T) {
+	t.Parallel()
+	needPostfix(t)
+	sink := newSink(t)
+	nodes := newClusterWith(t, func(n *node) {
+		p := newPostfix(t, n.runDir(), sink.port)
+		p.settings["relocated_maps"] = "texthash:$config_directory/relocated"
+		p.configure()
+		if n.name == "n2" {
+			if err := os.WriteFile(filepath.Join(p.config(), "relocated"), nil, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		// These instances are never started, so they can name the same port, which makes them a group.
+		masterCF := "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nrewrite unix - - n - - trivial-rewrite\n"
+		if err := os.WriteFile(filepath.Join(p.config(), "master.cf"), []byte(masterCF), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		n.args = append(n.args, "--postfix-config", p.config())
+	})
+	testkit.Eventually(t, "the relays form one group", func() error {
+		if out := nodes[1].must("", "members", "--postfix"); !strings.Contains(out, "n1,n2,n3") {
+			return fmt.Errorf("members --postfix: %s", out)
+		}
+		return nil
+	})
+
+	var blamed []string
+	for _, problem := range problemsOf(t, nodes[1], "check") {
+		if strings.Contains(problem.Message, "relocated_maps") {
+			blamed = append(blamed, problem.NodeNames()...)
+		}
+	}
+	if want := []string{"n1", "n3"}; !slices.Equal(blamed, want) {
+		t.Errorf("the file is said to be missing on %q, want %q", blamed, want)
+	}
 }

@@ -51,13 +51,19 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 
 	opened := viewer.open(ctx, r.config.Site.FullView(ctx))
 	defer opened.close()
-	report := opened.Audit(ctx, tables, names)
-	found := api.Review{Problems: check.Merge(report.Problems, viewer.unknownRelays(opened.view)), Unchecked: report.Unchecked}
+	var report check.Report
+	var ofHosts []api.Review
 	if len(names) == 0 && viewer.HasAllRights() {
-		for _, ofHost := range r.checkHosts(ctx, opened.view, own) {
-			found.Problems = check.Merge(found.Problems, ofHost.Problems)
-			found.Unchecked += ofHost.Unchecked
-		}
+		// The first relay of a group must not stand for the others here, because their files can differ.
+		report = opened.AuditRaftTables(ctx, tables)
+		ofHosts = r.checkHosts(ctx, opened.view, own)
+	} else {
+		report = opened.Audit(ctx, tables, names)
+	}
+	found := api.Review{Problems: check.Merge(report.Problems, viewer.unknownRelays(opened.view)), Unchecked: report.Unchecked}
+	for _, ofHost := range ofHosts {
+		found.Problems = check.Merge(found.Problems, ofHost.Problems)
+		found.Unchecked += ofHost.Unchecked
 	}
 	if err := context.Cause(ctx); err != nil {
 		return api.Review{}, api.Errorf(api.Retry, "the check did not finish: %v", err).Advise("allow it more time, or name fewer tables")
