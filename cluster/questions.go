@@ -48,12 +48,27 @@ type Server struct {
 // Servers returns the servers of the cluster, sorted by name. Unlike Members, it asks nobody.
 func (n *Node) Servers() []Server {
 	leader := n.raft.leaderID()
-	var servers []Server
-	for _, id := range n.raft.serverIDs() {
+	ids := n.raft.serverIDs()
+	servers := make([]Server, 0, len(ids))
+	for _, id := range ids {
 		_, isAlive := n.members.Member(id)
 		servers = append(servers, Server{ID: id, Name: nameOf(id), IsAlive: isAlive || id == n.id, IsLeader: id == leader})
 	}
 	return servers
+}
+
+// LeaderID returns the server id of the leader, or "" if this node knows none.
+func (n *Node) LeaderID() string {
+	return n.raft.leaderID()
+}
+
+// LeaderChanged returns a channel that is closed when the result of LeaderID changes, or the node ends.
+func (n *Node) LeaderChanged() <-chan struct{} {
+	if n.raft.ctx.Err() != nil {
+		return nil // Nothing changes any more, and a closed channel would make the caller's loop spin.
+	}
+	_, _, leadership := n.raft.leader()
+	return leadership.Done()
 }
 
 // ID returns the server id of the node.

@@ -14,8 +14,11 @@ import (
 )
 
 const (
-	// stepInterval is how soon a node acts on a new hub, a reload or the outcome of a sync.
+	// stepInterval is how soon a node acts on a new hub or the outcome of a sync.
 	stepInterval = 200 * time.Millisecond
+
+	// observerInterval is how soon a node that only shows the sources of others notices that a server or a warning is gone.
+	observerInterval = 2 * time.Second
 
 	defaultCompareInterval = time.Second
 
@@ -73,15 +76,28 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer duties.Stop()
 	for ctx.Err() == nil {
 		changedCh := c.board.Changed()
+		leaderChangedCh := c.node.LeaderChanged()
 		definitions.Reconcile(ctx, c.syncer.ownSources(), c.watchDefinition)
 		c.update()
 		duties.Reconcile(ctx, c.duties(), c.perform)
 		select {
 		case <-changedCh:
-		case <-time.After(stepInterval):
+		case <-leaderChangedCh:
+		case <-c.syncer.configuredCh:
+		case <-time.After(c.pause()):
 		case <-ctx.Done():
 		}
 	}
+}
+
+// pause returns how long Run waits for an event. Most nodes neither read nor assign a source, and learn all they need from the board.
+func (c *Coordinator) pause() time.Duration {
+	hub, isKnown := c.hub()
+	followsHub := isKnown && hub.IsLeader && hub.ID != c.node.ID()
+	if followsHub && len(c.syncer.ownSources()) == 0 {
+		return observerInterval
+	}
+	return stepInterval
 }
 
 func (s *Syncer) compareInterval() time.Duration {
@@ -181,7 +197,7 @@ func (c *Coordinator) settledHub() (hub cluster.Server, isSettled bool) {
 		c.syncer.earlier.forgetLeader()
 		return hub, true
 	}
-	return hub, c.syncer.earlier.hasAsked(leaderOf(c.node).ID)
+	return hub, c.syncer.earlier.hasAsked(c.node.LeaderID())
 }
 
 // leaderOf returns the leader that a node knows, or the zero value.

@@ -32,7 +32,7 @@ func (s *Syncer) Lead(ctx context.Context, svc *service.Service) {
 // Deprecated: Use Join.
 func (s *Syncer) Run(ctx context.Context, node *cluster.Node) {
 	task.Every(ctx, s.compareInterval(), func() {
-		if leaderOf(node).ID != node.ID() {
+		if node.LeaderID() != node.ID() {
 			// If there is no leader, the previous answer stays in effect until the next round.
 			s.askEarlierLeader(ctx, node)
 		}

@@ -149,7 +149,7 @@ func (e *earlierNodes) lines() map[string][]string {
 // earlierVoterFaults reports the sources that would take effect if a voter of an earlier release became the leader. Only the leader knows
 // of them.
 func (c *Coordinator) earlierVoterFaults(known *site) []fault {
-	if len(known.earlier) == 0 || leaderOf(c.node).ID != c.node.ID() {
+	if len(known.earlier) == 0 || c.node.LeaderID() != c.node.ID() {
 		return nil
 	}
 	linesOf := c.syncer.earlier.lines()

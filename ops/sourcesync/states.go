@@ -135,7 +135,7 @@ func sortedStates(byTable map[string]api.SourceState) []api.SourceState {
 // States returns the state of each source in the cluster, or nil if this node is not the leader. It asks nobody.
 func (s *Syncer) States() []api.SourceState {
 	c := s.coordinator.Load()
-	if c == nil || leaderOf(c.node).ID != c.node.ID() {
+	if c == nil || c.node.LeaderID() != c.node.ID() {
 		return nil
 	}
 	return c.states()

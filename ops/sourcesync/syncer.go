@@ -74,12 +74,13 @@ type Syncer struct {
 
 	own atomic.Pointer[map[string]*ownSource] // by table; the map is never modified
 
-	configureMu sync.Mutex // serializes Configure
+	configureMu  sync.Mutex    // serializes Configure
+	configuredCh chan struct{} // wakes the Coordinator after Configure
 }
 
 // New returns a Syncer. It synchronizes only on request, until the Coordinator from Join runs.
 func New(config Config) *Syncer {
-	s := &Syncer{config: config}
+	s := &Syncer{config: config, configuredCh: make(chan struct{}, 1)}
 	s.own.Store(&map[string]*ownSource{})
 	s.Configure(config.Tables, config.PostfixConfigDir)
 	return s
@@ -98,6 +99,10 @@ func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
 		next[table.Table] = own
 	}
 	s.own.Store(&next)
+	select {
+	case s.configuredCh <- struct{}{}:
+	default:
+	}
 }
 
 // ownSources returns the sources that this node defines, by table.

@@ -126,7 +126,8 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 	opts.If = IfAll(preconditionOf(op), opts.If)
 	e := execution{node: n, op: op, opts: opts}
 
-	// The tables of this node are usually current, so a small change first does without the round trip of a barrier.
+	// The tables of this node are usually current, so a small change first does without the round trip of a barrier. A node that is
+	// known to lag pays for one, because the warnings about a change must take account of a write that another node has just made.
 	if isSmall(op) && !opts.DryRun && !n.IsCatchingUp() {
 		result, err := e.attempt(ctx, withoutBarrier)
 		if !errors.Is(err, fsm.ErrConflict) {

@@ -137,3 +137,25 @@ func TestBoard_AuthorLosesItsFile(t *testing.T) {
 		s.expect("n1=first n2=second", s.Nodes...)
 	})
 }
+
+// TestBoard_FollowsTheLeader ensures that the hub moves with the leadership although nobody posts anything.
+func TestBoard_FollowsTheLeader(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		const records = "n1=first n2=first n3=first"
+		s.expect(records, s.Nodes...)
+
+		previous := s.Leader()
+		s.kill(previous)
+		leader := s.Leader()
+		s.expect(records, leader)
+		for _, node := range s.Nodes {
+			if node == previous {
+				continue
+			}
+			if hub, ok := s.board(node).Hub(); !ok || hub.ID != leader.ID() {
+				t.Errorf("the hub of %s is %q (known: %t), want %s", node.Name(), hub.Name, ok, leader.Name())
+			}
+		}
+	})
+}

@@ -19,7 +19,7 @@ const (
 	// nodes that were cut off.
 	idleInterval = 10 * time.Second
 
-	// roundPause lets the changes of many nodes share one round, and is how soon a node notices a new leader.
+	// roundPause lets the changes of many nodes share one round.
 	roundPause = 100 * time.Millisecond
 
 	// exchangeTimeout limits how long a node that does not answer delays the next round.
@@ -117,9 +117,23 @@ func (b *Board) Run(ctx context.Context) {
 			last = round{}
 		default:
 		}
+		leaderChangedCh := b.node.LeaderChanged()
 		last = b.nextRound(ctx, last)
 		task.Sleep(ctx, roundPause)
+		if b.isPassive(last) {
+			select {
+			case <-changedCh:
+			case <-leaderChangedCh:
+			case <-ctx.Done():
+			}
+		}
 	}
+}
+
+// isPassive reports whether this node has nothing to do after a round, until its board or the leader changes. A leader tells its followers
+// of changes. Another hub may be replaced without an election, so its followers look for themselves.
+func (b *Board) isPassive(last round) bool {
+	return last.hub.IsLeader && !b.isSelf(last.hub)
 }
 
 // A round records a successful exchange. The zero value makes the next one due.
@@ -141,9 +155,7 @@ func (b *Board) nextRound(ctx context.Context, last round) round {
 	leader := servers[position]
 	this := round{leader: leader.ID, servers: len(servers), at: time.Now()}
 
-	// A leader tells its followers of changes. Another hub may be replaced without an election, so its followers look for themselves.
-	isPassive := last.hub.IsLeader && !b.isSelf(last.hub)
-	if last.leader == this.leader && (isPassive || last.servers == this.servers && time.Since(last.at) < idleInterval) {
+	if last.leader == this.leader && (b.isPassive(last) || last.servers == this.servers && time.Since(last.at) < idleInterval) {
 		return last
 	}
 	hub, err := b.exchangeThroughHub(ctx, leader, servers)
@@ -181,8 +193,7 @@ func (b *Board) Hub() (hub cluster.Server, ok bool) {
 	if last == nil {
 		return cluster.Server{}, false
 	}
-	isCurrent := slices.ContainsFunc(b.node.Servers(), func(server cluster.Server) bool { return server.IsLeader && server.ID == last.leader })
-	return last.hub, isCurrent
+	return last.hub, last.leader == b.node.LeaderID()
 }
 
 // exchangeWithAll ignores failures, because the next round tries again.

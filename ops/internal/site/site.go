@@ -108,7 +108,7 @@ func (s *Site) View(ctx context.Context) *View {
 	ctx, cancel := context.WithTimeout(ctx, WithinDeadline(ctx, loadTimeout))
 	defer cancel()
 	s.publish(ctx)
-	if slices.ContainsFunc(s.config.Node.Servers(), func(server cluster.Server) bool { return server.IsLeader }) {
+	if s.config.Node.LeaderID() != "" {
 		s.config.Board.WaitCurrent(ctx)
 	}
 
