@@ -23,7 +23,7 @@ STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 NFPM         = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 GOVULNCHECK  = golang.org/x/vuln/cmd/govulncheck@v1.11.0
 # What is released is built with this version of Go, which the go command downloads. All other targets use the installed one.
-TOOLCHAIN   ?= go1.26.10
+TOOLCHAIN   ?= go1.26.12
 # The URL of a copy of the Go vulnerability database, for "make vuln" without access to the public one.
 VULNDB      ?=
 # Without debugging information and with fewer garbage collections, the compiler takes a quarter less time.
