@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"postraft/fsm"
@@ -123,7 +124,7 @@ type snapshotInfo struct {
 }
 
 // snapshot checks I9: the tables in a snapshot equal those that the nodes had at the same versions, and a new agent that
-// restores the snapshot has the same tables.
+// restores the snapshot has the same tables, apart from the temporary entries that have expired meanwhile.
 func (l *load) snapshot(ctx context.Context, n *node) error {
 	file, info, err := l.save(ctx, n)
 	if err != nil {
@@ -135,13 +136,16 @@ func (l *load) snapshot(ctx context.Context, n *node) error {
 		return err
 	}
 	defer scratch.close()
-	f, err := os.Open(file)
+	data, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	saved, err := fsm.ReadSnapshot(bytes.NewReader(data))
+	if err != nil {
+		return err
+	}
 	api := scratch.admin(20 * time.Second)
-	if _, err := api.RestoreSnapshot(ctx, f, nil, false); err != nil {
+	if _, err := api.RestoreSnapshot(ctx, bytes.NewReader(data), nil, false); err != nil {
 		if ctx.Err() == nil {
 			l.s.record.violate("I9", "", "", "a snapshot of %s cannot be restored: %v", n.name, err)
 		}
@@ -151,18 +155,40 @@ func (l *load) snapshot(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
+	listedAt := time.Now()
 	digests := map[string]string{}
 	for _, t := range tables {
 		digests[t.Name] = t.Digest
 	}
 	for _, t := range info.Tables {
-		if digests[t.Name] != t.Digest {
+		table, _ := saved.State.Table(t.Name)
+		switch {
+		case digests[t.Name] == t.Digest:
+		case slices.Contains(digestsAfterExpiries(table, listedAt), digests[t.Name]):
+			l.s.record.step("  entries of table %s have expired since the snapshot", t.Name)
+		default:
 			l.s.record.violate("I9", t.Name, "", "table %s has digest %s in a snapshot of %s at index %d, and %s where it was restored",
 				t.Name, t.Digest, n.name, info.Index, digests[t.Name])
 		}
 	}
 	l.s.record.checks.Add(int64(len(info.Tables)))
 	return nil
+}
+
+// digestsAfterExpiries returns the digest that a table has after each expiry that is due by now.
+func digestsAfterExpiries(table *fsm.Table, now time.Time) []string {
+	var digests []string
+	for _, due := range table.AnnotatedItems() {
+		if !due.IsTemporary() || due.Expires.After(now) {
+			continue
+		}
+		editor := table.EditItems()
+		for key, item := range table.AnnotatedItems() {
+			editor.Set(key, item.At(due.Expires))
+		}
+		digests = append(digests, editor.Table().Digest().String())
+	}
+	return digests
 }
 
 // scratch starts another agent, which forms a cluster alone.
