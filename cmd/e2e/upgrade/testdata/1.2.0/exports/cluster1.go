@@ -155,6 +155,8 @@ func _() {
 	var _ func() bool = (*cluster.Node)(nil).IsCatchingUp
 	var _ func(ctx context.Context, addresses []string) error = (*cluster.Node)(nil).Join
 	var _ func() cluster.Keys = (*cluster.Node)(nil).Keys
+	var _ func() <-chan struct{} = (*cluster.Node)(nil).LeaderChanged
+	var _ func() string = (*cluster.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*cluster.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*cluster.Node)(nil).LeaveUntilRestart
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*cluster.Node)(nil).Members

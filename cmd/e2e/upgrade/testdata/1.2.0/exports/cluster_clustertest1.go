@@ -52,6 +52,8 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*cluster_clustertest.Node)(nil).Join
 	var _ func() cluster.Keys = (*cluster_clustertest.Node)(nil).Keys
 	var _ func() = (*cluster_clustertest.Node)(nil).Kill
+	var _ func() <-chan struct{} = (*cluster_clustertest.Node)(nil).LeaderChanged
+	var _ func() string = (*cluster_clustertest.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*cluster_clustertest.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*cluster_clustertest.Node)(nil).LeaveUntilRestart
 	var _ func(table string, key string) (value []byte, found bool, err error) = (*cluster_clustertest.Node)(nil).Lookup

@@ -335,6 +335,8 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*ops.MirrorNode)(nil).Join
 	var _ func() cluster.Keys = (*ops.MirrorNode)(nil).Keys
 	var _ func(e ops_tables.Explanation) ops_tables.Event = (*ops.MirrorNode)(nil).LastChange
+	var _ func() <-chan struct{} = (*ops.MirrorNode)(nil).LeaderChanged
+	var _ func() string = (*ops.MirrorNode)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*ops.MirrorNode)(nil).LeaveUntilRestart
 	var _ func(name string, listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).Matches
@@ -379,6 +381,4 @@ func _() {
 	var _ func(ctx context.Context, table string, from *uint64, yield func(ops_tables.Event) error, idle func(at uint64) error) error = (*ops.MirrorNode)(nil).Watch
 	var _ func() []cluster.WatchedFile = (*ops.MirrorNode)(nil).WatchedFiles
 	var _ func(ctx context.Context, op fsm.Op) (fsm.Result, error) = (*ops.MirrorNode)(nil).Write
-	var _ func(limit time.Duration) time.Duration = (*ops.MirrorNode)(nil).WriteWithin
-	var _ ops.MirrorSource
 }

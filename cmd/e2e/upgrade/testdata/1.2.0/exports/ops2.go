@@ -21,6 +21,8 @@ import (
 )
 
 func _() {
+	var _ func(limit time.Duration) time.Duration = (*ops.MirrorNode)(nil).WriteWithin
+	var _ ops.MirrorSource
 	var _ ops.MirrorSource = (interface {
 		Entries(ctx context.Context, table string, prefix []byte, emit func(key []byte, value []byte) error) error
 		Tables(ctx context.Context) ([]fsm.TableInfo, error)

@@ -77,6 +77,7 @@ func _() {
 	var _ ops_check.Site
 	var _ func(ctx context.Context, tables ops_check.Tables, names []string) ops_check.Report = (*ops_check.Site)(nil).Audit
 	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditFiles
+	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditRaftTables
 	var _ func(table string) bool = (*ops_check.Site)(nil).Checks
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).Review
 	var _ func(tables ops_check.Tables, names []string) []string = (*ops_check.Site)(nil).SlowTables

@@ -108,6 +108,8 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*ops_tables.Node)(nil).Join
 	var _ func() cluster.Keys = (*ops_tables.Node)(nil).Keys
 	var _ func(e ops_tables.Explanation) ops_tables.Event = (*ops_tables.Node)(nil).LastChange
+	var _ func() <-chan struct{} = (*ops_tables.Node)(nil).LeaderChanged
+	var _ func() string = (*ops_tables.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*ops_tables.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*ops_tables.Node)(nil).LeaveUntilRestart
 	var _ func(name string, listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] = (*ops_tables.Node)(nil).Matches
@@ -364,6 +366,4 @@ func _() {
 	var _ ops_tables.Table
 	var _ func(dst []byte, key []byte) []byte = (*ops_tables.Table)(nil).AppendFold
 	var _ func(ctx context.Context, key []byte, value []byte, accept func(now []byte) bool) error = (*ops_tables.Table)(nil).ChangeIf
-	var _ func(ctx context.Context) error = (*ops_tables.Table)(nil).Create
-	var _ func(ctx context.Context, key []byte) (found bool, err error) = (*ops_tables.Table)(nil).Delete
 }

@@ -13,6 +13,8 @@ import (
 )
 
 func _() {
+	var _ func(ctx context.Context) error = (*ops_tables.Table)(nil).Create
+	var _ func(ctx context.Context, key []byte) (found bool, err error) = (*ops_tables.Table)(nil).Delete
 	var _ func(ctx context.Context, key []byte, seen []byte) (found bool, err error) = (*ops_tables.Table)(nil).DeleteIf
 	var _ func() dict.Flags = (*ops_tables.Table)(nil).Kind
 	var _ func(key []byte) (value []byte, found bool, err error) = (*ops_tables.Table)(nil).Lookup
