@@ -43,11 +43,16 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 		t.Helper()
 		notify.SetReadDeadline(time.Now().Add(testkit.Patience))
 		b := make([]byte, 100)
-		n, err := notify.Read(b)
-		if err != nil {
-			t.Fatal(err)
+		for {
+			n, err := notify.Read(b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			// The number of keep-alive messages depends on how long the test has taken.
+			if state := string(b[:n]); state != "WATCHDOG=1" {
+				return state
+			}
 		}
-		return string(b[:n])
 	}
 	read, rw := filepath.Join(dir, "read"), filepath.Join(dir, "write")
 	args := []string{"--config", conf, "--proxymap-socket", read, "--proxywrite-socket", rw, "--mail-version", "3.7.11"}
@@ -95,7 +100,8 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 		return nil
 	})
 	write("bootstrap_expect = 1\nproxy_read_maps = proxy:raft:a\nnonsense\n")
-	n.Cmd.Process.Signal(syscall.SIGHUP) // it must survive this; the log is looked at below
+	n.Cmd.Process.Signal(syscall.SIGHUP)
+	testkit.Eventually(t, "the invalid configuration is refused", func() error { return n.Said("cannot reload the configuration") })
 
 	n.WaitFor("the agent still answers", func(s map[string]any) bool { return s["ready"] == true })
 	if code, took := n.End(syscall.SIGTERM); code != 0 {

@@ -48,9 +48,17 @@ func TestWarnings_OfTasks(t *testing.T) {
 	if err := os.WriteFile(source, []byte("a 1\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "nothing is wrong any more", func() error {
-		if ready := clitest.Fetch(t, "http://"+address+"/readyz"); ready != "ready\n" {
-			return fmt.Errorf("%s", ready)
+	// The node may still advise a reload of Postfix for the new mirror, which is no failure of a task.
+	testkit.Eventually(t, "all three are forgotten", func() error {
+		status := n.OK("status")
+		ready := clitest.Fetch(t, "http://"+address+"/readyz")
+		metrics := clitest.Fetch(t, "http://"+address+"/metrics")
+		for _, w := range warnings {
+			setting, _, _ := strings.Cut(w, ":")
+			if strings.Contains(status, "WARNING: "+setting) || strings.Contains(ready, "\nwarning: "+setting) ||
+				!strings.Contains(metrics, "postraft_tasks_failing{setting=\""+setting+"\"} 0\n") {
+				return fmt.Errorf("%s is still reported in the metrics, or in\n%s\n%s", setting, status, ready)
+			}
 		}
 		return nil
 	})
