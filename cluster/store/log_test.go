@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"postraft/dict/testkit"
 )
 
 const entrySize = 1000 // bytes of data; segments of the tests hold 17 entries
@@ -205,7 +207,7 @@ func TestLog_DiskFails(t *testing.T) {
 		failing.Store(true)
 		stored := make(chan error, 1)
 		go func() { stored <- s.Log.StoreLogs(entries(i, i+4)) }()
-		eventually(t, "the disk fails", func() bool { return s.Disk.Health().Failing != nil })
+		awaitDiskFailure(t, s)
 		failing.Store(false)
 		if err := <-stored; err != nil || s.Disk.Health().Failing != nil {
 			t.Fatal(err, s.Disk.Health())
@@ -236,7 +238,7 @@ func TestLog_CutInterrupted(t *testing.T) {
 		cut := make(chan error, 1)
 		go func() { cut <- s.Log.DeleteRange(6, 50) }()
 		if part < 4 {
-			eventually(t, "the disk fails", func() bool { return s.Disk.Health().Failing != nil })
+			awaitDiskFailure(t, s)
 		} else if err := <-cut; err != nil {
 			t.Fatal(err)
 		}
@@ -354,7 +356,7 @@ func TestStores_Interrupt(t *testing.T) {
 	s := openSmall(t, t.TempDir(), func() error { return syscall.EIO })
 	stored := make(chan error, 1)
 	go func() { stored <- s.Log.StoreLog(entry(1)) }()
-	eventually(t, "the disk fails", func() bool { return s.Disk.Health().Failing != nil })
+	awaitDiskFailure(t, s)
 	s.Interrupt()
 	if err := <-stored; err == nil {
 		t.Error("the entry was stored")
@@ -372,13 +374,13 @@ type failingStable struct{ raft.StableStore }
 
 func (failingStable) SetUint64([]byte, uint64) error { return syscall.EIO }
 
-// eventually waits until check returns true.
-func eventually(t *testing.T, what string, check func() bool) {
+// awaitDiskFailure waits until the store reports that its disk fails.
+func awaitDiskFailure(t *testing.T, s *Stores) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !check(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("not so after 10 s: %s", what)
+	testkit.Eventually(t, "the disk fails", func() error {
+		if s.Disk.Health().Failing == nil {
+			return errors.New("no failure is reported")
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return nil
+	})
 }

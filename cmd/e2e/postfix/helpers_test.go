@@ -15,17 +15,7 @@ import (
 // within waits for a condition; the last error says what was missing. limit is for a machine that does nothing else.
 func within(t *testing.T, limit time.Duration, what string, ok func() error) {
 	t.Helper()
-	deadline := time.Now().Add(testkit.Limit(testkit.Busy * limit))
-	for {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, limit, err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	testkit.Within(t, testkit.Limit(testkit.Busy*limit), what, ok)
 }
 
 // command runs a program and returns what it printed and its exit status.
