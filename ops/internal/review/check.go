@@ -14,6 +14,11 @@ import (
 	"postraft/ops/internal/site"
 )
 
+// hostsNotChecked is the notice for a token that asks for the whole site. The problems of a relay's files quote their entries, which a
+// right to the raft tables does not cover.
+const hostsNotChecked = "the local tables and postraft.cf of the relays were not checked, because a token may not list them; " +
+	`run "postraft check" on a node, without a token`
+
 // acquire waits until a slot is free, and returns the function that frees it again.
 func acquire(ctx context.Context, slotCh chan struct{}) (release func(), err error) {
 	select {
@@ -83,6 +88,8 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	}
 	if viewer.HasAllRights() {
 		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
+	} else if len(names) == 0 && !viewer.IsRestricted() {
+		found.Notices = append(found.Notices, hostsNotChecked)
 	}
 	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
 	found.Problems = namingRelays(found.Problems, opened.view)

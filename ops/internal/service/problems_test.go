@@ -333,3 +333,30 @@ func TestCheck_Configuration(t *testing.T) {
 		t.Errorf("the audit of a table that does not exist gives %v", err)
 	}
 }
+
+// TestCheck_SaysWhatATokenMisses ensures that a check of the whole site does not pass silently if it has left out the relays' files.
+func TestCheck_SaysWhatATokenMisses(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "")
+	tests := []struct {
+		name       string
+		session    *Session
+		tables     []string
+		wantNotice bool
+	}{
+		{name: "token for all tables", session: s.as(api.Token{}).Session, wantNotice: true},
+		{name: "named table", session: s.as(api.Token{}).Session, tables: []string{"aliases"}},
+		{name: "token for one table", session: s.as(api.Token{Tables: []string{"aliases"}}).Session},
+		{name: "operator", session: s.Session},
+	}
+	for _, test := range tests {
+		found, err := test.session.Check(t.Context(), test.tables)
+		if err != nil {
+			t.Fatalf("%s: %v", test.name, err)
+		}
+		hasNotice := strings.Contains(strings.Join(found.Notices, "\n"), "were not checked")
+		if hasNotice != test.wantNotice {
+			t.Errorf("%s: the notices are %q", test.name, found.Notices)
+		}
+	}
+}

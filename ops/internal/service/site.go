@@ -27,7 +27,7 @@ func (s *Session) viewer() review.Viewer {
 }
 
 // Check returns the problems that the named tables have on any relay, as far as the caller may see them. Without names, it covers all
-// tables, and for a caller without restrictions also the configurations and the files of the relays.
+// tables, and for a caller without restrictions also the configurations. Only an operator gets the problems of the relays' files.
 func (s *Session) Check(ctx context.Context, names []string) (api.Review, error) {
 	if err := s.rights.RequireReadable(names...); err != nil {
 		return api.Review{}, err

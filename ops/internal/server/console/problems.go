@@ -157,6 +157,8 @@ func showProblems(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	// The notices are about the relays' files. This page speaks only of the tables that its reader may see.
+	found.Notices = nil
 	var page problemsPage
 	page.Faults, page.Unchecked = splitUnchecked(r, found, previewSize)
 	return show(page), nil
