@@ -167,9 +167,7 @@ func TestSyslog_Missing(t *testing.T) {
 	if out := n.OK("status"); !strings.Contains(out, warning) {
 		t.Errorf("there is no warning in\n%s", out)
 	}
-	if err := c.Said(`msg="agent started"`); err != nil {
-		t.Error(err)
-	}
+	testkit.Eventually(t, "standard error has the log", func() error { return c.Said(`msg="agent started"`) })
 	said := newDevLog(t, filepath.Join(dev, "log"))
 	testkit.Eventually(t, "the warning is gone", func() error {
 		if out := n.OK("status"); strings.Contains(out, warning) {

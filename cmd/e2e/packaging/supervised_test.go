@@ -69,7 +69,8 @@ func TestSupervised_Signals(t *testing.T) {
 	c := &clitest.Child{Cmd: supervise(t, "sh", "-c", `if mkdir "$0"; then exit 78; fi
 		trap 'echo reloads' HUP; trap 'echo stops; exit 0' TERM; echo runs; while :; do sleep 0.05; done`,
 		filepath.Join(t.TempDir(), "failed"))}
-	c.Cmd.Stdout = &c.Out
+	c.Out = clitest.Record(t, c.Cmd)
+	c.Cmd.Stderr = nil
 	if err := c.Cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

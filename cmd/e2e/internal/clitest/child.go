@@ -18,7 +18,7 @@ import (
 type Child struct {
 	t    *testing.T
 	Cmd  *exec.Cmd
-	Out  Output // both of them
+	Out  Transcript
 	done chan struct{}
 }
 
@@ -48,9 +48,9 @@ func StartChild(t *testing.T, env []string, args ...string) *Child {
 func StartChildWith(t *testing.T, attr *syscall.SysProcAttr, env []string, args ...string) *Child {
 	t.Helper()
 	c := &Child{t: t, Cmd: exec.Command(os.Args[0], args...), done: make(chan struct{})}
+	c.Out = Record(t, c.Cmd)
 	c.Cmd.SysProcAttr = attr
 	c.Cmd.Env = append(os.Environ(), env...)
-	c.Cmd.Stdout, c.Cmd.Stderr = &c.Out, &c.Out
 	if err := c.Cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
