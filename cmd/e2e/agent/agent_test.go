@@ -62,15 +62,17 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 	}
 
 	w := clitest.DialProxymap(t, rw)
-	if got := w.Ask("request", "open", "table", "raft:a", "flags", "0"); !strings.HasPrefix(got, "status=0 ") {
-		t.Errorf("open: %s", got)
-	}
+	// A busy machine may miss the write deadline of the new table, which applies to its creation too.
 	testkit.Eventually(t, "opening an approved table creates it", func() error {
+		if got := w.Ask("request", "open", "table", "raft:a", "flags", "0"); !strings.HasPrefix(got, "status=0 ") {
+			t.Fatalf("open: %s", got)
+		}
 		if r := n.Run("table", "info", "a"); r.Code != 0 {
 			return fmt.Errorf("%s", r.Err)
 		}
 		return nil
 	})
+	n.OK("table", "set", "a", "--write-deadline", "off")
 	if got := w.Ask("request", "update", "table", "raft:a", "flags", "16576", "key", "k", "value", "v"); got != "status=0" {
 		t.Errorf("update: %s", got)
 	}

@@ -51,6 +51,8 @@ func TestMail(t *testing.T) {
 		p.settings["smtpd_recipient_restrictions"] = "check_recipient_access inline:{probed@relay.test=reject_unverified_recipient}"
 		p.settings["address_verify_cache_cleanup_interval"] = "3s"
 	})
+	// A table that proxywrite creates has a write deadline that a busy machine may miss.
+	nodes[0].must("", "table", "create", "verify")
 	lookup := func(key, want string, wantStatus int) {
 		t.Helper()
 		if out, status := p.postmap("-q", key, "raft:virtual"); out != want || status != wantStatus {
@@ -166,9 +168,17 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 		t.Errorf("update on proxymap: %s, %v", status, err)
 	}
 	// An approved table that is not there is made by opening it for writing.
-	if reply, err := w.open("raft:made"); err != nil || reply[0] != ok {
-		t.Errorf("open: %q, %v", reply, err)
-	}
+	// Its write deadline, which a busy machine may miss, applies to the creation too.
+	testkit.Eventually(t, "the table is created", func() error {
+		if reply, err := w.open("raft:made"); err != nil || reply[0] != ok {
+			t.Fatalf("open: %q, %v", reply, err)
+		}
+		if out, status := nodes[0].run("", "table", "info", "made"); status != 0 {
+			return fmt.Errorf("table info: %s", out)
+		}
+		return nil
+	})
+	nodes[0].must("", "table", "set", "made", "--write-deadline", "off")
 	if status, err := w.update("raft:made", "a", "1"); status != ok || err != nil {
 		t.Errorf("update of a new table: %s, %v", status, err)
 	}

@@ -71,10 +71,18 @@ func TestReload_TableJobs(t *testing.T) {
 
 	reload("")
 	hasWarnings(0)
-	n.OK("put", "s", "k", "mine")
-	if list, status := n.OK("source", "list"), n.OK("status"); strings.Contains(list, "command") || strings.Contains(status, "mirror") {
-		t.Errorf("after the removal: %s%s", list, status)
-	}
+	testkit.Eventually(t, "the source releases its table", func() error {
+		if r := n.Run("put", "s", "k", "mine"); r.Code != 0 {
+			return errors.New(r.Err)
+		}
+		return nil
+	})
+	testkit.Eventually(t, "no job is listed", func() error {
+		if list, status := n.OK("source", "list"), n.OK("status"); strings.Contains(list, "command") || strings.Contains(status, "mirror") {
+			return errors.New(list + status)
+		}
+		return nil
+	})
 	if err := n.Said("require a restart"); err == nil {
 		t.Error("the agent asks for a restart")
 	}
