@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,10 @@ import (
 
 const (
 	maxIdleStock = 8 // idle connections to the stock service
+
+	// maxStockDials limits the new connections for one request. After a reload, each previous process of the stock service may
+	// accept one more connection before it exits.
+	maxStockDials = 3
 
 	// maxStockAge is how long a connection is used. The stock service checks for changed table files only when a client
 	// connects, and it cannot end while a connection is open. Postfix clients reconnect after the same time (ipc_idle).
@@ -40,18 +43,20 @@ type Stock struct {
 type stockConn struct {
 	net.Conn
 	opened time.Time
+	isNew  bool // nothing has been read yet
 }
 
 func (c stockConn) expired() bool { return time.Since(c.opened) >= maxStockAge }
 
 var _ Passthrough = (*Stock)(nil)
 
-// Forward implements Passthrough. If the service has closed an idle connection, it sends the request again on another
+// Forward implements Passthrough. If the service closes the connection, it sends the request again on another
 // one, as Postfix clients do. So a delete may be carried out twice and return NOKEY, if the service ended right after
 // the first time.
 func (s *Stock) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
+	dials := 0
 	for {
-		conn, fresh, err := s.getConn(ctx)
+		conn, err := s.getConn(ctx)
 		if err != nil {
 			return dst, fmt.Errorf("connect to the stock service: %w", err)
 		}
@@ -64,46 +69,38 @@ func (s *Stock) Forward(ctx context.Context, dst, request []byte) ([]byte, error
 		if err == nil {
 			return reply, nil
 		}
-		if fresh || ctx.Err() != nil {
+		if conn.isNew {
+			dials++
+		}
+		if dials == maxStockDials || ctx.Err() != nil {
 			return dst, err
 		}
 	}
 }
 
-// getConn returns an idle connection or a new one. fresh is true for a new one.
-func (s *Stock) getConn(ctx context.Context) (conn stockConn, fresh bool, err error) {
+// getConn returns an idle connection or a new one.
+func (s *Stock) getConn(ctx context.Context) (stockConn, error) {
 	s.mu.Lock()
 	s.closeExpiredLocked()
 	if n := len(s.idle); n > 0 {
-		conn = s.idle[n-1]
+		conn := s.idle[n-1]
 		s.idle = s.idle[:n-1]
 		s.mu.Unlock()
-		return conn, false, nil
+		return conn, nil
 	}
 	s.mu.Unlock()
-	conn.opened = time.Now()
-	if conn.Conn, err = s.Dial(ctx); err != nil {
-		return stockConn{}, true, err
-	}
-	if !s.Announce {
-		return conn, true, nil
-	}
-	stop := interruptWhenDone(ctx, conn)
-	defer stop()
-	announced, err := readList(conn, nil)
-	if err == nil && !bytes.Equal(announced, []byte(announcement)) {
-		err = errors.New("not a proxymap service")
-	}
+	opened := time.Now()
+	conn, err := s.Dial(ctx)
 	if err != nil {
-		conn.Close()
-		return stockConn{}, true, fmt.Errorf("announcement: %w", err)
+		return stockConn{}, err
 	}
-	return conn, true, nil
+	return stockConn{Conn: conn, opened: opened, isNew: true}, nil
 }
 
 // putConn makes a connection available for the next request.
 func (s *Stock) putConn(conn stockConn) {
 	conn.SetDeadline(time.Time{})
+	conn.isNew = false
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closeExpiredLocked()
@@ -157,9 +154,14 @@ func interruptWhenDone(ctx context.Context, conn net.Conn) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 }
 
-func (s *Stock) roundtrip(ctx context.Context, conn net.Conn, dst, request []byte) ([]byte, error) {
+func (s *Stock) roundtrip(ctx context.Context, conn stockConn, dst, request []byte) ([]byte, error) {
 	stop := interruptWhenDone(ctx, conn)
 	defer stop()
+	if conn.isNew && s.Announce {
+		if err := readAnnouncement(conn); err != nil {
+			return nil, fmt.Errorf("announcement of the stock service: %w", err)
+		}
+	}
 	if _, err := conn.Write(request); err != nil {
 		return nil, fmt.Errorf("send to the stock service: %w", err)
 	}
@@ -168,6 +170,17 @@ func (s *Stock) roundtrip(ctx context.Context, conn net.Conn, dst, request []byt
 		return nil, fmt.Errorf("reply of the stock service: %w", err)
 	}
 	return reply, nil
+}
+
+func readAnnouncement(conn net.Conn) error {
+	announced, err := readList(conn, nil)
+	if err != nil {
+		return err
+	}
+	if string(announced) != announcement {
+		return errors.New("not a proxymap service")
+	}
+	return nil
 }
 
 // readList appends one attribute list to dst. It fails if more data follows the list.

@@ -103,3 +103,48 @@ func (b *buffered) Write(p []byte) (int, error) {
 	}()
 	return len(p), nil
 }
+
+// TestStock_ProcessExits ensures that a request is repeated if the process that has just accepted it exits, as it does after
+// "postfix reload", but not forever.
+func TestStock_ProcessExits(t *testing.T) {
+	const answer = "status\x000\x00\x00"
+	announce := func(conn net.Conn) { conn.Write([]byte("protocol\x00proxymap_protocol\x00\x00")) }
+	receive := func(conn net.Conn) {
+		announce(conn)
+		conn.Read(make([]byte, 64))
+	}
+	for name, lastAct := range map[string]func(net.Conn){
+		"before the announcement": func(net.Conn) {},
+		"before the request":      announce,
+		"before the reply":        receive,
+	} {
+		t.Run(name, func(t *testing.T) {
+			var processes sync.WaitGroup
+			defer processes.Wait()
+			var exitsLeft atomic.Int32
+			s := &proxy.Stock{Announce: true, Dial: func(context.Context) (net.Conn, error) {
+				ours, theirs := net.Pipe()
+				processes.Go(func() {
+					defer theirs.Close()
+					if exitsLeft.Add(-1) >= 0 {
+						lastAct(theirs)
+						return
+					}
+					receive(theirs)
+					theirs.Write([]byte(answer))
+				})
+				return ours, nil
+			}}
+			defer s.Close()
+
+			exitsLeft.Store(2)
+			if reply, err := s.Forward(t.Context(), nil, []byte("request\x00\x00")); err != nil || string(reply) != answer {
+				t.Errorf("after two processes have exited: %q, %v", reply, err)
+			}
+			exitsLeft.Store(10)
+			if reply, err := s.Forward(t.Context(), nil, []byte("request\x00\x00")); err == nil {
+				t.Errorf("the request was sent to ten processes that exited, and got %q", reply)
+			}
+		})
+	}
+}
