@@ -108,7 +108,16 @@ func (s *service) run() error {
 	if err := s.dropPrivileges(instance, s.opts.Chroot); err != nil {
 		return err
 	}
-	agent.ServeWithDeferrals(ctx, s.dialStock, s.warn, s.recordDeferral)
+	dial := func() (net.Conn, error) {
+		conn, err := s.dialStock()
+		if err != nil && status.IsDone() {
+			// The reload may have removed the stock service. The error would defer mail, whereas the end of the link makes
+			// the client repeat its request to the next process.
+			agent.Close()
+		}
+		return conn, err
+	}
+	agent.ServeWithDeferrals(ctx, dial, s.warn, s.recordDeferral)
 	return nil
 }
 

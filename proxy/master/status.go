@@ -2,8 +2,10 @@ package master
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
+	"syscall"
 )
 
 // A Status is the status socket, on which a process tells master(8) whether it is available.
@@ -40,6 +42,19 @@ func (s *Status) watch() {
 // Done returns a channel that is closed when this process must finish: after postfix reload, after postfix stop, or
 // when master(8) has ended.
 func (s *Status) Done() <-chan struct{} { return s.done }
+
+// IsDone reports whether this process must finish. It asks the socket, so unlike Done it never lags behind master(8).
+func (s *Status) IsDone() bool {
+	raw, err := s.file.SyscallConn()
+	if err != nil {
+		return true
+	}
+	var peekErr error
+	err = raw.Control(func(fd uintptr) {
+		_, _, peekErr = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	})
+	return err != nil || !errors.Is(peekErr, syscall.EAGAIN)
+}
 
 // ReportServed tells master(8) that the process has done its first piece of work, with TAKEN and then AVAIL. Between
 // the two, master(8) may start another process of the service if the process limit allows.
