@@ -17,7 +17,7 @@ const (
 	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
 	probeTable = "proxy:static:postraft"
 
-	// settleTimeout is how long a verification is repeated. A reload is asynchronous, and others may be changing the tables.
+	// settleTimeout is how long a verification is repeated. Others may be changing the tables.
 	settleTimeout = 5 * time.Second
 
 	liveKeys = 1000 // size of the sample

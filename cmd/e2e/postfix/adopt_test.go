@@ -260,14 +260,21 @@ func TestAdopt(t *testing.T) {
 	p.quiet("panic:", "throttling")
 }
 
-// shell runs lines that postraft adopt has printed.
+// shell runs lines that postraft adopt has printed. If the last one reloads Postfix, it waits for that to take effect.
 func (p *postfix) shell(lines ...string) {
 	p.t.Helper()
+	var outdated []int
+	if strings.HasSuffix(lines[len(lines)-1], " reload") {
+		for _, name := range []string{"qmgr", "smtpd", "cleanup", "trivial-rewrite", "proxymap", "postraft_proxymap"} {
+			outdated = append(outdated, daemons(p.t, p, name)...)
+		}
+	}
 	script := "set -e\nPATH=" + installed().commands + ":" + filepath.Dir(program(p.t, "postraft")) + ":$PATH\n" +
 		strings.Join(lines, "\n") + "\n"
 	if out, status := command(p.t, script, "/bin/sh"); status != 0 {
 		p.t.Fatalf("exit status %d of\n%s\n%s", status, script, out)
 	}
+	awaitExit(p.t, outdated...)
 }
 
 // aged makes a file one of an hour ago: Postfix's programs wait for one that is being written to.

@@ -33,6 +33,7 @@ func newRelay(t *testing.T, settings, files map[string]string) *relay {
 	r := &relay{agent: newAgent(t), sink: newSink(t)}
 	r.postfix = newPostfix(t, r.agent.runDir(), r.sink.port)
 	r.master.Stock = true
+	r.collectLog()
 	for _, name := range []string{"virtual_alias_maps", "relay_recipient_maps", "smtpd_sender_restrictions", "relocated_maps"} {
 		delete(r.settings, name)
 	}

@@ -1,7 +1,6 @@
 package postfix
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,14 +52,20 @@ func (f *fixture) found() error {
 func (f *fixture) frontEnds() []int { return frontEnds(f.t, f.postfix) }
 
 // frontEnds returns the pids of the front ends of a Postfix.
-func frontEnds(t *testing.T, p *postfix) (pids []int) {
+func frontEnds(t *testing.T, p *postfix) []int {
+	t.Helper()
+	return daemons(t, p, "postraft_proxymap")
+}
+
+// daemons returns the pids of the processes of a Postfix that run a program.
+func daemons(t *testing.T, p *postfix, name string) (pids []int) {
 	t.Helper()
 	exes, err := filepath.Glob("/proc/[0-9]*/exe")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, exe := range exes {
-		if target, err := os.Readlink(exe); err == nil && target == filepath.Join(p.dir, "sbin/postraft_proxymap") {
+		if target, err := os.Readlink(exe); err == nil && target == filepath.Join(p.dir, "sbin", name) {
 			pid, _ := strconv.Atoi(strings.Split(exe, "/")[2])
 			pids = append(pids, pid)
 		}
@@ -193,6 +198,7 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 // and started under traffic, that approval follows main.cf without a reload, and that the processes go.
 func TestFrontEnd_Restarts(t *testing.T) {
 	f := newFixture(t, func(f *fixture) {
+		f.collectLog()
 		for i := range 100 {
 			f.agent.put("recipients", fmt.Sprintf("u%d@relay.test", i), "x")
 		}
@@ -261,14 +267,7 @@ func TestFrontEnd_Restarts(t *testing.T) {
 		before := f.frontEnds()
 		f.control("reload")
 		progress("postfix reload")
-		within(t, 5*time.Second, "old process ends", func() error {
-			for _, pid := range before {
-				if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
-					return fmt.Errorf("process %d is still there", pid)
-				}
-			}
-			return nil
-		})
+		awaitExit(t, before...)
 	}
 	for range 2 {
 		f.control("stop")
@@ -353,12 +352,7 @@ func TestFrontEnd_Removed(t *testing.T) {
 	}
 	pid := f.frontEnd()
 	f.control("reload")
-	within(t, 5*time.Second, "end of the process", func() error {
-		if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
-			return errors.New("still there")
-		}
-		return nil
-	})
+	awaitExit(t, pid)
 	c := f.client("proxymap2")
 	defer c.close()
 	if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != ok || err != nil {

@@ -1,7 +1,6 @@
 package postfix
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -118,6 +117,8 @@ type masterCF struct {
 	Extra    string
 	SMTPOpts string
 	Stock    bool // Postfix's own proxymap(8), as before there was a postraft
+
+	HidePostlog bool // postlogd(8) gets a private socket, to which nobody logs
 }
 
 var masterTemplate = template.Must(template.New("master.cf").Parse(`
@@ -143,7 +144,7 @@ lmtp unix - - n - - lmtp
 anvil unix - - n - 1 anvil
 scache unix - - n - 1 scache
 tlsmgr unix - - n 1000? 1 tlsmgr
-postlog unix-dgram n - n - 1 postlogd
+postlog unix-dgram {{if .HidePostlog}}y{{else}}n{{end}} - n - 1 postlogd
 {{if .Stock -}}
 proxymap unix - - n - - proxymap
 proxywrite unix - - n - 1 proxymap
@@ -323,43 +324,6 @@ func (p *postfix) ready() {
 		}
 		return err
 	})
-}
-
-// log returns the instance's mail log.
-func (p *postfix) log() string {
-	text, err := os.ReadFile(filepath.Join(p.dir, "log"))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		p.t.Fatal(err)
-	}
-	return string(text)
-}
-
-// approveSecret is what the front end logs when it is asked for the table secret, which main.cf does not approve.
-const approveSecret = "warning: to approve this table for read-only access, list proxy:raft:secret in main.cf:proxy_read_maps"
-
-// logged waits for a line that has all words.
-func (p *postfix) logged(words ...string) {
-	p.t.Helper()
-	within(p.t, 10*time.Second, "log line with "+strings.Join(words, ", "), func() error {
-		for line := range strings.Lines(p.log()) {
-			if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) }) {
-				return nil
-			}
-		}
-		return errors.New("no such line")
-	})
-}
-
-// quiet fails the test if the log has a line with the words.
-func (p *postfix) quiet(words ...string) {
-	p.t.Helper()
-	for line := range strings.Lines(p.log()) {
-		for _, w := range words {
-			if strings.Contains(line, w) {
-				p.t.Errorf("unwelcome log line: %s", line)
-			}
-		}
-	}
 }
 
 // postmap runs postmap(1) on a proxied table.

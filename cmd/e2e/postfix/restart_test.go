@@ -50,7 +50,7 @@ func (c *steadyClient) lookUpAlias() (bool, error) {
 // each front end at once.
 func TestRestart_UnderTraffic(t *testing.T) {
 	t.Parallel()
-	nodes, p, _ := newMailHost(t, nil)
+	nodes, p, _ := newMailHost(t, (*postfix).collectLog)
 	agent := nodes[0]
 	var stop atomic.Bool
 	var found, later atomic.Int64

@@ -7,18 +7,20 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"slices"
-	"strconv"
+	"regexp"
 	"strings"
-	"syscall"
 	"time"
 
 	"postraft/proxy"
 )
 
-// pollInterval is the pause between two looks at a condition that nothing announces.
-const pollInterval = 100 * time.Millisecond
+const (
+	// pollInterval is the pause between two looks at a condition that nothing announces.
+	pollInterval = 100 * time.Millisecond
+
+	// reloadTimeout limits the wait for a proxymap(8), which finishes its current request first. That may be a slow SQL query.
+	reloadTimeout = time.Minute
+)
 
 // Retry calls try until it succeeds, ctx ends or the limit has passed. It returns the last error.
 func Retry(ctx context.Context, limit time.Duration, try func() error) error {
@@ -58,69 +60,45 @@ func (m Master) IsRunning(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// Reload makes master(8) read master.cf again, and end its processes as soon as they are idle.
+// Reload makes master(8) read master.cf again, and end its processes as soon as they are idle. postfix(1) only sends a signal,
+// so Reload also waits for the current proxymap services to exit. Until then they deny the tables that are newly approved.
 func (m Master) Reload(ctx context.Context) error {
+	pids, err := m.children(ctx, proxymapCommand)
+	if err != nil {
+		return err
+	}
 	said, err := proxy.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, "reload")
 	if err != nil {
 		return fmt.Errorf("postfix reload: %w; see the mail log", proxy.CommandError("postfix", said, err))
+	}
+	if err := awaitExit(ctx, pids, reloadTimeout); err != nil {
+		return fmt.Errorf("postfix reload has not restarted proxymap(8): %w", err)
 	}
 	return nil
 }
 
 // Drain waits until all current processes of the instance have exited. It ends no session.
 func (m Master) Drain(ctx context.Context, limit time.Duration) error {
-	pids, err := m.children(ctx)
+	pids, err := m.children(ctx, anyCommand)
 	if err != nil {
-		return fmt.Errorf("list the processes of Postfix: %w", err)
+		return err
 	}
 	// The list also has processes that have started since the last reload, and that would otherwise stay.
 	if err := m.Reload(ctx); err != nil {
 		return err
 	}
-	return Retry(ctx, limit, func() error {
-		pids = slices.DeleteFunc(pids, func(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) })
-		if len(pids) > 0 {
-			return fmt.Errorf("the sessions of the processes %v have not ended within %v", pids, limit)
-		}
-		return nil
-	})
+	return awaitExit(ctx, pids, limit)
 }
 
-// children returns the processes that master(8) has started.
-func (m Master) children(ctx context.Context) ([]int, error) {
-	text, err := os.ReadFile(m.pidFile())
+// children returns the processes that master(8) has started with a matching command line.
+func (m Master) children(ctx context.Context, command *regexp.Regexp) ([]int, error) {
+	parent, err := os.ReadFile(m.pidFile())
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find the process of master(8): %w", err)
 	}
-	parent := strings.TrimSpace(string(text))
-	if runtime.GOOS == "linux" {
-		return childrenInProc(parent), nil // A minimal installation has no pgrep(1).
+	pids, err := childrenOf(ctx, strings.TrimSpace(string(parent)), command)
+	if err != nil {
+		return nil, fmt.Errorf("list the processes of Postfix: %w", err)
 	}
-
-	out, err := exec.CommandContext(ctx, "pgrep", "-P", parent).Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
-		return nil, nil
-	}
-	var pids []int
-	for word := range strings.FieldsSeq(string(out)) {
-		pid, _ := strconv.Atoi(word) // pgrep prints only numbers.
-		pids = append(pids, pid)
-	}
-	return pids, err
-}
-
-func childrenInProc(parent string) []int {
-	var pids []int
-	paths, _ := filepath.Glob("/proc/[0-9]*/stat") // The pattern is valid.
-	for _, path := range paths {
-		text, _ := os.ReadFile(path) // The process may have exited.
-		stat := string(text)
-		// The state and the parent follow the name, which is in parentheses and may contain any character.
-		fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-		if len(fields) > 1 && fields[1] == parent {
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-			pids = append(pids, pid)
-		}
-	}
-	return pids
+	return pids, nil
 }
