@@ -377,7 +377,7 @@ func (failingStable) SetUint64([]byte, uint64) error { return syscall.EIO }
 // awaitDiskFailure waits until the store reports that its disk fails.
 func awaitDiskFailure(t *testing.T, s *Stores) {
 	t.Helper()
-	testkit.Eventually(t, "the disk fails", func() error {
+	testkit.Within(t, 10*time.Second, "the disk fails", func() error {
 		if s.Disk.Health().Failing == nil {
 			return errors.New("no failure is reported")
 		}

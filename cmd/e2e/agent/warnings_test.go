@@ -60,6 +60,11 @@ func TestWarnings_OfTasks(t *testing.T) {
 				return fmt.Errorf("%s is still reported in the metrics, or in\n%s\n%s", setting, status, ready)
 			}
 		}
+		for line := range strings.Lines(strings.ToLower(status + ready)) {
+			if strings.HasPrefix(line, "warning: ") && !strings.Contains(line, "run: postfix reload") {
+				return fmt.Errorf("unexpected %s", line)
+			}
+		}
 		return nil
 	})
 }
