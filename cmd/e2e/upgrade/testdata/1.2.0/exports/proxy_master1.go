@@ -154,6 +154,7 @@ func _() {
 	var _ map[proxy_master.Status]bool
 	var _ func() error = (*proxy_master.Status)(nil).Close
 	var _ func() <-chan struct{} = (*proxy_master.Status)(nil).Done
+	var _ func() bool = (*proxy_master.Status)(nil).IsDone
 	var _ func() error = (*proxy_master.Status)(nil).ReportServed
 	var _ func(ctx context.Context, path string) = proxy_master.WaitForAgent
 }
