@@ -2,6 +2,7 @@ package routing
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -251,7 +252,7 @@ func (l *lab) reset() {
 	l.stopPostfix = func() {}
 	l.configure("", "")
 	for _, file := range l.queueFiles("incoming", "active", "deferred", "defer", "bounce", "hold") {
-		os.Remove(file) // A daemon that is about to exit may have removed the file.
+		must(l.t, os.Remove(file))
 	}
 	must(l.t, os.WriteFile(l.path("log"), nil, 0o644))
 	l.chown(l.path("log"), "postfix")
@@ -260,7 +261,10 @@ func (l *lab) reset() {
 // startPostfix starts master(8) without the slow checks of postfix(1). It returns when the daemon listens or has failed.
 func (l *lab) startPostfix() {
 	exited, stop := l.run(exec.Command(l.path("sbin/master"), "-c", l.path("etc")))
-	l.stopPostfix = stop
+	l.stopPostfix = func() {
+		stop()
+		l.awaitDaemons()
+	}
 	running := false
 	testkit.Eventually(l.t, "master(8)", func() error {
 		select {
@@ -279,6 +283,24 @@ func (l *lab) startPostfix() {
 	if running {
 		proxy.Postmap(l.t.Context(), l.path("etc"), "proxy:unix:passwd.byname", "root")
 	}
+}
+
+// awaitDaemons waits for the daemons that outlive master(8). Postfix shares its ports with SO_REUSEPORT, so a remaining smtpd(8)
+// would take connections from the next instance.
+func (l *lab) awaitDaemons() {
+	queue, err := filepath.EvalSymlinks(l.path("q"))
+	must(l.t, err)
+	testkit.Eventually(l.t, "the end of the daemons", func() error {
+		links, err := filepath.Glob("/proc/[0-9]*/cwd")
+		must(l.t, err)
+		for _, link := range links {
+			dir, err := os.Readlink(link)
+			if err == nil && dir == queue {
+				return fmt.Errorf("%s is still the queue directory", link)
+			}
+		}
+		return nil
+	})
 }
 
 // log returns Postfix's log.
