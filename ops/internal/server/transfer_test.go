@@ -92,7 +92,7 @@ func TestAPI_SilentUpload(t *testing.T) {
 // TestAPI_SlowDownload ensures that a client may take its time for a reply, and that one that takes nothing is cut off.
 func TestAPI_SlowDownload(t *testing.T) {
 	t.Parallel()
-	const silence = time.Second
+	const silence = 2 * time.Second
 	n := opstest.NewNode(t, nil)
 	log := &opstest.Log{}
 	local, r := serveRemote(t, n, func(cfg *serverOptions) {
@@ -121,13 +121,16 @@ func TestAPI_SlowDownload(t *testing.T) {
 	}
 
 	slow, began, got := export(), time.Now(), int64(0)
+	due := began
 	for err := error(nil); err == nil; {
 		var n int64
 		n, err = io.CopyN(io.Discard, slow, 200_000)
 		if got += n; err != nil && err != io.EOF {
 			t.Fatalf("after %d bytes in %v: %v", got, time.Since(began), err)
 		}
-		time.Sleep(silence / 14)
+		// The client catches up after a stall, because the server can write again only when much of its buffer is free.
+		due = due.Add(silence / 14)
+		time.Sleep(time.Until(due))
 	}
 	if took := time.Since(began); got < count*size || took < 2*silence {
 		t.Errorf("%d bytes in %v", got, took)
