@@ -111,6 +111,7 @@ func TestSharedCaches(t *testing.T) {
 	a, b := hosts[0], hosts[1]
 
 	var working sync.WaitGroup
+	defer working.Wait()
 	working.Go(func() { // verify
 		within(t, 20*time.Second, "verified recipient", func() error {
 			reply, err := a.rcpt("a@sender.test", "probed@relay.test")
