@@ -247,10 +247,11 @@ func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
 // Warn writes a warning to the log of the front end's Postfix.
 func (f *FrontEnd) Warn(text string) { f.link.send(&message{Log: text}) }
 
-// EndIfOld ends the link if it is older than maxMainCfAge, so that the next front end reads main.cf again. It reports
-// whether it did.
+// EndIfOld ends the link if it is older than maxMainCfAge or the front end has exited, so that the next front end reads
+// main.cf again. It reports whether it did.
 func (f *FrontEnd) EndIfOld() bool {
-	if time.Since(f.connected) < maxMainCfAge {
+	// A heartbeat fails as soon as the front end has exited, whereas f.gone is closed only some time later.
+	if time.Since(f.connected) < maxMainCfAge && f.link.send(&message{}) == nil {
 		return false
 	}
 	f.link.conn.Close()
