@@ -20,3 +20,11 @@ func Slow(t testing.TB) {
 		t.Skip("the test is slow")
 	}
 }
+
+// Long marks a test for which "make test" has no time. "make long" runs it.
+func Long(t testing.TB) {
+	t.Helper()
+	if os.Getenv("LONG") == "" {
+		t.Skip("the test is long")
+	}
+}
