@@ -1,0 +1,137 @@
+// Package stale recognizes the one lookup whose "not found" makes Postfix reject a recipient.
+//
+// A stale table is one that may lack recent entries. Answering "not found" from it rejects new recipients. Answering RETRY to every
+// miss stops all mail, because each message causes a dozen harmless misses. But Postfix searches for a recipient with a fixed
+// sequence of keys (mail_addr_find.c), and tries each key in all tables of a parameter before the next key:
+//
+//	user+extension@example.com
+//	user@example.com
+//	user+extension, user         only in a local domain
+//	@example.com                 the catch-all
+//
+// A known recipient is found before that search ends. So RETRY for the last miss defers exactly the unknown recipients.
+//
+// A Rule says which miss that is in one Postfix instance. The agent derives it from main.cf and master.cf. It is plain data, so that
+// the front end can apply a stored copy while the agent is down. The JSON names must therefore not change.
+package stale
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"postraft/dict"
+)
+
+// ErrUnknownRecipient is the answer to a miss that would reject a recipient because of a stale table.
+var ErrUnknownRecipient = fmt.Errorf("an unknown recipient is deferred instead of rejected: %w", dict.ErrRetry)
+
+// A Miss is a lookup that has found nothing.
+type Miss struct {
+	Table     string // as Postfix names it, without "proxy:": raft:virtual or unix:passwd.byname
+	RaftTable string // the raft table that has answered; empty if the stock proxymap(8) has
+	Key       []byte // need not be folded
+}
+
+// Tables reads the raft tables from which the miss was answered. *fsm.State implements it.
+type Tables interface {
+	Lookup(table string, key []byte) (value []byte, found bool, err error)
+}
+
+// A Rule describes the misses that reject a recipient. It is immutable. For the zero Rule, every miss is harmless.
+type Rule struct {
+	Deciders map[string]Decider `json:"deciders,omitempty"` // by Miss.Table
+	NoUTF8   bool               `json:"no_utf8,omitempty"`  // smtputf8_enable is off, so Postfix folds only ASCII letters
+}
+
+// A Decider is a table whose miss decides that a recipient is unknown, usually the last one in a parameter such as
+// relay_recipient_maps.
+type Decider struct {
+	// DependsOn has the raft tables in which a newer entry could make the recipient valid, such as those of virtual_alias_maps.
+	DependsOn []string `json:"depends_on"`
+
+	// Alternatives has the raft tables that can still supply the same key, such as the other members of a unionmap. The miss is
+	// harmless if one of them does.
+	Alternatives []string `json:"alternatives,omitempty"`
+
+	// WholeAddress says that the parameter has only pattern tables. Postfix then looks up no other key than the address itself.
+	WholeAddress bool `json:"whole_address,omitempty"`
+
+	// Domains, unless it is nil, limits the rule to some domains. Postfix searches virtual_alias_maps for every recipient, but
+	// rejects only those in virtual alias domains.
+	Domains *DomainClass `json:"domains,omitempty"`
+}
+
+// Rejects returns the raft tables in which a newer entry could have saved the recipient whom this miss rejects. The caller answers
+// RETRY if one of them is stale. The result is empty if the miss is harmless, and must not be modified.
+func (r *Rule) Rejects(miss Miss, tables Tables) (dependsOn []string) {
+	decider, isDecider := r.Deciders[miss.Table]
+	if !isDecider || !decider.isLastKey(miss.Key) {
+		return nil
+	}
+
+	key := dict.AppendFoldAs(nil, miss.Key, r.NoUTF8)
+	domain := key[bytes.LastIndexByte(key, '@')+1:]
+	if decider.Domains != nil && !decider.Domains.contains(domain, tables) {
+		return nil
+	}
+	for _, alternative := range decider.Alternatives {
+		if has(tables, alternative, key) {
+			return nil
+		}
+	}
+	return decider.DependsOn
+}
+
+// isLastKey reports whether Postfix ends its search for an address with this key.
+func (d Decider) isLastKey(key []byte) bool {
+	at := bytes.LastIndexByte(key, '@')
+	if d.WholeAddress {
+		// After an address with a quoted local part, Postfix tries the same address without the quotes.
+		return at > 0 && key[0] != '"'
+	}
+	return at == 0
+}
+
+// has reports whether a raft table has a key. An error can be ignored here: Postfix makes the same lookup itself, and then defers.
+func has(tables Tables, table string, key []byte) bool {
+	_, found, _ := tables.Lookup(table, key)
+	return found
+}
+
+// A DomainClass is the set of domains in one of Postfix's address classes.
+type DomainClass struct {
+	Listed DomainList `json:"listed,omitempty"` // such as virtual_alias_domains
+	Except DomainList `json:"except,omitempty"` // the class that takes precedence, such as mydestination
+}
+
+func (c *DomainClass) contains(domain []byte, tables Tables) bool {
+	return c.Listed.contains(domain, tables) && !c.Except.contains(domain, tables)
+}
+
+// A DomainList is the value of a parameter such as mydestination. The first pattern that matches a domain decides.
+type DomainList []DomainPattern
+
+// A DomainPattern matches either some names, or the keys of a raft table.
+type DomainPattern struct {
+	Names     []string `json:"names,omitempty"` // folded and sorted
+	RaftTable string   `json:"raft_table,omitempty"`
+	Negated   bool     `json:"negated,omitempty"` // a match excludes the domain from the list, as with "!example.com"
+}
+
+func (l DomainList) contains(domain []byte, tables Tables) bool {
+	for _, pattern := range l {
+		if pattern.matches(domain, tables) {
+			return !pattern.Negated
+		}
+	}
+	return false
+}
+
+func (p DomainPattern) matches(domain []byte, tables Tables) bool {
+	if p.RaftTable != "" {
+		return has(tables, p.RaftTable, domain)
+	}
+	_, found := slices.BinarySearch(p.Names, string(domain))
+	return found
+}
