@@ -39,6 +39,9 @@ type Status struct {
 	TooSmall     []TableMemory   `json:"-"`        // of the nonvoters whose limit the tables exceed
 	Warnings     []string        `json:"warnings"` // the packages above add more
 
+	// Notes are advice that needs no action. Unlike warnings, they fire no alert, and a healthy cluster may have some.
+	Notes []string `json:"notes,omitempty"`
+
 	Voters       []string `json:"voters"`        // names
 	VotersWanted int      `json:"voters_wanted"` // how many voters the cluster keeps, at most the number of members that may vote
 	Alive        []string `json:"alive"`         // names of the servers that gossip calls alive
@@ -96,6 +99,7 @@ func (n *Node) Status() Status {
 	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	s.ClockOffset = n.clockOffset()
 	s.Refusal = n.survey.activeRefusal()
+	s.Notes = n.notes()
 	n.addServers(&s)
 	return s
 }

@@ -17,7 +17,6 @@ func (n *Node) warnings() []string {
 		n.ruleWarnings(),
 		n.survey.warnings(),
 		n.nameWarnings(),
-		n.zoneWarnings(),
 		n.joinWarnings(),
 		n.identity.Warnings(),
 	)
@@ -57,31 +56,6 @@ func (n *Node) nameWarnings() []string {
 		}
 	}
 	return warnings
-}
-
-// zoneWarnings reports voters in exactly two zones. One of the two has at least half of the votes.
-func (n *Node) zoneWarnings() []string {
-	voters := map[string]int{}
-	for _, id := range n.raft.voters() {
-		m, _ := n.members.Member(id)
-		if m.Address == "" {
-			return nil // This voter has been down since this node started, so its zone is not known.
-		}
-		voters[m.Zone]++
-	}
-	if len(voters) != 2 {
-		return nil
-	}
-	var counts []string
-	for _, zone := range slices.Sorted(maps.Keys(voters)) {
-		if zone == "" {
-			counts = append(counts, fmt.Sprintf("%d without a zone", voters[zone]))
-		} else {
-			counts = append(counts, fmt.Sprintf("%d in %s", voters[zone], zone))
-		}
-	}
-	return []string{fmt.Sprintf("the voters are in only two zones (%s), so the failure of one zone can cause quorum loss: "+
-		"add a node in a third zone", strings.Join(counts, ", "))}
 }
 
 // joinWarnings reports the names in Config.Join that do not resolve.

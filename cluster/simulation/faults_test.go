@@ -283,7 +283,7 @@ func TestStatus_UnresolvedJoinName(t *testing.T) {
 	})
 }
 
-// TestStatus_TwoZones ensures that voters in two zones are reported, and voters in one or three zones are not.
+// TestStatus_TwoZones ensures that voters in two zones get a note but no warning, and voters in three zones get neither.
 func TestStatus_TwoZones(t *testing.T) {
 	t.Parallel()
 	inZone := func(zone string) edit {
@@ -293,8 +293,32 @@ func TestStatus_TwoZones(t *testing.T) {
 		a := w.found(inZone("east"))[0]
 		w.awaitNoWarnings()
 		w.start(w.newAgent(w.newIP(0), inZone("west")))
-		w.awaitWarning(a, 20*time.Second, "two zones", "2 in east", "1 in west")
-		w.start(w.newAgent(w.newIP(0), inZone("north")))
+		w.awaitNote(a, "two zones (2 in east, 1 in west)")
 		w.awaitNoWarnings()
+		w.start(w.newAgent(w.newIP(0), inZone("north")))
+		w.await("the note has ended", func() bool { return len(a.node.Status().Notes) == 0 })
+		w.awaitNoWarnings()
+	})
+}
+
+// TestStatus_EvenVoters ensures that a healthy cluster with an even number of voters gets a note but no warning.
+func TestStatus_EvenVoters(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 2, voters: 5}, func(w *world) {
+		a := w.found()[0]
+		w.awaitNote(a, "2 voters")
+		w.awaitNoWarnings()
+		w.start(w.newAgent(w.newIP(0)))
+		w.await("the note has ended", func() bool { return len(a.node.Status().Notes) == 0 })
+		w.start(w.newAgent(w.newIP(0)))
+		w.awaitNote(a, "4 voters")
+		w.awaitNoWarnings()
+	})
+}
+
+func (w *world) awaitNote(a *agent, text string) {
+	w.t.Helper()
+	w.await("a note says "+text, func() bool {
+		return strings.Contains(strings.Join(a.node.Status().Notes, "\n"), text)
 	})
 }

@@ -129,11 +129,6 @@ func warningAdvice(w Warning) string {
 	case WarnQuorumAtRisk:
 		return fmt.Sprintf("restart %s, or remove each one that is permanently down: postraft remove NAME",
 			strings.Join(w.Nodes, ", "))
-	case WarnEvenVoters:
-		if w.Voters == 2 {
-			return "add a third member"
-		}
-		return fmt.Sprintf("add a member, or set --voters %d", w.Voters-1)
 	case WarnMissingTable:
 		return missingTableAdvice(w)
 	case WarnWatchedFile:

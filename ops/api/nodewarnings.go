@@ -116,10 +116,6 @@ func voterWarnings(status cluster.Status) []Warning {
 	case voters < status.VotersWanted:
 		warning = newWarning(WarnFewVoters, "only %d of %d configured voters: waiting for a healthy non-voter to promote",
 			voters, status.VotersWanted)
-	case voters == 2:
-		warning = newWarning(WarnEvenVoters, "2 voters: quorum is lost if either one fails")
-	case voters > 0 && voters%2 == 0:
-		warning = newWarning(WarnEvenVoters, "%d voters tolerate no more failures than %d", voters, voters-1)
 	default:
 		return nil
 	}

@@ -58,8 +58,8 @@ func TestNodeWarnings(t *testing.T) {
 			fail(s, "b")
 		}, ".*\none more .* 2 of 3 .* restart b/1, .*"},
 		{func(s *status) { s.VotersWanted = 5 }, "only 3 of 5 configured voters: .*"},
-		{func(s *status) { s.Voters, s.VoterIDs, s.VotersWanted = s.Voters[:2], s.VoterIDs[:2], 2 }, "2 voters: .*"},
-		{func(s *status) { addVoters(s, "d") }, "4 voters tolerate .* --voters 3"},
+		{func(s *status) { s.Voters, s.VoterIDs, s.VotersWanted = s.Voters[:2], s.VoterIDs[:2], 2 }, ""},
+		{func(s *status) { addVoters(s, "d") }, ""},
 		{func(s *status) { s.Strangers.From, s.Strangers.Last = "192.0.2.1", now }, "a connection from 192.0.2.1 was refused .*"},
 	} {
 		s := status{ID: "a/1", Leader: "a", VotersWanted: 3}

@@ -25,7 +25,7 @@ const (
 	WarnUnreachable  // Nodes are down
 	WarnQuorumAtRisk // one more failure loses quorum, because Nodes are down
 	WarnFewVoters    // there are fewer Voters than configured
-	WarnEvenVoters   // the number of Voters is even
+	WarnEvenVoters   // not reported: an even number of voters is one of Status.Notes
 	WarnRejectedPeer // a connection from outside the cluster was rejected
 	WarnTables       // about the memory or the freshness of the tables
 	WarnMissingTable // Postfix looks up Table, which does not exist

@@ -152,6 +152,9 @@ func (c *statusCommand) printNode(status api.Status) {
 		g.add("snapshots", describeSnapshots(*status.Snapshots))
 	}
 	addCertificateRows(g, status)
+	for _, note := range status.Notes {
+		g.add("note", note)
+	}
 	c.printGrid(g)
 }
 

@@ -115,8 +115,6 @@ func Warning(warning api.Warning) string {
 		return "If one more relay fails, changes cannot be saved."
 	case api.WarnFewVoters:
 		return fmt.Sprintf("Only %d relays confirm changes, which is fewer than configured.", warning.Voters)
-	case api.WarnEvenVoters:
-		return fmt.Sprintf("%d relays confirm changes. An odd number would tolerate failures better.", warning.Voters)
 	case api.WarnWatchedFile:
 		return Sentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
