@@ -58,9 +58,10 @@ func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file wat
 			Importer: a.service.Session(auth.Job()),
 			Percent:  settings.watchMaxChange,
 		},
-		Poll:     a.options.WatchPoll,
-		Logger:   a.log,
-		Warnings: warnings,
+		Poll:      a.options.WatchPoll,
+		Logger:    a.log,
+		Warnings:  warnings,
+		AfterPoll: func(state filewatch.State) { a.sources.ReportFile(file.table, state) },
 
 		// The migration counts as an import, so a change since then is not mistaken for an outdated copy.
 		ImportedDigest: cmp.Or(string(digest), a.adopted.Digest(file.table, file.path)),

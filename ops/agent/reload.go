@@ -107,6 +107,7 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 
 	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
 	a.tableJobs.configure(settings)
+	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
 	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
 }
 

@@ -72,6 +72,7 @@ func (a *agent) open(ctx context.Context) error {
 		CheckSettings: a.settings.fileChecker(),
 		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
 	})
+	a.sources.SetWatchedFiles(a.settings.clusterWatchedFiles(a.node.Name()))
 	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)
 	a.jobs = append(a.jobs, func(ctx context.Context) { banQueue.Run(ctx, a.service.CommitBan) })

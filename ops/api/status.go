@@ -98,6 +98,7 @@ type SourceState struct {
 
 	Reader     string `json:"reader,omitzero"`     // name of the node that reads the source
 	Definition string `json:"definition,omitzero"` // an opaque digest of the definition in effect
+	Vanished   bool   `json:"vanished,omitzero"`   // no node defines the source any more
 }
 
 // SnapshotState describes the automatic snapshots of a node.

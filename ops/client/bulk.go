@@ -142,6 +142,15 @@ func (c *Client) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	return call[[]api.SourceState](ctx, c, request{path: apiPath("sources")})
 }
 
+// ForgetSource ends a source that no node defines any more. The table keeps its entries.
+func (c *Client) ForgetSource(ctx context.Context, table string) error {
+	return c.exec(ctx, request{
+		method: http.MethodDelete,
+		path:   apiPath("sources", table),
+		effect: changesCluster,
+	})
+}
+
 // SyncSource synchronizes a table from its source now. It periodically calls progress with the
 // number of rows read so far.
 func (c *Client) SyncSource(ctx context.Context, table string, opts tables.ImportOptions,

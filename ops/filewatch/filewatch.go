@@ -73,6 +73,11 @@ type Watcher struct {
 	// Poll is the interval between checks of the file. Zero means one second.
 	Poll time.Duration
 
+	// AfterPoll, if not nil, receives the state after each check of the file. If the calls cease, the Watcher hangs.
+	AfterPoll func(State)
+
+	state State
+
 	firstDigest string // of the first content that was read; see noteContent
 	edited      bool   // the file has had another content since
 
@@ -90,7 +95,13 @@ func (w *Watcher) Run(ctx context.Context) {
 	if w.Warnings == nil {
 		w.Warnings = &task.Warnings{Logger: w.Logger}
 	}
-	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() { w.poll(ctx) })
+	w.state = Unread
+	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() {
+		w.poll(ctx)
+		if w.AfterPoll != nil {
+			w.AfterPoll(w.state)
+		}
+	})
 }
 
 // poll checks the file once, and imports it if that is due.
@@ -101,7 +112,11 @@ func (w *Watcher) poll(ctx context.Context) {
 		w.sawCreation = true
 		w.busy.smallestSize = 0
 		w.report(ctx, unreadableError(err))
+		w.state = Missing
 		return
+	}
+	if w.state == Missing {
+		w.state = Unread
 	}
 	w.sawCreation = w.sawCreation || info.Size() == 0
 	w.busy.smallestSize = min(w.busy.smallestSize, info.Size())
@@ -155,11 +170,12 @@ func (w *Watcher) pollBusy(ctx context.Context) {
 	}
 }
 
-// report sets or clears the warning about the file.
+// report sets the state of the file, and sets or clears its warning.
 func (w *Watcher) report(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		return
 	}
+	w.state = stateAfter(err)
 	w.Warnings.Report(task.Failure{
 		Setting: "watch_file",
 		Effect:  fmt.Sprintf("cannot import %s into table %s", w.Path, w.Table),

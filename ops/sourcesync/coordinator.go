@@ -34,12 +34,14 @@ type Coordinator struct {
 	board   *board.Board
 	hub     func() (cluster.Server, bool) // see board.Board.Hub
 
-	site      atomic.Pointer[site] // never nil
+	site      atomic.Pointer[site]    // never nil
+	stalls    atomic.Pointer[[]Stall] // never nil
 	readers   readerStates
 	forwarded forwardedSyncs
 
 	mu           sync.Mutex // serializes update, and guards the fields below
 	records      siteReader
+	stallTracker stallTracker
 	troubleSince map[string]time.Time // by table and reader; only on the hub
 	shown        map[task.Failure]bool
 }
@@ -58,7 +60,10 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, hub func() (cluster.
 		hub:     hub,
 		records: siteReader{board: b},
 	}
-	c.site.Store(c.records.read())
+	known := c.records.read()
+	c.site.Store(known)
+	c.stallTracker.stalls = known.stalls[c.node.ID()] // They outlast a restart.
+	c.stalls.Store(new(c.stallTracker.sorted()))
 	s.coordinator.Store(c)
 	return c
 }
@@ -94,7 +99,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 func (c *Coordinator) pause() time.Duration {
 	hub, isKnown := c.hub()
 	followsHub := isKnown && hub.IsLeader && hub.ID != c.node.ID()
-	if followsHub && len(c.syncer.ownSources()) == 0 {
+	if followsHub && len(c.syncer.ownSources()) == 0 && len(c.syncer.files.reports()) == 0 {
 		return observerInterval
 	}
 	return stepInterval
@@ -126,20 +131,47 @@ func (c *Coordinator) askOthers(ctx context.Context) {
 func (c *Coordinator) update() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	known := c.records.read()
+	if err := c.postLocked(c.records.read()); err != nil {
+		c.syncer.config.Logger.Error("cannot publish the state of the sources", "err", err)
+	}
+}
+
+// postLocked does the work of update, given what the board says so far.
+func (c *Coordinator) postLocked(known *site) error {
 	own := record{
-		Sources:     map[string]sourceReport{},
-		Assignments: c.assignmentsLocked(known),
-		Faults:      append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
+		Sources:       map[string]sourceReport{},
+		Assignments:   c.assignmentsLocked(known),
+		Faults:        append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
+		Files:         c.syncer.files.reports(),
+		Registrations: c.revisedRegistrations(known),
+		Stalls:        c.stallTracker.stalls,
 	}
 	for table, source := range c.syncer.ownSources() {
+		if own.Assignments[table].Reader != c.node.ID() {
+			source.forgetSyncs()
+		}
 		own.Sources[table] = source.report()
 	}
 	if err := board.Post(c.board, subject, own); err != nil {
-		c.syncer.config.Logger.Error("cannot publish the state of the sources", "err", err)
+		return err
 	}
-	c.site.Store(c.records.read())
+
+	// The warnings and the stalls depend on the record that was just posted.
+	known = c.records.read()
+	c.site.Store(known)
 	c.showLocked(c.faults())
+	c.updateStallsLocked(known)
+	own.Stalls = c.stallTracker.stalls
+	return board.Post(c.board, subject, own)
+}
+
+func (c *Coordinator) updateStallsLocked(known *site) {
+	var ofLeader map[string]Stall
+	if leader := c.node.LeaderID(); leader != c.node.ID() {
+		ofLeader = known.stalls[leader]
+	}
+	c.stallTracker.update(c.symptoms(known), ofLeader, time.Now())
+	c.stalls.Store(new(c.stallTracker.sorted()))
 }
 
 // assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the hub.

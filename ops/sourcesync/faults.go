@@ -34,6 +34,7 @@ func (c *Coordinator) faults() []fault {
 		}
 		faults = append(faults, known.sources[table].standbyFaults()...)
 	}
+	faults = append(faults, c.vanishedFaults(known)...)
 	for _, posted := range known.faults {
 		if posted.Cause != nil && (posted.Until.IsZero() || time.Now().Before(posted.Until)) {
 			faults = append(faults, posted)

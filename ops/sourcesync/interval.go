@@ -22,6 +22,9 @@ const (
 	// minRetryInterval keeps an adaptive source from flooding a server's log with failed logins.
 	minRetryInterval = 5 * time.Second
 
+	// overdueMargin says when a sync counts as hanging: after twice the duration of the previous one, plus this time.
+	overdueMargin = 10 * time.Second
+
 	// remoteInterval is the longest time between two steps from another cluster.
 	remoteInterval = time.Second
 )

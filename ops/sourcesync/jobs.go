@@ -53,7 +53,6 @@ func (c *Coordinator) isSelf(d definer) bool {
 
 // perform carries out a duty until ctx ends.
 func (c *Coordinator) perform(ctx context.Context, d duty) {
-	defer d.source.forgetOutcomes()
 	switch {
 	case d.role == trying:
 		c.tryReading(ctx, d.source)
@@ -79,7 +78,7 @@ func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 		if c.service.Node().SettingsOf(own.table.Table).ExpireAfter > 0 {
 			interval = own.table.Every // Each sync of such a table is a write.
 		}
-		own.setInterval(interval)
+		own.schedule(began.start, interval)
 		task.Sleep(ctx, time.Until(began.start.Add(interval)))
 	}
 }
@@ -92,6 +91,7 @@ func (c *Coordinator) followCluster(ctx context.Context, own *ownSource) {
 		began := own.begin()
 		began.start = start
 		own.recordSync(began, result, err)
+		own.schedule(start, remoteInterval)
 	})
 }
 
@@ -104,6 +104,7 @@ func (c *Coordinator) waitReady(ctx context.Context) {
 
 // tryReading makes dry runs, to find out whether this node could take over. All standbys together read as often as one reader.
 func (c *Coordinator) tryReading(ctx context.Context, own *ownSource) {
+	defer own.forgetTrial()
 	standbys := c.site.Load().sources[own.table.Table].standbys()
 	task.Sleep(ctx, time.Duration(slices.IndexFunc(standbys, c.isSelf))*trialSpacing)
 	for ctx.Err() == nil {

@@ -59,11 +59,15 @@ func (s *Syncer) notDefinedError(table string) error {
 	state, isDefined := s.SourceOf(table)
 	switch {
 	case !isDefined:
-		return api.Errorf(api.NotFound, "there is no source of table %s", table).Advise("see: postraft source list")
+		return noSourceError(table)
 	case s.earlier.leaderReads(table):
 		return api.Errorf(api.NotFound, "this node has no source of table %s, and %s runs an earlier release", table, state.Reader).
 			Advise("run the command there")
 	default:
 		return api.Errorf(api.Retry, "the source of table %s has no reader yet", table).Advise("see: postraft status")
 	}
+}
+
+func noSourceError(table string) error {
+	return api.Errorf(api.NotFound, "there is no source of table %s", table).Advise("see: postraft source list")
 }

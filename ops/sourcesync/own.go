@@ -20,6 +20,7 @@ type ownSource struct {
 	mu        sync.Mutex // guards the fields below
 	state     sourceReport
 	progress  progress
+	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
 	readTimes []time.Duration // of the latest reads, oldest first
 }
 
@@ -37,6 +38,11 @@ func (o *ownSource) report() sourceReport {
 	report := o.state
 	report.Source = o.table.Source.String()
 	report.Every = dict.FormatDuration(o.table.longestInterval())
+	if report.Failure == nil && !o.dueBy.IsZero() && time.Now().After(o.dueBy) {
+		report.IsOverdue = true
+		report.Failure = api.Errorf(api.Retry, "a sync is overdue").
+			Advise("look for a query or command that hangs, and check that the cluster has a leader")
+	}
 	return report
 }
 
@@ -110,17 +116,28 @@ func (o *ownSource) readCost() time.Duration {
 	return slices.Min(o.readTimes)
 }
 
-func (o *ownSource) setInterval(interval time.Duration) {
+// schedule records that the next sync begins an interval after the last one, which began at start and has just ended.
+func (o *ownSource) schedule(start time.Time, interval time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.progress.Every = dict.FormatDuration(interval)
+	took := time.Since(start)
+	o.dueBy = start.Add(max(interval, took) + 2*took + overdueMargin)
 }
 
-// forgetOutcomes is called when the node stops reading or trying, because nothing would correct them afterwards.
-func (o *ownSource) forgetOutcomes() {
+// forgetSyncs is called while another node is the reader, because nothing would correct the outcome of this node's last sync.
+func (o *ownSource) forgetSyncs() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.state.HasRead = false
 	o.state.Failure = nil
+	o.dueBy = time.Time{}
+}
+
+// forgetTrial is called when the node stops making dry runs.
+func (o *ownSource) forgetTrial() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	o.state.CanTakeOver = false
 }
 

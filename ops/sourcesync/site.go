@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"postraft/cluster"
 	"postraft/ops/api"
@@ -17,6 +18,10 @@ type record struct {
 	Sources     map[string]sourceReport `json:"sources,omitempty"`     // that the node defines, by table
 	Assignments map[string]assignment   `json:"assignments,omitempty"` // the newest that the node knows, by table
 	Faults      []fault                 `json:"faults,omitempty"`      // that others cannot derive from the records
+
+	Files         map[string]fileReport   `json:"files,omitempty"`         // that the node watches, by table
+	Registrations map[string]registration `json:"registrations,omitempty"` // the newest that the node knows, by table
+	Stalls        map[string]Stall        `json:"stalls,omitempty"`        // by table
 }
 
 // A sourceReport is what a node says about a source that it defines.
@@ -28,8 +33,9 @@ type sourceReport struct {
 	Digest   string     `json:"digest,omitempty"`
 	Unusable *api.Error `json:"unusable,omitempty"`
 
-	HasRead     bool       `json:"has_read,omitempty"`      // a sync by the node has succeeded with this definition
+	HasRead     bool       `json:"has_read,omitempty"`      // as the reader, the node has synchronized with this definition
 	Failure     *api.Error `json:"failure,omitempty"`       // of the reader's last sync
+	IsOverdue   bool       `json:"overdue,omitempty"`       // the Failure is that the next sync has not ended in time
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
 }
@@ -54,6 +60,10 @@ type site struct {
 	sources map[string]sharedSource // by table
 	faults  []fault                 // from record.Faults
 	earlier []string                // names of the servers without a record
+
+	watchers      map[string][]watcher        // by table, sorted by name
+	registrations map[string]registration     // by table
+	stalls        map[string]map[string]Stall // by server id and table
 }
 
 // A sharedSource is the source of one table, as the cluster knows it.
@@ -81,6 +91,14 @@ func (s sharedSource) definer(id string) (found definer, ok bool) {
 		}
 	}
 	return definer{}, false
+}
+
+func (s sharedSource) definerNames() string {
+	var names []string
+	for _, d := range s.definers {
+		names = append(names, d.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // standbys returns the nodes that may take over from the reader.
@@ -117,7 +135,12 @@ type decodedRecord struct {
 }
 
 func (r *siteReader) read() *site {
-	s := &site{sources: map[string]sharedSource{}}
+	s := &site{
+		sources:       map[string]sharedSource{},
+		watchers:      map[string][]watcher{},
+		registrations: map[string]registration{},
+		stalls:        map[string]map[string]Stall{},
+	}
 	assignments := map[string]assignment{}
 	decoded := map[string]decodedRecord{}
 	for _, entry := range r.board.Read(subject) {
@@ -131,11 +154,12 @@ func (r *siteReader) read() *site {
 			definers := append(s.sources[table].definers, definer{Server: entry.Server, sourceReport: report})
 			s.sources[table] = sharedSource{table: table, definers: definers}
 		}
-		for table, known := range posted.Assignments {
-			if compareAssignments(known, assignments[table]) > 0 {
-				assignments[table] = known
-			}
+		for table, report := range posted.Files {
+			s.watchers[table] = append(s.watchers[table], watcher{Server: entry.Server, fileReport: report})
 		}
+		keepNewest(assignments, posted.Assignments, compareAssignments)
+		keepNewest(s.registrations, posted.Registrations, compareRegistrations)
+		s.stalls[entry.ID] = posted.Stalls
 		s.faults = append(s.faults, posted.Faults...)
 	}
 	r.decoded = decoded
@@ -145,6 +169,15 @@ func (r *siteReader) read() *site {
 		s.sources[table] = shared
 	}
 	return s
+}
+
+// keepNewest copies those values from posted to newest that compare greater than the ones there.
+func keepNewest[V any](newest, posted map[string]V, compare func(a, b V) int) {
+	for table, value := range posted {
+		if compare(value, newest[table]) > 0 {
+			newest[table] = value
+		}
+	}
 }
 
 func (r *siteReader) decode(entry board.Entry) decodedRecord {

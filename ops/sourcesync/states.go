@@ -72,6 +72,11 @@ func (r *readerStates) store(known *site, answers map[string]*answer) {
 			latest[table] = answer.Progress[table]
 		}
 	}
+	for table := range known.registrations {
+		if _, isDefined := known.sources[table]; !isDefined {
+			since[table] = cmp.Or(r.since[table], time.Now()) // The age of a source that has vanished keeps growing.
+		}
+	}
 	r.progress = latest
 	r.since = since
 }
@@ -118,6 +123,11 @@ func (c *Coordinator) states() []api.SourceState {
 		if err := shared.failure(); err != nil {
 			state.Error = err.Error()
 		}
+		c.readers.addProgress(&state)
+		byTable[table] = state
+	}
+	for table, source := range c.vanishedSources(c.site.Load()) {
+		state := api.SourceState{Table: table, Source: source, Error: vanishedError(table).Error(), Vanished: true}
 		c.readers.addProgress(&state)
 		byTable[table] = state
 	}

@@ -69,6 +69,7 @@ type Syncer struct {
 	config      Config // Tables and PostfixConfigDir are only the initial values
 	reads       readTracker
 	losses      lossTracker
+	files       ownFiles
 	earlier     earlierNodes
 	coordinator atomic.Pointer[Coordinator] // nil without one
 

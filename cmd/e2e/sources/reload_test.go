@@ -70,6 +70,13 @@ func TestReload_TableJobs(t *testing.T) {
 	hasWarnings(3)
 
 	reload("")
+	testkit.Eventually(t, "the source is remembered", func() error {
+		if out := n.OK("status"); !strings.Contains(out, "postraft source forget s") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	n.OK("source", "forget", "s")
 	hasWarnings(0)
 	testkit.Eventually(t, "the source releases its table", func() error {
 		if r := n.Run("put", "s", "k", "mine"); r.Code != 0 {

@@ -29,7 +29,7 @@ with "source" in postraft.cf, on one or more nodes. One of those, the reader, sy
 		Args:    exactArgs(0),
 		RunE:    showHelp,
 	}
-	cmd.AddCommand(newSourceListCommand(a), newSourceSyncCommand(a), newSourceCheckCommand(a))
+	cmd.AddCommand(newSourceListCommand(a), newSourceSyncCommand(a), newSourceCheckCommand(a), newSourceForgetCommand(a))
 	return cmd
 }
 
@@ -59,7 +59,7 @@ func (a *app) runSourceList(ctx context.Context, _ []string) error {
 		if !state.Read.IsZero() {
 			lastSync = time.Since(state.Read).Round(time.Second).String() + " ago"
 		}
-		g.add(state.Table, state.Source, state.Every, lastSync, state.Entries, textOrDash(state.Reader), describeSourceState(state))
+		g.add(state.Table, state.Source, textOrDash(state.Every), lastSync, state.Entries, textOrDash(state.Reader), describeSourceState(state))
 	}
 	a.printGrid(g)
 	return nil
@@ -112,6 +112,34 @@ func (c *sourceSyncCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	return c.printImportResult(result)
+}
+
+func newSourceForgetCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "forget TABLE",
+		Short: "Keep a table without its source",
+		Long: `The cluster remembers that a table has a source. If no node defines that source any more, the table counts as stale, and
+"status" warns. This command confirms that the source was removed on purpose. The table keeps its entries.
+
+First remove the source from the settings of every node, and reload their agents.`,
+		Example:           "  postraft source forget virtual_alias",
+		Args:              exactArgs(1),
+		ValidArgsFunction: a.completeTable,
+		RunE:              a.runE(a.runSourceForget),
+	}
+}
+
+// sourceForgetResult is what "source forget" prints.
+type sourceForgetResult struct {
+	Forgotten string `json:"forgotten"` // the name of the table
+}
+
+func (a *app) runSourceForget(ctx context.Context, args []string) error {
+	table := args[0]
+	if err := a.client().ForgetSource(ctx, table); err != nil {
+		return err
+	}
+	return a.printResult(sourceForgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
 }
 
 // sourceCheckCommand implements "postraft source check".

@@ -184,3 +184,11 @@ func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	}
 	return s.service.sources.LeaderStates(ctx, s.node.Node)
 }
+
+// ForgetSource ends a source that no node defines any more.
+func (s *Session) ForgetSource(table string) error {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
+		return err
+	}
+	return s.service.sources.Forget(table)
+}

@@ -49,6 +49,9 @@ type Sources interface {
 	// Sync synchronizes a table now, and adds the number of rows read to rows as it goes.
 	Sync(ctx context.Context, s *Service, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error)
 
+	// Forget ends a source that no node defines any more. The table keeps its entries.
+	Forget(table string) error
+
 	// LeaderStates returns the state of all sources in the cluster.
 	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
 

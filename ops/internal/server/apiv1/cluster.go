@@ -59,6 +59,11 @@ func listSources(r *gate.Request) ([]api.SourceState, error) {
 	return r.Session.SourceStates(r.Context())
 }
 
+// forgetSource ends a source that no node defines any more.
+func forgetSource(r *gate.Request) error {
+	return r.Session.ForgetSource(r.Table)
+}
+
 // getConfiguration says where the agent's settings are.
 func getConfiguration(r *gate.Request) (api.AgentConfiguration, error) {
 	return r.Session.Configuration()

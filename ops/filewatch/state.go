@@ -1,0 +1,32 @@
+package filewatch
+
+import (
+	"postraft/ops/api"
+)
+
+// A State says whether a table has the entries of its file. Nodes exchange these values, so they must not change.
+type State string
+
+// The states of a watched file.
+const (
+	Unread   State = "unread"   // the watcher has just started
+	Imported State = "imported" // the last version that was read has been imported
+	Delayed  State = "delayed"  // by something that usually passes, such as an election or a writer that has the file open
+	Missing  State = "missing"  // the file cannot be found
+	Outdated State = "outdated" // this node has never imported the file, and the table may have newer entries
+	Failed   State = "failed"   // the file is unreadable or invalid, or its import was refused
+)
+
+// stateAfter returns the state after an import that has ended with err.
+func stateAfter(err error) State {
+	switch {
+	case err == nil:
+		return Imported
+	case api.HasKind(err, api.Changed):
+		return Outdated
+	case api.HasKind(err, api.Retry), api.HasKind(err, api.UnknownOutcome):
+		return Delayed
+	default:
+		return Failed
+	}
+}

@@ -1,0 +1,177 @@
+package sourcesync_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/task"
+)
+
+// stallLimit is how soon a table counts as stalled, on the simulated clock.
+const stallLimit = 15 * time.Second
+
+// stallsByNode returns the stalls of each running node as text.
+func (s *site) stallsByNode() map[string]string {
+	texts := map[string]string{}
+	for name, value := range s.agents.Range {
+		texts[name.(string)] = fmt.Sprint(value.(*agent).Stalls())
+	}
+	return texts
+}
+
+// noStalls is the text of a node without stalls.
+const noStalls = "[]"
+
+// allStall checks that after stallLimit all running nodes have the same stalls, which contain the text.
+func (s *site) allStall(text string) {
+	s.Helper()
+	time.Sleep(stallLimit)
+	texts := s.stallsByNode()
+	for _, stalls := range texts {
+		if !strings.Contains(stalls, text) || stalls != texts[s.Leader().Name()] {
+			s.Fatalf("want %q on all nodes, got %q", text, texts)
+		}
+	}
+}
+
+// stallsRemain checks that the stalls of all running nodes contain the text at every moment of the next stallLimit.
+func (s *site) stallsRemain(text string) {
+	s.Helper()
+	for end := time.Now().Add(stallLimit); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		for name, stalls := range s.stallsByNode() {
+			if !strings.Contains(stalls, text) {
+				s.Fatalf("%s has %s, want %q", name, stalls, text)
+			}
+		}
+	}
+}
+
+// TestStalls_Source ensures that all nodes agree on a source that fails, is refused or has lost its reader, and that neither an election
+// nor a restart interrupts the stall.
+func TestStalls_Source(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		leader, owner, other := s.Leader(), s.Followers()[0], s.Followers()[1]
+		s.start(leader, "")
+		s.start(owner, "a")
+		s.start(other, "")
+		s.stallsRemain(noStalls)
+
+		s.block(owner)
+		s.allStall("its source fails on " + owner.Name())
+		since := s.agent(other).Stalls()[0].Since.String()
+		s.elect(other)
+		s.stallsRemain(since)
+		s.kill(owner)
+		owner.Start()
+		s.start(owner, "a")
+		s.stallsRemain(since)
+
+		s.write("a", "")
+		s.unblock(owner)
+		s.allStall("was refused")
+		s.write("a", "k a\n")
+		s.allStall(noStalls)
+		s.kill(owner)
+		s.allStall("is unreachable")
+	})
+}
+
+// TestStalls_OrdinaryFailover ensures that the crash of a leader that is also the reader stalls nothing, if a standby can read.
+func TestStalls_OrdinaryFailover(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		s.kill(s.startAll("a"))
+		s.stallsRemain(noStalls)
+	})
+}
+
+// startAll gives all nodes the source, and returns its reader, which is the leader.
+func (s *site) startAll(file string) *clustertest.Node {
+	reader := s.Leader()
+	s.start(reader, file)
+	s.isReadBy(reader)
+	for _, node := range s.Followers() {
+		s.start(node, file)
+	}
+	s.isReadBy(reader)
+	return reader
+}
+
+// TestStalls_VanishedSource ensures that a source is remembered without its definition or its node, until it is forgotten, and that a node
+// which was down does not bring it back.
+func TestStalls_VanishedSource(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		leader, owner, other := s.Leader(), s.Followers()[0], s.Followers()[1]
+		s.start(leader, "")
+		s.start(owner, "a")
+		s.start(other, "")
+		s.isReadBy(owner)
+		if err := s.agent(other).Forget("t"); !api.HasKind(err, api.Refused) {
+			t.Errorf("forgetting a source that is defined: %v", err)
+		}
+
+		s.agent(owner).Configure(nil, "")
+		s.allStall("no node defines its source")
+		s.kill(other)
+		if err := s.agent(owner).Forget("t"); err != nil {
+			t.Fatal(err)
+		}
+		other.Start()
+		s.start(other, "")
+		s.allStall(noStalls)
+		s.allReport("")
+		other.Want("t", "k", "a")
+
+		s.agent(owner).Configure(s.definition(owner, "a"), "")
+		s.isReadBy(owner)
+		s.kill(owner)
+		time.Sleep(stallLimit)
+		if err := leader.Remove(t.Context(), owner.Name()); err != nil {
+			t.Fatal(err)
+		}
+		s.allStall("no node defines its source")
+		s.allReport("postraft source forget t")
+	})
+}
+
+// TestStalls_WatchedFiles ensures that all nodes agree on what the states of two copies of a file mean for their table.
+func TestStalls_WatchedFiles(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		for _, node := range s.Nodes {
+			s.start(node, "")
+		}
+		first, second := s.agent(s.Followers()[0]), s.agent(s.Followers()[1])
+		first.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/first"}})
+		second.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/second"}})
+		for _, test := range []struct {
+			first, second filewatch.State
+			want          string
+		}{
+			{first: filewatch.Imported, second: filewatch.Failed, want: "/second"},
+			{first: filewatch.Imported, second: filewatch.Outdated, want: noStalls},
+			{first: filewatch.Missing, second: filewatch.Missing, want: "is missing"},
+			{first: filewatch.Delayed, second: filewatch.Imported, want: "is delayed"},
+			{first: filewatch.Missing, second: filewatch.Imported, want: noStalls},
+		} {
+			ctx, stop := context.WithCancel(t.Context())
+			go task.Every(ctx, time.Second, func() {
+				first.ReportFile("t", test.first)
+				second.ReportFile("t", test.second)
+			})
+			s.allStall(test.want)
+			stop()
+		}
+		s.allStall("is overdue")
+	})
+}
