@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
@@ -15,10 +16,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/simnet"
 	"postraft/cluster/trust"
 	"postraft/dict/testkit"
 )
@@ -298,45 +301,54 @@ func send(t *testing.T, address string, b []byte) {
 // TestAttack_SlowHandshakes ensures that connections on which nothing is said keep nobody out, neither on the node
 // port nor from the gossip, and that few of them are kept.
 func TestAttack_SlowHandshakes(t *testing.T) {
-	s := besiege(t, nil)
-	var open atomic.Int64
-	var silent []net.Conn
-	for _, address := range []string{s.Leader().Config.Bind, s.Leader().Config.Gossip} {
-		for i := range 400 {
-			c := attackerDial(t, "tcp", address)
-			silent = append(silent, c)
-			if i%2 == 0 && address == s.Leader().Config.Bind {
-				c.Write([]byte{0x16, 3, 1, 2, 0}) // the beginning of a handshake
+	testkit.Simulate(t, func(t *testing.T) {
+		network := simnet.New()
+		stranger := network.Host(netip.MustParseAddr("127.0.0.2"))
+		connect := func(cfg *cluster.Config) { cfg.Network = network.Host(netip.MustParseAddr("127.0.0.1")) }
+		s := besiege(t, connect)
+		var open atomic.Int64
+		var silent []net.Conn
+		for _, address := range []string{s.Leader().Config.Bind, s.Leader().Config.Gossip} {
+			for i := range 400 {
+				c, err := stranger.Dial(t.Context(), address)
+				if err != nil {
+					t.Fatal(err)
+				}
+				silent = append(silent, c)
+				synctest.Wait() // The node accepts it before its backlog overflows.
+				if i%2 == 0 && address == s.Leader().Config.Bind {
+					c.Write([]byte{0x16, 3, 1, 2, 0}) // the beginning of a handshake
+				}
+				open.Add(1)
+				go func() {
+					io.Copy(io.Discard, c)
+					open.Add(-1)
+				}()
 			}
-			open.Add(1)
-			go func() {
-				io.Copy(io.Discard, c)
-				open.Add(-1)
-			}()
 		}
-	}
-	began := time.Now()
-	fourth := s.Add(func(cfg *cluster.Config) { cfg.Join = []string{s.Leader().Config.Gossip} })
-	fourth.WaitReady()
-	fourth.Put("t", "through", "v")
-	if took := time.Since(began); took > testkit.Limit(4*time.Second) {
-		t.Errorf("a node took %v to join", took)
-	}
-	s.Eventually("few are kept", func() error {
-		if n := open.Load(); n > 128+64 {
-			return fmt.Errorf("%d are open", n)
+		began := time.Now()
+		fourth := s.Add(connect, func(cfg *cluster.Config) { cfg.Join = []string{s.Leader().Config.Gossip} })
+		fourth.WaitReady()
+		fourth.Put("t", "through", "v")
+		if took := time.Since(began); took > 4*time.Second { // A silent connection times out after 5 s.
+			t.Errorf("a node took %v to join", took)
 		}
-		return nil
+		s.Eventually("few are kept", func() error {
+			if n := open.Load(); n > 128+64 {
+				return fmt.Errorf("%d are open", n)
+			}
+			return nil
+		})
+		for _, c := range silent {
+			c.Close()
+		}
+		if err := fourth.Leave(t.Context()); err != nil {
+			t.Error(err)
+		}
+		<-fourth.Done()
+		s.Nodes = s.Nodes[:3]
+		s.stands(20)
 	})
-	for _, c := range silent {
-		c.Close()
-	}
-	if err := fourth.Leave(t.Context()); err != nil {
-		t.Error(err)
-	}
-	<-fourth.Done()
-	s.Nodes = s.Nodes[:3]
-	s.stands(20)
 }
 
 // TestAttack_Requests ensures that a node that has the secret and sends nonsense harms no other node.

@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"context"
-	"net"
 	"sync"
 	"syscall"
 	"testing"
@@ -48,51 +47,52 @@ func TestNode_EndsWithRequests(t *testing.T) {
 // TestNode_EndsBesideFrozenPeer ensures that a node ends in time while a peer takes its requests and answers none, as
 // one does that was stopped.
 func TestNode_EndsBesideFrozenPeer(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, 3)
-	n, frozen := c.Leader(), c.Followers()[0]
-	played := identity(t, c.Secret, frozen.Status().ID, "postraft-raft/2")
-	frozen.Kill()
-	ln, err := net.Listen("tcp", frozen.Config.Bind)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var conns sync.WaitGroup
-	defer conns.Wait()
-	defer ln.Close()
-	asked := make(chan struct{})
-	var once sync.Once
-	conns.Go(func() {
-		for {
-			raw, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			conns.Go(func() {
-				defer raw.Close()
-				conn, err := played.Server(t.Context(), raw)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		n, frozen := c.Leader(), c.Followers()[0]
+		played := identity(t, c.Secret, frozen.Status().ID, "postraft-raft/2")
+		frozen.Kill()
+		ln, err := frozen.Config.Network.Listen(frozen.Config.Bind)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var conns sync.WaitGroup
+		defer conns.Wait()
+		defer ln.Close()
+		asked := make(chan struct{})
+		var once sync.Once
+		conns.Go(func() {
+			for {
+				raw, err := ln.Accept()
 				if err != nil {
 					return
 				}
-				for buf := make([]byte, 4096); ; once.Do(func() { close(asked) }) {
-					if _, err := conn.Read(buf); err != nil {
+				conns.Go(func() {
+					defer raw.Close()
+					conn, err := played.Server(t.Context(), raw)
+					if err != nil {
 						return
 					}
-				}
-			})
+					for buf := make([]byte, 4096); ; once.Do(func() { close(asked) }) {
+						if _, err := conn.Read(buf); err != nil {
+							return
+						}
+					}
+				})
+			}
+		})
+		select {
+		case <-asked:
+		case <-time.After(testkit.Patience):
+			t.Fatal("the frozen peer was not asked")
+		}
+		began := time.Now()
+		n.Close()
+		if took := time.Since(began); took > 4*time.Second {
+			t.Errorf("it took %v", took)
+		}
+		for _, other := range c.Nodes { // the last one has connections to the frozen peer too
+			other.Kill()
 		}
 	})
-	select {
-	case <-asked:
-	case <-time.After(testkit.Patience):
-		t.Fatal("the frozen peer was not asked")
-	}
-	began := time.Now()
-	n.Close()
-	if took := time.Since(began); took > testkit.Limit(4*time.Second) {
-		t.Errorf("it took %v", took)
-	}
-	for _, other := range c.Nodes { // the last one has connections to the frozen peer too
-		other.Kill()
-	}
 }

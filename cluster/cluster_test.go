@@ -58,19 +58,12 @@ func TestNode_ReadYourWrites(t *testing.T) {
 	c.Agree()
 }
 
-// TestNode_LeaderKilled ensures that a leader whose process ends costs no acknowledged write and no lookup. In "make long", writes
-// also pause for less than the heartbeat timeout; package simulation shows that on the simulated clock.
+// TestNode_LeaderKilled ensures that a leader whose process ends costs no acknowledged write and no lookup. TestLeaderExit in
+// package simulation checks how long writes pause.
 func TestNode_LeaderKilled(t *testing.T) {
 	t.Parallel()
 	// On a slow disk the early election can fail. The next one waits for this timeout, so it must be far below testkit.Patience.
 	const timeout = 2 * time.Second
-	testkit.Promptly(t, "the longest pause between two writes", timeout/2, func() time.Duration { return killLeader(t, timeout) })
-}
-
-// killLeader kills the leader of a cluster that is in use, and returns the longest pause between two writes. The nodes have
-// this heartbeat timeout.
-func killLeader(t *testing.T, timeout time.Duration) time.Duration {
-	t.Helper()
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = timeout })
 	c.Leader().Create("t")
 	c.Agree()
@@ -86,10 +79,8 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 	})
 	defer stopTasks()
 	var acked sync.Map
-	var longest atomic.Int64
 	for i, n := range followers {
 		tasks.Go(func() {
-			last := time.Now()
 			for j := 0; ; j++ {
 				select {
 				case <-stop:
@@ -102,10 +93,6 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 				} else {
 					acked.Store(key, true)
 				}
-				if gap := int64(time.Since(last)); gap > longest.Load() {
-					longest.Store(gap)
-				}
-				last = time.Now()
 			}
 		})
 		tasks.Go(func() {
@@ -135,7 +122,6 @@ func killLeader(t *testing.T, timeout time.Duration) time.Duration {
 		leader.Want("t", key.(string), key.(string))
 		return true
 	})
-	return time.Duration(longest.Load())
 }
 
 // TestNode_LoneRestart ensures that a node that restarts while the others are down serves all it had
@@ -164,7 +150,7 @@ func TestNode_LoneRestart(t *testing.T) {
 		if err := lone.TryPut("t", "k", "v", time.Second); !errors.Is(err, dict.ErrRetry) || errors.Is(err, dict.ErrUnknownOutcome) {
 			t.Errorf("put without a leader: %v", err)
 		}
-		if took := time.Since(began); took > testkit.Limit(time.Second) {
+		if took := time.Since(began); took > time.Second {
 			t.Errorf("refused after %v", took)
 		}
 		for _, n := range c.Nodes {

@@ -7,6 +7,7 @@ import (
 	"log"
 	"log/slog"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/simnet"
 	"postraft/cluster/peer"
 	"postraft/dict/testkit"
 )
@@ -112,22 +114,27 @@ func TestMembers(t *testing.T) {
 
 // TestMembers_CloseBesideSilence ensures that a member ends at once while it waits for the answer of another one.
 func TestMembers_CloseBesideSilence(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	_, stop := start(t, t.TempDir(), "a", new(atomic.Int64), ln.Addr().String())
-	c, err := ln.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	began := time.Now()
-	stop()
-	if took := time.Since(began); took > testkit.Busy*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		network := simnet.New().Host(netip.MustParseAddr("127.0.0.1"))
+		ln, err := network.Listen("127.0.0.1:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer ln.Close()
+		cfg := configOf(t, t.TempDir(), "a", new(atomic.Int64), ln.Addr().String())
+		cfg.Network = network
+		_, stop := startWith(t, cfg)
+		c, err := ln.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		began := time.Now()
+		stop()
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("it took %v", took)
+		}
+	})
 }
 
 // TestMembers_JoinSeveral ensures that a member contacts all that it is told to join: they may not know each other.

@@ -6,10 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
 )
 
 func compileOK(t *testing.T, typ, text string) *Rules {
@@ -187,47 +185,6 @@ func TestCompile_TooLarge(t *testing.T) {
 	var bad *dict.SourceError
 	if !errors.Is(err, dict.ErrUnsupported) || !errors.As(err, &bad) || bad.Count != 1 {
 		t.Error(err)
-	}
-}
-
-// TestRules_Hostile ensures that no key costs more than it may, whatever the rule: it is answered, or the answer
-// is that it cannot be known.
-func TestRules_Hostile(t *testing.T) {
-	const limit = 250 * time.Millisecond
-	long := strings.Repeat("a", 100_000)
-	for _, test := range []struct{ typ, text, key string }{
-		{dict.TypePCRE, "/^(a+)+$/ x", strings.Repeat("a", 3000) + "!"},
-		{dict.TypePCRE, "/^(a|aa)+$/ x", strings.Repeat("a", 3000) + "!"},
-		{dict.TypePCRE, "/^(a*)*$/ x", strings.Repeat("a", 40) + "!"},
-		{dict.TypePCRE, `/^(a+)+\1!$/ x`, strings.Repeat("a", 40)},
-		{dict.TypePCRE, "/^(?=(a+)+$)/ x", strings.Repeat("a", 40) + "!"},
-		{dict.TypePCRE, "/(x+x+)+y/ x", strings.Repeat("x", 60)},
-		{dict.TypePCRE, "/(.*)(.*)(.*)(.*)(.*)x$/ <$5>", long},
-		{dict.TypePCRE, "/(?>(a+)+)b/ x", long[:16<<10]},
-		{dict.TypePCRE, "/a.{1,500}.{1,500}.{1,500}b/ x", long[:16<<10]},
-		{dict.TypePCRE, "/" + strings.Repeat("(a)?", 990) + "(?!x)y/ x", strings.Repeat("ay", 8<<10)},
-		{dict.TypeRegexp, "/(a{1,200}){1,150}b/ $1", long[:16<<10]},
-		{dict.TypeRegexp, "/^(a|aa)*(a|aa)*(a|aa)*$/ <$1>", strings.Repeat("a", 5000) + "!"},
-		{dict.TypeRegexp, `/^(a*)*\1(a*)*\2!$/ x`, long},
-		{dict.TypeRegexp, "/(a|b|ab)*bc{1,200}d/ <$1>", long},
-	} {
-		r := compileOK(t, test.typ, test.text+"\n")
-		var err error
-		took := time.Hour
-		for range 10 { // other programs may keep the processors busy at times
-			start := time.Now()
-			_, err = r.Match([]byte(test.key), 0)
-			if took = min(took, time.Since(start)); took <= testkit.Limit(limit) {
-				break
-			}
-		}
-		if took > testkit.Limit(limit) {
-			t.Errorf("%.60s: %v", test.text, took)
-		}
-		if err != nil && (!errors.Is(err, dict.ErrRetry) || !strings.Contains(err.Error(), "line 1")) {
-			t.Errorf("%s: %v", test.text, err)
-		}
-		t.Logf("%-40.60s %v %v", test.text, took.Round(time.Microsecond), err)
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// Size chooses how much a test does: quick for "make test", or long for "make long", which sets LONG=1.
+// Size chooses how much a test does: quick for "make test", or long for "make long", which sets FULL=1.
 func Size[T any](quick, long T) T {
-	if os.Getenv("LONG") == "1" {
+	if os.Getenv("FULL") == "1" {
 		return long
 	}
 	return quick
@@ -21,10 +21,11 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Long marks a test for which "make test" has no time. "make long" runs it.
+// Long marks a test for which "make test" has no time. It runs with LONG=1, which "make test-long" sets. That target finds
+// the test by this call, so the call must be in the Test function itself, not in a helper.
 func Long(t testing.TB) {
 	t.Helper()
 	if os.Getenv("LONG") == "" {
-		t.Skip("the test is long")
+		t.Skip(`is long: "make test-long" runs it`)
 	}
 }

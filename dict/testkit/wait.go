@@ -14,8 +14,8 @@ const Patience = 30 * time.Second
 // LongPatience is the limit for what is slow by design, such as large imports and the expiry of gossip's timeouts.
 const LongPatience = 3 * time.Minute
 
-// Busy is the factor by which tests extend a promised time limit. The machine may be busy, and the race detector makes programs
-// slower.
+// Busy is the factor by which tests extend a timeout that must not expire. The machine may be busy, and the race detector makes
+// programs slower.
 const Busy = 4
 
 // Eventually waits until check returns nil, and fails the test with its last error after Patience. The tests of "make long"
@@ -41,28 +41,4 @@ func Within(t testing.TB, limit time.Duration, what string, check func() error) 
 		waited := time.Since(began)
 		time.Sleep(min(5*time.Millisecond+waited/4, 100*time.Millisecond+waited/50))
 	}
-}
-
-// Limit returns the time that a test allows for something that is promised within the given time. The promise itself counts on
-// the simulated clock, and in "make long", which has the machine to itself. Elsewhere a test only proves that the wait ends.
-func Limit(promised time.Duration) time.Duration {
-	if IsSimulated() {
-		return promised
-	}
-	return Size(max(promised, Patience), promised)
-}
-
-// Promptly fails the test unless one of five attempts takes at most Limit(promised). Noise delays some attempts, and a slow
-// program delays all.
-func Promptly(t testing.TB, what string, promised time.Duration, attempt func() time.Duration) {
-	t.Helper()
-	var times []time.Duration
-	for range 5 {
-		took := attempt()
-		if took <= Limit(promised) {
-			return
-		}
-		times = append(times, took)
-	}
-	t.Errorf("%s took %v, each time more than %v", what, times, Limit(promised))
 }

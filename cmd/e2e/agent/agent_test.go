@@ -14,7 +14,6 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
-	"postraft/ops/agent"
 	"postraft/ops/api"
 )
 
@@ -141,14 +140,10 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 	if got := third.OK("get", "a", "k"); got != "v\n" {
 		t.Errorf("get after kill -9: %q", got)
 	}
-	testkit.Promptly(t, "a clean stop", agent.StopTimeout, func() time.Duration {
-		if third == nil {
-			third = clitest.StartAgentIn(t, dir, args...)
-		}
-		_, took := third.End(syscall.SIGTERM)
-		third = nil
-		return took
-	})
+	third.End(syscall.SIGTERM)
+	if third.Said("graceful shutdown timed out") == nil {
+		t.Error("the agent gave up before its shutdown was complete")
+	}
 }
 
 // TestAgent_Refused ensures that an agent that cannot start says why in one line, with exit code 78.

@@ -213,34 +213,30 @@ func TestSharedCaches(t *testing.T) {
 		return
 	}
 
-	// The majority goes.
-	nodes[1].must("", "table", "set", "screen", "--write-deadline", "off")
+	// Quorum is lost. One table has the default deadline of a cache, and the other that of ordinary tables.
+	nodes[0].must("", "table", "set", "screen", "--write-deadline", "off")
+	nodes[0].must("", "table", "set", "verify", "--write-deadline", "5s")
 	for _, n := range nodes[1:] {
 		n.end(syscall.SIGKILL)
 	}
-	w := a.client("proxywrite")
-	defer w.close()
-	within(t, 10*time.Second, "no quorum any more", func() error {
-		if status, err := w.update("raft:screen", "x", "0;0;0;0;0"); status != retry || err != nil {
-			return fmt.Errorf("update: %s, %v", status, err)
-		}
-		return nil
-	})
-	slowest := time.Duration(0)
-	for i := range 20 {
-		began := time.Now()
-		if status, err := w.update("raft:screen", "x", fmt.Sprint(i)); status != retry || err != nil {
-			t.Errorf("update without a leader: %s, %v", status, err)
-		}
-		slowest = max(slowest, time.Since(began))
+	refusedCh := make(chan string, 2)
+	for table, updates := range map[string]int{"raft:verify": 1, "raft:screen": 20} {
+		working.Go(func() {
+			w := a.client("proxywrite")
+			defer w.close()
+			for range updates {
+				if status, err := w.update(table, "x", "0;0;0;0;0"); status != retry || err != nil {
+					t.Errorf("update of %s without a quorum: %s, %v", table, status, err)
+				}
+			}
+			refusedCh <- table
+		})
 	}
-	t.Logf("20 updates without a leader: RETRY after %v at most", slowest.Round(time.Millisecond))
-	if slowest > testkit.Limit(time.Second) { // other tables wait for 5 s
-		t.Errorf("an update of a cache took %v without a leader", slowest)
+	if first := <-refusedCh; first != "raft:screen" {
+		t.Error("the updates of a cache have waited longer than one with a deadline of 5 s")
 	}
-	began := time.Now()
-	if age, err := a.visit("127.0.3.1"); age != "NEW" || err != nil || time.Since(began) > testkit.Limit(5*time.Second) {
-		t.Errorf("a client without a quorum: %s, %v, after %v", age, err, time.Since(began))
+	if age, err := a.visit("127.0.3.1"); age != "NEW" || err != nil {
+		t.Errorf("a client without a quorum: %s, %v", age, err)
 	}
 	a.quiet("panic:", "fatal:", "throttling", "watchdog")
 }

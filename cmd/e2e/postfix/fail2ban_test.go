@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"postraft/dict/testkit"
 )
@@ -147,6 +146,7 @@ func awaitBans(t *testing.T, n *node, want ...string) {
 // lifted it or it expires. Bans outlast a restart of fail2ban and a loss of the quorum.
 func TestFail2ban(t *testing.T) {
 	t.Parallel()
+	needPostfix(t)
 	nodes := newCluster(t)
 	first := startFail2ban(t, nodes[0])
 	second := startFail2ban(t, nodes[1])
@@ -198,14 +198,10 @@ func TestFail2ban(t *testing.T) {
 	postfixReplies("250")
 	first.stop()
 
-	// Without a quorum, a ban does not hold up fail2ban, and is made later.
+	// Without a quorum, fail2ban continues before the ban is made. TestQueue_WithoutQuorum in package bans checks how long it waits.
 	nodes[0].end(syscall.SIGKILL)
 	nodes[2].end(syscall.SIGKILL)
-	start := time.Now()
 	second.client("set", "sasl", "banip", "192.0.2.7")
-	if took := time.Since(start); took > testkit.Limit(2*time.Second) {
-		t.Errorf("fail2ban-client and the action took %v", took)
-	}
 	if out, _ := nodes[1].run("", "status"); !strings.Contains(out, "bans of this relay are not in effect yet") {
 		t.Errorf("status does not warn: %s", out)
 	}

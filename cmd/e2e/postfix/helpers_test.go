@@ -12,10 +12,11 @@ import (
 	"postraft/dict/testkit"
 )
 
-// within waits for a condition; the last error says what was missing. limit is for a machine that does nothing else.
-func within(t *testing.T, limit time.Duration, what string, ok func() error) {
+// within waits for a condition; the last error says what was missing. It checks no promised time: usual is about what an idle
+// machine needs at most, and only extends testkit.Patience for what is slow.
+func within(t *testing.T, usual time.Duration, what string, ok func() error) {
 	t.Helper()
-	testkit.Within(t, testkit.Limit(testkit.Busy*limit), what, ok)
+	testkit.Within(t, max(testkit.Busy*usual, testkit.Patience), what, ok)
 }
 
 // command runs a program and returns what it printed and its exit status.

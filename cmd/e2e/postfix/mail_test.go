@@ -260,7 +260,7 @@ func TestMail_PostmapWrites(t *testing.T) {
 	p.quiet("panic:", "throttling")
 }
 
-// TestMail_AgentStopped ensures that clients whose agent ends or dies get RETRY within 3 s and an answer again soon after it
+// TestMail_AgentStopped ensures that clients whose agent ends or dies get RETRY, and an answer again after it
 // is back, and never "not found"; and that new clients of one that is stopped by a signal are told the same.
 func TestMail_AgentStopped(t *testing.T) {
 	t.Parallel()
@@ -282,19 +282,14 @@ func TestMail_AgentStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, how := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		testkit.Promptly(t, "RETRY after "+how.String(), 3*time.Second, func() time.Duration {
-			agent.end(how)
-			began := time.Now()
-			status, _, err := c.lookup("raft:virtual", "alias@alias.test")
-			took := time.Since(began)
-			if status != retry || err != nil {
-				t.Errorf("%v: lookup has status %s, %v; want RETRY", how, status, err)
-			}
-			p.wantRcpt(fmt.Sprintf("s%d@sender.test", began.UnixNano()), "box@relay.test", "451 4.3.0")
-			agent.start()
-			within(t, 20*time.Second, "recovery", works)
-			return took
-		})
+		agent.end(how)
+		status, _, err := c.lookup("raft:virtual", "alias@alias.test")
+		if status != retry || err != nil {
+			t.Errorf("%v: lookup has status %s, %v; want RETRY", how, status, err)
+		}
+		p.wantRcpt(fmt.Sprintf("s%d@sender.test", how), "box@relay.test", "451 4.3.0")
+		agent.start()
+		within(t, 20*time.Second, "recovery", works)
 	}
 	agent.signal(syscall.SIGSTOP)
 	fresh := p.client("proxymap")
@@ -308,11 +303,8 @@ func TestMail_AgentStopped(t *testing.T) {
 	p.quiet("panic:", "throttling", "status=bounced")
 }
 
-// busyAttempts is how often a time is measured before it counts as missed: other tests use the machine too.
-const busyAttempts = 3
-
 // TestMail_LeaderKilled ensures that lookups on a survivor continue without a failure when the leader is killed,
-// that writes come back within 2 s, and that nothing acknowledged is lost.
+// that writes come back, and that nothing acknowledged is lost. TestLeaderExit in package simulation checks how soon.
 func TestMail_LeaderKilled(t *testing.T) {
 	nodes, p, _ := newMailHost(t, nil)
 	var stop atomic.Bool
@@ -344,56 +336,45 @@ func TestMail_LeaderKilled(t *testing.T) {
 		kept[key] = true
 		return nil
 	}
-	for attempt := 1; ; attempt++ {
-		lead, others := leader(t, nodes)
-		if lead == nodes[0] { // the one that Postfix uses: it has to survive
-			nodes[0].must("", "transfer-leader")
-			within(t, 10*time.Second, "another leader", func() error {
-				if lead, others = leader(t, nodes); lead == nodes[0] {
-					return fmt.Errorf("still %s", lead.name)
-				}
-				return nil
-			})
-		}
-		for i := range 20 {
-			if err := write(fmt.Sprintf("before%d-%d", attempt, i)); err != nil {
-				t.Fatal(err)
+	lead, others := leader(t, nodes)
+	if lead == nodes[0] { // the one that Postfix uses: it has to survive
+		nodes[0].must("", "transfer-leader")
+		within(t, 10*time.Second, "another leader", func() error {
+			if lead, others = leader(t, nodes); lead == nodes[0] {
+				return fmt.Errorf("still %s", lead.name)
 			}
+			return nil
+		})
+	}
+	for i := range 20 {
+		if err := write(fmt.Sprintf("before%d", i)); err != nil {
+			t.Fatal(err)
 		}
-		lead.end(syscall.SIGKILL)
-		killed := time.Now()
-		for i := 0; ; i++ {
-			if err := write(fmt.Sprintf("after%d-%d", attempt, i)); err == nil {
-				break
-			} else if time.Since(killed) > testkit.Patience {
-				t.Fatal(err)
-			}
-		}
-		took := time.Since(killed)
-		t.Logf("writes again %v after the leader was killed", took.Round(time.Millisecond))
-		lead.start()
-		lead.ready(3)
-		for _, n := range nodes {
-			within(t, 10*time.Second, "same digest on "+n.name, func() error {
-				mine, theirs := n.must("", "table", "info", "virtual", "--json"), others[0].must("", "table", "info", "virtual", "--json")
-				if mine != theirs {
-					return fmt.Errorf("%s differs from %s", mine, theirs)
-				}
-				return nil
-			})
-			list := n.must("", "list", "virtual")
-			for key := range kept {
-				if !strings.Contains(list, key+"\t") {
-					t.Errorf("%s has lost %s", n.name, key)
-				}
-			}
-		}
-		if took <= testkit.Limit(2*time.Second) {
+	}
+	lead.end(syscall.SIGKILL)
+	killed := time.Now()
+	for i := 0; ; i++ {
+		if err := write(fmt.Sprintf("after%d", i)); err == nil {
 			break
+		} else if time.Since(killed) > testkit.Patience {
+			t.Fatal(err)
 		}
-		if attempt == busyAttempts {
-			t.Errorf("writes came back after %v, want them within 2 s", took)
-			break
+	}
+	lead.start()
+	lead.ready(3)
+	for _, n := range nodes {
+		within(t, 10*time.Second, "same digest on "+n.name, func() error {
+			mine, theirs := n.must("", "table", "info", "virtual", "--json"), others[0].must("", "table", "info", "virtual", "--json")
+			if mine != theirs {
+				return fmt.Errorf("%s differs from %s", mine, theirs)
+			}
+			return nil
+		})
+		list := n.must("", "list", "virtual")
+		for key := range kept {
+			if !strings.Contains(list, key+"\t") {
+				t.Errorf("%s has lost %s", n.name, key)
+			}
 		}
 	}
 	stop.Store(true)

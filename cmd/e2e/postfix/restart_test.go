@@ -107,8 +107,8 @@ func TestRestart_UnderTraffic(t *testing.T) {
 	p.quiet("panic:", "throttling", "fatal:")
 }
 
-// TestRestart_Rolling ensures that a rolling restart of all nodes under load fails no lookup, loses no write,
-// and holds no write on a node that continues for over two seconds.
+// TestRestart_Rolling ensures that a rolling restart of all nodes under load fails no lookup and loses no write.
+// TestNode_RollingRestart in package cluster checks how long writes wait.
 func TestRestart_Rolling(t *testing.T) {
 	nodes, p, _ := newMailHost(t, nil)
 	var stop atomic.Bool
@@ -162,9 +162,6 @@ func TestRestart_Rolling(t *testing.T) {
 					written[i] = append(written[i], key)
 				} else if !isExcused(status, took, 4*time.Second) {
 					t.Errorf("update at node %d: %s, %v", i+1, status, err)
-				}
-				if took > testkit.Limit(2*time.Second) {
-					t.Errorf("update at node %d took %v", i+1, took)
 				}
 			}
 		})

@@ -6,8 +6,8 @@ import (
 	"net/textproto"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"postraft/dict/testkit"
 )
@@ -22,7 +22,7 @@ recipient_canonical_maps = socketmap:unix:srs:reverse
 smtpd_recipient_restrictions = check_policy_service inet:127.0.0.1:12340
 `
 
-// TestRoute_Command ensures that the command prints the verdict first, summarizes a large alias without taking long, and
+// TestRoute_Command ensures that the command prints the verdict first, summarizes a large alias with few runs of postmap(1), and
 // chooses its exit code as documented.
 func TestRoute_Command(t *testing.T) {
 	t.Parallel()
@@ -35,7 +35,7 @@ func TestRoute_Command(t *testing.T) {
 	l.compile("postmap", "hash", "virtual", "all@alias.test "+strings.Join(members, ", ")+"\n"+
 		"m300@far300.test leaver@local.test\nold@alias.test leaver@local.test\n")
 	l.compile("postmap", "hash", "transport", "far400.test error:closed\n")
-	serveEmptySocketmap(t, l.path("q/srs"))
+	postmapRuns := serveEmptySocketmap(t, l.path("q/srs"))
 	l.configure(smallSite, "smtp inet n - n - - smtpd\n")
 
 	const bounces = "Accepted, then bounces: leaver@local.test is not a local user.\n"
@@ -58,11 +58,12 @@ func TestRoute_Command(t *testing.T) {
 	expect(75, `Deferred: master.cf has no service "submission"`, "one of pickup, smtp", stopped,
 		"old@alias.test", "--service", "submission", "--assume-pass")
 
-	// With one run of postmap(1) for each key, the trace would exceed the time limit.
-	began := time.Now()
+	postmapRuns.Store(0)
 	out := expect(0, "Accepted, then bounces for 2 of 500 copies", "and 491 more: 491 delivered", "m99@", "all@alias.test", "--assume-pass",
-		"--timeout", testkit.Limit(10*time.Second).String())
-	t.Logf("an alias of 500 members takes %v and %d lines", time.Since(began), strings.Count(out, "\n"))
+		"--timeout", testkit.Patience.String())
+	if runs := postmapRuns.Load(); runs == 0 || runs > 20 {
+		t.Errorf("an alias of 500 members takes %d runs of postmap for one table, want 1 to 20", runs)
+	}
 	if strings.Count(out, "\n") > 40 {
 		t.Errorf("the output is too long:\n%s", out)
 	}
@@ -76,12 +77,15 @@ func TestRoute_Command(t *testing.T) {
 	expect(0, bounces, stopped, "has nothing", "old@alias.test", "--assume-pass")
 }
 
-// serveEmptySocketmap answers every query on a UNIX socket with NOTFOUND, until the test ends.
-func serveEmptySocketmap(t *testing.T, path string) {
+// serveEmptySocketmap answers every query on a UNIX socket with NOTFOUND, until the test ends. It counts the connections, of
+// which each run of postmap(1) opens one.
+func serveEmptySocketmap(t *testing.T, path string) *atomic.Int64 {
+	var connections atomic.Int64
 	listener, err := net.Listen("unix", path)
 	must(t, err)
 	must(t, os.Chmod(path, 0o666))
 	serveListener(t, listener, func(c *textproto.Conn) {
+		connections.Add(1)
 		for c.W.Flush() == nil {
 			_, err := c.R.ReadString(',')
 			if err != nil {
@@ -90,4 +94,5 @@ func serveEmptySocketmap(t *testing.T, path string) {
 			c.W.WriteString("9:NOTFOUND ,")
 		}
 	})
+	return &connections
 }

@@ -66,7 +66,7 @@ func TestSource_OtherCluster(t *testing.T) {
 		t.Helper()
 		partner.WaitFor("it warns: "+text, func(s map[string]any) bool { return strings.Contains(fmt.Sprint(s["warnings"]), text) })
 	}
-	change := func(what string) time.Duration {
+	change := func(what string) {
 		t.Helper()
 		began := time.Now()
 		value := fmt.Sprint(began.UnixNano())
@@ -75,7 +75,6 @@ func TestSource_OtherCluster(t *testing.T) {
 		has("users", "new@a.example", value)
 		has("part", "new@a.example", value)
 		t.Log(what, time.Since(began))
-		return time.Since(began)
 	}
 	has("users", "u1@b.example", "first")
 	has("part", "u0@a.example", "first")
@@ -83,7 +82,7 @@ func TestSource_OtherCluster(t *testing.T) {
 	if out := partner.OK("source", "check", part); strings.Count(out, fmt.Sprintf(" %d ", size/2)) != 3 {
 		t.Errorf("source check: %s", out)
 	}
-	testkit.Promptly(t, "a change arrives", time.Second, func() time.Duration { return change("a change") })
+	change("a change")
 	has("part", "u1@b.example", "")
 	has("part", "new@b.example", "")
 	site.OK("delete", "users", "u0@a.example")

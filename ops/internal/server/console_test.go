@@ -124,26 +124,26 @@ func TestConsole_Import(t *testing.T) {
 
 // TestConsole_NoMajority ensures that forms are answered soon without a majority, and come back with what was typed.
 func TestConsole_NoMajority(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, 3)
-	n := tables.Node{Node: c.Leader().Node}
-	opstest.Fill(t, n, opstest.Pairs("a", "1"))
-	local, r := serveRemote(t, n, nil)
-	r.token = token(t, local, api.Token{Name: "desk", Write: true, Admin: true})
-	for _, follower := range c.Followers() {
-		follower.Kill()
-	}
-	for _, path := range []string{"/tables/t/entry", "/tables/t/import", "/people"} {
-		began := time.Now()
-		page := r.send(503, "Nothing was saved", path, "key", "k", "value", "my-words", "text", "k my-words", "name", "my-words")
-		if took := time.Since(began); took > testkit.Limit(5*time.Second) || !strings.Contains(page, "my-words") {
-			t.Errorf("%s after %v: %s", path, took, page)
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		n := tables.Node{Node: c.Leader().Node}
+		opstest.Fill(t, n, opstest.Pairs("a", "1"))
+		r := serveSimulated(t, n, api.Token{Name: "desk", Write: true, Admin: true})
+		for _, follower := range c.Followers() {
+			follower.Kill()
 		}
-	}
-	r.wants(200, "Changes cannot be saved", "GET", "/relays", "")
+		for _, path := range []string{"/tables/t/entry", "/tables/t/import", "/people"} {
+			began := time.Now()
+			page := r.send(503, "Nothing was saved", path, "key", "k", "value", "my-words", "text", "k my-words", "name", "my-words")
+			if took := time.Since(began); took > 5*time.Second || !strings.Contains(page, "my-words") {
+				t.Errorf("%s after %v: %s", path, took, page)
+			}
+		}
+		r.wants(200, "Changes cannot be saved", "GET", "/relays", "")
 
-	// Without a leader from which to catch up, the node decides on an unknown token by itself.
-	r.wants(401, "", "GET", "/v1/status", "", "Authorization", "Bearer unknown.TOKEN")
+		// Without a leader from which to catch up, the node decides on an unknown token by itself.
+		r.wants(401, "", "GET", "/v1/status", "", "Authorization", "Bearer unknown.TOKEN")
+	})
 }
 
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
