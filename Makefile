@@ -67,7 +67,7 @@ SCENARIOS   ?= 2000
 BENCH       ?=
 
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test race long vet lint staticcheck with-race without-race \
-  installation vm site postfix-versions testdata postfix bench chaos explore growth fuzz install clean
+  installation vm site postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap'
@@ -174,7 +174,7 @@ installation: build
 	@MAKEFLAGS= sh .ci/installation
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
-VM_FROM   ?= 0ee4112
+VM_FROM   ?= a9e0fdb
 VM_SUITES ?= bookworm trixie
 vm: build $(VM_SUITES:%=bin/vm/%/root.img)
 	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
@@ -197,8 +197,10 @@ postfix-versions: build
 
 # What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
-	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface)?$$' ./cmd/e2e/upgrade
-	$(GO) run .ci/exports/main.go '$(GO)' cmd/e2e/upgrade/testdata/$(VERSION)/exports
+	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_Exports)?$$' ./cmd/e2e/upgrade
+
+exports:
+	@UPDATE_EXPORTS=1 $(AS_BUILT) $(GO) test -count=1 -run '^TestUpgrade_Exports$$' ./cmd/e2e/upgrade
 
 # The end-to-end tests need a Postfix to talk to.
 postfix:
