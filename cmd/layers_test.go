@@ -44,6 +44,7 @@ var layers = map[string]layerRule{
 		ops:       []string{"route/restriction", "route/internal/mailaddr", "internal/parameter"},
 		forbidden: slices.Concat(web, flags, clusters),
 	},
+	"internal/catalog":        {forbidden: clusters},
 	"internal/parameter":      {forbidden: clusters},
 	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
@@ -90,9 +91,9 @@ var layers = map[string]layerRule{
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/postfix":   {ops: []string{"api", "route", "route/conf", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
-	"internal/role":      {ops: []string{"internal/postfix"}, forbidden: web},
-	"internal/tenant":    {ops: []string{"internal/postfix", "internal/role"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix":   {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/role":      {forbidden: web},
+	"internal/tenant":    {forbidden: slices.Concat(web, clusters)},
 	"internal/listing":   {ops: []string{"tables"}, forbidden: web},
 	"internal/domains":   {ops: []string{"api", "tables", "route", "internal/role"}, forbidden: web},
 	"internal/people":    {ops: []string{"api", "tables", "route", "internal/domains"}, forbidden: web},
@@ -183,7 +184,8 @@ func TestImports_Layers(t *testing.T) {
 		}
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			if isOps && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
+			isOpenToAll := relative == "internal/catalog"
+			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}
 		}

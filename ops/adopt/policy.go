@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 	"postraft/proxy"
 )
 
@@ -55,33 +56,55 @@ const (
 	endsList     = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
-// policies has the policies of parameters. All other parameters have the zero policy: their tables can become raft tables.
-var policies = map[string]policy{
-	"alias_maps":           {staysBecause: "local(8) refuses proxy: here", help: helpMirror, mirror: true},
-	"mailbox_command_maps": {staysBecause: "local(8) refuses proxy: here", help: helpCommands},
-	"virtual_mailbox_maps": {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true}, // but see Plan.policy
-	"virtual_uid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true},
-	"virtual_gid_maps":     {staysBecause: "virtual(8) refuses proxy: here", help: helpMirror, mirror: true},
+// cacheNotes has advice for the caches that Postfix cleans up itself.
+var cacheNotes = map[string]string{
+	"address_verify_map":   "old entries expire: set address_verify_cache_cleanup_interval = 0",
+	"postscreen_cache_map": "old entries expire: set postscreen_cache_cleanup_interval = 0",
+}
 
-	"authorized_flush_users":  {staysBecause: runByUsers, help: helpMirror, mirror: true},
-	"authorized_mailq_users":  {staysBecause: runByUsers, help: helpMirror, mirror: true},
-	"authorized_submit_users": {staysBecause: runByUsers, help: helpMirror, mirror: true},
-	"local_login_sender_maps": {staysBecause: runByUsers, help: helpMirror, mirror: true},
-	"tls_server_sni_maps":     {staysBecause: "built with postmap -F: it holds private keys"},
+// catalogPolicy returns the policy that follows from the catalog. With the zero policy, tables can become raft tables.
+func catalogPolicy(param string) policy {
+	entry := catalog.Named(param)
+	switch entry.Values {
+	case catalog.HostCache:
+		return policy{staysBecause: hostCache}
+	case catalog.SharedCache:
+		return policy{cache: true, note: cacheNotes[param]}
+	case catalog.PrivateKeys:
+		return policy{staysBecause: "built with postmap -F: it holds private keys"}
+	case catalog.Password:
+		return policy{hasPasswords: true}
+	}
 
-	"fast_flush_domains": {staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
-		help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty", mirror: true},
-	"non_bdb_custom_mapping":     {staysBecause: "Postfix opens it before proxy: is available"},
-	"postscreen_access_list":     {staysBecause: endsList, help: helpMirror, mirror: true},
-	"postscreen_dnsbl_reply_map": {staysBecause: "postscreen(8) does not start when a lookup fails", help: helpMirror, mirror: true},
+	for _, reader := range entry.Readers {
+		switch {
+		case reader.Proxy == catalog.AcceptsProxy || reader.Program == catalog.StandaloneSMTP:
+			continue
+		case reader.Proxy == catalog.OpensTooEarly:
+			return policy{staysBecause: whyNoProxy(reader)}
+		case entry.Values == catalog.Command:
+			return policy{staysBecause: whyNoProxy(reader), help: helpCommands}
+		default:
+			return policy{staysBecause: whyNoProxy(reader), help: helpMirror, mirror: true}
+		}
+	}
+	return policy{}
+}
 
-	"address_verify_map":        {cache: true, note: "old entries expire: set address_verify_cache_cleanup_interval = 0"},
-	"postscreen_cache_map":      {cache: true, note: "old entries expire: set postscreen_cache_cleanup_interval = 0"},
-	"smtp_sasl_auth_cache_name": {cache: true},
-	"lmtp_sasl_auth_cache_name": {cache: true},
-
-	"smtp_sasl_password_maps": {hasPasswords: true},
-	"lmtp_sasl_password_maps": {hasPasswords: true},
+// whyNoProxy says why a program needs a file.
+func whyNoProxy(reader catalog.Reader) string {
+	switch reader.Proxy {
+	case catalog.RunsAsCaller:
+		return runByUsers
+	case catalog.OpensTooEarly:
+		return "Postfix opens it before proxy: is available"
+	case catalog.AdmitsOnFailure:
+		return endsList
+	case catalog.ExitsOnFailure:
+		return reader.Program + "(8) does not start when a lookup fails"
+	default:
+		return reader.Program + "(8) refuses proxy: here"
+	}
 }
 
 // approvalLists has the parameters that list tables but do not use them.
@@ -89,8 +112,9 @@ var approvalLists = map[string]bool{"proxy_read_maps": true, "proxy_write_maps":
 
 // policy returns the policy for a parameter, which may depend on other settings.
 func (p *Plan) policy(param string) policy {
-	if strings.HasSuffix(param, "_tls_session_cache_database") || strings.HasSuffix(param, "_scache_database") {
-		return policy{staysBecause: hostCache}
+	if param == "fast_flush_domains" {
+		return policy{staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
+			help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty", mirror: true}
 	}
 	if param == "virtual_mailbox_maps" {
 		name, _, _ := strings.Cut(p.Settings.Value("virtual_transport"), ":")
@@ -101,7 +125,7 @@ func (p *Plan) policy(param string) policy {
 	if param == "mynetworks" && p.Settings.screensAfterMynetworks() {
 		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror, mirror: true}
 	}
-	return policies[param]
+	return catalogPolicy(param)
 }
 
 // screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.
@@ -117,8 +141,7 @@ func (s *Settings) screensAfterMynetworks() bool {
 
 // refusesSubstitution reports whether Postfix skips the rules with $number in the tables of a parameter.
 func refusesSubstitution(param string) bool {
-	return slices.Contains([]string{"transport_maps", "sender_dependent_relayhost_maps", "sender_dependent_default_transport_maps",
-		"mailbox_transport_maps", "fallback_transport_maps"}, strings.TrimPrefix(param, "address_verify_"))
+	return catalog.Named(param).NoSubstitution
 }
 
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.

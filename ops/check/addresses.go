@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
 
@@ -117,16 +118,16 @@ func (c *checker) collectSamples(groups []*sampleGroup, before Tables, changed [
 	for _, group := range groups {
 		s.groups[group.causes[0].domain] = group
 	}
-	for _, name := range c.fixedTables(roleAliases) {
+	for _, name := range c.fixedTables(catalog.Aliases) {
 		s.aliases = append(s.aliases, c.after(name))
 	}
 
-	for _, name := range c.fixedTables(roleRecipients) {
+	for _, name := range c.fixedTables(catalog.Recipients) {
 		s.scan(name)
 	}
 	s.askRelay("virtual_mailbox_maps", "relay_recipient_maps", "local_recipient_maps", virtualAliasMaps)
-	for _, name := range c.fixedTables(roleAliases) {
-		if !hasRole(c.uses[name], roleRecipients) {
+	for _, name := range c.fixedTables(catalog.Aliases) {
+		if !hasRole(c.uses[name], catalog.Recipients) {
 			s.scan(name)
 		}
 	}
@@ -140,7 +141,7 @@ func (c *checker) collectSamples(groups []*sampleGroup, before Tables, changed [
 }
 
 // fixedTables returns the names of the existing tables with fixed keys that have a role.
-func (c *checker) fixedTables(wanted role) []string {
+func (c *checker) fixedTables(wanted catalog.Role) []string {
 	return slices.DeleteFunc(c.tableNames(), func(name string) bool {
 		return !hasRole(c.uses[name], wanted) || c.after(name) == nil || dict.IsPattern(c.after(name).Type)
 	})
@@ -159,7 +160,7 @@ func (s *sampler) scan(table string) {
 // offerCatchAll lets an invented address stand for those that a catch-all accepts, if the change removes its domain.
 func (s *sampler) offerCatchAll(table string, key []byte) {
 	group := s.groups[string(key[1:])]
-	if group != nil && hasRole(s.uses[group.causes[0].table], roleDomains) && group.causes[0].value == "" && !s.isAskedFor(key) {
+	if group != nil && hasRole(s.uses[group.causes[0].table], catalog.Domains) && group.causes[0].value == "" && !s.isAskedFor(key) {
 		group.total++
 		group.others = append(group.others, sample{entry: entry{table: table, key: sampleAddress(string(key))}})
 	}

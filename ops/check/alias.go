@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
 
@@ -58,15 +59,15 @@ type verdict struct {
 func asAlias(e entry, uses []use) (alias candidate, isAlias bool) {
 	alias = candidate{entry: e, members: e.value}
 	switch {
-	case hasRole(uses, roleLocalAliases):
+	case hasRole(uses, catalog.LocalAliases):
 		alias.kind = localAlias
 		return alias, !e.isRule() && !dict.IsAliasMarker([]byte(e.key))
-	case hasRole(uses, roleBCC):
+	case hasRole(uses, catalog.BCC):
 		alias.kind = recipientList
 		return alias, !dependsOnKey(e, e.value) && strings.Index(e.value, "@") > 0
-	case hasRole(uses, roleCanonical) && e.origin == unchanged:
+	case hasRole(uses, catalog.Canonical) && e.origin == unchanged:
 		// Many of these entries are only meant for senders, so a target may always have been missing.
-	case !hasRole(uses, roleAliases):
+	case !hasRole(uses, catalog.Aliases):
 		return alias, false
 	}
 	switch {

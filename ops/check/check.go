@@ -5,7 +5,7 @@
 //
 // # Method
 //
-// The role of a table follows from the parameters that name it (role.go). The judge is a trace of package route: mail for an existing
+// The role of a table follows from the parameters that name it (package catalog). The judge is a trace of package route: mail for an existing
 // address is traced before and after the change, and what got worse without being asked for is a problem.
 //
 //   - An alias is traced if it has changed, or names an address that has (alias.go). In a large table, a screen first proves with a few
@@ -31,6 +31,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 )
 
 // Limits of a Report. The search ends when it has found that many problems.
@@ -82,7 +83,7 @@ func NewSite(instances []Instance, sees func(table, key string) bool) *Site {
 
 // Checks reports whether the entries of a table have a role in which they can be checked.
 func (s *Site) Checks(table string) bool {
-	return slices.ContainsFunc(s.uses[table], func(u use) bool { return u.role != roleOther })
+	return slices.ContainsFunc(s.uses[table], func(u use) bool { return u.role != catalog.Other })
 }
 
 // A Report is the result of a review or an audit.

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -195,7 +196,7 @@ func (c *checker) reviewRules(table string, before, after *fsm.Table) {
 	c.checkRules(table, before)
 
 	// Nobody can tell which addresses a rule concerns.
-	if hasRole(uses, roleAliases, roleCanonical, roleRecipients, roleDomains, roleRelocated, roleTransport) {
+	if hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Recipients, catalog.Domains, catalog.Relocated, catalog.Transport) {
 		c.seeds.addEverything()
 		c.causes = append(c.causes, cause{entry: entry{table: table}})
 	}
@@ -204,7 +205,7 @@ func (c *checker) reviewRules(table string, before, after *fsm.Table) {
 // reviewRemoval follows up on a deleted entry. Deleting it is no problem in itself.
 func (c *checker) reviewRemoval(e entry, uses []use) {
 	c.seedRemoval(e, uses)
-	if hasRole(uses, roleTransport) {
+	if hasRole(uses, catalog.Transport) {
 		// A less specific entry, or a parameter, now chooses the transport.
 		e.origin = unchanged
 		c.enqueue(candidate{entry: e, kind: domainRoute})
@@ -233,7 +234,7 @@ func (c *checker) checkEntry(e entry, uses []use) {
 // isNewDomain reports whether an entry adds a domain to an address class. A table of aliases is by default a list of domains
 // too, but most of its keys without "@" are local parts.
 func isNewDomain(e entry, uses []use) bool {
-	if e.origin != added || e.isRule() || strings.Contains(e.key, "@") || !hasRole(uses, roleDomains) {
+	if e.origin != added || e.isRule() || strings.Contains(e.key, "@") || !hasRole(uses, catalog.Domains) {
 		return false
 	}
 	_, isAlias := asAlias(e, uses)
@@ -245,7 +246,7 @@ func (c *checker) noteChange(e entry, uses []use) {
 	if len(c.found.changed) == maxAffected {
 		return
 	}
-	isAboutRecipients := hasRole(uses, roleAliases, roleCanonical, roleRecipients, roleRelocated, roleDomains, roleTransport) ||
+	isAboutRecipients := hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Recipients, catalog.Relocated, catalog.Domains, catalog.Transport) ||
 		hasRestriction(uses, recipientAccess)
 	if isAboutRecipients && !strings.HasSuffix(e.key, "@") && strings.ContainsAny(e.key, "@.") {
 		c.found.noteAddress(&c.found.changed, e, sampleAddress(e.key))

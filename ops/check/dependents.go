@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
 
@@ -48,7 +49,7 @@ func (c *checker) newSeeds() *seeds {
 func (c *checker) aliasTables() []string {
 	var names []string
 	for _, name := range c.tableNames() {
-		if hasRole(c.uses[name], roleAliases, roleLocalAliases, roleCanonical, roleBCC) && c.after(name) != nil {
+		if hasRole(c.uses[name], catalog.Aliases, catalog.LocalAliases, catalog.Canonical, catalog.BCC) && c.after(name) != nil {
 			names = append(names, name)
 		}
 	}
@@ -98,21 +99,21 @@ func (c *checker) seedRoute(key string) {
 
 // seedRemoval follows up on a deleted entry.
 func (c *checker) seedRemoval(e entry, uses []use) {
-	if takesAddresses(uses) || hasRole(uses, roleLocalAliases) {
+	if takesAddresses(uses) || hasRole(uses, catalog.LocalAliases) {
 		c.seed(e.key)
 	}
 	// Without its entry, a domain may fall into another class, or get another transport.
-	if hasRole(uses, roleTransport) || (hasRole(uses, roleDomains) && !strings.Contains(e.key, "@")) {
+	if hasRole(uses, catalog.Transport) || (hasRole(uses, catalog.Domains) && !strings.Contains(e.key, "@")) {
 		c.seedRoute(e.key)
 	}
 }
 
 // seedWrite follows up on a written entry that is not an alias. A new recipient harms nobody.
 func (c *checker) seedWrite(e entry, uses []use) {
-	if isNewDomain(e, uses) || hasRole(uses, roleTransport) && (c.seeds.isSmallSite || c.refusesMail(e.value)) {
+	if isNewDomain(e, uses) || hasRole(uses, catalog.Transport) && (c.seeds.isSmallSite || c.refusesMail(e.value)) {
 		c.seedRoute(e.key)
 	}
-	if hasRole(uses, roleRelocated, roleCanonical) {
+	if hasRole(uses, catalog.Relocated, catalog.Canonical) {
 		c.seed(e.key)
 	}
 }

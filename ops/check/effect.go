@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
 
@@ -50,8 +51,8 @@ func (c *checker) addCause(e entry) {
 func (c *checker) noteWrittenCause(e entry, uses []use) {
 	switch at := strings.IndexByte(e.key, '@'); {
 	case at > 0:
-	case at == 0 && hasRole(uses, roleAliases, roleCanonical, roleRelocated),
-		at < 0 && hasRole(uses, roleTransport) && (e.key == "*" || c.refusesMail(e.value)),
+	case at == 0 && hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Relocated),
+		at < 0 && hasRole(uses, catalog.Transport) && (e.key == "*" || c.refusesMail(e.value)),
 		at < 0 && hasRestriction(uses, recipientAccess),
 		isNewDomain(e, uses):
 		c.addCause(e)
@@ -61,7 +62,7 @@ func (c *checker) noteWrittenCause(e entry, uses []use) {
 // noteRemovedCause records a deleted entry if it is a cause.
 func (c *checker) noteRemovedCause(e entry, uses []use) {
 	isDomain := !strings.Contains(e.key, "@") && strings.Contains(e.key, ".")
-	if isDomain && (hasRole(uses, roleDomains, roleTransport) || hasRestriction(uses, recipientAccess)) {
+	if isDomain && (hasRole(uses, catalog.Domains, catalog.Transport) || hasRestriction(uses, recipientAccess)) {
 		c.addCause(e)
 	}
 }
@@ -69,7 +70,7 @@ func (c *checker) noteRemovedCause(e entry, uses []use) {
 // noteExistingCause records the entries of an audit that are known to take the mail of others by accident. Other blocks of a domain are
 // deliberate more often than not.
 func (c *checker) noteExistingCause(e entry, uses []use) {
-	if !e.isRule() && (e.key == "*" && hasRole(uses, roleTransport) || strings.HasPrefix(e.key, "@") && hasRole(uses, roleAliases)) {
+	if !e.isRule() && (e.key == "*" && hasRole(uses, catalog.Transport) || strings.HasPrefix(e.key, "@") && hasRole(uses, catalog.Aliases)) {
 		c.addCause(e)
 	}
 }
@@ -77,9 +78,9 @@ func (c *checker) noteExistingCause(e entry, uses []use) {
 // noteRuleCause records a new rule if it is a cause.
 func (c *checker) noteRuleCause(e entry, uses []use) {
 	switch {
-	case hasRole(uses, roleAliases, roleCanonical, roleDomains, roleRelocated, roleTransport), hasRestriction(uses, recipientAccess):
+	case hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Domains, catalog.Relocated, catalog.Transport), hasRestriction(uses, recipientAccess):
 		c.addCause(e)
-	case hasRole(uses, roleAccess) && c.mayMatchEverybody(e):
+	case hasRole(uses, catalog.Access) && c.mayMatchEverybody(e):
 		c.causes = append(c.causes, cause{entry: e, senders: strangers()})
 	}
 }
@@ -246,7 +247,7 @@ func (c *checker) blame(group *sampleGroup, address string) cause {
 func (c *checker) hintForHarm(blamed cause) string {
 	uses := c.uses[blamed.table]
 	switch {
-	case strings.HasPrefix(blamed.key, "@") && hasRole(uses, roleAliases):
+	case strings.HasPrefix(blamed.key, "@") && hasRole(uses, catalog.Aliases):
 		return "give each mailbox an alias to itself, which takes precedence"
 	case blamed.key == "*":
 		return `give each hosted domain its own entry, such as "example.com :"`

@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route/conf"
 )
 
@@ -101,8 +102,8 @@ func (f *files) loadAll(inst *instance) {
 	for _, service := range inst.config.UsedServices() {
 		for _, table := range service.Tables() {
 			name := dict.TrimProxy(table.Table)
-			u := use{TableUse: table, role: roleOf(table), service: service}
-			if _, isKnown := f.byTable[name]; isKnown || u.role == roleOther || inst.RaftTable(table.Table) != "" {
+			u := newUse(table, service)
+			if _, isKnown := f.byTable[name]; isKnown || u.role == catalog.Other || inst.RaftTable(table.Table) != "" {
 				continue
 			}
 			f.byTable[name] = nil
@@ -110,7 +111,7 @@ func (f *files) loadAll(inst *instance) {
 			switch {
 			case hasSourceText(name):
 				f.load(inst, u)
-			case isDatabase(name) && u.role != roleRecipients && u.role != roleDomains:
+			case isDatabase(name) && u.role != catalog.Recipients && u.role != catalog.Domains:
 				// A list of recipients or domains has no values to check, and is consulted for the aliases.
 				f.skip(inst, u, errors.New("a database cannot be listed"), "make it the source of a raft table")
 			}

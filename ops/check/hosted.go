@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
 
@@ -29,7 +30,7 @@ type domainUse struct {
 func (c *checker) noteDomain(e entry, uses []use) {
 	at := strings.LastIndexByte(e.key, '@')
 	isAlias := hasParameter(uses, virtualAliasMaps)
-	if at < 0 || !isAlias && !hasRole(uses, roleRecipients) {
+	if at < 0 || !isAlias && !hasRole(uses, catalog.Recipients) {
 		return
 	}
 	domain := c.domains[e.key[at+1:]]
@@ -108,7 +109,7 @@ func (c *checker) domainsOfMembers(domains []string) map[string]bool {
 		sought.addDomain(domain)
 	}
 	named := map[string]bool{}
-	for _, table := range c.fixedTables(roleAliases) {
+	for _, table := range c.fixedTables(catalog.Aliases) {
 		for key, members := range sought.likelyEntries(c.after(table)) {
 			if !sought.isNamedIn(members) {
 				continue

@@ -126,7 +126,7 @@ func newInstance(described Instance) *instance {
 		for _, table := range service.Tables() {
 			name := inst.RaftTable(table.Table)
 			if name != "" && !dict.IsReserved(name) {
-				inst.addUse(name, use{TableUse: table, role: roleOf(table), service: service})
+				inst.addUse(name, newUse(table, service))
 			}
 		}
 	}

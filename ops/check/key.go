@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 )
 
 // A flaw says what is wrong with a key or a value, and what to do. The zero value means that nothing is.
@@ -55,28 +56,28 @@ func isPlain(text string) bool {
 
 // takesAddresses is a shortcut for the roles of most large tables.
 func takesAddresses(uses []use) bool {
-	return hasRole(uses, roleAliases) || hasRole(uses, roleRecipients)
+	return hasRole(uses, catalog.Aliases) || hasRole(uses, catalog.Recipients)
 }
 
 // keyFlaw returns why a key cannot match in one use of its table.
 func (c *checker) keyFlaw(e entry, u use) flaw {
 	found := syntaxFlaw(e.key)
 	switch {
-	case u.role == roleOther || u.role == roleLocalAliases || u.role == roleContent || u.role == roleOutboundContent:
+	case u.role == catalog.Other || u.role == catalog.LocalAliases || u.role == catalog.Content:
 		return flaw{}
 	case found.why != "":
 		return found
 	}
 	switch u.role {
-	case roleAliases, roleRecipients, roleCanonical, roleRelocated, roleBCC:
+	case catalog.Aliases, catalog.Recipients, catalog.Canonical, catalog.Relocated, catalog.BCC:
 		found = addressKeyFlaw(e.key, u)
-	case roleDomains:
+	case catalog.Domains:
 		found = c.domainKeyFlaw(e, u)
-	case roleTransport:
+	case catalog.Transport:
 		found = c.patternKeyFlaw(e, u, "transport_maps")
-	case roleAccess:
+	case catalog.Access:
 		found = c.accessKeyFlaw(e, u)
-	case roleNetworks, rolePostscreen:
+	case catalog.Networks, catalog.Postscreen:
 		found = networkKeyFlaw(e.key)
 	default:
 		return flaw{}

@@ -10,6 +10,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 )
 
 // This file checks the rules of a pattern table in relation to each other.
@@ -24,7 +25,7 @@ func (c *checker) checkRules(table string, before *fsm.Table) {
 	}
 	c.checkShadows(table, before)
 	for _, u := range c.uses[table] {
-		if u.role == roleContent {
+		if u.values == catalog.ContentAction {
 			c.checkContentRules(table, u.Parameter, before)
 		}
 	}
@@ -37,7 +38,9 @@ type shadow struct {
 }
 
 func (c *checker) checkShadows(table string, before *fsm.Table) {
-	if !slices.ContainsFunc(c.uses[table], func(u use) bool { return u.role != roleNetworks && u.role != roleDomains && u.role != roleRecipients }) {
+	if !slices.ContainsFunc(c.uses[table], func(u use) bool {
+		return u.role != catalog.Networks && u.role != catalog.Domains && u.role != catalog.Recipients
+	}) {
 		return // The results of these roles mean nothing.
 	}
 	shadows := findShadows(table, c.listingOf(table))

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -91,11 +92,11 @@ func (s *screen) learnRefusals() {
 	s.refusals = map[string]bool{}
 	for name, uses := range s.instance.uses {
 		table := s.tables(name)
-		if table == nil || dict.IsPattern(table.Type) || !hasRole(uses, roleRelocated, roleTransport) {
+		if table == nil || dict.IsPattern(table.Type) || !hasRole(uses, catalog.Relocated, catalog.Transport) {
 			continue
 		}
 		for key, value := range table.After(nil) {
-			if hasRole(uses, roleRelocated) || s.instance.refusesMail(string(value)) {
+			if hasRole(uses, catalog.Relocated) || s.instance.refusesMail(string(value)) {
 				s.refusals[string(key)] = true
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 )
 
 const (
@@ -56,7 +57,7 @@ func (c *checker) suggestAddress(unknown, alias string) string {
 // addressTables returns the tables whose keys are valid addresses, those of recipients first.
 func (c *checker) addressTables() []string {
 	var names []string
-	for _, wanted := range []role{roleRecipients, roleAliases} {
+	for _, wanted := range []catalog.Role{catalog.Recipients, catalog.Aliases} {
 		for _, name := range c.tableNames() {
 			table := c.after(name)
 			if hasRole(c.uses[name], wanted) && table != nil && !dict.IsPattern(table.Type) {

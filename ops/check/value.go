@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route/restriction"
 )
 
@@ -35,27 +36,27 @@ var (
 func (c *checker) checkValue(e entry, uses []use) {
 	for i := range uses {
 		u := &uses[i]
-		switch u.role {
-		case roleAccess:
+		switch u.values {
+		case catalog.AccessAction:
 			c.checkAccessAction(e, u)
-		case rolePostscreen:
+		case catalog.PostscreenAction:
 			keyword, _ := dict.NextWord(e.value)
 			c.checkKeyword(e, u, keyword, postscreenActions)
-		case roleContent:
+		case catalog.ContentAction:
 			c.checkContentAction(e, u, contentActions)
-		case roleOutboundContent:
+		case catalog.OutboundAction:
 			c.checkContentAction(e, u, outboundActions)
-		case roleTransport:
+		case catalog.TransportNextHop:
 			c.checkTransport(e, e.value)
-		case roleTransportChoice:
+		case catalog.TransportOrDunno:
 			if !strings.EqualFold(e.value, "DUNNO") {
 				c.checkTransport(e, e.value)
 			}
-		case roleRelayhost:
+		case catalog.NextHopOrDunno:
 			if !strings.EqualFold(e.value, "DUNNO") {
 				c.checkNextHop(e, "smtp", e.value)
 			}
-		case roleTLSPolicy:
+		case catalog.TLSPolicy:
 			c.checkTLSPolicy(e)
 		}
 	}
@@ -129,7 +130,7 @@ func (c *checker) checkKeyword(e entry, u *use, keyword string, actions []string
 		return true
 	}
 	manual := "header_checks(5)"
-	if u.role == rolePostscreen {
+	if u.role == catalog.Postscreen {
 		manual = "postscreen_access_list in postconf(5)"
 	}
 	why := fmt.Sprintf("has the action %q, which %s ignores", shorten(keyword), u.Parameter)

@@ -2,12 +2,9 @@ package postfix
 
 import (
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/maincf"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 	"postraft/proxy"
@@ -47,88 +44,6 @@ func (s Setup) RaftTableBehind(table string) string {
 		return mirrored
 	}
 	return s.RaftTable(table)
-}
-
-// A Use is one place in the configuration that refers to a raft table.
-type Use struct {
-	Parameter string // such as smtpd_recipient_restrictions
-	Keyword   string // the word before the table, such as check_sender_access; may be empty
-}
-
-// RaftTableUses returns the uses of each raft table that main.cf or the options in master.cf refer to, also through a mirror.
-func (s Setup) RaftTableUses() map[string][]Use {
-	uses := map[string][]Use{}
-	s.addUses(uses, s.Config.Parameters())
-	for _, service := range s.Config.Services() {
-		s.addUses(uses, service.Overrides())
-	}
-	return uses
-}
-
-// FirstParameters returns the first parameter that needs each raft table. A daemon creates its cache itself.
-func (s Setup) FirstParameters() map[string]string {
-	first := map[string]string{}
-	for table, uses := range s.RaftTableUses() {
-		var parameters []string
-		for _, use := range uses {
-			if !strings.Contains(use.Parameter, "_cache_") && use.Parameter != "address_verify_map" {
-				parameters = append(parameters, use.Parameter)
-			}
-		}
-		if len(parameters) > 0 {
-			first[table] = slices.Min(parameters)
-		}
-	}
-	return first
-}
-
-func (s Setup) addUses(uses map[string][]Use, parameters map[string]string) {
-	for _, parameter := range slices.Sorted(maps.Keys(parameters)) {
-		value := parameters[parameter]
-		// proxy_read_maps and proxy_write_maps only approve tables.
-		if strings.HasPrefix(parameter, "proxy_") || !strings.Contains(value, ":") {
-			continue
-		}
-		for _, mention := range maincf.Mentions(value) {
-			table := s.raftTableOf(mention)
-			// For a table inside a unionmap or pipemap, the keyword precedes the whole compound.
-			start := mention.From
-			if mention.Compound != nil {
-				start = mention.Compound.From
-			}
-			use := Use{Parameter: parameter, Keyword: lastWord(value[:start])}
-			if table != "" && !slices.Contains(uses[table], use) {
-				uses[table] = append(uses[table], use)
-			}
-		}
-	}
-}
-
-func (s Setup) raftTableOf(mention *maincf.Mention) string {
-	if mention.Proxied {
-		return s.RaftTableBehind("proxy:" + mention.Text)
-	}
-	return s.Mirrors[mention.Text]
-}
-
-// RaftTablesOf returns the raft tables that a parameter names, in order.
-func (s Setup) RaftTablesOf(parameter string) []string {
-	var names []string
-	for _, mention := range maincf.Mentions(s.Config.Value(parameter)) {
-		if name := s.raftTableOf(mention); name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// lastWord returns the last word of a main.cf value, or "" if it has none.
-func lastWord(text string) string {
-	words := dict.Words(text)
-	if len(words) == 0 {
-		return ""
-	}
-	return words[len(words)-1]
 }
 
 // WithRaftTables returns a tracer that reads the raft tables from raft, and everything else as others does.

@@ -1,67 +1,52 @@
-// Package role determines what Postfix uses a table for, and checks whether values suit that use.
+// Package role determines the main use of a table, and checks whether values suit that use.
 //
-// The role of a table comes from main.cf. If main.cf does not mention the table, or this host has no
-// Postfix, the role is guessed from the first entries.
+// The uses of a table come from main.cf. If main.cf does not mention the table, or no relay has Postfix, one is guessed from the
+// first entries.
 package role
 
 import (
 	"iter"
-	"regexp"
 	"strings"
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/catalog"
 )
 
-// A Role is what Postfix uses a table for.
-type Role int
-
-// The roles.
-const (
-	Other        Role = iota // none of the following, or unknown
-	Rules                    // a cidr, regexp or pcre table, whatever it is used for
-	Aliases                  // virtual(5)
-	LocalAliases             // aliases(5)
-	SenderAccess             // access(5), looked up by sender
-	Access                   // access(5), looked up by anything else
-	Transport                // transport(5)
-	Rewriting                // canonical(5), generic(5) or a BCC map
-	Recipients               // a list of valid recipients
-)
-
-// HoldsRecipientLists reports whether the values of such a table are lists of recipients.
-func (r Role) HoldsRecipientLists() bool {
-	return r == Aliases || r == LocalAliases
+// precedence orders the grammars by how much they say about a table. For example, a table of aliases often doubles as a list of
+// recipients, but its values must still be addresses.
+var precedence = []catalog.Grammar{
+	catalog.AddressList, catalog.LocalTargets, catalog.AccessAction, catalog.TransportNextHop, catalog.TransportOrDunno,
+	catalog.OneAddress, catalog.MailboxPath, catalog.Ignored,
 }
 
-// usePatterns assigns roles to the uses of a table. A pattern is matched against the parameter, a
-// space, and the keyword before the table. If a table has several uses, the earliest pattern wins.
-var usePatterns = []struct {
-	pattern *regexp.Regexp
-	role    Role
-}{
-	{regexp.MustCompile(`^virtual_alias_maps `), Aliases},
-	{regexp.MustCompile(`^alias_maps `), LocalAliases},
-	{regexp.MustCompile(` check_sender_access$|^smtpd_sender_restrictions $`), SenderAccess},
-	{regexp.MustCompile(` check_\w+_access$|^smtpd_\w+_restrictions `), Access},
-	{regexp.MustCompile(`transport_maps `), Transport},
-	{regexp.MustCompile(`(canonical|generic|bcc)_maps `), Rewriting},
-	{regexp.MustCompile(`^virtual_mailbox_maps `), Other}, // its values matter, unlike those of Recipients
-	{regexp.MustCompile(`_recipient_maps `), Recipients},
-}
-
-// FromUses returns the role of a table with fixed keys that main.cf uses in the given places.
-func FromUses(uses []postfix.Use) Role {
-	for _, candidate := range usePatterns {
+// FromUses returns the entry that describes a table best, among those of its uses.
+func FromUses(uses []catalog.Use) catalog.Entry {
+	for _, grammar := range precedence {
+		var best catalog.Entry
 		for _, use := range uses {
-			if candidate.pattern.MatchString(use.Parameter + " " + use.Keyword) {
-				return candidate.role
+			entry := catalog.Of(use)
+			// Among equal grammars, senders win over other access tables, and recipients over domains.
+			isPreferred := entry.Keys == catalog.SenderKeys || entry.Role == catalog.Recipients
+			if entry.Values == grammar && (best.Values != grammar || isPreferred) {
+				best = entry
 			}
 		}
+		if best.Values == grammar {
+			return best
+		}
 	}
-	return Other
+	return catalog.Entry{}
 }
+
+// The uses that can be guessed, by their names in the catalog.
+const (
+	aliases      = "virtual_alias_maps"
+	recipients   = "relay_recipient_maps"
+	senderAccess = "check_sender_access"
+	transport    = "transport_maps"
+	unknown      = ""
+)
 
 // Limits of the sample that Guess examines.
 const (
@@ -69,14 +54,14 @@ const (
 	sampleValueBytes = 200
 )
 
-// Guess returns the role that more than half of the first entries of a table fit, or Other.
-func Guess(table *fsm.Table) Role {
+// Guess returns the use that more than half of the first entries of a table fit, or the zero Entry.
+func Guess(table *fsm.Table) catalog.Entry {
 	return GuessFrom(table.After(nil))
 }
 
 // GuessFrom is Guess for some of the entries of a table.
-func GuessFrom(entries iter.Seq2[[]byte, []byte]) Role {
-	votes := map[Role]int{}
+func GuessFrom(entries iter.Seq2[[]byte, []byte]) catalog.Entry {
+	votes := map[string]int{}
 	sampled := 0
 	for _, value := range entries {
 		votes[guessFromValue(string(value[:min(len(value), sampleValueBytes)]))]++
@@ -87,30 +72,30 @@ func GuessFrom(entries iter.Seq2[[]byte, []byte]) Role {
 	}
 
 	// "OK" is typical of a list of recipients, but beside other actions it is an action too.
-	if votes[SenderAccess] > 0 {
-		votes[SenderAccess] += votes[Recipients]
-		delete(votes, Recipients)
+	if votes[senderAccess] > 0 {
+		votes[senderAccess] += votes[recipients]
+		delete(votes, recipients)
 	}
-	for role, count := range votes {
+	for name, count := range votes {
 		if count > sampled/2 {
-			return role
+			return catalog.Named(name)
 		}
 	}
-	return Other
+	return catalog.Entry{}
 }
 
-// guessFromValue returns the role that one value suggests.
-func guessFromValue(value string) Role {
+// guessFromValue returns the use that one value suggests.
+func guessFromValue(value string) string {
 	switch {
 	case strings.EqualFold(value, "OK"):
-		return Recipients
+		return recipients
 	case dict.IsActionOrTransport(value) && IsAction(value, nil):
-		return SenderAccess
+		return senderAccess
 	case IsTransport(value):
-		return Transport
+		return transport
 	case strings.Contains(value, "@") && IsAddress(SplitRecipients(value)[0]):
-		return Aliases
+		return aliases
 	default:
-		return Other
+		return unknown
 	}
 }

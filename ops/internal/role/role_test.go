@@ -1,37 +1,35 @@
 package role_test
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/role"
 )
 
 // TestFromUses ensures that each place in main.cf gives its role, and that the most specific of several places wins.
 func TestFromUses(t *testing.T) {
-	for places, want := range map[string]role.Role{
-		"virtual_alias_maps":        role.Aliases,
-		"alias_maps":                role.LocalAliases,
-		"smtpd_sender_restrictions": role.SenderAccess,
-		"smtpd_client_restrictions": role.Access,
-		"transport_maps":            role.Transport,
-		"sender_bcc_maps":           role.Rewriting,
-		"relay_recipient_maps":      role.Recipients,
-		"relay_domains":             role.Other,
+	for places, want := range map[string]string{
+		"alias_maps":      "alias_maps",
+		"transport_maps":  "transport_maps",
+		"sender_bcc_maps": "sender_bcc_maps",
+		"future_maps":     "",
 
-		"smtpd_recipient_restrictions check_sender_access": role.SenderAccess,
-		"smtpd_sender_restrictions check_client_access":    role.Access,
-		"relay_recipient_maps,virtual_alias_maps":          role.Aliases,
-		"relay_recipient_maps,virtual_mailbox_maps":        role.Other,
+		"relay_domains,relay_recipient_maps":              "relay_recipient_maps",
+		"relay_recipient_maps,virtual_alias_maps":         "virtual_alias_maps",
+		"relay_recipient_maps,virtual_mailbox_maps":       "virtual_mailbox_maps",
+		"smtpd_sender_restrictions check_client_access":   "check_client_access",
+		"one check_client_access,two check_sender_access": "check_sender_access",
 	} {
-		var uses []postfix.Use
+		var uses []catalog.Use
 		for place := range strings.SplitSeq(places, ",") {
-			parameter, keyword, _ := strings.Cut(place, " ")
-			uses = append(uses, postfix.Use{Parameter: parameter, Keyword: keyword})
+			parameter, restriction, _ := strings.Cut(place, " ")
+			uses = append(uses, catalog.Use{Parameter: parameter, Restriction: restriction})
 		}
-		if got := role.FromUses(uses); got != want {
+		if got := role.FromUses(uses); !reflect.DeepEqual(got, catalog.Named(want)) {
 			t.Errorf("%s: got %v, want %v", places, got, want)
 		}
 	}
@@ -39,13 +37,13 @@ func TestFromUses(t *testing.T) {
 
 // TestGuessFrom ensures that a role is guessed only if more than half of the values fit it.
 func TestGuessFrom(t *testing.T) {
-	for values, want := range map[string]role.Role{
-		"":                                 role.Other,
-		"OK|ok":                            role.Recipients,
-		"OK|OK|REJECT":                     role.SenderAccess,
-		"smtp:[relay]|error:gone|text":     role.Transport,
-		"a@example.com, b@example.com":     role.Aliases,
-		"a@example.com|b@example.com|x|yz": role.Other,
+	for values, want := range map[string]string{
+		"":                                 "",
+		"OK|ok":                            "relay_recipient_maps",
+		"OK|OK|REJECT":                     "check_sender_access",
+		"smtp:[relay]|error:gone|text":     "transport_maps",
+		"a@example.com, b@example.com":     "virtual_alias_maps",
+		"a@example.com|b@example.com|x|yz": "",
 	} {
 		entries := func(yield func(key, value []byte) bool) {
 			for value := range strings.SplitSeq(values, "|") {
@@ -54,7 +52,7 @@ func TestGuessFrom(t *testing.T) {
 				}
 			}
 		}
-		if got := role.GuessFrom(entries); got != want {
+		if got := role.GuessFrom(entries); !reflect.DeepEqual(got, catalog.Named(want)) {
 			t.Errorf("%s: got %v, want %v", values, got, want)
 		}
 	}

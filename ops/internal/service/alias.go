@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/site"
@@ -37,7 +38,7 @@ func (s *Session) UsualAlias(ctx context.Context, table string, key []byte) (Usu
 	var usual UsualAlias
 	isReached := false
 	for _, group := range relays.Groups {
-		position := slices.IndexFunc(group.Uses[table], func(use postfix.Use) bool {
+		position := slices.IndexFunc(group.Uses[table], func(use catalog.Use) bool {
 			return use.Parameter == domains.AliasMaps || use.Parameter == "alias_maps"
 		})
 		if position < 0 {

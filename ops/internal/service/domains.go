@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/listing"
 	"postraft/ops/internal/people"
@@ -148,10 +149,11 @@ func (s *Session) readDomainTables(found *domains.Site, state *fsm.State, instan
 // guessDomainTables sets the tables of a site from their content. By default, Postfix finds alias domains in virtual_alias_maps.
 func (s *Session) guessDomainTables(found *domains.Site, roles *site.Roles) {
 	for _, name := range s.TableNames() {
-		switch roles.Of(name) {
-		case role.Aliases:
+		use := roles.Of(name)
+		switch {
+		case use.Values == catalog.AddressList:
 			found.Tables[domains.AliasMaps] = append(found.Tables[domains.AliasMaps], name)
-		case role.Recipients:
+		case use.Role == catalog.Recipients && use.Values == catalog.Ignored:
 			found.Tables[domains.RelayRecipientMaps] = append(found.Tables[domains.RelayRecipientMaps], name)
 		}
 	}

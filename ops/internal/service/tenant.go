@@ -6,6 +6,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/site"
 	"postraft/ops/internal/tenant"
@@ -58,11 +59,11 @@ func (s *Session) tenantRules(relays *site.View, name string, table *fsm.Table) 
 
 // guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's
 // own entries decide.
-func (s *Session) guessFromOthers(name string, table *fsm.Table) role.Role {
+func (s *Session) guessFromOthers(name string, table *fsm.Table) catalog.Entry {
 	// The aliases of local(8) reach Postfix through a mirror, so main.cf never names their table.
 	for _, user := range []string{"postmaster", "root"} {
 		if _, found := table.Get([]byte(user)); found {
-			return role.LocalAliases
+			return catalog.Named("alias_maps")
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/role"
 )
 
@@ -28,18 +29,18 @@ func (v *View) Roles(state *fsm.State) *Roles {
 	return roles
 }
 
-// Of returns the role of a table. Unless IsConfigured, it is a guess from the table's entries.
-func (r *Roles) Of(name string) role.Role {
+// Of returns the main use of a table with fixed keys. Unless IsConfigured, it is a guess from the table's entries.
+func (r *Roles) Of(name string) catalog.Entry {
 	table, exists := r.state.Table(name)
 	switch {
 	case exists && dict.IsPattern(table.Type):
-		return role.Rules
+		return catalog.Entry{}
 	case r.IsConfigured(name):
 		return role.FromUses(r.view.Uses(name))
 	case exists:
 		return role.Guess(table)
 	default:
-		return role.Other
+		return catalog.Entry{}
 	}
 }
 

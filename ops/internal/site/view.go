@@ -6,6 +6,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/postfix"
 )
 
@@ -33,7 +34,7 @@ func newMember(profile instanceProfile) *Member {
 // A Group has the instances with equal settings, sorted by the name of their relay. The first stands for all.
 type Group struct {
 	Members []*Member
-	Uses    map[string][]postfix.Use // by raft table
+	Uses    map[string][]catalog.Use // by raft table
 }
 
 // A View is the relays at one moment. It is immutable.
@@ -104,8 +105,8 @@ func (v *View) MembersOn(id string) []*Member {
 }
 
 // Uses returns the uses of a raft table on all relays.
-func (v *View) Uses(table string) []postfix.Use {
-	var uses []postfix.Use
+func (v *View) Uses(table string) []catalog.Use {
+	var uses []catalog.Use
 	for _, group := range v.Groups {
 		for _, use := range group.Uses[table] {
 			if !slices.Contains(uses, use) {
@@ -120,7 +121,7 @@ func (v *View) Uses(table string) []postfix.Use {
 func (v *View) HasLocalAliasesIn(table string) bool {
 	return slices.ContainsFunc(v.Groups, func(group *Group) bool {
 		isMirrored := slices.Contains(slices.Collect(maps.Values(group.Members[0].Mirrors)), table)
-		return isMirrored && slices.ContainsFunc(group.Uses[table], func(use postfix.Use) bool { return use.Parameter == "alias_maps" })
+		return isMirrored && slices.ContainsFunc(group.Uses[table], func(use catalog.Use) bool { return use.Parameter == "alias_maps" })
 	})
 }
 

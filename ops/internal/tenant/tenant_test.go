@@ -4,18 +4,17 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/tenant"
 )
 
-// configured returns the rules for a table that main.cf uses in the given places, each "PARAMETER [KEYWORD]".
+// configured returns the rules for a table that main.cf uses in the given places, each "PARAMETER [RESTRICTION]".
 func configured(t *testing.T, places ...string) tenant.Rules {
 	t.Helper()
-	var uses []postfix.Use
+	var uses []catalog.Use
 	for _, place := range places {
-		parameter, keyword, _ := strings.Cut(place, " ")
-		uses = append(uses, postfix.Use{Parameter: parameter, Keyword: keyword})
+		parameter, restriction, _ := strings.Cut(place, " ")
+		uses = append(uses, catalog.Use{Parameter: parameter, Restriction: restriction})
 	}
 	rules, ok := tenant.Configured(uses)
 	if !ok {
@@ -42,7 +41,7 @@ func TestRules(t *testing.T) {
 		refused []string
 	}{
 		"aliases": {
-			rules:   configured(t, "virtual_alias_maps", "virtual_alias_domains", "my_own_parameter"),
+			rules:   configured(t, "virtual_alias_maps", "virtual_alias_domains"),
 			allowed: []string{"a@john.li x@other.test, y", "@john.li @other.test", "a@john.li hold@other.test", "a@john.li a/b@other.test"},
 			refused: []string{"john.li x@other.test", "john.li anything"},
 		},
@@ -81,13 +80,16 @@ func TestRules(t *testing.T) {
 		"networks":      {rules: configured(t, "mynetworks"), refused: []string{"john.li x"}},
 		"local aliases": {rules: configured(t, "alias_maps"), refused: []string{"john.li x", "a@john.li x"}},
 		"user ids":      {rules: configured(t, "virtual_uid_maps"), refused: []string{"a@john.li 1000"}},
+		"TLS policy":    {rules: configured(t, "smtp_tls_policy_maps"), refused: []string{"john.li none"}},
+		"unlisted":      {rules: configured(t, "future_maps"), refused: []string{"john.li x", "a@john.li x"}},
+		"also unlisted": {rules: configured(t, "relay_domains", "future_maps"), refused: []string{"john.li x"}},
 		"guessed aliases": {
-			rules:   tenant.Guessed(role.Aliases),
+			rules:   tenant.Guessed(catalog.Named("virtual_alias_maps")),
 			allowed: []string{"a@john.li x@other.test"},
 			refused: []string{"john.li x"},
 		},
 		"unknown": {
-			rules:   tenant.Guessed(role.Other),
+			rules:   tenant.Guessed(catalog.Entry{}),
 			allowed: []string{"john.li OK", "john.li REJECT go away!", "john.li smtp:[mx.john.li]", "a@john.li x@other.test"},
 			refused: []string{"john.li x@other.test", "john.li OK x%other.test", "john.li local:", "a@john.li permit_mynetworks, x"},
 		},
@@ -117,7 +119,7 @@ func TestRules(t *testing.T) {
 
 // TestRules_Delete ensures that a tenant can delete any entry of its own, but not the alias of a local user.
 func TestRules_Delete(t *testing.T) {
-	for _, rules := range []tenant.Rules{configured(t, "virtual_alias_maps"), tenant.Guessed(role.Other)} {
+	for _, rules := range []tenant.Rules{configured(t, "virtual_alias_maps"), tenant.Guessed(catalog.Entry{})} {
 		if err := rules.Check([]byte("a@john.li"), []byte("|command"), nil); err != nil {
 			t.Error(err)
 		}

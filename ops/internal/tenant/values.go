@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 )
 
 var (
@@ -102,12 +103,12 @@ func NamesLocalTarget(value string) bool {
 
 // checkAction allows only the actions of access(5) that concern the current recipient. Restrictions and restriction classes are
 // not among them, because they can lead to any action.
-func checkAction(value string, mayPermit bool) error {
+func checkAction(value string, rights catalog.TenantRights) error {
 	action, text := cutAction(value)
 	// Postfix takes a value of only digits for OK.
 	permits := action == "OK" || text == "" && strings.Trim(action, "0123456789") == ""
 	switch {
-	case permits && !mayPermit:
+	case permits && rights == catalog.OwnRejections:
 		return errSenderOK
 	case permits, slices.Contains(recipientActions, action), replyCode.MatchString(action):
 		return nil

@@ -70,7 +70,7 @@ func TestIsModelled(t *testing.T) {
 
 // TestIsModelled_Daemons ensures that the list has the parameters that this package reads for each daemon.
 func TestIsModelled_Daemons(t *testing.T) {
-	lists := []map[string]string{tableParameters}
+	var lists []map[string]string
 	for _, byDaemon := range namesByType {
 		lists = append(lists, byDaemon)
 	}

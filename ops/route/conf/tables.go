@@ -6,63 +6,18 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/route/restriction"
 	"postraft/proxy"
 )
 
 // A TableUse is one table that a daemon opens. The members of a unionmap or pipemap count as separate tables.
-type TableUse struct {
-	Parameter string
-	Table     string // as written in main.cf; see Service.Unwrap for the exception
-	Write     bool   // the daemon updates the table, and creates it if necessary
-
-	Restriction string // such as check_sender_access, for an access table
-	InPipeline  bool   // the table is a member of a pipemap, so its keys or values are not those of the parameter
-}
-
-// tableParameters lists the parameters whose tables each daemon opens. Those of smtpd(8) also include the restriction
-// lists, and lmtp(8) has the lmtp_ forms of those of smtp(8).
-var tableParameters = map[string]string{
-	"smtpd": `mynetworks relay_domains permit_mx_backup_networks smtpd_authorized_xclient_hosts
-		smtpd_authorized_xforward_hosts local_recipient_maps virtual_mailbox_maps relay_recipient_maps virtual_alias_maps
-		canonical_maps sender_canonical_maps recipient_canonical_maps smtpd_sender_login_maps relay_clientcerts
-		rbl_reply_maps smtpd_command_filter smtpd_discard_ehlo_keyword_address_maps smtpd_milter_maps
-		smtpd_dns_reply_filter smtpd_reject_footer_maps`,
-	"postscreen": `mynetworks postscreen_access_list postscreen_cache_map postscreen_command_filter
-		postscreen_discard_ehlo_keyword_address_maps postscreen_dnsbl_reply_map postscreen_reject_footer_maps`,
-	"cleanup": `masquerade_exceptions canonical_maps sender_canonical_maps recipient_canonical_maps virtual_alias_maps
-		sender_bcc_maps recipient_bcc_maps header_checks mime_header_checks nested_header_checks body_checks
-		milter_header_checks`,
-	"trivial-rewrite": `mydestination virtual_alias_domains virtual_mailbox_domains relay_domains transport_maps
-		relocated_maps sender_dependent_relayhost_maps sender_dependent_default_transport_maps
-		address_verify_transport_maps address_verify_sender_dependent_relayhost_maps
-		address_verify_sender_dependent_default_transport_maps`,
-	"verify":  `address_verify_map`,
-	"local":   `alias_maps mailbox_command_maps mailbox_transport_maps fallback_transport_maps`,
-	"virtual": `virtual_mailbox_maps virtual_uid_maps virtual_gid_maps`,
-	"smtp": `smtp_generic_maps smtp_sasl_password_maps smtp_tls_policy_maps smtp_header_checks smtp_mime_header_checks
-		smtp_nested_header_checks smtp_body_checks smtp_reply_filter smtp_dns_reply_filter smtp_pix_workaround_maps
-		smtp_discard_ehlo_keyword_address_maps`,
-}
-
-// mixedLists are the table parameters that may also contain names, networks or keywords.
-var mixedLists = []string{
-	"masquerade_exceptions", "mydestination", "mynetworks", "permit_mx_backup_networks", "postscreen_access_list",
-	"relay_domains", "smtpd_authorized_xclient_hosts", "smtpd_authorized_xforward_hosts", "virtual_alias_domains",
-	"virtual_mailbox_domains",
-}
+type TableUse = catalog.Use
 
 // OpensDirectly reports whether the daemon distrusts the tables in a parameter, because they decide with whose
 // privileges mail is delivered. It then ignores "proxy:", and skips pattern rules with $number (DICT_FLAG_PARANOID).
 func (s *Service) OpensDirectly(parameter string) bool {
-	switch s.command {
-	case "local":
-		return parameter == "alias_maps" || parameter == "mailbox_command_maps"
-	case "virtual":
-		return parameter == "virtual_mailbox_maps" || parameter == "virtual_uid_maps" || parameter == "virtual_gid_maps"
-	default:
-		return false
-	}
+	return slices.Contains(catalog.Named(parameter).Readers, catalog.Reader{Program: s.command, Proxy: catalog.RefusesProxy})
 }
 
 // Members returns the members of a unionmap or pipemap, or nil for any other table. It does not look behind "debug:".
@@ -74,19 +29,18 @@ func Members(table string) []string {
 	return dict.Words(dict.Unbrace(name))
 }
 
-// findTables records the tables that the daemon opens.
+// findTables records the tables that the daemon opens, in the parameters that a Profile has.
 func (s *Service) findTables() {
-	parameters := strings.Fields(forDaemon(tableParameters, s.command))
-	if s.FiltersRejections() {
-		parameters = append(parameters, "smtpd_reject_filter_maps")
-	}
-	for _, parameter := range parameters {
+	for _, parameter := range catalog.OpenedBy(s.command) {
+		if !IsModelled(parameter) || parameter == "smtpd_reject_filter_maps" && !s.FiltersRejections() {
+			continue
+		}
 		client, isPasswords := strings.CutSuffix(parameter, "_sasl_password_maps")
 		if isPasswords && !s.enabled(client+"_sasl_auth_enable") {
 			continue
 		}
 
-		isMixed := slices.Contains(mixedLists, parameter)
+		isMixed := catalog.Named(parameter).IsList
 		for _, word := range dict.Words(s.Value(parameter)) {
 			if isMixed && strings.HasPrefix(word, "#") {
 				break
@@ -155,7 +109,7 @@ func (s *Service) addTable(use TableUse, table string) {
 	}
 	if members == nil {
 		use.Table = table
-		use.Write = parameter == "postscreen_cache_map" || parameter == "address_verify_map"
+		use.Write = catalog.Named(parameter).IsCache()
 		s.tables = append(s.tables, use)
 	}
 }

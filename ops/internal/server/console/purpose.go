@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/site"
@@ -28,37 +29,62 @@ type purpose struct {
 
 const actionHint = "For example OK, REJECT with a message for the sender, DEFER, HOLD, DISCARD or DUNNO."
 
-var purposes = map[role.Role]purpose{
-	role.Other: {Name: "Keys and values", Noun: "entry", Key: "Key", Value: "Value"},
-	role.Rules: {Name: "Rules, evaluated in order", Noun: "rule"},
-	role.Aliases: {
+var (
+	otherPurpose   = purpose{Name: "Keys and values", Noun: "entry", Key: "Key", Value: "Value"}
+	rulesPurpose   = purpose{Name: "Rules, evaluated in order", Noun: "rule"}
+	aliasesPurpose = purpose{
 		Name: "Aliases and forwarding", Noun: "alias", List: true,
 		Key: "Address", Value: "Recipients", Hint: "One address per line.",
-	},
-	role.LocalAliases: {
+	}
+	localAliasesPurpose = purpose{
 		Name: "Local aliases", Noun: "local alias", List: true,
 		Key: "Name", Value: "Recipients", Hint: "One address or local name per line.",
-	},
-	role.SenderAccess: {
+	}
+	senderAccessPurpose = purpose{
 		Name: "Blocked and allowed senders", Noun: "entry", Blocks: true,
 		Key: "Sender", Value: "Action", Hint: actionHint,
-	},
-	role.Access: {
+	}
+	accessPurpose = purpose{
 		Name: "Access list", Noun: "entry",
 		Key: "Address, domain or host", Value: "Action", Hint: actionHint,
-	},
-	role.Transport: {
+	}
+	transportPurpose = purpose{
 		Name: "Mail routing", Noun: "entry",
 		Key: "Domain or address", Value: "Transport", Hint: "For example smtp:[mail.example.com]:25.",
-	},
-	role.Rewriting: {
+	}
+	rewritingPurpose = purpose{
 		Name: "Rewritten or copied addresses", Noun: "entry",
 		Key: "Address", Value: "Other address", Hint: "One address.",
-	},
-	role.Recipients: {
+	}
+	recipientsPurpose = purpose{
 		Name: "Known recipients", Noun: "entry",
 		Key: "Address", Value: "Value", Hint: "Any word, such as OK.",
-	},
+	}
+)
+
+// purposeOf returns the words for the main use of a table.
+func purposeOf(r *request, roles *site.Roles, table string) purpose {
+	use := roles.Of(table)
+	switch {
+	case dict.IsPattern(r.Session.TypeOf(table)):
+		return rulesPurpose
+	case use.Values == catalog.AddressList:
+		return aliasesPurpose
+	case use.Values == catalog.LocalTargets:
+		return localAliasesPurpose
+	case use.Keys == catalog.SenderKeys:
+		return senderAccessPurpose
+	case use.Values == catalog.AccessAction:
+		return accessPurpose
+	case use.Values == catalog.TransportNextHop, use.Values == catalog.TransportOrDunno:
+		return transportPurpose
+	case use.Values == catalog.OneAddress:
+		return rewritingPurpose
+	case use.Role == catalog.Recipients && use.Values == catalog.Ignored:
+		return recipientsPurpose
+	default:
+		return otherPurpose
+	}
 }
 
 // networksPurpose describes a cidr table, whose rules can also be changed one by one.
@@ -81,18 +107,17 @@ type tableContext struct {
 	CanWrite   bool     // the page may offer changes
 	Cautions   []string // say what would overwrite a change
 
-	role  role.Role
-	roles *site.Roles
+	values catalog.Grammar
+	roles  *site.Roles
 }
 
 func newTableContext(r *request) tableContext {
 	roles := r.Session.Roles(r.Context())
-	tableRole := roles.Of(r.Table)
 	table := tableContext{
-		Purpose:  purposes[tableRole],
-		Rules:    tableRole == role.Rules,
+		Purpose:  purposeOf(r, roles, r.Table),
+		Rules:    dict.IsPattern(r.Session.TypeOf(r.Table)),
 		CanWrite: r.Session.CheckWritable(r.Table) == nil,
-		role:     tableRole,
+		values:   roles.Of(r.Table).Values,
 		roles:    roles,
 	}
 	table.HasEntries = !table.Rules
@@ -130,7 +155,7 @@ func (t tableContext) checkPlausible(change fsm.Change) error {
 		return wording.QuotedError(key, "does not look like an address or name that Postfix would look up.")
 	}
 	// In a virtual alias table, a bare domain only declares that domain, and its value is ignored.
-	if t.role == role.Aliases && role.IsDomain(key) {
+	if t.values == catalog.AddressList && role.IsDomain(key) {
 		return nil
 	}
 
@@ -163,7 +188,7 @@ func (t tableContext) isPlausibleKey(key string) bool {
 	if strings.ContainsAny(key, " \t") && !strings.Contains(key, `"`) {
 		return false
 	}
-	return t.role != role.Aliases || role.IsDomain(key) || role.IsAddress(key)
+	return t.values != catalog.AddressList || role.IsDomain(key) || role.IsAddress(key)
 }
 
 // splitValue returns the parts of a value that are checked separately.
@@ -178,23 +203,23 @@ const notAnAddress = "is not an email address. Enter it as name@example.com."
 
 // complaintAbout returns what is wrong with one part of a value, as the end of a sentence, or "" if nothing is.
 func (t tableContext) complaintAbout(part string) string {
-	switch t.role {
-	case role.Aliases, role.Rewriting:
+	switch t.values {
+	case catalog.AddressList, catalog.OneAddress:
 		if !role.IsAddress(part) {
 			return notAnAddress
 		}
-	case role.LocalAliases:
+	case catalog.LocalTargets:
 		if !role.IsLocalRecipient(part) {
 			return notAnAddress
 		}
-	case role.SenderAccess, role.Access:
+	case catalog.AccessAction:
 		if strings.Trim(part, "0123456789") == "" {
 			return "accepts the mail, like any number on its own. To reject mail, add a message after the number."
 		}
 		if !role.IsAction(part, t.roles.RestrictionClasses) {
 			return "is not an action that Postfix knows. Use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address."
 		}
-	case role.Transport:
+	case catalog.TransportNextHop, catalog.TransportOrDunno:
 		if !role.IsTransport(part) {
 			return "is not a transport. Enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25."
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"postraft/ops/internal/role"
 	"postraft/ops/route"
 )
 
@@ -105,7 +104,7 @@ func showStart(r *request) (response, error) {
 	page := &startPage{
 		Relays:  relaysToTrace(r),
 		Aliases: aliasTableFor(r),
-		Senders: writableTables(r, role.SenderAccess),
+		Senders: writableTables(r, senderAccessPurpose),
 	}
 	mail := route.Mail{
 		To:      r.field("address"),
@@ -133,16 +132,16 @@ func showStart(r *request) (response, error) {
 }
 
 // writableTables returns the tables with a role that the caller may change.
-func writableTables(r *request, wanted role.Role) []string {
+func writableTables(r *request, wanted purpose) []string {
 	roles := r.Session.Roles(r.Context())
 	return slices.DeleteFunc(r.Session.TableNames(), func(table string) bool {
-		return r.Session.CheckWritable(table) != nil || roles.Of(table) != wanted
+		return r.Session.CheckWritable(table) != nil || purposeOf(r, roles, table) != wanted
 	})
 }
 
 // aliasTableFor returns the table for the caller's new aliases, or "". That is the first one that Postfix consults.
 func aliasTableFor(r *request) string {
-	for _, table := range slices.Concat(aliasTablesOf(r), writableTables(r, role.Aliases), writableTables(r, role.LocalAliases)) {
+	for _, table := range slices.Concat(aliasTablesOf(r), writableTables(r, aliasesPurpose), writableTables(r, localAliasesPurpose)) {
 		if r.Session.CheckWritable(table) == nil {
 			return table
 		}

@@ -54,7 +54,7 @@ func summarizeTables(r *request) ([]tableSummary, error) {
 		}
 		summaries = append(summaries, tableSummary{
 			Name:      name,
-			Purpose:   purposes[roles.Of(name)].Name,
+			Purpose:   purposeOf(r, roles, name).Name,
 			Entries:   all.Len(),
 			Temporary: all.Narrowed(listing.Temporary).Len(),
 		})

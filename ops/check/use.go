@@ -1,0 +1,52 @@
+package check
+
+import (
+	"slices"
+
+	"postraft/ops/internal/catalog"
+	"postraft/ops/route/conf"
+)
+
+// The parameters that this package treats specially.
+const (
+	virtualAliasMaps    = "virtual_alias_maps"
+	myDestination       = "mydestination"
+	virtualAliasDomains = "virtual_alias_domains"
+	relayDomains        = "relay_domains"
+)
+
+// domainClasses are the parameters that list the domains of an address class, in the order in which Postfix tries them.
+var domainClasses = catalog.Parameters(func(entry catalog.Entry) bool { return entry.Role == catalog.Domains })
+
+// A use is one place in which a daemon opens a raft table.
+type use struct {
+	conf.TableUse
+	role    catalog.Role
+	values  catalog.Grammar
+	service *conf.Service
+}
+
+func newUse(table conf.TableUse, service *conf.Service) use {
+	entry := catalog.Of(table)
+	return use{TableUse: table, role: entry.Role, values: entry.Values, service: service}
+}
+
+// hasRole reports whether one of the uses has one of some roles.
+func hasRole(uses []use, wanted ...catalog.Role) bool {
+	for i := range uses {
+		if slices.Contains(wanted, uses[i].role) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRestriction reports whether one of the uses is that of an access table in one of some restrictions.
+func hasRestriction(uses []use, names ...string) bool {
+	return slices.ContainsFunc(uses, func(u use) bool { return slices.Contains(names, u.Restriction) })
+}
+
+// hasParameter reports whether one of the uses is that of a parameter.
+func hasParameter(uses []use, parameter string) bool {
+	return slices.ContainsFunc(uses, func(u use) bool { return u.Parameter == parameter })
+}

@@ -1,0 +1,100 @@
+// Package catalog describes what Postfix uses lookup tables for.
+//
+// A Use is a place in the configuration that names a table: a parameter, or a restriction of smtpd(8). The catalog has one Entry for
+// each (entries.go). Checks, the migration, the console, the rights of domain tokens and the rule for stale tables all read it, so
+// a new parameter of Postfix needs only a line there.
+//
+// An unlisted use gets the zero Entry, which is the most cautious one: nothing is assumed about its keys or values, and a domain
+// token may write nothing.
+package catalog
+
+import "slices"
+
+// A Use is one place in which Postfix opens a table. The members of a unionmap or pipemap count as separate tables.
+type Use struct {
+	Parameter string
+	Table     string // as written in main.cf, without "debug:"
+	Write     bool   // the daemon updates the table, and creates it if necessary
+
+	Restriction string // such as check_sender_access, for an access table
+	InPipeline  bool   // the table is a member of a pipemap, so its keys or values are not those of the parameter
+}
+
+// An Entry is what is known about one kind of use. Callers must not modify its slice.
+type Entry struct {
+	Role    Role
+	Keys    KeyForm
+	Values  Grammar
+	Miss    MissEffect
+	Tenant  TenantRights
+	Readers []Reader
+
+	// Class is set if Miss is RejectsRecipient. It names the parameter with the domains in which that happens, such as relay_domains.
+	Class string
+
+	IsList         bool // the parameter may also contain names, networks or keywords
+	NoSubstitution bool // Postfix skips the pattern rules that have $number in their result
+}
+
+// IsCache reports whether a daemon writes the table.
+func (e Entry) IsCache() bool {
+	return e.Values == SharedCache || e.Values == HostCache
+}
+
+// HoldsRecipientLists reports whether the values are lists of recipients.
+func (e Entry) HoldsRecipientLists() bool {
+	return e.Values == AddressList || e.Values == LocalTargets
+}
+
+// byName has the entry of each parameter and restriction.
+var byName = func() map[string]Entry {
+	entries := map[string]Entry{}
+	for _, row := range rows {
+		for _, name := range row.names {
+			entries[name] = row.entry
+		}
+	}
+	return entries
+}()
+
+// Of returns the entry for a use.
+func Of(use Use) Entry {
+	entry := Named(use.Parameter)
+	if use.Restriction != "" {
+		entry = Named(use.Restriction)
+	}
+	if use.InPipeline {
+		return Entry{Readers: entry.Readers, NoSubstitution: entry.NoSubstitution}
+	}
+	return entry
+}
+
+// Named returns the entry for a parameter or a restriction.
+func Named(name string) Entry {
+	return byName[name]
+}
+
+// Lists reports whether the catalog has a parameter or a restriction.
+func Lists(name string) bool {
+	_, isListed := byName[name]
+	return isListed
+}
+
+// Parameters returns the parameters whose entries satisfy a condition, in the order of the catalog.
+func Parameters(condition func(Entry) bool) []string {
+	var parameters []string
+	for _, row := range rows {
+		isRestriction := row.entry.Role == Access
+		if !isRestriction && condition(row.entry) {
+			parameters = append(parameters, row.names...)
+		}
+	}
+	return parameters
+}
+
+// OpenedBy returns the parameters whose tables a program opens. smtpd(8) also opens those in its restrictions.
+func OpenedBy(program string) []string {
+	return Parameters(func(entry Entry) bool {
+		return slices.ContainsFunc(entry.Readers, func(reader Reader) bool { return reader.Program == program })
+	})
+}
