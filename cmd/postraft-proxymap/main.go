@@ -44,7 +44,7 @@ func start(argv []string) int {
 		fmt.Fprintln(os.Stderr, filepath.Base(argv[0])+":", master.ErrByHand)
 		return 64
 	}
-	opts, argsErr := master.ParseArgs(argv, "run-dir", "passthrough")
+	opts, argsErr := master.ParseArgs(argv, "run-dir", "data-dir", "passthrough")
 	if err == nil {
 		err = argsErr
 	}

@@ -21,6 +21,7 @@ type Options struct {
 
 	Unprivileged bool // -u: change to the user mail_owner after the start
 	Chroot       bool // -c: change the root directory to queue_directory
+	Standby      bool // --standby: answer from the standby copy while the agent is down
 
 	Parameters  []Parameter       // -o, in the given order; the last one with a name is valid
 	LongOptions map[string]string // our own options that were given
@@ -41,7 +42,7 @@ func (o *Options) Process() string { return path.Base(o.Program) }
 
 const maxSockets = 64
 
-// ParseArgs parses argv as it comes from master(8). own are the names of the program's long options. Each takes a
+// ParseArgs parses argv as it comes from master(8). own are the names of the program's long options that take a
 // value.
 func ParseArgs(argv []string, own ...string) (Options, error) {
 	if len(argv) == 0 {
@@ -55,6 +56,7 @@ func ParseArgs(argv []string, own ...string) (Options, error) {
 	flags.IntVarP(&o.Sockets, "s", "s", 1, "")
 	flags.BoolVarP(&o.Unprivileged, "u", "u", false, "")
 	flags.BoolVarP(&o.Chroot, "c", "c", false, "")
+	flags.BoolVar(&o.Standby, "standby", false, "")
 	typ := flags.StringP("t", "t", "unix", "")
 	parameters := flags.StringArrayP("o", "o", nil, "")
 	for _, name := range []string{"d", "D", "l", "v", "V", "z"} { // accepted without effect
