@@ -29,6 +29,8 @@ type conn struct {
 	socket *socket
 	pid    int // process ID of the client; 0 if the system does not tell
 
+	forwarding context.Context // for requests to the stock service; ends shortly after the server has begun to stop
+
 	small [readSize]byte // holds in, unless a request needs more
 	in    []byte         // received data that is not answered yet
 	out   []byte         // replies that are not sent yet
@@ -68,7 +70,13 @@ func (c *conn) serve(ctx context.Context, loop *eventLoop) {
 	defer c.s.clients.remove(c)
 	c.counters = c.s.counters.connected(c.svc.Name)
 	defer c.counters.open.Add(-1)
-	stop := context.AfterFunc(ctx, c.socket.drain)
+	forwarding, stopForwarding := context.WithCancel(context.Background())
+	defer stopForwarding()
+	c.forwarding = forwarding
+	stop := context.AfterFunc(ctx, func() {
+		c.socket.drain()
+		time.AfterFunc(stopForwardTimeout, stopForwarding)
+	})
 	defer stop()
 	if c.svc.Announce {
 		c.out = append(c.out, announcement...)
@@ -114,6 +122,8 @@ func (c *conn) flush() bool {
 	}
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
+	stall := time.AfterFunc(c.svc.timeout(), c.dropStalled)
+	defer stall.Stop()
 	if _, err := c.socket.stream.Write(c.out); err != nil {
 		return false
 	}
@@ -126,6 +136,27 @@ func (c *conn) flush() bool {
 
 // read waits for data from the client and appends it to c.in. It returns false if the connection must end.
 func (c *conn) read() bool {
+	if len(c.in) > 0 {
+		return c.readRest()
+	}
+	return c.receive()
+}
+
+// readRest is read within a request, where the client may not stall.
+func (c *conn) readRest() bool {
+	stall := time.AfterFunc(c.svc.timeout(), c.dropStalled)
+	defer stall.Stop()
+	return c.receive()
+}
+
+// dropStalled ends the connection after Service.Timeout. Any goroutine may call it.
+func (c *conn) dropStalled() {
+	c.socket.close()
+	c.warn("stalled", "", "dropped process %d, which stalled within a request for ipc_timeout (%v)", c.pid, c.svc.timeout())
+}
+
+// receive is read without a timeout.
+func (c *conn) receive() bool {
 	if len(c.in) == cap(c.in) {
 		c.growInput()
 	}

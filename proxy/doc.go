@@ -42,7 +42,7 @@
 //
 // A request of more than MaxList bytes is read to its end, but not kept, and answered with RETRY.
 //
-// There is no timeout for idle connections, incomplete requests or replies
-// that the client does not read. Instead, Config.MaxClients limits the connections and Config.MaxMemory limits their
-// buffers. Beyond a limit the server closes the connection that has waited longest for its client.
+// A client that stalls within a request, or does not read its reply, is dropped after Service.Timeout. Idle connections have no
+// timeout. Instead, Config.MaxClients limits the connections and Config.MaxMemory limits their buffers. Beyond a limit the server
+// closes the connection that has waited longest for its client.
 package proxy

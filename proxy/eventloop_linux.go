@@ -151,7 +151,7 @@ func (l *eventLoop) handleReadable(fd int) {
 //
 // exchange does not report errors of the socket. The connection's goroutine meets them again at its next read or write.
 func exchange(fd int, c *conn) (keep bool) {
-	// c.in is never full here: conn.fitsEventLoop and conn.answerInline both check that it has free space.
+	// c.in is empty here: conn.fitsEventLoop and conn.answerInline both check that.
 	received, errno := rawReceive(fd, c.in[len(c.in):cap(c.in)])
 	if errno == unix.EAGAIN {
 		return true // There is nothing to read after all.

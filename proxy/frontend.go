@@ -11,7 +11,7 @@ import (
 // master(8) starts for a service. It passes its sockets to the agent (package master).
 func (s *Server) ServeFrontEnd(ctx context.Context, front *master.FrontEnd) {
 	svc := &Service{
-		Name: front.Service, Instance: front.ConfigDir, Write: front.Write, SMTPUTF8: front.SMTPUTF8,
+		Name: front.Service, Instance: front.ConfigDir, Write: front.Write, SMTPUTF8: front.SMTPUTF8, Timeout: front.IPCTimeout,
 		RefreshApproval: front.EndIfOld, Warn: front.Warn, Deferred: front.NoteDeferral,
 		Hint: "keep the stock proxymap(8) in master.cf under another service name, and pass that name to --passthrough",
 	}

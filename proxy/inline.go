@@ -17,28 +17,24 @@ const maxInlineReplies = maxKeptReply / 4
 
 // fitsEventLoop reports whether the event loop can serve the connection, as far as its buffers go.
 func (c *conn) fitsEventLoop() bool {
-	return len(c.out) == 0 && len(c.in) < readSize && cap(c.in) == readSize && c.reportedMemory == 0
+	return len(c.out) == 0 && len(c.in) == 0 && cap(c.in) == readSize && c.reportedMemory == 0
 }
 
 // answerInline answers the requests at the start of c.in for as long as they are cheap, and removes them from the buffer. It
-// reports whether no other request remains, apart from an incomplete one that fits the buffer.
+// reports whether the buffer is then empty. An incomplete request needs a timeout, which the event loop does not have.
 func (c *conn) answerInline() (all bool) {
 	c.arrived = time.Now()
 	used := 0
 	for {
 		size := c.list.parse(c.in[used:])
-		if size == 0 {
-			all = len(c.in)-used < cap(c.in)
-			break
-		}
-		if !c.lookupInline() {
+		if size == 0 || !c.lookupInline() {
 			break
 		}
 		used += size
 	}
 	c.consume(used)
 	c.observeLatency()
-	return all
+	return len(c.in) == 0
 }
 
 // lookupInline answers the request in c.list if it is a cheap lookup that succeeds. Otherwise it does nothing and returns false.
@@ -54,6 +50,9 @@ func (c *conn) lookupInline() bool {
 	}
 	value, found, err := c.findCheaply(t, c.foldedKey(t))
 	if err != nil || len(c.out)+len(value) > maxInlineReplies || r.wantsUTF8() && !utf8.Valid(value) {
+		return false
+	}
+	if !found && c.checkMiss(t) != nil {
 		return false
 	}
 	result := statusNoKey

@@ -28,6 +28,7 @@ type Instance struct {
 	MailOwner         string
 	QueueDirectory    string
 	ConfigDirectory   string
+	IPCTimeout        time.Duration // zero if ipc_timeout is malformed
 }
 
 // AskPostfix reads the settings of the Postfix instance in configDir with postconf(1). An empty configDir means
@@ -46,7 +47,7 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 		return maps.Collect(ParsePostconf(out.String())), nil
 	}
 	values, err := ask("mail_version", "smtputf8_enable", "proxy_read_maps", "proxy_write_maps",
-		"proxywrite_service_name", "mail_owner", "queue_directory", "config_directory", "smtpd_restriction_classes")
+		"proxywrite_service_name", "mail_owner", "queue_directory", "config_directory", "smtpd_restriction_classes", "ipc_timeout")
 	if err != nil {
 		return Instance{}, err
 	}
@@ -59,6 +60,7 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 		MailOwner:         values["mail_owner"],
 		QueueDirectory:    values["queue_directory"],
 		ConfigDirectory:   values["config_directory"],
+		IPCTimeout:        parseTimeout(values["ipc_timeout"]),
 	}
 	if i.MailVersion == "" {
 		return i, errors.New("ask postconf about Postfix: no mail_version")
@@ -75,6 +77,16 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 		}
 	}
 	return i, nil
+}
+
+// parseTimeout parses a time of main.cf whose default unit is seconds. It returns zero for a malformed one, which Postfix's own
+// daemons report.
+func parseTimeout(value string) time.Duration {
+	if _, err := strconv.Atoi(value); err == nil {
+		value += "s"
+	}
+	timeout, _ := dict.ParseDuration(value)
+	return timeout
 }
 
 // AtLeast reports whether a mail_version, such as 3.7.11 or 3.12-20260821, is at least major.minor. A version that

@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/proxy/master"
 )
 
 // answerRequest answers one attribute list. raw are its bytes; c.list has it parsed. It returns false if the connection
@@ -81,27 +80,6 @@ func (c *conn) noteDeferral() {
 	if c.req.op == opLookup && c.svc.Deferred != nil {
 		c.svc.Deferred()
 	}
-}
-
-// forward sends a request to the stock service. It returns false if the front end that connects to that service has
-// ended. Then the connection must end too; the client connects to the next front end and repeats the request.
-func (c *conn) forward(t *table, raw []byte) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), c.s.cfg.WriteTimeout)
-	defer cancel()
-	out, err := c.svc.Passthrough.Forward(ctx, c.out, raw)
-	if errors.Is(err, master.ErrGone) {
-		return false
-	}
-	if err != nil {
-		c.counters.notPassed.Add(1)
-		c.warn("forward", t.name, "no answer for table %s from the stock proxymap(8): %v", t.name, err)
-		c.noteDeferral()
-		c.replyUnavailable(t.name)
-		return true
-	}
-	c.counters.passed.Add(1)
-	c.out = out
-	return true
 }
 
 func (c *conn) serveTable(t *table) {
@@ -198,7 +176,7 @@ func (c *conn) lookup(t *table) (value []byte, s status) {
 	case err != nil:
 		return nil, c.errorStatus(t, err)
 	case !found:
-		return nil, statusNoKey
+		return nil, c.missStatus(t)
 	case c.req.wantsUTF8() && !utf8.Valid(value):
 		c.warn("value", t.name, "value that is not UTF-8, in table %s", t.name)
 		return nil, statusConfig

@@ -53,6 +53,10 @@ type Service struct {
 	Passthrough Passthrough // nil: deny all tables but raft tables
 	Hint        string      // tells the operator in the log how to configure a Passthrough
 
+	// Timeout is ipc_timeout. It limits the wait for the Passthrough, and for a client that stalls within a request. Zero means
+	// Postfix's default of one hour.
+	Timeout time.Duration
+
 	// RefreshApproval is called before an unapproved table is denied. It returns true if main.cf is about to be read
 	// again. Then the server closes the connection without a reply, and the client repeats its request after a second. It
 	// may be nil.
@@ -67,6 +71,8 @@ type Service struct {
 
 	approved atomic.Pointer[Approval]
 }
+
+func (s *Service) timeout() time.Duration { return cmp.Or(s.Timeout, time.Hour) }
 
 // Approve replaces the tables that the service may open. Open connections use the new ones from their next request on.
 func (s *Service) Approve(a *Approval) { s.approved.Store(a) }
@@ -87,6 +93,7 @@ func (s *Service) parameter() (name, access string) {
 // Config has the settings of a Server. A zero value means the default.
 type Config struct {
 	Tables       Tables        // may be nil if all services have RetryAll
+	Misses       MissChecker   // nil: every miss is answered with NOKEY
 	PatternsFile string        // see patterns; a Server with RetryAll only reads it
 	Logger       *slog.Logger  // default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s

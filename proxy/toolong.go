@@ -52,7 +52,7 @@ func (c *conn) answerTooLong() bool {
 	c.freeInput()
 	for !ended {
 		c.in = c.in[:0]
-		if !c.read() {
+		if !c.readRest() {
 			return false
 		}
 		rest, ended = short.add(c.in)

@@ -59,6 +59,6 @@ func (s *service) hello(instance proxy.Instance) (*master.Hello, error) {
 	return &master.Hello{
 		Service: s.opts.Name, PID: os.Getpid(), ConfigDir: s.env.ConfigDir, Write: write,
 		MailVersion: instance.MailVersion, SMTPUTF8: instance.SMTPUTF8, Approved: proxy.ParseApproval(list).Tables(),
-		Passthrough: passthrough, Program: s.opts.Process(),
+		Passthrough: passthrough, Program: s.opts.Process(), IPCTimeout: instance.IPCTimeout,
 	}, nil
 }

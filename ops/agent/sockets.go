@@ -108,6 +108,7 @@ func newSocketService(settings socketSettings, instance proxy.Instance, mailVers
 	s.Name = settings.name
 	s.Write = settings.write
 	s.SMTPUTF8 = instance.SMTPUTF8
+	s.Timeout = instance.IPCTimeout
 	s.Hint = "run the stock proxymap(8) as another service, and name its socket with --passthrough-read or --passthrough-write"
 	s.SetVersion(cmp.Or(mailVersion, instance.MailVersion, fallbackMailVersion))
 

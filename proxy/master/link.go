@@ -29,6 +29,9 @@ type Hello struct {
 	Approved    [][]byte // tables that main.cf approves, as maptype:mapname; JSON would change a string that is not UTF-8
 	Passthrough bool     // the front end can connect to the stock proxymap(8)
 
+	// IPCTimeout is ipc_timeout. It is zero if that is unknown.
+	IPCTimeout time.Duration `json:",omitzero"`
+
 	// FirstDeferral is when the first lookup since the last reload of Postfix was deferred. It is zero if none was.
 	FirstDeferral time.Time `json:",omitzero"`
 }
