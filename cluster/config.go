@@ -75,6 +75,10 @@ type Config struct {
 	Answerers map[Topic]Answerer // for the questions of AskLeader and AskMembers
 	Handlers  map[Topic]Handler  // for the questions of Ask
 
+	// AwaitMirrors waits until the mirrors of this node have the changes up to index, which applied includes, or until ctx ends.
+	// It returns how many still lack them. It may be nil.
+	AwaitMirrors func(ctx context.Context, applied *fsm.State, index uint64) (behind int)
+
 	// CheckEvery is how often the leader compares the table digests of all nodes; 0 is one minute.
 	CheckEvery time.Duration
 

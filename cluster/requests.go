@@ -15,15 +15,16 @@ import (
 
 // Kinds of requests between nodes, each with its payload and its answer. Each Topic is one more kind.
 const (
-	askPropose     = 1 // encoded command; answer: JSON position
-	askApplied     = 2 // JSON position of the newest applied entry; answer: empty, or (version 1.0) why the tables are wrong
-	askStatus      = 3 // from a leader a JSON notice, else empty; answer: JSON peerStatus
-	askPledge      = 4 // empty; answer: empty
-	askRemove      = 5 // server id; answer: empty
-	askTransfer    = 6 // server id, or empty for any voter; answer: empty
-	askCheckpoints = 7 // empty; answer: JSON []fsm.Checkpoint
-	askDiscard     = 8 // why the tables are wrong; answer: empty
-	askAddress     = 9 // address of the asking node; answer: JSON addressAnswer
+	askPropose     = 1  // encoded command; answer: JSON position
+	askApplied     = 2  // JSON position of the newest applied entry; answer: empty, or (version 1.0) why the tables are wrong
+	askStatus      = 3  // from a leader a JSON notice, else empty; answer: JSON peerStatus
+	askPledge      = 4  // empty; answer: empty
+	askRemove      = 5  // server id; answer: empty
+	askTransfer    = 6  // server id, or empty for any voter; answer: empty
+	askCheckpoints = 7  // empty; answer: JSON []fsm.Checkpoint
+	askDiscard     = 8  // why the tables are wrong; answer: empty
+	askAddress     = 9  // address of the asking node; answer: JSON addressAnswer
+	askAwait       = 10 // JSON awaitRequest; answer: JSON memberProgress
 )
 
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a
@@ -40,6 +41,8 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return nil, n.serveApplied(ctx, from, payload)
 	case askStatus:
 		return n.serveStatus(from, payload)
+	case askAwait:
+		return n.serveAwait(ctx, from, payload)
 	case askPledge:
 		return nil, n.bootstrap.pledgeTo(ctx, from)
 	case askRemove:

@@ -159,23 +159,33 @@ type Member struct {
 	AppliedIndex uint64 `json:"applied_index"` // 0 when the member did not answer
 	Zone         string `json:"zone"`
 	Fault        string `json:"fault,omitempty"`
+
+	// MirrorsBehind is the number of the member's mirrors that lack the change which MembersAt has waited for.
+	MirrorsBehind int `json:"mirrors_behind,omitempty"`
 }
 
 // Members lists the servers of the newest raft configuration and the members that gossip calls alive, sorted by name. It
 // asks each alive member for its applied index.
 func (n *Node) Members(ctx context.Context) ([]Member, error) {
+	return n.listMembers(func(ids []string) map[string]answer[memberProgress] {
+		return askAll[memberProgress](ctx, n.peers, ids, askStatus, nil)
+	}), nil
+}
+
+// listMembers lists the members. ask returns the progress of those with the given server ids.
+func (n *Node) listMembers(ask func(ids []string) map[string]answer[memberProgress]) []Member {
 	alive := n.members.Alive()
 	for _, id := range n.survey.foreignMembers() {
 		delete(alive, id)
 	}
 	toAsk := slices.Collect(maps.Keys(alive))
-	answers := askAll[peerStatus](ctx, n.peers, toAsk, askStatus, nil)
+	answers := ask(toAsk)
 	leader := n.lookups.reportedLeader()
 	members := []Member{}
 	for _, id := range n.raft.serverIDs(toAsk...) {
 		m := Member{Name: nameOf(id), ID: id, Address: cmp.Or(alive[id].Address, n.peers.address(id)), Role: n.raft.role(id),
 			Leader: id == leader, Alive: Failed, Version: alive[id].Version, Zone: n.peers.zone(id),
-			AppliedIndex: answers[id].value.AppliedIndex, Fault: n.report.Load().Faults[id]}
+			AppliedIndex: answers[id].value.AppliedIndex, MirrorsBehind: answers[id].value.MirrorsBehind, Fault: n.report.Load().Faults[id]}
 		if _, there := alive[id]; there && !nodeIsGone(answers[id].err) {
 			m.Alive = Alive
 		}
@@ -183,7 +193,7 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 			members = append(members, m)
 		}
 	}
-	return members, nil
+	return members
 }
 
 // A WatchedFile is a file that a node imports into a table whenever it changes. Other changes of the table are lost then. So each

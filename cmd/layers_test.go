@@ -45,6 +45,7 @@ var layers = map[string]layerRule{
 		forbidden: slices.Concat(web, flags, clusters),
 	},
 	"internal/catalog":        {forbidden: clusters},
+	"internal/stamp":          {forbidden: clusters},
 	"internal/parameter":      {forbidden: clusters},
 	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
@@ -184,7 +185,7 @@ func TestImports_Layers(t *testing.T) {
 		}
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := relative == "internal/catalog"
+			isOpenToAll := relative == "internal/catalog" || relative == "internal/stamp"
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

@@ -39,9 +39,14 @@ func propagation(b *bench) error {
 		}
 	}
 
-	var ours, theirs []time.Duration
+	var plain, ours, theirs []time.Duration
 	for entry := range b.rounds {
-		took, err := timed(func() error { return changeInCluster(follower, agents, entry) })
+		took, err := timePut(follower, b.rounds+entry)
+		if err != nil {
+			return err
+		}
+		plain = append(plain, took)
+		took, err = changeInCluster(follower, agents, entry)
 		if err != nil {
 			return err
 		}
@@ -54,9 +59,10 @@ func propagation(b *bench) error {
 			theirs = append(theirs, took)
 		}
 	}
+	b.row("postraft put --wait-all", "postraft put", "times as long")
+	b.row(spread(ours), spread(plain), ratio(ours, plain))
+	b.summary.add("a plain put (times as long)", ratios(ours, plain))
 	if !hasPeer {
-		b.row("postraft put --wait-all")
-		b.row(spread(ours))
 		fmt.Fprintln(b.out, "LEFT OUT: rsync and postmap, which need rsync, postfix and postfix-lmdb")
 		return nil
 	}
@@ -71,11 +77,23 @@ func changedValue(entry int) string {
 	return fmt.Sprintf(valueFormat, entries+entry)
 }
 
-// changeInCluster changes an entry at one agent, and looks it up at each.
-func changeInCluster(at *agent, agents []*agent, entry int) error {
-	if err := at.postraft("put", "--wait-all", "virtual", fmt.Sprintf(keyFormat, entry), changedValue(entry)); err != nil {
-		return err
+// timePut returns how long the command takes that changes an entry.
+func timePut(at *agent, entry int, flags ...string) (time.Duration, error) {
+	args := append([]string{"put", "virtual", fmt.Sprintf(keyFormat, entry), changedValue(entry)}, flags...)
+	return timed(func() error { return at.postraft(args...) })
+}
+
+// changeInCluster changes an entry at one agent, and returns how long it takes until all have it.
+func changeInCluster(at *agent, agents []*agent, entry int) (time.Duration, error) {
+	took, err := timePut(at, entry, "--wait-all")
+	if err != nil {
+		return 0, err
 	}
+	return took, verifyChanged(agents, entry)
+}
+
+// verifyChanged looks a changed entry up at each agent.
+func verifyChanged(agents []*agent, entry int) error {
 	for _, a := range agents {
 		conn, err := dialProxymap(a.socket("proxymap"), "raft:virtual")
 		if err != nil {

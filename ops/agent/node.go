@@ -162,6 +162,7 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 		cluster.TopicRelay:   a.onceOpen(func() cluster.Handler { return a.service.RelayHandler() }),
 		cluster.TopicSources: a.onceOpen(func() cluster.Handler { return a.coordinator.Answer }),
 	}
+	config.AwaitMirrors = a.tableJobs.awaitMirrors
 	config.WatchedFiles = a.settings.clusterWatchedFiles(config.Name)
 	return config
 }

@@ -88,7 +88,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.service.PublishProfile, a.checkAdoptedFiles)
-	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run)
+	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
 			Dir:      a.settings.snapshotDir,

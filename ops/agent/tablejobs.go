@@ -3,11 +3,13 @@ package agent
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/mirror"
 	"postraft/ops/internal/task"
@@ -72,7 +74,6 @@ func (a *agent) runTableJobs(ctx context.Context) {
 			return
 		}
 		settings := a.tableJobs.currentSettings()
-		a.service.PublishManualReloads(a.manualReloads(settings))
 		mirrors.Reconcile(ctx, settings.mirrorJobs(), a.runMirror)
 		watchers.Reconcile(ctx, settings.watchJobs(), func(ctx context.Context, job watchJob) {
 			warnings, clearWarnings := a.warnings.Scope()
@@ -91,14 +92,25 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 	return jobs
 }
 
+// publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
+func (a *agent) publishManualReloads(ctx context.Context) {
+	task.Every(ctx, time.Second, func() {
+		a.service.PublishManualReloads(a.manualReloads(ctx))
+	})
+}
+
 // manualReloads returns the tables with a mirror that takes effect only when an operator reloads Postfix.
-func (a *agent) manualReloads(settings *Settings) []string {
+func (a *agent) manualReloads(ctx context.Context) []string {
 	if a.reloads.RequestFile != "" {
 		return nil
 	}
 	var tables []string
-	for _, m := range settings.mirrors {
-		if mirror.NeedsReload(m.target) {
+	for _, m := range a.tableJobs.currentSettings().mirrors {
+		if !mirror.NeedsReload(m.target) {
+			continue
+		}
+		dirs, isComplete := a.postfix.InstancesToReload(ctx, m.target.String())
+		if len(dirs) > 0 || !isComplete {
 			tables = append(tables, m.table)
 		}
 	}
@@ -110,8 +122,11 @@ func (a *agent) newReloads() *mirror.Reloads {
 	return &mirror.Reloads{
 		RequestFile: a.settings.reloadFile,
 		Warnings:    a.warnings,
-		LoadedAt: func(ctx context.Context) (time.Time, bool) {
-			return a.postfix.LoadedAt(ctx, a.tableJobs.currentSettings().mirroredTables())
+		Instances: func(ctx context.Context, target string) ([]string, bool) {
+			return a.postfix.InstancesToReload(ctx, target)
+		},
+		LoadedAt: func(ctx context.Context, target string) (time.Time, bool) {
+			return a.postfix.LoadedAt(ctx, map[string]string{target: ""})
 		},
 	}
 }
@@ -154,6 +169,22 @@ func (j *tableJobs) removeMirror(setting mirrorSetting) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	delete(j.mirrors, setting)
+}
+
+// awaitMirrors implements cluster.Config.AwaitMirrors.
+func (j *tableJobs) awaitMirrors(ctx context.Context, applied *fsm.State, index uint64) (behind int) {
+	j.mu.Lock()
+	configured := j.settings.mirrors
+	running := maps.Clone(j.mirrors)
+	j.mu.Unlock()
+
+	for _, setting := range configured {
+		m := running[setting]
+		if m == nil || !m.Await(ctx, applied, index) {
+			behind++
+		}
+	}
+	return behind
 }
 
 // mirrorStates returns the state of each configured mirror, including those that have yet to start.

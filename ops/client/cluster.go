@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"postraft/cluster"
 	"postraft/ops/api"
@@ -18,6 +19,13 @@ func (c *Client) Status(ctx context.Context) (api.Status, error) {
 // Members lists the members of the cluster, sorted by name.
 func (c *Client) Members(ctx context.Context) ([]cluster.Member, error) {
 	return call[[]cluster.Member](ctx, c, request{path: apiPath("members")})
+}
+
+// MembersAt is like Members, but gives each member up to half a second to apply a raft index and
+// to write its mirrors. The result shows which of them have done so.
+func (c *Client) MembersAt(ctx context.Context, index uint64) ([]cluster.Member, error) {
+	query := url.Values{"wait_index": {strconv.FormatUint(index, 10)}}
+	return call[[]cluster.Member](ctx, c, request{path: apiPath("members"), query: query})
 }
 
 // Join makes the node join the cluster whose members have the given gossip addresses. One

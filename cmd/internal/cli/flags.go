@@ -25,7 +25,7 @@ func (a *app) addLocalFlag(cmd *cobra.Command) {
 // addWaitAllFlag adds --wait-all to a command that changes tables. The command must call waitAllIfRequested.
 func (a *app) addWaitAllFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.waitAll, "wait-all", false,
-		"wait until every live member has applied the change; after --timeout, list the others and exit 75")
+		"wait until every live member has applied the change and written its mirrors; after --timeout, list the others and exit 75")
 }
 
 // addNoFoldFlag adds --no-fold to a command that takes a key.

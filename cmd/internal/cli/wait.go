@@ -36,7 +36,7 @@ type memberProgress struct {
 func newApplyProgress(index uint64, members []cluster.Member) applyProgress {
 	progress := applyProgress{Index: index, Reached: true}
 	for _, member := range members {
-		reached := member.AppliedIndex >= index
+		reached := member.AppliedIndex >= index && member.MirrorsBehind == 0
 		progress.Members = append(progress.Members, memberProgress{Member: member, Reached: reached})
 		if !reached && member.Alive == cluster.Alive {
 			progress.Reached = false
@@ -54,6 +54,8 @@ func (p applyProgress) describe(member memberProgress) string {
 		return "not waited for"
 	case member.AppliedIndex == 0:
 		return "no answer"
+	case member.MirrorsBehind > 0:
+		return "mirror not written"
 	default:
 		return fmt.Sprintf("%d behind", p.Index-member.AppliedIndex)
 	}
@@ -77,14 +79,14 @@ func (p applyProgress) lagError(timeout time.Duration) *api.Error {
 	return err.Advise("wait longer with --timeout, or see: postraft status --all")
 }
 
-// A memberSource returns the members to wait for, with their applied indexes.
-type memberSource func(ctx context.Context, agent *client.Client) ([]cluster.Member, error)
+// A memberSource returns the members to wait for, with their progress towards a raft index.
+type memberSource func(ctx context.Context, agent *client.Client, index uint64) ([]cluster.Member, error)
 
-func allMembers(ctx context.Context, agent *client.Client) ([]cluster.Member, error) {
-	return agent.Members(ctx)
+func allMembers(ctx context.Context, agent *client.Client, index uint64) ([]cluster.Member, error) {
+	return agent.MembersAt(ctx, index)
 }
 
-func thisNode(ctx context.Context, agent *client.Client) ([]cluster.Member, error) {
+func thisNode(ctx context.Context, agent *client.Client, _ uint64) ([]cluster.Member, error) {
 	status, err := agent.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -99,7 +101,7 @@ func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberS
 	deadline := time.Now().Add(a.timeout)
 	for {
 		// Once ctx has ended, this request fails and ends the loop.
-		members, err := listMembers(ctx, agent)
+		members, err := listMembers(ctx, agent, index)
 		if err != nil {
 			return applyProgress{}, err
 		}

@@ -7,10 +7,9 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,13 +18,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
-)
-
-const (
-	defaultPollInterval = time.Second
-
-	// pollsSkippedAfterFailure slows down the retries of a failed write, which may be expensive.
-	pollsSkippedAfterFailure = 2
 )
 
 // A Source provides the raft table of a Mirror. A client.Client is one, and so is a NodeSource.
@@ -56,6 +48,28 @@ func (n NodeSource) Entries(ctx context.Context, table string, prefix []byte, em
 	return nil
 }
 
+// version implements changeNotifier.
+func (n NodeSource) version(name string) uint64 {
+	table, exists := n.FSM().State().Table(name)
+	if !exists {
+		return 0
+	}
+	return table.Version
+}
+
+// awaitChange implements changeNotifier.
+func (n NodeSource) awaitChange(ctx context.Context, table string, seen uint64) {
+	for ctx.Err() == nil {
+		next := n.FSM().State().Index + 1
+		if n.version(table) != seen {
+			return
+		}
+		if err := n.FSM().WaitIndex(ctx, next); err != nil {
+			<-ctx.Done() // If the node cannot apply entries any more, the caller must not spin.
+		}
+	}
+}
+
 // A Mirror maintains the files for one raft table. If somebody changes or removes the files, it
 // writes them again. If the raft table is dropped, it leaves them as they are.
 type Mirror struct {
@@ -74,14 +88,22 @@ type Mirror struct {
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
 
-	// Reloads is told of the changes that Postfix reads only after a reload. It may be nil.
+	// Reloads is told of the changes of a file that Postfix reads once per process. If it is nil,
+	// the mirror also gets no stamp.
 	Reloads *Reloads
 
 	Postmap   string        // path of postmap(1); empty means that of the installed Postfix
 	ConfigDir string        // Postfix's configuration directory; empty means the default
-	Poll      time.Duration // interval between checks; 0 means one second
+	Poll      time.Duration // longest interval between checks; 0 means one second
 
 	state atomic.Pointer[api.MirrorState] // nil until the first check has finished
+
+	mu          sync.Mutex    // guards publishedCh
+	publishedCh chan struct{} // closed when state is set; nil while nobody waits
+
+	// Only the goroutine that writes the files uses these.
+	isStampDue bool // the stamp is missing or older than the text
+	hadStamp   bool // a stamp has existed, so main.cf may name it
 }
 
 // Notes has the comments to write above entries.
@@ -120,35 +142,6 @@ func (m *Mirror) State() api.MirrorState {
 	return api.MirrorState{Table: m.Table, Target: m.Target.String()}
 }
 
-// Run keeps the files up to date until ctx ends.
-func (m *Mirror) Run(ctx context.Context) {
-	if m.Reloads != nil {
-		defer m.Reloads.forget(m.Target)
-	}
-	var written *snapshot // nil unless the last write has succeeded
-	pollsToSkip := 0
-	task.Every(ctx, cmp.Or(m.Poll, defaultPollInterval), func() {
-		if pollsToSkip > 0 {
-			pollsToSkip--
-			return
-		}
-		table, err := m.findTable(ctx)
-		if m.state.Load() == nil && api.HasKind(err, api.Retry) {
-			// The node is still starting, which its own status explains.
-			return
-		}
-		if err == nil && (written == nil || !written.isCurrent(m.Target.Map, table)) {
-			written, err = m.write(ctx, table)
-			if err != nil {
-				pollsToSkip = pollsSkippedAfterFailure
-			}
-		}
-		if ctx.Err() == nil {
-			m.recordResult(table, err)
-		}
-	})
-}
-
 // Write writes the files once.
 func (m *Mirror) Write(ctx context.Context) error {
 	table, err := m.findTable(ctx)
@@ -157,24 +150,6 @@ func (m *Mirror) Write(ctx context.Context) error {
 	}
 	_, err = m.write(ctx, table)
 	return err
-}
-
-// recordResult publishes the outcome of a check as the state and the warning of the Mirror.
-func (m *Mirror) recordResult(table fsm.TableInfo, err error) {
-	state := m.State()
-	state.Current = err == nil
-	if err != nil {
-		state.Error = err.Error()
-	} else {
-		state.Error = ""
-		state.Version = table.Version
-	}
-	m.state.Store(&state)
-
-	m.Warnings.Report(task.Failure{
-		Setting: "mirror",
-		Effect:  fmt.Sprintf("%s is out of sync with table %s", m.Target, m.Table),
-	}, err)
 }
 
 // findTable returns the description of the raft table, if it exists and suits the target.

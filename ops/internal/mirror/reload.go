@@ -22,6 +22,9 @@ const (
 	// takenSuffix is what ops/dist/reload-postfix appends to the name of a request while it reloads Postfix.
 	takenSuffix = ".taken"
 
+	// allInstances stands in a request for the instances that Postfix itself lists.
+	allInstances = "all"
+
 	// overdueAfter is how long a request may wait before the status reports it. The service reloads every 10 seconds at most.
 	overdueAfter = 30 * time.Second
 
@@ -35,35 +38,44 @@ func NeedsReload(target dict.Name) bool {
 	return dict.DatabaseSuffix(target.Type) == ""
 }
 
-// Reloads follows the mirrors that need a reload of Postfix. The agent has no right to reload Postfix, so it asks a privileged service
-// to do that, or else the operator. It is safe for concurrent use.
+// Reloads follows the mirrors that need a reload of Postfix, because an instance names them without their stamp. The agent has no right
+// to reload Postfix, so it asks a privileged service to do that, or else the operator. It is safe for concurrent use.
 type Reloads struct {
-	// RequestFile is created to ask for a reload. The service renames it when it starts, and removes it when it has succeeded. If it is
-	// empty, there is no such service.
+	// RequestFile is created to ask for a reload, with one configuration directory per line. The service renames it when it starts, and
+	// removes it when it has succeeded. If the name is empty, there is no such service.
 	RequestFile string
 
-	// LoadedAt returns when Postfix last started or reloaded. isKnown is false if that cannot be determined.
-	LoadedAt func(ctx context.Context) (loaded time.Time, isKnown bool)
+	// Instances returns the configuration directories of the instances that need a reload after a change of a mirror, which is given
+	// as type:path. isComplete is false if there may be more.
+	Instances func(ctx context.Context, mirror string) (dirs []string, isComplete bool)
+
+	// LoadedAt returns when those instances last started or reloaded. isKnown is false if that cannot be determined.
+	LoadedAt func(ctx context.Context, mirror string) (loaded time.Time, isKnown bool)
 
 	// Warnings reports a request that fails.
 	Warnings *task.Warnings
 
 	advice atomic.Pointer[api.Warning] // nil unless the operator should reload Postfix
 
-	mu         sync.Mutex              // guards the fields below
-	written    map[dict.Name]time.Time // the mirrors that Postfix may not have read yet; only without a RequestFile
-	requestErr error                   // why the RequestFile could not be created; nil unless a request is owed
+	mu      sync.Mutex              // guards the fields below
+	written map[dict.Name]time.Time // the mirrors that Postfix may not have read yet; only without a RequestFile
+	owed    []string                // the lines that have yet to be added to the RequestFile
 }
 
 // changed records that the file of a mirror has just got new content.
-func (r *Reloads) changed(target dict.Name) {
+func (r *Reloads) changed(ctx context.Context, target dict.Name) {
 	if r.RequestFile == "" {
 		r.found(target, time.Now())
 		return
 	}
+	dirs, isComplete := r.Instances(ctx, target.String())
+	if !isComplete {
+		dirs = append(dirs, allInstances)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.requestLocked()
+	r.owed = union(r.owed, dirs)
+	r.requestLocked() // Run repeats and reports a request that fails.
 }
 
 // found records that a mirror has had its content since the given time. A request from that time has survived a restart of the agent.
@@ -86,13 +98,41 @@ func (r *Reloads) forget(target dict.Name) {
 	delete(r.written, target)
 }
 
-// requestLocked creates the RequestFile. An existing one keeps its time, which tells how long the oldest change has waited.
-func (r *Reloads) requestLocked() {
-	file, err := os.OpenFile(r.RequestFile, os.O_WRONLY|os.O_CREATE, 0o644)
-	if err == nil {
-		err = file.Close()
+// requestLocked adds the owed lines to the RequestFile. The file is replaced atomically, because the service may take it at any
+// moment. It keeps the time of a waiting request, which tells how long the oldest change has waited.
+func (r *Reloads) requestLocked() error {
+	if len(r.owed) == 0 {
+		return nil
 	}
-	r.requestErr = err
+	lines := r.owed
+	// The request that the service has taken is included, because it may still fail.
+	for _, path := range []string{r.RequestFile, r.RequestFile + takenSuffix} {
+		if unfinished, err := os.ReadFile(path); err == nil {
+			lines = union(lines, strings.Fields(string(unfinished)))
+		}
+	}
+	var oldest time.Time
+	if info, err := os.Stat(r.RequestFile); err == nil {
+		oldest = info.ModTime()
+	}
+
+	temp := r.RequestFile + ".new"
+	if err := os.WriteFile(temp, []byte(strings.Join(lines, "\n")+"\n"), defaultMode); err != nil {
+		return err
+	}
+	if err := os.Chtimes(temp, oldest, oldest); err != nil { // The zero time changes nothing.
+		return err
+	}
+	if err := os.Rename(temp, r.RequestFile); err != nil {
+		return err
+	}
+	r.owed = nil
+	return nil
+}
+
+// union returns the strings of both lists, sorted and without duplicates.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // Run keeps the warning about a missing reload up to date until ctx ends.
@@ -110,11 +150,8 @@ func (r *Reloads) Run(ctx context.Context) {
 func (r *Reloads) checkRequest() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.requestErr != nil {
-		r.requestLocked()
-	}
-	if r.requestErr != nil {
-		return fmt.Errorf("request a reload of Postfix: %w; correct reload_file, and run: postfix reload", r.requestErr)
+	if err := r.requestLocked(); err != nil {
+		return fmt.Errorf("request a reload of Postfix: %w; correct reload_file, and run: postfix reload", err)
 	}
 	for _, path := range []string{r.RequestFile, r.RequestFile + takenSuffix} {
 		info, err := os.Stat(path)
@@ -140,24 +177,29 @@ func (r *Reloads) Advice() []api.Warning {
 // checkPostfix returns a warning if Postfix has not been reloaded since a mirror was written, and otherwise nil.
 func (r *Reloads) checkPostfix(ctx context.Context) *api.Warning {
 	r.mu.Lock()
-	isEmpty := len(r.written) == 0
+	started := time.Now()
+	pending := slices.Collect(maps.Keys(r.written))
 	r.mu.Unlock()
-	if isEmpty {
-		return nil
-	}
-	loaded, isKnown := r.LoadedAt(ctx)
+
 	advice := "run: postfix reload"
-	if !isKnown {
-		loaded = time.Now().Add(-doubtFor)
-		advice = "unless you have done so, " + advice
+	loaded := map[dict.Name]time.Time{}
+	for _, target := range pending {
+		at, isKnown := r.LoadedAt(ctx, target.String())
+		if !isKnown {
+			at = time.Now().Add(-doubtFor)
+			advice = "unless you have done so, run: postfix reload"
+		}
+		loaded[target] = at
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.written, func(_ dict.Name, written time.Time) bool { return written.Before(loaded) })
+	maps.DeleteFunc(r.written, func(target dict.Name, written time.Time) bool { return written.Before(loaded[target]) })
 	var targets []string
-	for target := range r.written {
-		targets = append(targets, target.String())
+	for target, written := range r.written {
+		if !written.After(started) { // A later change is judged by the next check.
+			targets = append(targets, target.String())
+		}
 	}
 	if len(targets) == 0 {
 		return nil

@@ -45,7 +45,7 @@ func TestReloads_OnlyNewContent(t *testing.T) {
 		Target:  dict.Name{Type: "texthash", Map: filepath.Join(dir, "t")},
 		Node:    NodeSource{Node: node},
 		Logger:  slog.New(slog.DiscardHandler),
-		Reloads: &Reloads{RequestFile: request},
+		Reloads: &Reloads{RequestFile: request, Instances: defaultInstance},
 	}
 	requests := func() bool {
 		t.Helper()
@@ -73,9 +73,9 @@ func TestReloads_Overdue(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	request := filepath.Join(dir, "request")
 	testkit.Simulate(t, func(t *testing.T) {
-		r := &Reloads{RequestFile: request}
+		r := &Reloads{RequestFile: request, Instances: defaultInstance}
 		expect := runReloads(t, r)
-		r.changed(dict.Name{Type: "cidr", Map: "/m"})
+		r.changed(t.Context(), dict.Name{Type: "cidr", Map: "/m"})
 		expect(2*time.Second, "correct reload_file")
 		os.Mkdir(dir, 0o755)
 		expect(2*time.Second, "")
@@ -97,21 +97,51 @@ func TestReloads_Manual(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		var loaded atomic.Pointer[time.Time]
 		loaded.Store(new(time.Now()))
-		r := &Reloads{LoadedAt: func(context.Context) (time.Time, bool) {
+		r := &Reloads{LoadedAt: func(context.Context, string) (time.Time, bool) {
 			at := *loaded.Load()
 			return at, !at.IsZero()
 		}}
 		expect := runReloads(t, r)
 		target := dict.Name{Type: "cidr", Map: "/m"}
 		expect(2*time.Second, "")
-		r.changed(target)
+		r.changed(t.Context(), target)
 		expect(2*time.Hour, "cidr:/m; run: postfix reload")
 		loaded.Store(new(time.Now()))
 		expect(2*time.Second, "")
 
 		loaded.Store(&time.Time{})
-		r.changed(target)
+		r.changed(t.Context(), target)
 		expect(time.Minute, "unless you have done so")
 		expect(time.Hour, "")
 	})
+}
+
+func defaultInstance(context.Context, string) ([]string, bool) {
+	return []string{"/etc/postfix"}, true
+}
+
+// TestReloads_NamesInstances ensures that a request lists exactly the instances that wait for a reload.
+func TestReloads_NamesInstances(t *testing.T) {
+	request := filepath.Join(t.TempDir(), "request")
+	readers := map[string][]string{"cidr:/stamped": nil, "cidr:/in": {"/etc/in"}, "cidr:/out": {"/etc/out"}}
+	r := &Reloads{RequestFile: request, Instances: func(_ context.Context, mirror string) ([]string, bool) {
+		dirs, isKnown := readers[mirror]
+		return dirs, isKnown
+	}}
+	change := func(path, want string) {
+		t.Helper()
+		r.changed(t.Context(), dict.Name{Type: "cidr", Map: path})
+		got, err := os.ReadFile(request)
+		if string(got) != want || want == "" && err == nil {
+			t.Errorf("after a change of %s the request is %q, %v; want %q", path, got, err, want)
+		}
+	}
+	change("/stamped", "")
+	change("/in", "/etc/in\n")
+	change("/in", "/etc/in\n")
+	os.Rename(request, request+takenSuffix)
+	change("/out", "/etc/in\n/etc/out\n")
+	os.Remove(request + takenSuffix)
+	os.Remove(request)
+	change("/unknown", "all\n")
 }

@@ -82,7 +82,7 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	files, err := m.publish(tempPath, suffixes)
+	files, err := m.publish(ctx, tempPath, suffixes)
 	if err != nil {
 		return nil, err
 	}
@@ -149,14 +149,17 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 	return []string{databaseSuffix, ""}, omitted, nil
 }
 
-// publish installs the files, and asks for a reload of Postfix if they need one. It keeps such a file if its content is the same, so
-// that a restart of the agent or a new note causes no reload.
-func (m *Mirror) publish(tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
+// publish installs the files, and arranges for running Postfix processes to read them. A file that they read only once is kept
+// if its content is the same, so that a restart of the agent or a new note does not disturb them.
+func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
 	if m.Reloads == nil || !NeedsReload(m.Target) {
 		return install(tempPath, m.Target.Map, suffixes)
 	}
 	current, err := os.Stat(m.Target.Map)
 	if err == nil && current.Mode().IsRegular() && haveSameContent(tempPath, m.Target.Map) {
+		// The agent may have stopped between the file and its stamp.
+		m.isStampDue = m.isStampDue || !m.hasStampSince(current.ModTime())
+		m.hadStamp = m.hadStamp || len(m.stampSuffixes()) > 0
 		m.Reloads.found(m.Target, current.ModTime())
 		return map[string]fs.FileInfo{"": current}, nil
 	}
@@ -164,7 +167,8 @@ func (m *Mirror) publish(tempPath string, suffixes []string) (map[string]fs.File
 	if err != nil {
 		return nil, err
 	}
-	m.Reloads.changed(m.Target)
+	m.isStampDue = true
+	m.Reloads.changed(ctx, m.Target)
 	return files, nil
 }
 

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,20 +21,23 @@ import (
 // clockTick is the unit of the times in /proc/PID/stat, on all architectures that Go supports.
 const clockTick = 10 * time.Millisecond
 
-// LoadedAt returns a time since which all instances in use have been started or reloaded. isKnown is false if their processes are not
-// visible. See OpenInstances for mirrors.
+// LoadedAt returns a time since which all instances that need a reload for one of the mirrors have been started or reloaded. isKnown is
+// false if their processes are not visible. See OpenInstances for mirrors.
 func (h *Host) LoadedAt(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) {
 	loaded = time.Now()
-	instances, _, err := h.OpenInstances(ctx, InUse, mirrors)
+	instances, _, err := h.OpenInstances(ctx, All, mirrors)
 	isKnown = err == nil && len(instances) > 0
 	for _, instance := range instances {
+		instance.Close()
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(mirrors)), instance.NeedsReloadFor) {
+			continue
+		}
 		started, err := queueManagerStart(instance.Config.Value("queue_directory"))
 		if err != nil || instance.agentIsApart && started.IsZero() {
 			isKnown = false
 		} else if !started.IsZero() && started.Before(loaded) {
 			loaded = started
 		}
-		instance.Close()
 	}
 	return loaded, isKnown
 }

@@ -63,6 +63,14 @@ func (s *Session) Members(ctx context.Context) ([]cluster.Member, error) {
 	return s.node.Members(ctx)
 }
 
+// MembersAt is like Members, but first waits briefly until the change at a raft index is in effect on each member.
+func (s *Session) MembersAt(ctx context.Context, index uint64) ([]cluster.Member, error) {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
+		return nil, err
+	}
+	return s.node.MembersAt(ctx, index)
+}
+
 // Join makes this node join the cluster whose members have the given gossip addresses.
 func (s *Session) Join(ctx context.Context, addresses []string) error {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {

@@ -3,6 +3,7 @@ package apiv1
 import (
 	_ "embed"
 	"encoding/json"
+	"strconv"
 
 	"postraft/cluster"
 	"postraft/ops/api"
@@ -25,7 +26,15 @@ func getStatus(r *gate.Request) (api.Status, error) {
 
 // listMembers returns the members of the cluster.
 func listMembers(r *gate.Request) ([]cluster.Member, error) {
-	return r.Session.Members(r.Context())
+	text := r.Query("wait_index")
+	if text == "" {
+		return r.Session.Members(r.Context())
+	}
+	index, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return nil, api.Errorf(api.Usage, "wait_index must be a raft index, not %q", text)
+	}
+	return r.Session.MembersAt(r.Context(), index)
 }
 
 // joinCluster makes the node join the members whose gossip addresses are in the query.

@@ -1,0 +1,43 @@
+package postfix
+
+import (
+	"context"
+	"strings"
+
+	"postraft/ops/internal/stamp"
+)
+
+// InstancesToReload returns the configuration directories of the instances that see a change of a mirror, given as type:path, only
+// after a reload: those that name it without its stamp. isComplete is false if there may be more, because the agent cannot read
+// the configuration of Postfix.
+func (h *Host) InstancesToReload(ctx context.Context, mirror string) (dirs []string, isComplete bool) {
+	instances, _, err := h.OpenInstances(ctx, All, nil)
+	isComplete = err == nil && len(instances) > 0
+	for _, instance := range instances {
+		if instance.Config.Value("queue_directory") == "" {
+			isComplete = false // postconf(1) refuses this main.cf, but the instance may be running.
+		}
+		if instance.NeedsReloadFor(mirror) {
+			dirs = append(dirs, instance.Config.Dir())
+		}
+		instance.Close()
+	}
+	return dirs, isComplete
+}
+
+// NeedsReloadFor reports whether main.cf or an option in master.cf names a mirror, given as type:path, without its stamp.
+func (s Setup) NeedsReloadFor(mirror string) bool {
+	all := []map[string]string{s.Config.Parameters()}
+	for _, service := range s.Config.Services() {
+		all = append(all, service.Overrides())
+	}
+	for _, parameters := range all {
+		for name, value := range parameters {
+			// proxy_read_maps and proxy_write_maps only approve tables.
+			if !strings.HasPrefix(name, "proxy_") && stamp.IsMissing(value, mirror) {
+				return true
+			}
+		}
+	}
+	return false
+}
