@@ -33,44 +33,26 @@ SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
 BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 # With the settings of the build, the other tools find most packages compiled already.
 AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) $(SHARED_FLAGS)"
-# The race detector leaves out the arithmetic of TLS handshakes, which shares no memory and would take much of the time.
-# Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
-# The large packages that these tests hardly run are not optimized, which halves the time to compile them.
-ARITHMETIC   = crypto/ecdh crypto/internal/fips140/edwards25519/... crypto/internal/fips140/mlkem
-HARDLY_RUN   = github.com/jackc/... github.com/go-ldap/... github.com/go-sql-driver/... github.com/prometheus/... google.golang.org/... \
-               github.com/spf13/... github.com/miekg/... github.com/chromedp/... golang.org/x/text/... go/... \
-               postraft/cmd/... postraft/dict/source postraft/ops/adopt postraft/ops/route/...
-# Inlining takes a quarter of the compiler's time, and gains little beside the calls of the race detector.
-RACE_FLAGS   = -d=checkptr=0 -dwarf=false -l
 # The race detector needs cgo. The tags keep Go's own lookup of hosts and users, which the programs are built with.
-RACE         = -race -tags netgo,osusergo '-gcflags=all=$(RACE_FLAGS)' $(ARITHMETIC:%='-gcflags=%=$(RACE_FLAGS) -l=0 -race=false') \
-               $(HARDLY_RUN:%='-gcflags=%=$(RACE_FLAGS) -N')
-# "make test" uses the race detector for the packages that share memory between goroutines. It would triple the time of the others, which
-# compute, compare with other programs, or drive them, and it would compile their large dependencies twice. "make race" has all.
-WITH_RACE    = cluster cluster/gossip cluster/peer cluster/store cluster/trust proxy proxy/master dict/budget dict/testkit dict/throttle \
-               cluster/internal/disk cluster/internal/wait cluster/internal/writequeue \
-               ops/client ops/filewatch ops/keyring ops/internal/autosave ops/internal/mirror ops/internal/board \
-               ops/internal/server/gate ops/internal/service
-# "make test" has no time for these tests, which start further servers for variants of what others show. "make long" and "make race" run them.
-VARIANTS     = Adopt_(Site|Leave|ServerBlanks)|Source_(Blanks|TLS|MySQLParameters|PgSQLParameters)|Route_Layouts|Limits_Sources|Run_Scenarios
-# These packages only drive the programs, so optimizing them would cost more time than it saves.
-DRIVERS      = postraft/cmd/e2e/... postraft/cmd/bench postraft/cmd/chaos github.com/chromedp/... github.com/go-json-experiment/... \
-               github.com/gobwas/... github.com/hanwen/...
-# The slowest packages start first. Otherwise one of them would still run when all others have ended.
-SLOWEST      = cmd/e2e/postfix cmd/e2e/agent cmd/e2e/routing cmd/e2e/sources ops/internal/server cmd/chaos cmd/e2e/tables
+# Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
+RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=false'
+# This is "go test" with a summary of the tests that were left out.
+TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)'
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
-TESTFLAGS    = $(COMPILER) -vet=off -shuffle=on -parallel 4 -timeout 20m
+TESTFLAGS    = $(COMPILER) -vet=off -count=1 -shuffle=on -p 3 -parallel 4 -timeout 20m
+PKGS        ?= ./...
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
 
-.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test race long vet lint staticcheck with-race without-race \
-  installation vm site postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
+.DEFAULT_GOAL := build
+.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user race long vet lint \
+  staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
-	@echo 'build    build bin/postraft and bin/postraft_proxymap'
+	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
 	@echo 'docs     regenerate the reference of commands and settings in ops/docs, and the man pages'
 	@echo 'deb, rpm build that package for the architecture of this machine, in bin/packages'
 	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
@@ -78,10 +60,15 @@ help:
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers'
-	@echo 'test     run all tests, with the race detector and a real Postfix (under ten minutes)'
+	@echo 'test     run all but the long tests, with a real Postfix (under ten minutes); PKGS=./fsm/... selects packages'
+	@echo 'test-long  run the long tests'
+	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
+	@echo 'test-user  as root, run make test as the user nobody'
+	@echo 'site-test  send mail through a site under random faults for DURATION (default 1h); SEED repeats a run'
+	@echo 'exports  update the list of exported Go names that the next release will promise'
 	@echo 'lint     run gofmt, go vet and staticcheck, and check that the programs compile for other systems'
-	@echo 'race     run all tests with the race detector, including those that make test runs without it'
-	@echo 'long     run the tests at full size, one package at a time, and check the promised response times'
+	@echo 'race     run all tests with the race detector'
+	@echo 'long     run all tests at full size, one package at a time'
 	@echo 'postfix-versions  run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
@@ -115,7 +102,7 @@ packages: build
 	@$(PACKAGES) deb/amd64 rpm/amd64 deb/arm64 rpm/arm64 freebsd/amd64
 
 # What "make test" has no time for: lintian, rpm, a second build that must be equal, and the test of the installation with these packages.
-packages-check: packages
+packages-check: postfix packages
 	@sh .ci/packages-check
 
 image: bin/NOTICES
@@ -134,17 +121,25 @@ cross:
 run: build
 	@exec bin/postraft dev --demo
 
-# The compiler works while Debian's packages are installed, and while the first tests wait.
+# The compiler works while Debian's packages are installed.
 test:
 	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
-	@$(MAKE) --no-print-directory --keep-going -j 2 -o build without-race with-race installation
+	@$(AS_BUILT) $(TEST) -- $(TESTFLAGS) $(PKGS)
 
-with-race: build
-	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) $(WITH_RACE:%=./%)
+# Linking the tests of the packages that have no long ones would take minutes.
+test-long: postfix
+	@$(AS_BUILT) $(TEST) -long -- $(TESTFLAGS) \
+	  $$(grep -ls 'testkit\.Long(' $$($(GO) list -f '{{.Dir}}/*_test.go' $(PKGS)) | sed 's,/[^/]*$$,,' | uniq)
 
-without-race: build
-	@$(AS_BUILT) sh .ci/test '$(GO)' $(DRIVERS:%='-gcflags=%=-dwarf=false -N -l') $(TESTFLAGS) -skip '^Test($(VARIANTS))$$' \
-	  $(SLOWEST:%=postraft/%) $(filter-out $(WITH_RACE:%=postraft/%) $(SLOWEST:%=postraft/%),$(shell $(GO) list ./...))
+# The end-to-end tests start hundreds of programs, and would take several times as long. "make race" includes them.
+test-race: postfix
+	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) $$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
+
+test-user: postfix
+	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)'
+
+site-test: postfix
+	@LONG=1 SITE_DURATION=$(DURATION) SITE_SEED=$(SEED) $(AS_BUILT) $(GO) test -v -count=1 -timeout 0 ./cmd/e2e/site
 
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
@@ -152,7 +147,7 @@ quick:
 	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
-	@LONG=1 FULL=1 $(AS_BUILT) sh .ci/test '$(GO)' -count=1 -shuffle=on -p 1 -timeout 0 ./...
+	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0 $(PKGS)
 
 vet:
 	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
@@ -166,12 +161,7 @@ staticcheck:
 lint: vet cross staticcheck
 
 race: postfix build
-	@CGO_ENABLED=1 sh .ci/test '$(GO)' $(RACE) $(TESTFLAGS) ./...
-
-# Stages all packages. Then installs, upgrades and removes the .deb beside a genuine Postfix, in a copy of this system.
-installation: build
-	@MAKEFLAGS= sh .ci/staged '$(BIN)'
-	@MAKEFLAGS= sh .ci/installation
+	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) -timeout 1h $(PKGS)
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
 VM_FROM   ?= a9e0fdb

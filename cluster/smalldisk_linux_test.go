@@ -22,7 +22,7 @@ func smallDisk(t *testing.T, size int) string {
 	t.Helper()
 	fs, err := unix.Fsopen("tmpfs", unix.FSOPEN_CLOEXEC)
 	if err != nil {
-		t.Skipf("LEFT OUT: this user may not make file systems: %v", err)
+		t.Skipf("this user may not make file systems: %v", err)
 	}
 	defer unix.Close(fs)
 	if err := errors.Join(unix.FsconfigSetString(fs, "size", fmt.Sprint(size)), unix.FsconfigCreate(fs)); err != nil {

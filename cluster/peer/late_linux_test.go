@@ -31,7 +31,11 @@ func TestPort_LateRequest(t *testing.T) {
 
 	socket := acceptedSocket(t, server.Address())
 	acceptNothing := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-	if err := unix.SetsockoptSockFprog(socket, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &acceptNothing); err != nil {
+	err := unix.SetsockoptSockFprog(socket, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &acceptNothing)
+	if errors.Is(err, unix.EPERM) {
+		t.Skip("needs root: this kernel lets no other user filter the packets of a TCP socket")
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	// With a deadline, a slow machine might not send the request at all.

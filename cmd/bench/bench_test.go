@@ -12,6 +12,7 @@ import (
 
 // TestRun_Scenarios ensures that scenarios measure something, also without a program to compare with.
 func TestRun_Scenarios(t *testing.T) {
+	testkit.Long(t)
 	bin := t.TempDir()
 	build := exec.Command("go", "build", "-trimpath", "-o", bin, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that most is compiled already
@@ -25,9 +26,6 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
-		if isSlow := test.only == "propagation" || test.only == "site"; isSlow && testkit.Size(true, false) {
-			continue
-		}
 		t.Setenv("PATH", test.path)
 		var out strings.Builder
 		err := run(t.Context(), []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50"}, &out)

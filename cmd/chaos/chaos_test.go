@@ -63,8 +63,7 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	set := readSettings(t)
 	m, left := findMeans()
 	for _, what := range left {
-		t.Log("left out: " + what)
-		fmt.Fprintln(os.Stderr, "chaos: LEFT OUT: "+what)
+		t.Run("some faults", func(t *testing.T) { t.Skip(what) })
 	}
 	faults := choose(t, set, m)
 	logs, err := os.MkdirTemp("", "postraft-chaos-")

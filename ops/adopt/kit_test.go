@@ -121,7 +121,7 @@ type genuine struct {
 func newGenuine(t *testing.T, lines ...string) *genuine {
 	t.Helper()
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
-		t.Skip("NOT RUN: there is no Postfix")
+		t.Skip("needs Postfix")
 	}
 	dir := t.TempDir()
 	g := &genuine{t, dir, proxy.Commands(dir)}

@@ -24,7 +24,7 @@ import (
 func ownHosts(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("ip"); err != nil {
-		t.Skipf("LEFT OUT: there is no ip(8), of Debian's package iproute2: %v", err)
+		t.Skipf("there is no ip(8), of Debian's package iproute2: %v", err)
 	}
 	clitest.OwnRun(t) // "ip netns" keeps the names of hosts there
 	shell(t, "ip netns add switch; ip -n switch link add bridge up type bridge")

@@ -139,7 +139,7 @@ func TestDemo_Route(t *testing.T) {
 	t.Parallel()
 	postconf := proxy.PostfixCommand("postconf")
 	if _, err := os.Stat(postconf); err != nil {
-		t.Skipf("LEFT OUT: Postfix is not installed: %v", err)
+		t.Skipf("Postfix is not installed: %v", err)
 	}
 	with := startNewDemo(t, clitest.ShortDir(t))
 

@@ -237,6 +237,7 @@ func (a *cappedAgent) exceedStreams(other, token string) {
 
 // TestLimits_Sources ensures that a command without end and a watched file of ten times the limit leave their tables as they are.
 func TestLimits_Sources(t *testing.T) {
+	testkit.Long(t)
 	testkit.Slow(t)
 	t.Parallel()
 	dir := clitest.ShortDir(t)

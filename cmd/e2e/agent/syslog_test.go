@@ -99,7 +99,7 @@ func ownDev(t *testing.T) (dir, dev string) {
 	probe := exec.Command("true")
 	probe.SysProcAttr = ownMounts()
 	if err := probe.Run(); err != nil {
-		t.Skipf("LEFT OUT: this user cannot have mounts of its own: %v", err)
+		t.Skipf("this user cannot have mounts of its own: %v", err)
 	}
 	dir = clitest.ShortDir(t)
 	dev = filepath.Join(dir, "dev")

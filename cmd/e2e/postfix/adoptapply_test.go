@@ -310,7 +310,7 @@ func testApplyTypeIsGone(t *testing.T) {
 	needPostfix(t)
 	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
 	if installed().built != "" || !strings.Contains(string(plugins), "\nlmdb") {
-		t.Skip("NOT RUN: lmdb is not a plugin of this Postfix")
+		t.Skip("lmdb is not a plugin of this Postfix")
 	}
 	r := newRelay(t, map[string]string{
 		"relay_recipient_maps": "lmdb:$config_directory/recipients",

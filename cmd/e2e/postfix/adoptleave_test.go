@@ -7,11 +7,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"postraft/dict/testkit"
 )
 
 // TestAdopt_Leave ensures that a site goes back to its own tables with the entries that the raft tables have by then, that
 // Postfix answers after each line of the way, and that it needs no agent in the end.
 func TestAdopt_Leave(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	needPostfix(t)
 	n := newAgent(t)

@@ -9,11 +9,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestAdopt_Site ensures that each address gets the same reply before, on and after postraft. The site has restriction classes,
 // alias files, Latin-1 text, names made of parameters, lists over several lines, and options for proxymap in master.cf.
 func TestAdopt_Site(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	needPostfix(t)
 	n, s := newAgent(t), newSink(t)

@@ -53,7 +53,7 @@ func newBrowser(t *testing.T, url string) *browser {
 	}
 	axe, _ := os.ReadFile(axeFile)
 	if err != nil || axe == nil {
-		t.Skip("NOT RUN: no chromium or no axe-core here")
+		t.Skip("no chromium or no axe-core here")
 	}
 	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(path), chromedp.Headless, chromedp.IgnoreCertErrors,
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.Flag("disable-features", "RenderDocument")}

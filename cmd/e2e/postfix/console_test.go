@@ -46,6 +46,7 @@ func (d desk) tasks() []task {
 // each task on one screen, the long run on all.
 func TestConsole(t *testing.T) {
 	t.Parallel()
+	needPostfix(t)
 	api := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	monitor := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	n := newAgent(t, "--api", api, "--http", monitor)

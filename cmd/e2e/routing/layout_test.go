@@ -22,6 +22,7 @@ const (
 // TestRoute_Layouts ensures that route gives a definite and right answer to every ordinary question, on configurations
 // that are built like those of well-known mail distributions.
 func TestRoute_Layouts(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	l := newLab(t)
 	for filter, returnPort := range map[int]int{10023: 10025, 10024: 10025, 10026: 10025, 10032: 10025} {

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 
@@ -17,7 +18,7 @@ import (
 func newSite(t *testing.T) string {
 	t.Helper()
 	if _, err := os.Stat(proxy.PostfixCommand("postmap")); err != nil {
-		t.Skip("NOT RUN: there is no Postfix")
+		t.Skip("needs Postfix")
 	}
 	dir := clitest.ShortDir(t)
 	for name, text := range map[string]string{
@@ -275,6 +276,7 @@ func TestAdopt_Server(t *testing.T) {
 // the server fills them. So a dump_query is noticed that keeps these blanks, and its table stays out of the lines. A value
 // may have line breaks.
 func TestAdopt_ServerBlanks(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
 	pg := startPostgreSQL(t)

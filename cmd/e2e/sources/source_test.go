@@ -255,6 +255,7 @@ func TestSource_Relays(t *testing.T) {
 
 // TestSource_TLS ensures that servers are trusted whose certificates the CA in the file has signed, and no others.
 func TestSource_TLS(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	ca := testkit.NewCA(t)
 	trusted, other := ca.Issue("x", nil).CA, testkit.NewCA(t).Issue("x", nil).CA

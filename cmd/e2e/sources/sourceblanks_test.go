@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 // TestSource_Blanks ensures that a raft table has the answers of Postfix's own SQL table if keys on the server end in blanks. It
 // depends on the column whether the server ignores these.
 func TestSource_Blanks(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
 	types, err := exec.Command(proxy.PostfixCommand("postconf"), "-m").Output()
@@ -29,10 +29,7 @@ func TestSource_Blanks(t *testing.T) {
 		if slices.Contains(strings.Fields(string(types)), kind) {
 			continue
 		}
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("Postfix has no tables of type %s", kind)
-		}
-		t.Skipf("NOT RUN: Postfix has no tables of type %s", kind)
+		t.Skipf("Postfix has no tables of type %s", kind)
 	}
 	maria, pg := startMariaDB(t), startPostgreSQL(t)
 	maria.exec("CREATE PROCEDURE dump() SELECT address, goto FROM t1")

@@ -114,6 +114,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 
 // TestSource_MySQLParameters ensures that each parameter of mysql_table(5) has its effect, or that the source names it.
 func TestSource_MySQLParameters(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	f := sqlFile{startMariaDB(t), newSite(t), "mysql", "mail"}
 	f.exec(aliasTable, aliasRows, "CREATE PROCEDURE two() BEGIN SELECT 'a', 'b'; SELECT 'c', 'd'; END",
@@ -214,6 +215,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 
 // TestSource_PgSQLParameters ensures that each parameter of pgsql_table(5) has its effect, or that the source names it.
 func TestSource_PgSQLParameters(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	f := sqlFile{startPostgreSQL(t), newSite(t), "pgsql", "postgres"}
 	f.exec(aliasTable, aliasRows, "CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0",

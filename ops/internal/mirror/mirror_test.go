@@ -141,7 +141,7 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 func TestMirror_Redirected(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
-		t.Skip("NOT RUN: there is no Postfix")
+		t.Skip("needs Postfix")
 	}
 	node := NodeSource{oddTable(t)}
 	for typ, settings := range map[string]string{

@@ -22,7 +22,7 @@ func TestMirror_SkipsLongKeys(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
-		t.Skip("NOT RUN: there is no Postfix")
+		t.Skip("needs Postfix")
 	}
 	dir, past := t.TempDir(), time.Now().Add(-time.Hour) // Postfix waits while main.cf is new
 	err := errors.Join(

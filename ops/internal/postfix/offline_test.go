@@ -110,7 +110,7 @@ func loadBuiltin(dir string) (*conf.Config, []string, error) {
 func requireRelease(t *testing.T) release {
 	t.Helper()
 	if !hasPostconf() {
-		t.Skip("NOT RUN: test without Postfix")
+		t.Skip("needs Postfix")
 	}
 	installed, err := installedRelease(t.Context())
 	if err != nil {

@@ -12,7 +12,7 @@ func OwnRun(t *testing.T) {
 	t.Helper()
 	runtime.LockOSThread() // never unlocked: the thread ends with the test, and what is mounted here with the thread
 	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
-		t.Skipf("LEFT OUT: this user may not make namespaces: %v", err)
+		t.Skipf("this user may not make namespaces: %v", err)
 	}
 	if err := unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		t.Fatal(err)

@@ -1,0 +1,218 @@
+package packaging
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/dict/testkit"
+)
+
+// The tests in this file take the shell commands from the README and the installation page, and run them as they are printed.
+
+// A section is the text below one heading of a page.
+type section struct{ page, heading string }
+
+const (
+	readme       = "README.md"
+	installation = "ops/docs/installation.md"
+)
+
+// readCommands returns the commands in the code blocks of both pages, without their comments.
+func readCommands(t *testing.T) map[section][]string {
+	commands := map[section][]string{}
+	for _, page := range []string{readme, installation} {
+		current := section{page: page}
+		isInBlock := false
+		prompt := "" // begins the commands of a block that also shows their output
+		for line := range strings.Lines(string(clitest.ReadFile(t, filepath.Join(moduleRoot, page)))) {
+			line = strings.TrimSpace(line)
+			switch {
+			case strings.HasPrefix(line, "```"):
+				isInBlock = !isInBlock
+				prompt = ""
+				if line == "```console" {
+					prompt = "$ "
+				}
+			case !isInBlock && strings.HasPrefix(line, "#"):
+				current.heading = strings.TrimLeft(line, "# ")
+			case isInBlock && line != "" && strings.HasPrefix(line, prompt):
+				command, _, _ := strings.Cut(strings.TrimPrefix(line, prompt), " # ")
+				commands[current] = append(commands[current], strings.TrimSpace(command))
+			}
+		}
+	}
+	return commands
+}
+
+// A place says where a command is tested.
+type place string
+
+const (
+	linter      place = "TestReadme_FirstMinutes, as the linter"
+	demo        place = "TestReadme_FirstMinutes, as the demo"
+	packaging   place = "make test-long: TestReadme_Deploy, in the source tree"
+	relay       place = "make test-long: TestReadme_Deploy, on a relay"
+	threeRelays place = "make site"
+	thisRun     place = "make test"
+	freeBSD     place = "nowhere, as the page says"
+	untested    place = ""
+)
+
+// relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
+var relaySections = map[section]string{
+	{page: readme, heading: "Try it"}:                      "readme_deploy",
+	{page: readme, heading: "How it works"}:                "readme_use",
+	{page: installation, heading: "Install the package"}:   "install_package",
+	{page: installation, heading: "Installation"}:          "set_up",
+	{page: installation, heading: "Check the result"}:      "check_result",
+	{page: installation, heading: "Other ways to install"}: "without_systemd",
+}
+
+func placeOf(where section, command string) place {
+	program, _, _ := strings.Cut(command, " ")
+	switch {
+	case strings.Contains(command, "check --offline"):
+		return linter
+	case command == "make run":
+		return demo
+	case command == "make deb":
+		return packaging
+	case command == "make test":
+		return thisRun
+	case strings.HasPrefix(command, "postraft invite | ssh ") && strings.HasSuffix(command, " postraft init --join -"):
+		return threeRelays
+	case program == "pw" || program == "sysrc":
+		return freeBSD
+	case relaySections[where] != "" && slices.Contains([]string{"postraft", "apt", "install", "ssh"}, program):
+		return relay
+	default:
+		return untested
+	}
+}
+
+// commandFor returns the one command that is tested in a place.
+func commandFor(t *testing.T, wanted place) string {
+	t.Helper()
+	var found []string
+	for where, commands := range readCommands(t) {
+		for _, command := range commands {
+			if placeOf(where, command) == wanted {
+				found = append(found, command)
+			}
+		}
+	}
+	if len(found) != 1 {
+		t.Fatalf("the commands for %s are %q, want one", wanted, found)
+	}
+	return found[0]
+}
+
+// TestReadme_AllCommandsTested ensures that nobody adds a command that no test runs. With -v it says where each one runs.
+func TestReadme_AllCommandsTested(t *testing.T) {
+	for where, commands := range readCommands(t) {
+		for _, command := range commands {
+			if place := placeOf(where, command); place == untested {
+				t.Errorf("%s, %q: no test runs %q; see placeOf", where.page, where.heading, command)
+			} else {
+				t.Logf("%-66s %s", command, place)
+			}
+		}
+	}
+}
+
+// TestReadme_FirstMinutes ensures that in a fresh checkout the linter tells a sound configuration from a broken one, and that the
+// demo serves its console.
+func TestReadme_FirstMinutes(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	lint := commandFor(t, linter)
+	c.run(lint, "MAIL_CONFIG="+postfixConfig(t, "reject_unauth_destination"))
+	output, err := c.shell(lint, "MAIL_CONFIG="+postfixConfig(t, "reject_unauth_destinaton")).CombinedOutput()
+	if err == nil || !strings.Contains(string(output), "reject_unauth_destinaton") {
+		t.Errorf("%s misses a typo: %v\n%s", lint, err, output)
+	}
+
+	var printed clitest.Output
+	cmd := c.shell(commandFor(t, demo))
+	cmd.Stdout = &printed
+	cmd.Stderr = &printed
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) // Ctrl-C reaches the whole process group.
+	testkit.Within(t, testkit.LongPatience, "the demo has started", func() error {
+		if !strings.Contains(printed.String(), "Ctrl-C") {
+			return errors.New(printed.String())
+		}
+		return nil
+	})
+	link := regexp.MustCompile(`http://127\.0\.0\.1:\d+/demo/\w+`).FindString(printed.String())
+	clitest.Has(t, browse(t, link), "virtual_alias")
+}
+
+// postfixConfig returns a configuration directory with one restriction.
+func postfixConfig(t *testing.T, restriction string) string {
+	dir := t.TempDir()
+	mainCF := "compatibility_level = 3.6\nmyhostname = mx.example.com\nalias_maps =\nalias_database =\n" +
+		"smtpd_recipient_restrictions = " + restriction + "\n"
+	clitest.WriteFile(t, filepath.Join(dir, "main.cf"), []byte(mainCF))
+	return dir
+}
+
+// browse returns the page that a browser with cookies gets.
+func browse(t *testing.T, url string) string {
+	jar, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	browser := http.Client{Jar: jar, Timeout: testkit.Patience}
+	response, err := browser.Get(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(page)
+}
+
+// TestReadme_Deploy ensures that the package from "make deb" serves a real Postfix after the commands of either page.
+func TestReadme_Deploy(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	c := newCheckout(t)
+	c.run(commandFor(t, packaging))
+
+	// Each section becomes a shell variable with one command on each line.
+	var script bytes.Buffer
+	for where, commands := range readCommands(t) {
+		commands = slices.DeleteFunc(commands, func(command string) bool { return placeOf(where, command) != relay })
+		if len(commands) > 0 {
+			fmt.Fprintf(&script, "%s=$(cat <<'END'\n%s\nEND\n)\n", relaySections[where], strings.Join(commands, "\n"))
+		}
+	}
+	script.Write(clitest.ReadFile(t, "testdata/deploy"))
+	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
+	for _, way := range []string{"readme", "installation", "without-systemd"} {
+		c.install("bin/packages/*.deb bin/packages/*.deb", "STEPS=steps", "WAY="+way)
+	}
+}
