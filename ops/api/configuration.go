@@ -5,4 +5,8 @@ type AgentConfiguration struct {
 	File    string   `json:"file"` // absolute path of postraft.cf, which need not exist
 	DataDir string   `json:"data_dir"`
 	Fixed   []string `json:"fixed"` // settings that the command line or the environment overrides
+
+	// UsedBy names the Postfix instances that depend on the agent: by their configuration directories, or else by the services
+	// through which they have made lookups.
+	UsedBy []string `json:"used_by,omitempty"`
 }

@@ -15,9 +15,6 @@ import (
 
 // The JSON results of the commands that change the membership or the leader.
 type (
-	leaveResult struct {
-		Left string `json:"left"`
-	}
 	removeResult struct {
 		Removed string `json:"removed"`
 	}
@@ -118,33 +115,6 @@ func (a *app) runJoin(ctx context.Context, addresses []string) error {
 	}
 	return a.printResult(status, "%s belongs to the cluster of %s, led by %s",
 		status.Name, strings.Join(status.Voters, ", "), status.Leader)
-}
-
-func newLeaveCommand(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:   "leave",
-		Short: "Permanently remove this node from the cluster",
-		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
-and only starts again with --reset. Postfix defers mail that needs a raft table from then on, so first stop Postfix, or switch
-it to local tables with "postraft adopt --leave --apply".
-
-To take a node down temporarily, just stop its agent: it remains a member.`,
-		Example: "  postraft leave",
-		Args:    exactArgs(0),
-		RunE:    a.runE(a.runLeave),
-	}
-}
-
-func (a *app) runLeave(ctx context.Context, _ []string) error {
-	agent := a.client()
-	status, err := agent.Status(ctx)
-	if err != nil {
-		return err
-	}
-	if err := agent.Leave(ctx); err != nil {
-		return err
-	}
-	return a.printResult(leaveResult{Left: status.Name}, "%s has left the cluster; its agent stops", status.Name)
 }
 
 func newRemoveCommand(a *app) *cobra.Command {

@@ -110,6 +110,8 @@ type Service struct {
 	started  time.Time
 
 	board         *board.Board
+	postfix       *postfix.Host
+	mirrors       func() map[string]string
 	site          *site.Site
 	reviewer      *review.Reviewer
 	checkSettings func() []error
@@ -153,6 +155,8 @@ func New(config Config) *Service {
 		siteConfig.Mirrors = func() map[string]string { return nil }
 	}
 	s.board = siteConfig.Board
+	s.postfix = siteConfig.Postfix
+	s.mirrors = siteConfig.Mirrors
 	s.site = site.New(siteConfig)
 	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
 	return s

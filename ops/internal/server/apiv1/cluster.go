@@ -75,7 +75,12 @@ func forgetSource(r *gate.Request) error {
 
 // getConfiguration says where the agent's settings are.
 func getConfiguration(r *gate.Request) (api.AgentConfiguration, error) {
-	return r.Session.Configuration()
+	configuration, err := r.Session.Configuration()
+	if err != nil {
+		return api.AgentConfiguration{}, err
+	}
+	configuration.UsedBy, err = r.Session.UsedBy(r.Context())
+	return configuration, err
 }
 
 // reloadAgent makes the agent read its settings again.

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// leaveCommand implements "postraft leave".
+//
+// The command is one word away from "postraft adopt --leave", and stops the agent permanently. So it asks first if Postfix still
+// depends on that agent. A script only gets a warning, because it may be retiring the whole host.
+type leaveCommand struct {
+	*app
+	yes bool
+}
+
+// A leaveResult is the JSON result of "postraft leave".
+type leaveResult struct {
+	Left string `json:"left"`
+}
+
+func newLeaveCommand(a *app) *cobra.Command {
+	c := &leaveCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "leave",
+		Short: "Permanently remove this node from the cluster",
+		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
+and only starts again with --reset. Postfix on this host then gets no more changes and defers mail, so first switch it to local
+tables with "postraft adopt --leave --apply". If a Postfix instance still uses the agent, the command names it, and on a terminal
+asks for confirmation.
+
+To take a node down temporarily, just stop its agent: it remains a member.`,
+		Example: "  postraft leave",
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
+	}
+	addYesFlag(cmd, &c.yes)
+	return cmd
+}
+
+func (c *leaveCommand) run(ctx context.Context, _ []string) error {
+	agent := c.client()
+	status, err := agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.confirmUnused(ctx); err != nil {
+		return err
+	}
+	if err := agent.Leave(ctx); err != nil {
+		return err
+	}
+	return c.printResult(leaveResult{Left: status.Name}, "%s has left the cluster; its agent stops", status.Name)
+}
+
+// confirmUnused returns an error if Postfix depends on the agent, and the person at the terminal does not want to continue.
+func (c *leaveCommand) confirmUnused(ctx context.Context) error {
+	instances, err := c.dependentInstances(ctx)
+	if err != nil {
+		c.warnf("cannot tell whether Postfix still uses this node: %v", err)
+		return nil
+	}
+	if len(instances) == 0 {
+		return nil
+	}
+
+	warning := fmt.Sprintf("Postfix still uses this node (%s); without its agent, it gets no more changes and defers mail; "+
+		"to switch an instance to local tables, run: postraft adopt --leave --apply --config-dir DIR", strings.Join(instances, ", "))
+	if c.isInteractive() && !c.yes {
+		return c.confirm(warning + "\nRemove this node anyway?")
+	}
+	c.warnf("%s", warning)
+	return nil
+}
+
+// dependentInstances names the Postfix instances that use the agent of this host; see api.AgentConfiguration.UsedBy.
+func (a *app) dependentInstances(ctx context.Context) ([]string, error) {
+	configuration, err := a.client().Configuration(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return configuration.UsedBy, nil
+}

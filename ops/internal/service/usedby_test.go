@@ -1,0 +1,36 @@
+package service
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
+)
+
+// TestUsedBy ensures that each instance counts that would suffer without the agent, and that one with local tables does not.
+func TestUsedBy(t *testing.T) {
+	t.Parallel()
+	const mirror = "cidr:/var/lib/postraft-mirrors/clients"
+	stock := strings.Replace(opstest.SiteMasterCF, "postraft_proxymap", "proxymap", 1)
+	want := []string{
+		opstest.PostfixConfig(t, "", opstest.SiteMasterCF),
+		opstest.PostfixConfig(t, "postscreen_access_list = "+mirror+"\n", stock),
+	}
+	migratedBack := opstest.PostfixConfig(t, "# was proxy:raft:virtual\nmulti_instance_directories = "+strings.Join(want, " ")+"\n", stock)
+
+	host := &postfix.Host{}
+	host.Configure(postfix.Settings{ConfigDir: migratedBack})
+	service := New(Config{
+		Node:    opstest.NewNode(t, nil).Node,
+		Sources: noSources{},
+		Postfix: host,
+		Mirrors: func() map[string]string { return map[string]string{mirror: "clients"} },
+	})
+	got, err := service.Session(auth.Operator()).UsedBy(t.Context())
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
