@@ -64,9 +64,11 @@ func (n *Node) Join(ctx context.Context, addresses []string) error {
 	if err := n.members.Join(addresses); err != nil {
 		return err
 	}
-	if other := n.peers.otherCluster(ctx, false); other != "" {
-		return fmt.Errorf("%w: this node already belongs to a cluster, and %s to another; to discard this node's tables and join, "+
-			"start it once with: postraft agent --reset", ErrRefused, other)
+	for id, other := range answered(n.peers.askMembers(ctx, n.peers.excludes)) {
+		if other.Excludes {
+			return fmt.Errorf("%w: this node already belongs to a cluster, and %s to another: %s",
+				ErrRefused, nameOf(id), compareClusters(n.inventory(), other.Inventory))
+		}
 	}
 	return nil
 }

@@ -168,7 +168,7 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]string) 
 func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]string) {
 	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.Alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
-	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherCluster(ctx, true) })
+	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherLedCluster(ctx) })
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		a, m := answers[id], v.Alive[id]
 		if a.err != nil {

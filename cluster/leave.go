@@ -200,7 +200,8 @@ func (l *leader) checkQuorum(departing string, remaining []string, answers map[s
 	}
 	switch {
 	case len(remaining) == 0:
-		return fmt.Errorf("%w: this is the only voter; to dissolve the cluster, stop the agent and delete its data directory", ErrRefused)
+		return fmt.Errorf("%w: this is the only voter; it may have the last copy of the tables, so to dissolve the cluster, "+
+			"run \"postraft snapshot save FILE\" and stop the agent", ErrRefused)
 	case consensus.IsMajority(remaining, answered):
 		return nil
 	case consensus.IsMajority(remaining, running):

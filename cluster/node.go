@@ -149,7 +149,7 @@ func (n *Node) connectParts() {
 	n.queue = writequeue.New()
 	n.leaderIndex = &leaderIndex{peers: n.peers, asking: wait.NewLock()}
 	n.lookups = newLookupGuard(n.raft)
-	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups}
+	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, ownInventory: n.inventory}
 	n.bootstrap = &bootstrapper{
 		nodeBase: n.nodeBase,
 		raft:     n.raft,

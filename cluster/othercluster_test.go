@@ -64,6 +64,14 @@ func TestRecovery_LostServersReturn(t *testing.T) {
 		for _, n := range old {
 			c.Eventually("the old servers warn", warnsOf(n, "n1"))
 		}
+		for node, advice := range map[*clustertest.Node]string{
+			recovered: "this cluster has 1 table with 20 entries, and that one has 1 table with 0 entries; keep this node's data",
+			old[0]:    "to join it, stop all agents of this cluster",
+		} {
+			if warnings := strings.Join(node.Status().Warnings, "\n"); !strings.Contains(warnings, advice) {
+				t.Errorf("the warnings %q lack %q", warnings, advice)
+			}
+		}
 		old[0].Put("t", "old", "v") // they have two of three votes
 		if members, err := recovered.Members(t.Context()); err != nil || len(members) != 1 {
 			t.Errorf("members of the recovered node: %+v, %v", members, err)

@@ -177,11 +177,10 @@ func answered(results map[string]answer[peerStatus]) map[string]peerStatus {
 // the newer configuration finds the other one in it, unless that was removed.
 func (p *peers) excludes(id string) bool { return p.raft.isServer(p.id) && !p.raft.isServer(id) }
 
-// otherCluster returns the name of a member that belongs to another cluster, or "" if there is none. If led is set, that
-// cluster must have a leader.
-func (p *peers) otherCluster(ctx context.Context, led bool) string {
+// otherLedCluster returns the name of a member that belongs to another cluster with a leader, or "" if there is none.
+func (p *peers) otherLedCluster(ctx context.Context) string {
 	for id, s := range answered(p.askMembers(ctx, p.excludes)) {
-		if s.Excludes && (s.Led || !led) {
+		if s.Excludes && s.Led {
 			return nameOf(id)
 		}
 	}

@@ -155,6 +155,9 @@ type peerStatus struct {
 	Progress    freshness.Progress `json:"progress,omitzero"`
 	Now         time.Time          `json:"now,omitzero"`    // the node's wall clock
 	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
+
+	// Inventory is sent only with Excludes, and not by older versions.
+	Inventory *Inventory `json:"inventory,omitempty"`
 }
 
 // storedIndex returns the index up to which the node is known to have entries on disk.
@@ -189,6 +192,9 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Received:     n.raft.transport.received.Load(),
 		LeaderFault:  n.survey.faultWith(from),
 		Progress:     n.lookups.progress(),
+	}
+	if s.Excludes {
+		s.Inventory = new(n.inventory())
 	}
 	if s.Uptime > 2*gossipSettles { // the leader ignores the list of a younger node
 		s.Unheard = n.members.Unheard(n.raft.serverIDs(), gossipSettles)

@@ -39,6 +39,9 @@ type survey struct {
 	refusal      atomic.Pointer[Refusal]     // nil if no member has refused this node in the latest round
 	silentLeader lasting                     // id of the leader while that does not answer
 	foreign      lasting                     // ids of the members that belong to another cluster
+
+	ownInventory     func() Inventory
+	foreignInventory atomic.Pointer[Inventory] // the largest among those members; nil if one of them does not tell
 }
 
 // A leaderFault says why this node gets no answers from a leader.
@@ -235,11 +238,14 @@ func (s *survey) isSilent(leader string) bool {
 
 func (s *survey) noteForeignMembers(answers map[string]peerStatus) {
 	var foreign []string
+	var inventories []*Inventory
 	for id, a := range answers {
 		if a.Excludes && s.peers.excludes(id) {
 			foreign = append(foreign, id)
+			inventories = append(inventories, a.Inventory)
 		}
 	}
+	s.foreignInventory.Store(largestInventory(inventories))
 	s.foreign.set(foreign)
 }
 
@@ -277,9 +283,8 @@ func (s *survey) warnings() []string {
 	if names == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("another cluster with the same secret is running on %s and has its own tables: "+
-		"decide which cluster to keep, stop all agents of the other one, and start each once with: "+
-		"postraft agent --reset", strings.Join(names, ", "))}
+	return []string{fmt.Sprintf("another cluster with the same secret is running on %s and shares no data with this one: %s",
+		strings.Join(names, ", "), compareClusters(s.ownInventory(), s.foreignInventory.Load()))}
 }
 
 // logWarnings logs what is wrong in every round. The logger drops repeated warnings.

@@ -122,7 +122,7 @@ func advice(err error) string {
 	if IsFull(err) {
 		return "free some space on the file system; no restart is needed"
 	}
-	return "check the disk; if it is broken, start this node with an empty data directory on another disk"
+	return "check the disk; if it is broken, run \"postraft snapshot save\" to another disk while the agent still runs, and replace the node"
 }
 
 // Raft ends the process if a store returns an error. So the stores in this file wait instead: while the disk fails, and, if data

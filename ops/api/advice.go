@@ -122,10 +122,10 @@ func warningAdvice(w Warning) string {
 	case WarnNoCluster:
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
-		return "if quorum is lost permanently, see RECOVERING FROM QUORUM LOSS in postraft-operations(7)"
+		return quorumLossAdvice(w)
 	case WarnRefused:
 		return "compare the secrets on both sides with: postraft keyring list; correct the file that is wrong, and run there: " +
-			"systemctl reload postraft"
+			"systemctl reload postraft; but if the other side was reinstalled, keep this node's secret and data: " + quorumLossAdvice(w)
 	case WarnQuorumAtRisk:
 		return fmt.Sprintf("restart %s, or remove each one that is permanently down: postraft remove NAME",
 			strings.Join(w.Nodes, ", "))
@@ -139,6 +139,14 @@ func warningAdvice(w Warning) string {
 		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}
 	return ""
+}
+
+func quorumLossAdvice(w Warning) string {
+	if w.isOneOfTwoVoters {
+		return "only if the other voter has lost its data or will never return, continue without it: " +
+			"systemctl stop postraft && postraft recover --yes && systemctl start postraft"
+	}
+	return "if quorum is lost permanently, see RECOVERING FROM QUORUM LOSS in postraft-operations(7)"
 }
 
 func missingTableAdvice(w Warning) string {

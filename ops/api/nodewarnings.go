@@ -43,16 +43,21 @@ func nodeWarnings(status cluster.Status) []Warning {
 
 // membershipWarnings reports a node that has no cluster or no leader.
 func membershipWarnings(status cluster.Status) []Warning {
+	isOneOfTwoVoters := len(status.Voters) == 2 && status.Role == cluster.RoleVoter
 	switch {
 	case status.Refusal != nil && (status.Refusal.LockedOut || status.Leader == ""):
 		// The advice for a missing leader would split the cluster.
-		return []Warning{refusalWarning(*status.Refusal)}
+		warning := refusalWarning(*status.Refusal)
+		warning.isOneOfTwoVoters = isOneOfTwoVoters
+		return []Warning{warning}
 	case status.Rejoins:
 		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and is waiting to reach a member of its cluster")}
 	case len(status.Voters) == 0:
 		return []Warning{newWarning(WarnNoCluster, "this node has not joined a cluster yet")}
 	case status.Leader == "":
-		return []Warning{newWarning(WarnNoLeader, "no leader: writes fail")}
+		warning := newWarning(WarnNoLeader, "no leader: writes fail")
+		warning.isOneOfTwoVoters = isOneOfTwoVoters
+		return []Warning{warning}
 	}
 	return nil
 }

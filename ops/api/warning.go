@@ -58,6 +58,9 @@ type Warning struct {
 	Voters int
 	Table  string
 
+	// For WarnNoLeader and WarnRefused. Each of two voters has every acknowledged write, so either can recover the cluster alone.
+	isOneOfTwoVoters bool
+
 	// For WarnDeferred: the configuration directory of the Postfix instance.
 	ConfigDir string
 

@@ -143,5 +143,6 @@ func (d *Disk) SaveClusterID(ctx context.Context) {
 
 // WithRepairAdvice adds to an error about damaged files how to repair them.
 func WithRepairAdvice(err error) error {
-	return fmt.Errorf("%w; to discard this node's data and fetch it from the cluster again, start it once with: postraft agent --reset", err)
+	return fmt.Errorf("%w; if no other node has the tables, keep a copy of the data directory and restore a snapshot file into a new "+
+		"cluster; otherwise, to fetch them again, start this node once with: postraft agent --reset", err)
 }

@@ -34,7 +34,7 @@ func (v *View) Admit(a Applicant, isRunning func(id string) bool) (Change, error
 	}
 	if a.HasConfiguration {
 		return Change{}, fmt.Errorf("%w: its data directory belongs to another cluster, or to a member that left or was "+
-			"removed; start it once with: postraft agent --reset", peer.ErrRefused)
+			"removed; \"postraft status\" on that node says what it has, and how to continue", peer.ErrRefused)
 	}
 	if len(sameName) == 1 {
 		return Change{Kind: Remove, ID: sameName[0], Reason: "a new node has its name: " + a.ID}, nil

@@ -92,11 +92,7 @@ func (h *host) hasNoFiles() {
 // startFirst returns the first node of a cluster.
 func startFirst(t *testing.T) (*host, *clitest.Child) {
 	t.Helper()
-	h := newHost(t, "mx1")
-	h.mustInit("", "--no-start")
-	agent := h.startAgent()
-	h.mustInit("")
-	return h, agent
+	return startAlone(t, "mx1")
 }
 
 // TestInit_Cluster ensures that an invitation makes a second node, and that repeating either command changes nothing.

@@ -27,11 +27,12 @@ const initPatience = time.Minute
 // initCommand implements "postraft init".
 type initCommand struct {
 	*app
-	flags      *pflag.FlagSet
-	settings   *pflag.FlagSet // the flags of the agent
-	configFile string
-	joinFile   string
-	noStart    bool
+	flags         *pflag.FlagSet
+	settings      *pflag.FlagSet // the flags of the agent
+	configFile    string
+	joinFile      string
+	noStart       bool
+	switchCluster bool
 }
 
 func newInitCommand(a *app) *cobra.Command {
@@ -43,7 +44,10 @@ func newInitCommand(a *app) *cobra.Command {
 progress for --timeout (default: 1m). The node forms a new cluster, or with --join enters the one that "postraft invite" describes.
 
 SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
-set-up. It never replaces a secret, or a configuration that somebody else has written or edited.`,
+set-up. It never replaces a configuration that somebody else has written or edited.
+
+A node that belongs to another cluster, or has left one, joins only with --switch-cluster. The tables of a member are first saved
+beside the configuration. A node with entries never switches to an empty cluster.`,
 		Example: `  postraft init
   postraft init --join invitation.txt --zone berlin --advertise 192.0.2.2`,
 		Args: exactArgs(0),
@@ -53,6 +57,7 @@ set-up. It never replaces a secret, or a configuration that somebody else has wr
 	c.flags.StringVar(&c.configFile, "config", "", "configuration `file` to write (default: "+setup.ServiceConfig+")")
 	c.flags.StringVar(&c.joinFile, "join", "", "read an invitation from this `file`; - is standard input, or a prompt")
 	c.flags.BoolVar(&c.noStart, "no-start", false, "only write the files")
+	c.flags.BoolVar(&c.switchCluster, "switch-cluster", false, "with --join, save this node's tables to a file and give up its present cluster")
 	c.settings.VisitAll(func(flag *pflag.Flag) {
 		if setup.IsSetting(flag) {
 			flag.Hidden = true // The help of agent lists them.
@@ -71,11 +76,11 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if err := plan.Write(); err != nil {
+	if err := plan.Write(ctx); err != nil {
 		return err
 	}
 	if c.noStart {
-		c.warnOfVoters(plan.ExpectedVoters())
+		c.noteVoters(plan.ExpectedVoters())
 		return c.printWritten(plan)
 	}
 
@@ -87,7 +92,7 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	c.warnOfVoters(len(result.Voters))
+	c.noteVoters(len(result.Voters))
 	return c.printStarted(result)
 }
 
@@ -101,10 +106,11 @@ func (c *initCommand) request(ctx context.Context) (setup.Request, error) {
 		return setup.Request{}, err
 	}
 	request := setup.Request{
-		Config:   config,
-		Settings: settings,
-		Version:  c.config.Version,
-		Warn:     func(text string) { c.warnf("%s", text) },
+		Config:        config,
+		Settings:      settings,
+		Version:       c.config.Version,
+		SwitchCluster: c.switchCluster,
+		Warn:          func(text string) { c.warnf("%s", text) },
 	}
 	// An empty --join, as from an unset variable, must not form a new cluster.
 	if !c.flags.Changed("join") {
@@ -158,9 +164,9 @@ func (c *initCommand) promptForInvitation(ctx context.Context, terminal *os.File
 	return line, err
 }
 
-func (c *initCommand) warnOfVoters(voters int) {
+func (c *initCommand) noteVoters(voters int) {
 	if voters == 2 {
-		c.warnf("two voters tolerate no failure: changes need both of them; add a third node")
+		fmt.Fprintln(c.config.Stderr, "postraft: note: with two voters, tables cannot change while either is down; a third node avoids that")
 	}
 }
 

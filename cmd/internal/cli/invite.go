@@ -46,9 +46,17 @@ func (c *inviteCommand) run(ctx context.Context, _ []string) error {
 		}
 		c.runDir = runDir
 	}
+	// A node that has just been recovered or restarted needs a moment to find its leader.
+	isSettled := func(status api.Status) bool { return status.Leader != "" || status.Role == "" }
+	if _, err := c.waitForStatus(ctx, c.client(), isSettled); err != nil {
+		return err
+	}
 	invitation, err := setup.Invite(ctx, c.client())
 	if err != nil {
 		return err
+	}
+	if invitation.NoLeader {
+		c.warnf("this cluster has no leader, so it cannot add a node; to restore its quorum, see: postraft status")
 	}
 	if isTerminal(c.config.Stdout) {
 		c.warnf("this line contains the cluster secret")

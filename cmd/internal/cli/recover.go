@@ -43,9 +43,9 @@ func newRecoverCommand(a *app) *cobra.Command {
 changes anything. Use it only if a majority of the voters will never return.
 
 Run it on exactly one surviving node, the one with the highest last entry, and then start its agent. All log entries are
-kept, including those after the applied index, which may never have been acknowledged. Start every other node with an empty
-data directory and --join, because their data belongs to the previous cluster. If run as root, the command switches to the
-owner of the data directory.`,
+kept, including those after the applied index, which may never have been acknowledged. Once its tables are verified, reset the
+other survivors, because their data belongs to the previous cluster. If run as root, the command switches to the owner of the
+data directory.`,
 		Example: "  postraft recover --data-dir /var/lib/postraft",
 		Args:    exactArgs(0),
 		RunE:    a.runE(c.run),

@@ -37,6 +37,10 @@ type Invitation struct {
 	Version string        `json:"version"` // of the inviting node
 	Level   int           `json:"level"`   // of the commands that it may commit
 	Members []Member      `json:"members"` // the inviting node first
+
+	// These describe the cluster at the time of the invitation. An older version sets neither.
+	Inventory *cluster.Inventory `json:"inventory,omitempty"`
+	NoLeader  bool               `json:"no_leader,omitempty"`
 }
 
 // A Member is a node that was alive when the invitation was made.
@@ -71,6 +75,9 @@ func Invite(ctx context.Context, agent *client.Client) (*Invitation, error) {
 		Version: status.Version,
 		Level:   fsm.Level,
 		Members: []Member{{ID: status.ID, Address: status.Address, Voter: status.Role == cluster.RoleVoter}},
+
+		Inventory: new(cluster.InventoryOf(status.Tables)),
+		NoLeader:  status.Leader == "",
 	}
 	for _, member := range members {
 		if member.ID != status.ID && member.Alive == cluster.Alive {

@@ -53,7 +53,7 @@ func (p *Plan) checkJoin(ctx context.Context) error {
 
 func (p *Plan) checkVersion() error {
 	invitation := p.request.Invitation
-	inviter := trust.NameOf(invitation.Members[0].ID)
+	inviter := invitation.inviter()
 	if invitation.Level > fsm.Level {
 		return api.Errorf(api.Config, "%s runs postraft %s, and version %s on this host cannot apply all of its changes",
 			inviter, invitation.Version, p.request.Version).Advise("install version %s here", invitation.Version)

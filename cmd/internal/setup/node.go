@@ -104,7 +104,7 @@ func (n node) checkNew(ctx context.Context) error {
 	}
 	if _, err := n.dataDir.ReadID(n.Name); err != nil {
 		return api.Errorf(api.Config, "%s is left from an attempt under another name than %s", n.dataDir, n.Name).
-			Advise("stop the agent, remove that directory, and repeat the command")
+			Advise("stop the agent, move that directory away, and repeat the command")
 	}
 	if n.isRunning(ctx) {
 		return nil // The agent of an earlier attempt has the ports.

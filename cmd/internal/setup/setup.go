@@ -2,8 +2,8 @@
 //
 // A set-up has three steps: Prepare checks everything and changes nothing, Plan.Write creates the secret file and the configuration,
 // and Plan.Start starts the service and waits for the cluster. Each step looks at what exists, so an interrupted set-up is resumed by
-// repeating it. A secret file is never replaced. A configuration is replaced only if it is the package's example, or if this package
-// wrote it, nobody has edited it, and the node has not been in a cluster yet.
+// repeating it. A secret file is replaced only when the operator asks for a switch of clusters (switch.go). A configuration is replaced
+// only if it is the package's example, or if this package wrote it, nobody has edited it, and the node has not been in a cluster yet.
 package setup
 
 import (
@@ -32,6 +32,9 @@ type Request struct {
 	Invitation *Invitation // nil for the first node of a cluster
 	Version    string      // of this program
 
+	// SwitchCluster lets a member of another cluster follow the invitation.
+	SwitchCluster bool
+
 	Warn func(text string) // receives what does not stop the set-up
 }
 
@@ -43,6 +46,8 @@ type Plan struct {
 	wanted  Settings      // what the file must be replaced with; nil to keep it
 	secrets trust.Secrets // what the secret file must be created with; nil to keep it
 	changed bool          // a file has been written
+
+	clusterSwitch *clusterSwitch // nil unless the node moves to another cluster
 }
 
 // Prepare checks that the host can become the requested node, and changes nothing.
@@ -58,7 +63,7 @@ func Prepare(ctx context.Context, request Request) (*Plan, error) {
 	if err := p.planConfig(); err != nil {
 		return nil, err
 	}
-	if err := p.planSecrets(); err != nil {
+	if err := p.planSecrets(ctx); err != nil {
 		return nil, err
 	}
 	if p.node.isMember() {
@@ -77,6 +82,9 @@ func Prepare(ctx context.Context, request Request) (*Plan, error) {
 
 // check refuses the settings with which the node would wait forever, or form a cluster of its own.
 func (r Request) check() error {
+	if r.SwitchCluster && r.Invitation == nil {
+		return api.Errorf(api.Usage, "--switch-cluster needs an invitation").Advise("give one with --join")
+	}
 	expect, isSet := r.Settings[bootstrapExpect]
 	if isSet && r.Invitation != nil {
 		return api.Errorf(api.Usage, "a node that joins a cluster must not bootstrap one").Advise("leave out --bootstrap-expect")
@@ -109,6 +117,9 @@ func (p *Plan) planConfig() error {
 		delete(required, bootstrapExpect)
 		delete(required, join)
 	}
+	if p.file.state == edited {
+		delete(required, join) // Start gives the agent the address in the invitation.
+	}
 	differing := strings.Join(current.differences(required), ", ")
 	switch {
 	case differing == "":
@@ -119,7 +130,7 @@ func (p *Plan) planConfig() error {
 			Advise("edit the file, and run: systemctl restart postraft")
 	case p.file.state == edited:
 		return api.Errorf(api.Config, "%s has been edited, and has another value for %s; nothing was changed", path, differing).
-			Advise("edit the file, or remove it, and repeat the command")
+			Advise("edit the file, and repeat the command")
 	}
 	return p.planNewConfig(p.file.settings)
 }
@@ -157,7 +168,8 @@ func (p *Plan) planNewConfig(earlier Settings) error {
 	}
 	if p.node.isMember() {
 		return api.Errorf(api.Config, "%s has the data of a node that init did not set up; nothing was changed", p.node.dataDir).
-			Advise("restore its configuration, or stop the agent and remove that directory to discard its tables")
+			Advise("that may be the only copy of its tables, so restore its configuration; " +
+				"to set up a new node instead, stop the agent and move the directory away")
 	}
 	if p.node.Nonvoter && p.node.BootstrapExpect > 0 {
 		return api.Errorf(api.Usage, "the first node of a cluster must vote").Advise("leave out --nonvoter")
@@ -166,7 +178,7 @@ func (p *Plan) planNewConfig(earlier Settings) error {
 }
 
 // planSecrets decides on the secret file.
-func (p *Plan) planSecrets() error {
+func (p *Plan) planSecrets(ctx context.Context) error {
 	path := p.node.secretFile
 	invitation := p.request.Invitation
 	existing, err := keyring.ReadFile(path)
@@ -184,23 +196,22 @@ func (p *Plan) planSecrets() error {
 		return fileError(err)
 	case err != nil:
 		return api.Errorf(api.Config, "%v", err)
+	case invitation != nil && p.node.isMember():
+		return p.planMemberJoin(ctx, existing)
 	case invitation == nil || slices.Contains(existing, invitation.Secrets[0]):
 		return nil
-	case p.node.isMember():
-		return p.otherClusterError()
 	}
 	return api.Errorf(api.Config, "%s has another secret than the invitation; nothing was changed", path).
-		Advise("if no cluster needs that secret, remove the file and repeat the command")
-}
-
-func (p *Plan) otherClusterError() error {
-	return api.Errorf(api.Config, "this node belongs to another cluster than the invitation, or the invitation is outdated").
-		Advise("to discard this node and its tables, stop the agent and run: rm -r %s %s %s",
-			p.node.dataDir, p.node.secretFile, p.request.Config)
+		Advise("to use that of the invitation, move the file away and repeat the command")
 }
 
 // Write creates the secret file and the configuration, unless they are in place.
-func (p *Plan) Write() error {
+func (p *Plan) Write(ctx context.Context) error {
+	if p.clusterSwitch != nil {
+		if err := p.leavePreviousCluster(ctx); err != nil {
+			return fileError(err)
+		}
+	}
 	// The secret comes first, so that an agent never finds a configuration without it.
 	if p.secrets != nil {
 		if err := createSecretFile(p.node.secretFile, p.secrets, p.node.dataDir); err != nil {

@@ -27,7 +27,14 @@ func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error
 	if err := p.startAgent(ctx); err != nil {
 		return Result{}, err
 	}
-	status, err := p.wait(ctx, patience, hasCaughtUp)
+	status, err := p.wait(ctx, patience, func(api.Status) bool { return true })
+	if err != nil {
+		return Result{}, p.explainDelay(ctx, began, status, err)
+	}
+	if err := p.followInvitation(ctx, status); err != nil {
+		return Result{}, err
+	}
+	status, err = p.wait(ctx, patience, hasCaughtUp)
 	if err != nil {
 		return Result{}, p.explainDelay(ctx, began, status, err)
 	}
@@ -64,7 +71,8 @@ func (p *Plan) startAgent(ctx context.Context) error {
 			return nil
 		}
 		return api.Errorf(api.Config, "%s is ready, but no systemd service runs an agent with it", p.request.Config).
-			Advise("start %q, and repeat this command to wait for the cluster; --no-start only writes the files", p.StartCommand())
+			Advise("start or restart %q, and repeat this command to wait for the cluster; --no-start only writes the files",
+				p.StartCommand())
 	}
 	if p.changed {
 		if err := restartService(ctx); err != nil {
@@ -72,6 +80,21 @@ func (p *Plan) startAgent(ctx context.Context) error {
 		}
 	}
 	return enableService(ctx)
+}
+
+// followInvitation tells an agent without a cluster where the inviting node is, because its configuration may name another node or none.
+func (p *Plan) followInvitation(ctx context.Context, status api.Status) error {
+	invitation := p.request.Invitation
+	switch {
+	case invitation == nil:
+		return nil
+	case status.Ready && status.Leader == "":
+		// A survivor without a quorum would wait in vain, and never learn that the invitation is to another cluster.
+		return p.checkCluster(ctx)
+	case status.Role != "" || slices.Contains(p.node.Join, invitation.Gossip):
+		return nil
+	}
+	return p.node.client().Join(ctx, []string{invitation.Gossip})
 }
 
 func hasCaughtUp(status api.Status) bool {
@@ -121,11 +144,19 @@ func (p *Plan) explainDelay(ctx context.Context, began time.Time, status api.Sta
 		return api.Errorf(api.NoAgent, "the agent does not answer: %s", strings.Join(reasons, "; ")).
 			Advise("see: journalctl -u postraft")
 	}
-	if status.Role == "" && len(p.node.Join) == 0 && p.node.BootstrapExpect == 0 {
-		return api.Errorf(api.Config, "this node has lost the data of its cluster, and no member has contacted it").
-			Advise("rejoin with --join and an invitation; to form a new cluster instead, remove %s and repeat the command", p.request.Config)
+	invitation := p.request.Invitation
+	if status.Role == "" && invitation != nil && invitation.NoLeader {
+		return api.Errorf(api.Retry, "the cluster of %s had no leader, so it has not added %s", invitation.inviter(), p.node.Name).
+			Advise("restore its quorum as \"postraft status\" on %s advises, and repeat this command with a new invitation",
+				invitation.inviter())
 	}
-	if status.Role == "" && len(p.node.Join) > 0 {
+	isJoining := invitation != nil || len(p.node.Join) > 0
+	if status.Role == "" && !isJoining && p.node.BootstrapExpect == 0 {
+		return api.Errorf(api.Config, "this node has lost the data of its cluster, and no member has contacted it").
+			Advise("rejoin with --join and an invitation; only if no node has its data any more, " +
+				"see \"Rebuild from a backup\" in postraft-operations(7)")
+	}
+	if status.Role == "" && isJoining {
 		reasons = append(reasons, fmt.Sprintf("the leader has not added it, which needs a quorum, and access from the other nodes to "+
 			"%s (TCP) and %s (TCP and UDP)", status.Address, status.Gossip))
 	} else {
@@ -140,16 +171,14 @@ func (p *Plan) checkCluster(ctx context.Context) error {
 	if p.request.Invitation == nil {
 		return nil
 	}
-	members, err := p.node.client().Members(ctx)
+	own, err := p.node.askCluster(ctx)
 	if err != nil {
 		return err
 	}
-	for _, invited := range p.request.Invitation.Members {
-		if slices.ContainsFunc(members, func(member cluster.Member) bool { return member.ID == invited.ID }) {
-			return nil
-		}
+	if !own.hasIssued(p.request.Invitation) {
+		return own.refuse(p.request.Invitation)
 	}
-	return p.otherClusterError()
+	return nil
 }
 
 // endBootstrap removes bootstrap_expect from the file of a node that has its cluster. After the loss of its data, that node would

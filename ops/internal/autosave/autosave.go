@@ -4,6 +4,9 @@
 // backups. Nothing is saved while the tables are unchanged. The time of each snapshot and a fingerprint
 // of the tables are part of its file name, so the schedule survives a restart, and nodes that share a
 // directory produce one series together.
+//
+// A cluster without entries saves nothing. It is typically a new one that waits for a restore, and the
+// operator will reach for the newest file.
 package autosave
 
 import (
@@ -116,7 +119,8 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 	}
 	now := time.Now()
 	fingerprint := tablesFingerprint(status.Tables)
-	if !newest.savedAt.IsZero() && newest.fingerprint == fingerprint {
+	isSaved := !newest.savedAt.IsZero() && newest.fingerprint == fingerprint
+	if isSaved || cluster.InventoryOf(status.Tables).IsEmpty() {
 		// Without a leader, this node cannot know whether the cluster has changed the tables.
 		if status.Leader != "" {
 			s.recordCurrent(now)

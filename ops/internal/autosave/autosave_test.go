@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/task"
@@ -23,6 +25,7 @@ type source struct {
 	ready   bool
 	version uint64
 	dropped bool
+	empty   bool // it has only a token and a table without entries
 	err     error
 	asked   int
 }
@@ -31,9 +34,12 @@ func (s *source) Status() cluster.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked++
-	tables := []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: "u", Version: 1}}
+	tables := []fsm.TableInfo{{Name: "t", Version: s.version, Entries: 1}, {Name: "u", Version: 1}}
 	if s.dropped {
 		tables = tables[:1]
+	}
+	if s.empty {
+		tables = []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: dict.TokenTable, Version: 1, Entries: 1}}
 	}
 	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready, Tables: tables}
 }
@@ -157,4 +163,33 @@ func TestAutoSnapshots_Names(t *testing.T) {
 			t.Errorf("stays: %s", path)
 		}
 	}
+}
+
+// TestAutoSnapshots_EmptyCluster ensures that a new cluster leaves the last backup of its predecessor the newest, until it has entries.
+func TestAutoSnapshots_EmptyCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		backup := filepath.Join(dir, "postraft-19990101T000000Z-7.snapshot")
+		if err := os.WriteFile(backup, []byte("whole"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		node := &source{ready: true, version: 2, empty: true}
+		logger := slog.New(slog.DiscardHandler)
+		saver := &autosave.Saver{Dir: dir, Every: time.Hour, Keep: 1, Source: node, Logger: logger, Warnings: &task.Warnings{Logger: logger}}
+		go saver.Run(t.Context())
+
+		time.Sleep(2 * time.Hour)
+		if files, _ := filepath.Glob(filepath.Join(dir, "*")); len(files) != 1 || files[0] != backup {
+			t.Errorf("files of an empty cluster: %v, want only %s", files, backup)
+		}
+		if age := time.Since(saver.State().Current); age > time.Hour {
+			t.Errorf("the backup counts as %v behind, which would fire an alert", age)
+		}
+
+		node.set(func(s *source) { s.empty = false })
+		time.Sleep(2 * time.Minute)
+		if saved := saver.State().Saved; saved != 1 {
+			t.Errorf("%d snapshots after the restore, want 1", saved)
+		}
+	})
 }
