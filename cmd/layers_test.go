@@ -46,6 +46,7 @@ var layers = map[string]layerRule{
 	},
 	"internal/catalog":        {forbidden: clusters},
 	"internal/stamp":          {forbidden: clusters},
+	"internal/lagfilter":      {forbidden: clusters},
 	"internal/parameter":      {forbidden: clusters},
 	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
 	"route/restriction":       {forbidden: clusters},
@@ -185,7 +186,7 @@ func TestImports_Layers(t *testing.T) {
 		}
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := relative == "internal/catalog" || relative == "internal/stamp"
+			isOpenToAll := slices.Contains([]string{"internal/catalog", "internal/stamp", "internal/lagfilter"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/internal/task"
 )
 
@@ -106,7 +107,7 @@ func (a *agent) manualReloads(ctx context.Context) []string {
 	}
 	var tables []string
 	for _, m := range a.tableJobs.currentSettings().mirrors {
-		if !mirror.NeedsReload(m.target) {
+		if !stamp.IsNeeded(m.target.String()) {
 			continue
 		}
 		dirs, isComplete := a.postfix.InstancesToReload(ctx, m.target.String())

@@ -14,6 +14,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/route/conf"
 )
 
@@ -103,7 +104,7 @@ func (f *files) loadAll(inst *instance) {
 		for _, table := range service.Tables() {
 			name := dict.TrimProxy(table.Table)
 			u := newUse(table, service)
-			if _, isKnown := f.byTable[name]; isKnown || u.role == catalog.Other || inst.RaftTable(table.Table) != "" {
+			if _, isKnown := f.byTable[name]; isKnown || u.role == catalog.Other || stamp.Is(name) || inst.RaftTable(table.Table) != "" {
 				continue
 			}
 			f.byTable[name] = nil

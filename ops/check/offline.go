@@ -14,7 +14,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/lagfilter"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/route"
 )
 
@@ -97,7 +99,7 @@ func (o *Offline) findMirrors() {
 	for _, service := range o.setup.Config.UsedServices() {
 		for _, use := range service.Tables() {
 			table := dict.TrimProxy(use.Table)
-			if !hasSourceText(table) || o.plain.exists(table) {
+			if !hasSourceText(table) || stamp.Is(table) || o.plain.exists(table) {
 				continue
 			}
 			mirrored, err := tablefile.ParseFileName(filepath.Base(table))
@@ -128,6 +130,10 @@ func (o *Offline) instance() Instance {
 		Mentions:   o.setup.FirstParameters,
 		Batch:      func(work func()) { work() },
 		ReadSource: o.plain.readSource,
+	}
+	instance.Tracer.Exists = func(table string) bool {
+		// postraft writes these files on the relay, so a copy of the configuration need not have them.
+		return stamp.Is(table) || lagfilter.IsFile(table) || o.plain.exists(table)
 	}
 	if o.raftFiles == nil {
 		// The raft tables then are like any other table that cannot be read.

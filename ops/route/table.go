@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/ops/internal/stamp"
 	"postraft/ops/route/conf"
 )
 
@@ -113,6 +114,9 @@ func (t *tableReader) lookupCached(q Query) (Answer, error) {
 // lookupUncached passes q to the backend. It evaluates composite tables itself, so that each member can be read in the
 // way that suits its type.
 func (t *tableReader) lookupUncached(q Query) (Answer, error) {
+	if stamp.Is(q.Table) {
+		return Answer{}, nil // A stamp is empty, so no relay has to be asked.
+	}
 	tableType, _, _ := strings.Cut(q.Table, ":")
 	switch tableType {
 	case "debug":

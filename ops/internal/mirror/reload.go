@@ -32,12 +32,6 @@ const (
 	doubtFor = time.Hour
 )
 
-// NeedsReload reports whether a Postfix process reads a table of this type only when it starts. postscreen(8) then keeps the old
-// content indefinitely. Processes notice a changed database, and restart by themselves.
-func NeedsReload(target dict.Name) bool {
-	return dict.DatabaseSuffix(target.Type) == ""
-}
-
 // Reloads follows the mirrors that need a reload of Postfix, because an instance names them without their stamp. The agent has no right
 // to reload Postfix, so it asks a privileged service to do that, or else the operator. It is safe for concurrent use.
 type Reloads struct {

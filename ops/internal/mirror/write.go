@@ -17,6 +17,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/stamp"
 	"postraft/proxy"
 )
 
@@ -152,7 +153,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 // publish installs the files, and arranges for running Postfix processes to read them. A file that they read only once is kept
 // if its content is the same, so that a restart of the agent or a new note does not disturb them.
 func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
-	if m.Reloads == nil || !NeedsReload(m.Target) {
+	if m.Reloads == nil || !stamp.IsNeeded(m.Target.String()) {
 		return install(tempPath, m.Target.Map, suffixes)
 	}
 	current, err := os.Stat(m.Target.Map)

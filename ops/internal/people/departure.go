@@ -207,7 +207,8 @@ func (p *planner) arrives(address string) bool {
 
 func mayArrive(result route.Result) bool {
 	return result.Result == route.Unknown || slices.ContainsFunc(result.Destinations, func(destination route.Destination) bool {
-		return destination.Status != route.StatusBounced
+		// Mail for an unknown recipient may be deferred at first, but bounces in the end.
+		return destination.Status != route.StatusBounced && destination.Cause != route.CauseUnknownRecipient
 	})
 }
 

@@ -88,6 +88,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	}
 	if viewer.HasAllRights() {
 		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
+		found.Notices = append(found.Notices, opened.MirrorAdvice(names)...)
 	} else if len(names) == 0 && !viewer.IsRestricted() {
 		found.Notices = append(found.Notices, hostsNotChecked)
 	}

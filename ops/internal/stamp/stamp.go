@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/catalog"
 )
 
 const suffix = ".stamp"
@@ -23,6 +24,28 @@ const suffix = ".stamp"
 // Path returns the path under which main.cf names the stamp of the mirror with the given path.
 func Path(mirrorPath string) string {
 	return mirrorPath + suffix
+}
+
+// Is reports whether a table, given as type:path, is a stamp.
+func Is(table string) bool {
+	tableType, path, _ := strings.Cut(table, ":")
+	return strings.HasSuffix(path, suffix) && dict.DatabaseSuffix(tableType) != ""
+}
+
+// IsNeeded reports whether Postfix reads a mirror, given as type:path, only once per process.
+func IsNeeded(mirror string) bool {
+	tableType, _, _ := strings.Cut(mirror, ":")
+	return dict.DatabaseSuffix(tableType) == ""
+}
+
+// FitsIn reports whether a parameter is known to take a list of tables, so that a stamp can stand before one of them.
+func FitsIn(parameter string) bool {
+	switch parameter {
+	case "postscreen_dnsbl_reply_map", "postscreen_command_filter", "smtpd_command_filter", "smtp_reply_filter", "lmtp_reply_filter":
+		return false
+	default:
+		return catalog.Lists(parameter)
+	}
 }
 
 // IsFor reports whether a table is the stamp of a mirror. Both are given as type:path.
