@@ -88,7 +88,8 @@ var layers = map[string]layerRule{
 	"sourcesync": {ops: []string{"api", "client", "tables", "internal/auth", "internal/board", "internal/service", "internal/task"},
 		forbidden: web},
 	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
-	"internal/adopted":  {ops: []string{"api"}, forbidden: web},
+	"internal/adopted":  {ops: []string{"api", "internal/board", "internal/cfedit", "internal/postfix"}, forbidden: web},
+	"internal/cfedit":   {forbidden: clusters},
 	"internal/bans":     {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
@@ -110,7 +111,7 @@ var layers = map[string]layerRule{
 
 	"keyring": {ops: []string{"api"}},
 	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
-		"adopt/internal/rollout"}},
+		"adopt/internal/rollout", "internal/adopted", "internal/cfedit"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",

@@ -1,6 +1,8 @@
 package adopt
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +17,16 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/cfedit"
 	"postraft/ops/tables"
 )
 
 // mirrorTimeout limits the wait for the agent to write a new mirror.
 const mirrorTimeout = 2 * time.Minute
+
+// settingsHeader starts the file with the agent's settings.
+const settingsHeader = "# Written by postraft adopt for this relay. The agent adds these lists to those of its configuration file.\n"
 
 // An Outcome is the result of Relay.Apply.
 type Outcome struct {
@@ -32,7 +39,7 @@ type Outcome struct {
 
 // IsEmpty reports whether the steps change no configuration.
 func (s *Steps) IsEmpty() bool {
-	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedWords)+len(s.change.removedWords) == 0
+	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedSettings)+len(s.change.removedSettings) == 0
 }
 
 // IsUnfinished reports whether an earlier Relay.Apply has stopped halfway.
@@ -67,7 +74,7 @@ func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, 
 		return nil, err
 	}
 
-	stages := slices.Concat(r.addingStages(plan, steps.change), postfixStages, r.removingStages(steps.change))
+	stages := slices.Concat(r.addingStages(plan, steps.change), postfixStages, r.removingStages(plan, steps.change))
 	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
 	outcome := &Outcome{Changed: r.disk.IsChanged(), Verified: isRunning, Backups: append([]string{}, r.disk.Backups()...)}
 	switch {
@@ -88,60 +95,101 @@ func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, 
 	return outcome, nil
 }
 
-// addingStages returns the stage that gives the agent what Postfix is going to need, if that is anything.
+// addingStages returns the stage that provides what Postfix is going to need, if that is anything.
 func (r *Relay) addingStages(plan *Plan, c change) []rollout.Stage {
-	files := rollout.Files{}
-	if len(c.records) > 0 {
-		path := r.postfixFile(adoptedFileName)
-		files[path] = appendRecords(r.disk.Original(path), c.records)
+	if plan.isLeave() {
+		return nil
+	}
+	// The originals are on disk before any is replaced. The agent expects the raft tables only from the switch on.
+	record := c.record.Clone()
+	if !plan.live(r.Status.Aliases).IsMigrated(plan.record) {
+		record.State = adopted.Started
 	}
 	stage := rollout.Stage{
 		Name:   "record the original tables",
-		Files:  files,
-		Reload: func(context.Context) error { return nil },
+		Files:  r.companionsAfter(c),
 		Verify: func(ctx context.Context) error { return r.verifyAgent(ctx, plan) },
 	}
-	if len(c.addedWords) > 0 {
-		text := r.disk.Original(r.agent.File)
-		for _, word := range c.addedWords {
-			text = rollout.AddWord(text, word)
+	maps.DeleteFunc(stage.Files, func(_ string, content []byte) bool { return content == nil })
+	stage.Files[r.Settings.file(adopted.RecordFile)] = record.Bytes()
+
+	if len(c.addedSettings) > 0 {
+		path := r.agent.settingsFile()
+		settings := cfedit.ParseMain([]byte(cmp.Or(string(r.disk.Original(path)), settingsHeader)))
+		for _, s := range c.addedSettings {
+			settings.AddMember(s.name, s.value)
 		}
-		files[r.agent.File] = text
+		stage.Files[path] = settings.Bytes()
 		stage.Name = "configure the agent"
 		stage.Reload = r.config.Agent.Reload
-	}
-	if len(files) == 0 {
+	} else if r.disk.Has(stage.Files) {
 		return nil
 	}
 	return []rollout.Stage{stage}
 }
 
-// removingStages returns the stage that takes from the agent what Postfix no longer needs, if that is anything.
-func (r *Relay) removingStages(c change) []rollout.Stage {
-	if len(c.removedWords) == 0 {
+// companionsAfter returns the companion files as they should be after a change.
+func (r *Relay) companionsAfter(c change) rollout.Files {
+	d := r.Settings.newDraft(c.record)
+	d.apply(c.tables)
+	files := rollout.Files{}
+	for name, content := range companionFiles() {
+		files[r.Settings.file(name)] = nil
+		if d.mentions(name) {
+			files[r.Settings.file(name)] = []byte(content)
+		}
+	}
+	return files
+}
+
+// removingStages returns the stage that removes what Postfix no longer needs, if that is anything.
+func (r *Relay) removingStages(plan *Plan, c change) []rollout.Stage {
+	if !plan.isLeave() {
 		return nil
 	}
-	text := r.disk.Original(r.agent.File)
-	for _, word := range c.removedWords {
-		text = rollout.RemoveWord(text, word)
+	stage := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.companionsAfter(c)}
+	for _, path := range r.agent.files() {
+		settings := cfedit.ParseMain(r.disk.Original(path))
+		for _, s := range c.removedSettings {
+			settings.RemoveMember(s.name, s.value)
+		}
+		switch text := settings.Bytes(); {
+		case string(text) == settingsHeader && path == r.agent.AdoptFile:
+			stage.Files[path] = nil
+		case !bytes.Equal(text, r.disk.Original(path)):
+			stage.Files[path] = text
+		}
 	}
-	return []rollout.Stage{{
-		Name:   "configure the agent",
-		Files:  rollout.Files{r.agent.File: text},
-		Reload: r.config.Agent.Reload,
-	}}
+	if len(c.removedSettings) == 0 && r.disk.Has(stage.Files) {
+		return nil
+	}
+
+	record := c.record.Clone()
+	for _, m := range plan.obsoleteMirrors() {
+		delete(record.Mirrors, m.Target)
+	}
+	r.addRecord(stage.Files, record)
+	if r.agent.unreachable == nil {
+		stage.Reload = r.config.Agent.Reload
+	}
+	return []rollout.Stage{stage}
+}
+
+// addRecord adds the record to the files of a stage. A relay that was never migrated needs none to say that it has left.
+func (r *Relay) addRecord(files rollout.Files, record *adopted.Record) {
+	path := r.Settings.file(adopted.RecordFile)
+	if record.State != adopted.Left || r.disk.Original(path) != nil {
+		files[path] = record.Bytes()
+	}
 }
 
 func (r *Relay) stagesWhileStopped(ctx context.Context, _ *Plan, c change) ([]rollout.Stage, error) {
-	files, err := r.draft(ctx, slices.Concat(r.Settings.cleanUp, c.connect, c.tables, c.disconnect), nil)
+	files, err := r.draftFiles(ctx, c, slices.Concat(r.Settings.cleanUp, c.connect, c.tables, c.disconnect), nil)
 	if err != nil {
 		return nil, err
 	}
-	return []rollout.Stage{{
-		Name:   "configure Postfix",
-		Files:  files,
-		Reload: func(context.Context) error { return nil },
-	}}, nil
+	r.addRecord(files, c.record)
+	return []rollout.Stage{{Name: "configure Postfix", Files: files}}, nil
 }
 
 // stagesWhileRunning always has a stage that reloads Postfix, because an earlier run may have been killed just before it did.
@@ -154,7 +202,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, plan *Plan, c change) ([
 	var stages []rollout.Stage
 
 	if len(c.connect)+len(c.tables) > 0 {
-		prepared, err := r.draft(ctx, edits, extra)
+		prepared, err := r.draftFiles(ctx, c, edits, extra)
 		if err != nil {
 			return nil, err
 		}
@@ -169,10 +217,11 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, plan *Plan, c change) ([
 
 	edits = append(edits, c.tables...)
 	if plan.removesTablesInUse(c) {
-		switched, err := r.draft(ctx, edits, extra)
+		switched, err := r.draftFiles(ctx, c, edits, extra)
 		if err != nil {
 			return nil, err
 		}
+		r.addRecord(switched, c.record)
 		stages = append(stages, rollout.Stage{
 			Name:        "switch Postfix, and wait for its current sessions",
 			Files:       switched,
@@ -184,17 +233,18 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, plan *Plan, c change) ([
 	}
 
 	var err error
-	last.Files, err = r.draft(ctx, append(edits, c.disconnect...), nil)
+	last.Files, err = r.draftFiles(ctx, c, append(edits, c.disconnect...), nil)
 	if err != nil {
 		return nil, err
 	}
+	r.addRecord(last.Files, c.record)
 	return append(stages, last), nil
 }
 
 // removesTablesInUse reports whether processes that are running now may lose a table by a change. They keep the files that they
 // have opened, but not a proxied table.
 func (p *Plan) removesTablesInUse(c change) bool {
-	if p.Settings.IsUnfinished() {
+	if p.Settings.IsUnfinished() || slices.ContainsFunc(p.repaired, func(r reversion) bool { return r.use.Proxied }) {
 		return true
 	}
 	if p.isLeave() {
@@ -218,6 +268,11 @@ func (p *Plan) approvalsDuringChange() approvals {
 			if t.Raft != "" && u.Proxied {
 				extra.add(u.approvalParam(), "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
 			}
+		}
+	}
+	for _, r := range p.repaired {
+		if r.use.Proxied {
+			extra.add(r.use.approvalParam(), "proxy:"+strings.ReplaceAll(r.table.Name.String(), "$", "$$"))
 		}
 	}
 	return extra
@@ -271,7 +326,7 @@ func (r *Relay) createMirrorDir(plan *Plan) error {
 	if err == nil || !slices.ContainsFunc(plan.Tables, func(t *Table) bool { return t.Mirror != "" }) {
 		return nil
 	}
-	socket, err := os.Stat(filepath.Join(r.runDir(), "admin.sock"))
+	socket, err := os.Stat(filepath.Join(r.agent.RunDir, "admin.sock"))
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,12 @@
 package adopt
 
 import (
-	"context"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"postraft/dict"
-	"postraft/proxy"
 )
 
 // A Postfix process keeps the tables with which it has started, and exits if proxymap(8) denies one of them. So while a migration
@@ -43,14 +42,14 @@ func (s *Settings) setAsideExtraApprovals() {
 	for _, place := range s.places {
 		extra := extraApprovals[place.Param]
 		if before, after, found := strings.Cut(place.raw, "$"+extra); found && extra != "" {
-			place.raw = strings.TrimRight(before, dict.Separators) + after
+			place.raw = before[:max(len(before)-1, 0)] + after // without the separator before it
 			s.cleanUp = append(s.cleanUp, setParameter(place, place.raw))
 		}
 	}
 	for _, param := range slices.Sorted(maps.Keys(extraApprovals)) {
 		if place := s.params[extraApprovals[param]]; place != nil {
 			s.unfinished[param] = dict.Words(place.raw)
-			s.cleanUp = append(s.cleanUp, edit{"-X", place.Param})
+			s.cleanUp = append(s.cleanUp, setParameter(newPlace(place.Param, ""), ""))
 			s.places = slices.DeleteFunc(s.places, func(other *Place) bool { return other == place })
 		}
 	}
@@ -65,27 +64,27 @@ func (s *Settings) withoutExtraApprovals() []string {
 	return overrides
 }
 
-// edits returns the edits that add the approvals to the configuration in a directory.
-func (a approvals) edits(ctx context.Context, configDir string) ([]edit, error) {
-	values, err := proxy.Postconf(ctx, configDir, slices.Collect(maps.Keys(extraApprovals))...)
-	if err != nil {
-		return nil, err
-	}
-	overrides, err := proxy.Postconf(ctx, configDir, "-P")
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(values, overrides)
-
+// edits returns the edits that add the approvals to a draft of the settings.
+func (a approvals) edits(s *Settings, d *draft) []edit {
 	var edits []edit
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		place := newPlace(name, values[name])
-		if len(a[place.Param]) > 0 {
-			edits = append(edits, setParameter(place, place.raw+" $"+extraApprovals[place.Param]))
+	for _, param := range slices.Sorted(maps.Keys(a)) {
+		reference := "$" + extraApprovals[param]
+		value, isSet := d.main.Value(param)
+		if !isSet {
+			value = s.place(param).standard
+		}
+		edits = append(edits,
+			setParameter(s.place(param), value+" "+reference),
+			setParameter(newPlace(extraApprovals[param], ""), strings.Join(a[param], " ")))
+
+		for _, name := range s.proxymapServices() {
+			front, _ := s.service(name + "/unix")
+			for _, service := range []string{name + "/unix", cmp.Or(front.option("--passthrough"), name+"-local") + "/unix"} {
+				if value, isSet := d.master.Override(service, param); isSet {
+					edits = append(edits, setParameter(s.place(service+"/"+param), value+","+reference))
+				}
+			}
 		}
 	}
-	for _, param := range slices.Sorted(maps.Keys(a)) {
-		edits = append(edits, edit{"-e", extraApprovals[param] + " = " + strings.Join(a[param], " ")})
-	}
-	return edits, nil
+	return edits
 }

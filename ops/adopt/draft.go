@@ -1,78 +1,146 @@
 package adopt
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/cfedit"
 	"postraft/proxy"
 )
 
-// postfixFiles are the files that postconf(1) edits.
-var postfixFiles = []string{"main.cf", "master.cf"}
+// A draft is main.cf and master.cf with some edits, in memory. A running Postfix exits if it loads a malformed master.cf, so no draft
+// is installed before postconf(1) has confirmed that it differs from the present files in those edits, and in nothing else.
+type draft struct {
+	main   *cfedit.Main
+	master *cfedit.Master
+	record *adopted.Record
+	edits  map[string]edit // the latest for each target
+}
 
-// draft returns main.cf and master.cf as they would be after some edits, and with extra approvals. postconf(1) edits a copy, so
-// that Postfix never sees half of a change.
-func (r *Relay) draft(ctx context.Context, edits []edit, extra approvals) (rollout.Files, error) {
+// newDraft returns a draft without edits.
+func (s *Settings) newDraft(record *adopted.Record) *draft {
+	return &draft{
+		main:   cfedit.ParseMain(s.mainCF),
+		master: cfedit.ParseMaster(s.masterCF),
+		record: record,
+		edits:  map[string]edit{},
+	}
+}
+
+func (d *draft) apply(edits []edit) {
+	for _, e := range edits {
+		e.apply(d)
+		d.edits[e.target] = e
+	}
+}
+
+// restoreDefault gives a parameter its default value, in the way in which it had that value before the migration.
+func (d *draft) restoreDefault(param, value string) {
+	if slices.Contains(d.record.ExplicitDefaults, param) {
+		d.main.Set(param, value)
+		return
+	}
+	d.main.Unset(param)
+}
+
+// mentions reports whether either file contains a text.
+func (d *draft) mentions(text string) bool {
+	return bytes.Contains(d.main.Bytes(), []byte(text)) || bytes.Contains(d.master.Bytes(), []byte(text))
+}
+
+// draftFiles returns main.cf and master.cf as they would be after some edits of a change, and with extra approvals.
+func (r *Relay) draftFiles(ctx context.Context, c change, edits []edit, extra approvals) (rollout.Files, error) {
+	d := r.Settings.newDraft(c.record)
+	before, err := d.askPostconf(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read a copy of Postfix's configuration: %w", err)
+	}
+	d.apply(edits)
+	d.apply(extra.edits(r.Settings, d))
+	if err := d.confirm(ctx, before); err != nil {
+		return nil, api.Errorf(api.Config, "postconf does not confirm the edited configuration: %v", err).
+			Advise("the configuration was not changed; write that setting in a plainer form, or migrate by hand with --lines change")
+	}
+	return rollout.Files{
+		r.Settings.file("main.cf"):   d.main.Bytes(),
+		r.Settings.file("master.cf"): d.master.Bytes(),
+	}, nil
+}
+
+// A reading is what postconf(1) shows of a draft, by the target of an edit.
+type reading map[string]string
+
+// askPostconf lets postconf(1) read a temporary copy of the draft.
+func (d *draft) askPostconf(ctx context.Context) (reading, error) {
 	dir, err := os.MkdirTemp("", "postraft-adopt-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	for _, name := range postfixFiles {
-		if err := os.WriteFile(filepath.Join(dir, name), r.disk.Original(r.postfixFile(name)), 0o600); err != nil {
+	past := time.Now().Add(-time.Minute) // postconf waits two seconds for a file that has just been written.
+	for name, text := range map[string][]byte{"main.cf": d.main.Bytes(), "master.cf": d.master.Bytes()} {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			return nil, err
+		}
+		if err := os.Chtimes(path, past, past); err != nil {
 			return nil, err
 		}
 	}
 
-	if err := editCopy(ctx, dir, edits); err != nil {
+	output, err := runPostconf(ctx, proxy.Commands(dir), "-n", "-P", "-M")
+	if err != nil {
 		return nil, err
 	}
-	if len(extra) > 0 {
-		approving, err := extra.edits(ctx, dir)
-		if err != nil {
-			return nil, fmt.Errorf("read a copy of Postfix's configuration: %w", err)
-		}
-		if err := editCopy(ctx, dir, approving); err != nil {
-			return nil, err
-		}
+	shown := reading(parseUnused(output["warnings"]))
+	maps.Insert(shown, proxy.ParsePostconf(output["-n"]+output["-P"]))
+	delete(shown, "config_directory")
+	for _, s := range parseServices(output["-M"]) {
+		shown[s.name] = strings.Join(s.fields, " ")
 	}
-
-	files := rollout.Files{}
-	for _, name := range postfixFiles {
-		files[r.postfixFile(name)], err = os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
-		}
-	}
-	return files, nil
+	return shown, nil
 }
 
-func editCopy(ctx context.Context, dir string, edits []edit) error {
-	for _, args := range edits {
-		if err := backdate(dir); err != nil {
-			return err
-		}
-		said, err := proxy.RunPostfix(ctx, dir, "postconf", nil, nil, args...)
-		if err != nil {
-			return api.Errorf(api.Config, "postconf %s: %v", quoteAll(args), proxy.CommandError("postconf", said, err)).
-				Advise("the configuration was not changed")
+// confirm returns an error unless postconf(1) shows each edit, and everything else as it was before. The error quotes no value,
+// which may be a password.
+func (d *draft) confirm(ctx context.Context, before reading) error {
+	after, err := d.askPostconf(ctx)
+	if err != nil {
+		return err
+	}
+	for target, e := range d.edits {
+		value, isShown := after[target]
+		if (isShown || !e.isGone) && d.essence(target, value) != d.essence(target, e.value) {
+			return fmt.Errorf("%s is not as intended", target)
 		}
 	}
-	return backdate(dir)
-}
-
-// backdate spares postconf(1) the two seconds that it waits for a file that has just been written.
-func backdate(dir string) error {
-	past := time.Now().Add(-time.Minute)
-	for _, name := range postfixFiles {
-		if err := os.Chtimes(filepath.Join(dir, name), past, past); err != nil {
-			return err
+	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
+		_, isEdited := d.edits[target]
+		_, isServiceEdited := d.edits[newPlace(target, "").Service]
+		if !isEdited && !isServiceEdited && d.essence(target, before[target]) != d.essence(target, after[target]) {
+			return fmt.Errorf("%s would change too", target)
 		}
 	}
 	return nil
+}
+
+// essence returns the part of a value that confirm compares. For a service with an edited override, that excludes the arguments.
+func (d *draft) essence(target, value string) string {
+	fields := strings.Fields(value)
+	for edited := range d.edits {
+		if strings.HasPrefix(edited, target+"/") {
+			fields = fields[:min(len(fields), commandColumn+1)]
+		}
+	}
+	return withCommas(strings.Join(fields, " "))
 }

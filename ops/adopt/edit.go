@@ -1,14 +1,12 @@
 package adopt
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/internal/adopted"
 )
-
-// An edit is the arguments with which postconf(1) changes main.cf or master.cf.
-type edit []string
 
 // A change is what a migration does to the configuration, in either direction. Steps presents it as shell commands, and
 // Relay.Apply carries it out.
@@ -17,21 +15,49 @@ type change struct {
 	tables     []edit // replace the tables
 	disconnect []edit // remove the front end
 
-	records []string // lines for Settings.adoptedFile
+	record *adopted.Record // as it is after the change
 
-	addedWords   []rollout.Word // in postraft.cf
-	removedWords []rollout.Word
+	addedSettings   []agentSetting
+	removedSettings []agentSetting
 }
 
-// setParameter returns the edit that gives a parameter this value.
+// An edit changes one parameter, override or service. It has two forms with the same meaning: a postconf(1) command for a migration
+// by hand, and a function that edits the text in place.
+type edit struct {
+	postconf []string // the arguments
+	apply    func(d *draft)
+
+	// These say what postconf must show afterwards.
+	target string // a place, or the name/type of a service
+	value  string // the value of the place, or the line of the service
+	isGone bool   // the files need no longer have the target
+}
+
+// setParameter returns the edit that gives a place this value.
 func setParameter(place *Place, value string) edit {
+	e := edit{target: place.String(), value: value}
 	switch {
 	case place.Service != "":
-		return edit{"-Pe", place.String() + "=" + withCommas(value)}
+		e.postconf = []string{"-Pe", place.String() + "=" + withCommas(value)}
+		e.apply = func(d *draft) { d.master.SetOverride(place.Service, place.Param, value) }
 	case value == place.standard:
-		return edit{"-X", place.Param}
+		e.postconf = []string{"-X", place.Param}
+		e.apply = func(d *draft) { d.restoreDefault(place.Param, value) }
+		e.isGone = true
 	default:
-		return edit{"-e", place.Param + " = " + value}
+		e.postconf = []string{"-e", place.Param + " = " + value}
+		e.apply = func(d *draft) { d.main.Set(place.Param, value) }
+	}
+	return e
+}
+
+// removeOverride returns the edit that removes an option -o from its service.
+func removeOverride(place *Place) edit {
+	return edit{
+		postconf: []string{"-PX", place.String()},
+		apply:    func(d *draft) { d.master.UnsetOverride(place.Service, place.Param) },
+		target:   place.String(),
+		isGone:   true,
 	}
 }
 
@@ -42,21 +68,49 @@ func withCommas(value string) string {
 
 // setService returns the edit that makes this the line of a service in master.cf.
 func setService(fields []string) edit {
-	return edit{"-Me", fields[0] + "/" + fields[1] + "=" + strings.Join(fields, " ")}
+	name := fields[0] + "/" + fields[1]
+	line := strings.Join(fields, " ")
+	return edit{
+		postconf: []string{"-Me", name + "=" + line},
+		apply:    func(d *draft) { d.master.SetService(fields) },
+		target:   name,
+		value:    line,
+	}
+}
+
+// deriveService returns the edit that makes the named service a copy of an existing one, with its layout and comments. adjust gets
+// the command with its arguments, and returns those of the copy.
+func deriveService(name string, from service, adjust func(command []string) []string) edit {
+	e := setService(slices.Concat([]string{name}, from.fields[1:commandColumn], adjust(from.fields[commandColumn:])))
+	e.apply = func(d *draft) {
+		d.master.CopyService(from.name, name)
+		d.master.SetCommand(e.target, adjust(d.master.Command(e.target)))
+	}
+	return e
 }
 
 // removeService returns the edit that removes the service with this name/type.
 func removeService(name string) edit {
-	return edit{"-MX", name}
+	return edit{
+		postconf: []string{"-MX", name},
+		apply:    func(d *draft) { d.master.RemoveService(name) },
+		target:   name,
+		isGone:   true,
+	}
 }
 
 // commands returns edits as shell commands. The result is not nil.
 func (c StepsConfig) commands(edits []edit) []string {
 	lines := []string{}
-	for _, args := range edits {
-		lines = append(lines, c.command("postconf")+" "+quoteAll(args))
+	for _, e := range edits {
+		lines = append(lines, c.command("postconf")+" "+quoteAll(e.postconf))
 	}
 	return lines
+}
+
+// appendToRecord returns the shell command that adds lines to the record.
+func (s *Settings) appendToRecord(lines ...string) string {
+	return "printf '%s\\n' " + quoteAll(lines) + " >>" + Quote(s.file(adopted.RecordFile))
 }
 
 func quoteAll(words []string) string {

@@ -6,11 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"postraft/ops/internal/adopted"
 	"postraft/proxy/master"
 )
 
 func (s service) isFrontEnd() bool {
-	return slices.Contains([]string{master.Program, master.FormerProgram, master.DamagedProgram}, s.command())
+	return adopted.IsFrontEnd(s.command())
 }
 
 func (s *Settings) daemonPath(name string) string {
@@ -34,7 +35,7 @@ func (s *Settings) frontEnd() string {
 func (s *Settings) FrontEndNotes(steps *Steps) (notes []string) {
 	for _, name := range []string{master.FormerProgram, master.DamagedProgram} {
 		if slices.ContainsFunc(s.services, func(v service) bool { return v.command() == name }) {
-			notes = append(notes, master.RenameAdvice(s.Value("config_directory"), name))
+			notes = append(notes, master.RenameAdvice(s.dir(), name))
 		}
 	}
 	switch program := s.daemonPath(master.Program); {

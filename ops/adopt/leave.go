@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -17,9 +18,9 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/mirror"
 	"postraft/proxy"
-	"postraft/proxy/master"
 )
 
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft
@@ -31,18 +32,38 @@ func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan,
 
 // NewLeaveWithOptions is like NewLeave. It also restores the tables that were replaced by one of Options.Mirrors.
 func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, error) {
-	records, err := s.readRecords()
+	p, err := newBaseline(s, o)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{
-		Settings:    s,
-		Options:     o,
-		byName:      map[string]*Table{},
-		records:     records,
-		leave:       map[*Place][]maincf.Replacement{},
-		keptMirrors: map[string]bool{},
+	if err := p.chooseOriginals(aliases); err != nil {
+		return nil, err
 	}
+	return p, nil
+}
+
+// chooseOriginals finds the original of each raft table, mirror and alias that Postfix uses, or should use. A file that a template
+// has restored needs the current entries too.
+func (p *Plan) chooseOriginals(aliases []api.Alias) error {
+	p.leave = renames{}
+	p.keptMirrors = map[string]bool{}
+	p.takeOutAssignments()
+	if live := p.live(aliases); live.IsMigrated(p.record) {
+		p.putBack(p.findReversions(live))
+	}
+
+	// The agent may be down, or may have lost its settings.
+	for _, target := range slices.Sorted(maps.Keys(p.record.Mirrors)) {
+		if !slices.ContainsFunc(p.Options.Mirrors, func(m api.MirrorState) bool { return m.Target == target }) {
+			p.Options.Mirrors = append(slices.Clip(p.Options.Mirrors), api.MirrorState{Table: p.record.Mirrors[target], Target: target})
+		}
+	}
+	return p.revertMentions(slices.Concat(aliases, p.recordedAliases()))
+}
+
+// revertMentions plans the way back for the tables of all places.
+func (p *Plan) revertMentions(aliases []api.Alias) error {
+	s := p.Settings
 	analyzed := map[string]bool{}
 	for _, place := range s.places {
 		for _, m := range s.mentions(place) {
@@ -52,7 +73,7 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 				continue
 			}
 			if err := p.revertMention(place, m, text, aliases); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
@@ -62,13 +83,24 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 				continue
 			}
 			if strings.HasPrefix(text, dict.RaftType+":") {
-				return nil, api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
+				return api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
 					Advise("write the name of the table without the expression")
 			}
 			p.keptMirrors[text] = true
 		}
 	}
-	return p, nil
+	return nil
+}
+
+// isStamp reports whether a table is the empty database that precedes a recorded mirror, and that goes with it.
+func (p *Plan) isStamp(table string) bool {
+	_, path, _ := strings.Cut(table, ":")
+	for target := range p.record.Mirrors {
+		if strings.HasSuffix(target+".stamp", ":"+path) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *Plan) isLeave() bool {
@@ -87,20 +119,25 @@ func (p *Plan) revertMention(place *Place, m *maincf.Mention, text string, alias
 		}
 		return nil
 
+	case p.isStamp(text):
+		next := len(place.raw) - len(strings.TrimLeft(place.raw[m.To:], dict.Separators))
+		p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: next})
+		return nil
+
 	case isRaft:
-		old := cmp.Or(p.chosenFormer(raft), p.records.replacedIn(place, raft), p.records.replacedAnywhere(raft))
+		old := cmp.Or(p.chosenFormer(raft), p.record.AnyOriginal(place.String(), raft))
 		if old == "" {
 			return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", place, text,
-				p.Settings.adoptedFile()).
+				p.Settings.file(adopted.RecordFile)).
 				Advise("name the table to export it to, as in: --name hash:/etc/postfix/%s=%s", raft, raft)
 		}
 		return p.restoreFormer(old, raft, place, m)
 
 	case mirrorAt >= 0:
 		raft = p.Options.Mirrors[mirrorAt].Table
-		old := p.records.replacedIn(place, raft)
-		if old != "" || p.records.hasMirror(text, raft) {
-			old = cmp.Or(p.chosenFormer(raft), old)
+		old := p.record.Original(place.String(), raft)
+		if old != "" || p.record.HasMirror(text, raft) {
+			old = cmp.Or(p.chosenFormer(raft), p.record.AnyOriginal(place.String(), raft))
 		}
 		if expanded, _ := p.Settings.expand(old); old == "" || expanded == text {
 			p.keptMirrors[text] = true
@@ -136,7 +173,7 @@ func (p *Plan) restoreFormer(old, raft string, place *Place, m *maincf.Mention) 
 		old = strings.TrimSuffix(expanded, name.String()) + usable.String()
 	}
 
-	p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: m.To, Text: old})
+	p.leave.add(place, m, old)
 	if err := p.addFormer(old, raft, place, m); err != nil {
 		return err
 	}
@@ -348,43 +385,33 @@ func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
 // them: raft tables stay approved until none is used, and the front end goes last.
 func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 	s := newSteps()
-	for _, approvals := range []bool{false, true} {
-		for _, place := range p.Settings.places {
-			if edits := p.leave[place]; len(edits) > 0 && approvalLists[place.Param] == approvals {
-				s.change.tables = append(s.change.tables, setParameter(place, strings.TrimSpace(maincf.Replace(place.raw, edits))))
-			}
+	s.change.record = p.record.Clone()
+	s.change.record.Leave()
+	var withdrawals []edit
+	for _, e := range p.editsFor(p.leave.values()) {
+		if approvalLists[p.actual.place(e.target).Param] {
+			withdrawals = append(withdrawals, e)
+		} else {
+			s.change.tables = append(s.change.tables, e)
 		}
 	}
-	var unused []edit
-	for _, name := range p.Settings.proxymapServices() {
-		now, _ := p.Settings.service(name + "/unix")
-		if !now.isFrontEnd() {
-			continue
-		}
-		line := p.Settings.stockService(name)
-		options, _ := master.ParseArgs(now.fields[7:], "run-dir", "passthrough") // after an error, the line is Postfix's own
-		if local, ok := p.Settings.service(options.LongOptions["passthrough"] + "/unix"); ok {
-			line = strings.Fields(name + " " + strings.TrimSuffix(strings.Join(local.fields[1:], " "), " -n "+name))
-			unused = append(unused, removeService(local.name))
-		}
-		s.change.disconnect = append(s.change.disconnect, setService(line))
+	s.change.tables = append(s.change.tables, withdrawals...)
+	s.change.disconnect = p.removeFrontEnd()
+	p.recordExplicitDefaults(s.change)
+	if p.record.State == adopted.Migrated || len(p.record.Active()) > 0 {
+		s.Change = append(s.Change, p.Settings.appendToRecord(string(adopted.Left)))
 	}
-	s.change.disconnect = append(s.change.disconnect, unused...)
-	s.Change = c.commands(slices.Concat(s.change.tables, s.change.disconnect))
+	s.Change = append(s.Change, c.commands(slices.Concat(s.change.tables, s.change.disconnect))...)
 
 	for _, alias := range p.aliases {
-		s.change.removedWords = append(s.change.removedWords, aliasWord(alias))
+		s.change.removedSettings = append(s.change.removedSettings, aliasSetting(alias))
 	}
 	for _, m := range p.obsoleteMirrors() {
-		// The status does not say whether the setting has the prefix for alias files.
-		word := m.Table + "=" + m.Target
-		s.change.removedWords = append(s.change.removedWords,
-			rollout.Word{Setting: "mirror", Text: word},
-			rollout.Word{Setting: "mirror", Text: dict.TypeAliases + ":" + word})
+		s.change.removedSettings = append(s.change.removedSettings, mirrorSpellings(m.Table, m.Target)...)
 		if p.Options.Apply {
-			s.Notes = append(s.Notes, fmt.Sprintf("the mirror %s is removed from postraft.cf, and its files are deleted", m.Target))
+			s.Notes = append(s.Notes, fmt.Sprintf("the mirror %s is removed from the agent's settings, and its files are deleted", m.Target))
 		} else {
-			s.Notes = append(s.Notes, fmt.Sprintf("afterwards, remove the mirror %s from postraft.cf", m.Target))
+			s.Notes = append(s.Notes, fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target))
 		}
 	}
 	return s

@@ -58,7 +58,8 @@ relocated_maps proxy:mysql:/m=m
 		t.Errorf("tables: %s", got)
 	}
 	steps := p.LeaveSteps(StepsConfig{})
-	change := `postconf -X proxy_read_maps
+	change := "printf '%s\\n' left >>" + s.file("postraft.adopted") + `
+postconf -X proxy_read_maps
 postconf -Me 'proxymap/unix=proxymap unix - - y - 7 proxymap -v'
 postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 proxymap'
 postconf -MX proxymap-local/unix

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/internal/cost"
 	"postraft/ops/internal/mirror"
@@ -28,10 +27,10 @@ func (p *Plan) mirrorPath(raft string) string {
 // instanceSuffix is empty for the default instance of Postfix.
 func (s *Settings) instanceSuffix() string {
 	dir := s.params["config_directory"]
-	if dir == nil || dir.expanded == cmp.Or(dir.standard, dir.expanded) {
+	if dir == nil || s.dir() == cmp.Or(dir.standard, s.dir()) {
 		return ""
 	}
-	return "@" + strings.NewReplacer(" ", "_", ",", "_", "$", "_").Replace(filepath.Base(dir.expanded))
+	return "@" + strings.NewReplacer(" ", "_", ",", "_", "$", "_").Replace(filepath.Base(s.dir()))
 }
 
 // canMirror reports whether the agent could write a table like this one.
@@ -43,11 +42,18 @@ func (p *Plan) canMirror(name dict.Name) bool {
 func (p *Plan) excludeMirror(t *Table) bool {
 	for _, m := range p.Options.Mirrors {
 		// Only --apply knows both forms. Otherwise an operator may want to replace a mirror that was set up by hand.
-		if m.Target == t.Name.String() && (p.Options.Apply || p.records.hasMirror(m.Target, m.Table)) {
+		if m.Target == t.Name.String() && (p.Options.Apply || p.record.HasMirror(m.Target, m.Table)) {
 			t.exclude("already a mirror of the raft table "+m.Table, "")
 			t.serves = m.Table
 			return true
 		}
+	}
+
+	if raft, isRecorded := p.record.Mirrors[t.Name.String()]; isRecorded {
+		t.exclude("a mirror of the raft table "+raft+", whose setting --apply restores", "")
+		t.serves = raft
+		t.Mirror = t.Name.String()
+		return true
 	}
 
 	// The main.cf of a new relay may be a copy from one that has been migrated.
@@ -165,7 +171,7 @@ func (p *Plan) keepDifferingAliases() {
 }
 
 // mirrorWord returns the word for postraft.cf that sets up the mirror of a table.
-func (t *Table) mirrorWord() rollout.Word {
+func (t *Table) mirrorWord() agentSetting {
 	text := t.raftTable() + "=" + t.Mirror
 	isAliasFile := dict.DatabaseSuffix(t.Name.Type) != "" && t.isAliasTable()
 	if t.Source != nil {
@@ -174,7 +180,7 @@ func (t *Table) mirrorWord() rollout.Word {
 	if isAliasFile {
 		text = dict.TypeAliases + ":" + text
 	}
-	return rollout.Word{Setting: "mirror", Text: text}
+	return agentSetting{name: "mirror", value: text}
 }
 
 // addMirrors adds the mirrors that the agent does not have yet.
@@ -187,11 +193,9 @@ func (p *Plan) addMirrors(s *Steps, tables []*Table) {
 			continue
 		}
 		word := t.mirrorWord()
-		lines = append(lines, "    "+word.Text)
-		s.change.addedWords = append(s.change.addedWords, word)
-		// Earlier versions take the last line of a raft table for its original, so this one goes before the others.
-		added := record{place: mirrorPlace, table: t.Mirror, raft: raft}
-		s.change.records = slices.Insert(s.change.records, 0, added.String())
+		lines = append(lines, "    "+word.value)
+		s.change.addedSettings = append(s.change.addedSettings, word)
+		s.change.record.Mirrors[t.Mirror] = raft
 	}
 	if len(lines) > 0 {
 		s.PostraftCF = slices.Concat(s.PostraftCF, []string{"mirror ="}, lines)
@@ -201,6 +205,6 @@ func (p *Plan) addMirrors(s *Steps, tables []*Table) {
 // obsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after the way back.
 func (p *Plan) obsoleteMirrors() []api.MirrorState {
 	return slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
-		return !p.records.hasMirror(m.Target, m.Table) || p.keptMirrors[m.Target]
+		return !p.record.HasMirror(m.Target, m.Table) || p.keptMirrors[m.Target]
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/cost"
 	"postraft/ops/tables"
 )
@@ -17,6 +18,8 @@ import (
 // Options are the wishes of the operator.
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
+	Except  []string          // keep these parameters, tables or raft tables local
+	Repair  bool              // migrate no table that an earlier run has not migrated
 	Prefix  string            // prefix of the names of raft tables
 	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table
 	Alias   bool              // use aliases, so that tables that are already proxied keep their names in main.cf
@@ -40,13 +43,15 @@ type Plan struct {
 	Tables   []*Table // ordered by parameter name; those that only master.cf uses are last
 
 	byName       map[string]*Table
-	records      records
-	whyNoMirrors string // only with Options.Apply
+	actual       *Settings // as the files have them; Settings is the baseline, see baseline.go
+	record       *adopted.Record
+	repaired     []reversion // what the baseline has put back
+	whyNoMirrors string      // only with Options.Apply
 
 	// These are set only by NewLeave.
-	leave       map[*Place][]maincf.Replacement // edits that bring the former tables back
-	aliases     []api.Alias                     // those of the agent that Postfix uses
-	keptMirrors map[string]bool                 // the mirrors that Postfix continues to use, by type:path
+	leave       renames         // bring the former tables back
+	aliases     []api.Alias     // those of the agent that Postfix uses
+	keptMirrors map[string]bool // the mirrors that Postfix continues to use, by type:path
 }
 
 // A State compares a Postfix table with the raft table of its name.
@@ -138,30 +143,38 @@ type Use struct {
 // NewPlan finds the tables and decides which can become raft tables. It knows only the configuration, not the content of
 // the tables.
 func NewPlan(s *Settings, o Options) (*Plan, error) {
-	return newPlan(s, o, "")
-}
-
-func newPlan(s *Settings, o Options, whyNoMirrors string) (*Plan, error) {
-	records, err := s.readRecords()
+	p, err := newBaseline(s, o)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Settings: s, Options: o, byName: map[string]*Table{}, records: records, whyNoMirrors: whyNoMirrors}
-	referrers := s.referrers()
-	for _, place := range s.places {
-		if !approvalLists[place.Param] && !s.nameParts[place.Param] {
+	if err := p.chooseTables(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// findAllTables adds the tables of all places.
+func (p *Plan) findAllTables() {
+	referrers := p.Settings.referrers()
+	for _, place := range p.Settings.places {
+		if !approvalLists[place.Param] && !p.Settings.nameParts[place.Param] {
 			p.findTables(place, referrers[place.Param])
 		}
 	}
+}
+
+// chooseTables finds the tables of the baseline, and names the raft tables of those that are migrated.
+func (p *Plan) chooseTables() error {
+	p.findAllTables()
 	p.decide()
 	isSet := func(u *Use) bool { return u.Place.raw != u.Place.standard }
 	p.Tables = slices.DeleteFunc(p.Tables, func(t *Table) bool { // inline tables of Postfix's defaults would clutter the plan
 		return t.StaysBecause == inConfiguration && !slices.ContainsFunc(t.Uses, isSet)
 	})
 	if err := p.nameRaftTables(); err != nil {
-		return nil, err
+		return err
 	}
-	return p, p.applyOnly(referrers)
+	return p.applySelection()
 }
 
 // findTables adds the uses of tables in one place. referrers are the places whose values refer to it by $name.
@@ -329,7 +342,7 @@ func (p *Plan) nameRaftTables() error {
 		if t.StaysBecause != "" {
 			continue
 		}
-		t.Raft = cmp.Or(p.Options.Names[t.Name.String()], raft[t.Name])
+		t.Raft = cmp.Or(p.Options.Names[t.Name.String()], p.recordedName(t), raft[t.Name])
 		if err := dict.CheckTableName(t.Raft); err != nil {
 			return api.Errorf(api.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
 		}
@@ -343,41 +356,6 @@ func (p *Plan) nameRaftTables() error {
 		isRepeated := p.Options.Apply && p.isMigrated(table)
 		if t := p.byName[table]; (t == nil || t.Raft == "") && !isRepeated {
 			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)
-		}
-	}
-	return nil
-}
-
-// applyOnly applies Options.Only.
-func (p *Plan) applyOnly(referrers map[string][]*Place) error {
-	if len(p.Options.Only) == 0 {
-		return nil
-	}
-	found := map[string]bool{}
-	for _, t := range p.Tables {
-		chosen := false
-		for _, word := range p.Options.Only {
-			byName := dict.TrimProxy(word) == t.Name.String() || t.Raft != "" && word == t.Raft
-			byPlace := slices.ContainsFunc(t.Uses, func(u *Use) bool {
-				return slices.ContainsFunc(append([]*Place{u.Place}, referrers[u.Place.Param]...),
-					func(place *Place) bool { return word == place.String() || word == place.Param })
-			})
-			if byName && t.StaysBecause != "" {
-				return api.Errorf(api.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
-			}
-			if byName || byPlace {
-				found[word], chosen = true, true
-				t.chosenByName = t.chosenByName || byName
-			}
-		}
-		if !chosen && t.StaysBecause == "" {
-			t.exclude("not selected by --only", "")
-		}
-	}
-	for _, word := range p.Options.Only {
-		isRepeated := p.Options.Apply && p.isMigrated(word)
-		if !found[word] && !isRepeated {
-			return api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
 	}
 	return nil

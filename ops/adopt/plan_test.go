@@ -245,7 +245,8 @@ postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 ` + program + ` -n proxy
 postconf -Pe 'a-b/unix/virtual_alias_maps=pipemap:{hash:/v,inline:{a=b}}'
 postconf -Me 'proxymap/unix=proxymap unix - - n - - proxymap'
 postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 proxymap'
-postconf -MX proxywrite-local/unix`},
+postconf -MX proxywrite-local/unix
+printf '%s\n' left >>/etc/postfix/postraft.adopted`},
 	} {
 		if strings.Join(test.got, "\n") != test.want {
 			t.Errorf("\n%s\nwant\n%s", strings.Join(test.got, "\n"), test.want)

@@ -4,41 +4,47 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/adopted"
 	"postraft/proxy"
 )
-
-// defaultMirrorDir is the directory for mirrors that the systemd unit lets the agent write.
-const defaultMirrorDir = "/var/lib/postraft-mirrors"
 
 // RelayConfig is the configuration of a Relay. All fields are required.
 type RelayConfig struct {
 	Steps   StepsConfig
-	Agent   *client.Client    // on this host
-	Wait    time.Duration     // for the SMTP sessions that use the previous tables
-	OnStage func(name string) // is told what happens next
+	Agent   *client.Client    // connects to the agent on this host
+	Wait    time.Duration     // limits the wait for the SMTP sessions that use the previous tables
+	OnStage func(name string) // is called before each stage of Apply
 }
 
-// A Relay is the Postfix instance and the agent of this host, whose configurations it can change.
+// A Relay changes the configuration of one Postfix instance and of the agent on this host. A Plan alone can only print the changes.
+//
+// Its methods are called in this order:
+//
+//  1. OpenRelay locks and reads the configuration.
+//  2. NewPlan or NewLeave decides what becomes of each table. The caller then copies the entries with the methods of the Plan.
+//  3. Steps works out the changes, so that the caller can show them.
+//  4. Apply makes the changes, and Close releases the lock.
+//
+// Only Apply writes to the configuration, and never to a file that has changed since step 1.
 type Relay struct {
-	Settings *Settings
-	Status   api.Status // of the agent
+	Settings *Settings  // as the files had them in step 1
+	Status   api.Status // of the agent; zero if it is down, which only NewLeave accepts
 
 	config  RelayConfig
 	postfix proxy.Postfix
 	master  rollout.Master
-	agent   api.AgentConfiguration // zero if the agent runs an earlier version
+	agent   localAgent
 	disk    *rollout.Disk
-	lock    *os.File
+	lock    *os.File // the configuration directory
 }
 
 // OpenRelay reads the configurations, and keeps other migrations from changing them until Close. It needs root.
@@ -46,27 +52,29 @@ func OpenRelay(ctx context.Context, config RelayConfig) (*Relay, error) {
 	if os.Geteuid() != 0 {
 		return nil, api.Errorf(api.Denied, "only root can reconfigure and reload Postfix").Advise("run this command as root")
 	}
-	values, err := proxy.Postconf(ctx, config.Steps.ConfigDir, "-x", "config_directory", "queue_directory")
+	dir, err := instanceDir(ctx, config.Steps.ConfigDir)
 	if err != nil {
 		return nil, api.Errorf(api.Config, "read the configuration of Postfix: %v", err).
 			Advise("install Postfix, or choose another configuration with --config-dir")
 	}
-	r := &Relay{
-		config:  config,
-		postfix: proxy.Commands(config.Steps.ConfigDir),
-		master:  rollout.Master{ConfigDir: values["config_directory"], QueueDir: values["queue_directory"]},
-	}
-	r.lock, err = lockDirectory(r.master.ConfigDir)
+	lock, err := lockDirectory(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.read(ctx); err != nil {
+	r := &Relay{config: config, postfix: proxy.Commands(config.Steps.ConfigDir), lock: lock}
+	if err := r.read(ctx, dir); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
+// Close lets other migrations run.
+func (r *Relay) Close() {
+	r.lock.Close()
+}
+
+// lockDirectory opens a directory with an exclusive lock, which ends when it is closed.
 func lockDirectory(path string) (*os.File, error) {
 	dir, err := os.Open(path)
 	if err != nil {
@@ -77,125 +85,109 @@ func lockDirectory(path string) (*os.File, error) {
 		dir.Close()
 		return nil, api.Errorf(api.Retry, "another postraft adopt --apply is working on %s", path).Advise("wait until it has finished")
 	}
-	// On a file system without locks, rollout.Disk still notices the changes of others.
+	// Other errors mean that the file system has no locks. rollout.Disk still notices the changes of others.
 	return dir, nil
 }
 
-func (r *Relay) read(ctx context.Context) (err error) {
-	r.Status, err = r.config.Agent.Status(ctx)
-	if err != nil {
-		return err
-	}
-	r.config.Steps.Aliases = r.Status.Aliases
-	r.agent, err = r.config.Agent.Configuration(ctx)
-	if err != nil && !api.HasKind(err, api.Usage) {
-		return err
-	}
-
-	// The files are read before the settings, so that a change in between is noticed.
-	paths := []string{r.postfixFile("main.cf"), r.postfixFile("master.cf"), r.postfixFile(adoptedFileName)}
-	if r.hasAgentFile() {
-		paths = append(paths, r.agent.File)
-	}
-	r.disk, err = rollout.Open(paths...)
+// read gets the state of the agent, and of the instance in dir.
+func (r *Relay) read(ctx context.Context, dir string) error {
+	record, err := adopted.ReadRecord(dir)
 	if err != nil {
 		return api.Errorf(api.Config, "%v", err)
 	}
-	r.Settings, err = Read(ctx, r.postfix)
+	r.agent, r.Status = findAgent(ctx, r.config, record)
+	r.config.Steps.Aliases = r.Status.Aliases
+
+	// The files are opened before postconf(1) reads them, so that Apply notices a change in between.
+	r.disk, err = rollout.Open(slices.Concat(instanceFiles(dir), r.agent.files())...)
+	if err != nil {
+		return api.Errorf(api.Config, "%v", err)
+	}
+	r.Settings, err = ReadInstance(ctx, r.config.Steps.ConfigDir)
 	if err != nil {
 		return api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 	}
+	r.master = rollout.Master{ConfigDir: dir, QueueDir: r.Settings.Value("queue_directory")}
 	return nil
 }
 
-// Close lets other migrations run.
-func (r *Relay) Close() {
-	r.lock.Close()
-}
-
-func (r *Relay) postfixFile(name string) string {
-	return filepath.Join(r.master.ConfigDir, name)
-}
-
-func (r *Relay) runDir() string {
-	return cmp.Or(r.config.Steps.RunDir, api.DefaultRunDir)
-}
-
-// hasAgentFile reports whether the agent's configuration is a regular file, or one that can be created.
-func (r *Relay) hasAgentFile() bool {
-	if r.agent.File == "" {
-		return false
-	}
-	info, err := os.Stat(r.agent.File)
-	if errors.Is(err, os.ErrNotExist) {
-		info, err = os.Stat(filepath.Dir(r.agent.File))
-		return err == nil && info.IsDir()
-	}
-	return err == nil && info.Mode().IsRegular()
-}
-
-// whyFixed returns why a setting of the agent cannot be changed, or "" if it can.
-func (r *Relay) whyFixed(setting string) string {
-	switch {
-	case r.agent.File == "":
-		return "the agent runs an earlier version"
-	case !r.hasAgentFile():
-		return "the agent has no configuration file"
-	case slices.Contains(r.agent.Fixed, setting):
-		return fmt.Sprintf("the agent's command line or environment overrides the setting %s", setting)
-	default:
-		return ""
-	}
-}
-
-// mirrorDir returns the directory for new mirrors. An agent besides the packaged one gets a directory of its own.
-func (r *Relay) mirrorDir() string {
-	if r.config.Steps.RunDir == "" {
-		return defaultMirrorDir
-	}
-	return r.agent.DataDir + "-mirrors"
-}
-
-// NewPlan is like the function NewPlan, for a migration that Apply carries out.
+// NewPlan is like the function NewPlan, for a migration that Apply carries out. Such a plan can also set up mirrors, and it repairs
+// what has been undone of an earlier migration.
 func (r *Relay) NewPlan(options Options) (*Plan, error) {
+	if r.agent.unreachable != nil {
+		return nil, r.agent.unreachable
+	}
 	options.Apply = true
 	options.Mirrors = r.Status.Mirrors
-	options.MirrorDir = cmp.Or(options.MirrorDir, r.mirrorDir())
-	whyNoMirrors := r.whyFixed("mirror")
-	if options.NoMirrors {
-		whyNoMirrors = "--no-mirrors was given"
-	}
-	if whyNoMirrors != "" {
-		options.MirrorDir = ""
-	} else if !plainWord.MatchString(options.MirrorDir) || slices.Contains([]byte(options.MirrorDir), ',') {
-		return nil, api.Errorf(api.Config, "main.cf cannot hold the directory %q", options.MirrorDir).
-			Advise("choose one without white space and special characters with --mirror-dir")
-	}
-
-	plan, err := newPlan(r.Settings, options, whyNoMirrors)
+	plan, err := newBaseline(r.Settings, options)
 	if err != nil {
 		return nil, err
 	}
-	if why := r.whyFixed("source"); why != "" {
-		for _, t := range plan.Shared() {
-			if isServerTable(t.Name) {
-				t.exclude("it needs a source in postraft.cf, but "+why, helpPassthrough)
-			}
+	if err := r.chooseMirrorDir(plan); err != nil {
+		return nil, err
+	}
+	r.completeRecord(plan.record)
+	plan.takeOutAssignments()
+	plan.putBack(r.reversionsToRepair(plan))
+	if err := plan.chooseTables(); err != nil {
+		return nil, err
+	}
+	plan.ExcludeAliased(plan.recordedAliases())
+	r.excludeUnsyncable(plan)
+	return plan, nil
+}
+
+// chooseMirrorDir gives a plan the directory for new mirrors, or the reason why it can have none.
+func (r *Relay) chooseMirrorDir(plan *Plan) error {
+	plan.whyNoMirrors = r.agent.whyReadOnly("mirror")
+	if plan.Options.NoMirrors {
+		plan.whyNoMirrors = "--no-mirrors was given"
+	}
+	if plan.whyNoMirrors != "" {
+		plan.Options.MirrorDir = ""
+		return nil
+	}
+
+	dir := cmp.Or(plan.Options.MirrorDir, plan.recordedMirrorDir(), r.agent.mirrorDir())
+	if !plainWord.MatchString(dir) || strings.Contains(dir, ",") {
+		return api.Errorf(api.Config, "main.cf cannot hold the directory %q", dir).
+			Advise("choose one without white space and special characters with --mirror-dir")
+	}
+	plan.Options.MirrorDir = dir
+	return nil
+}
+
+// excludeUnsyncable leaves SQL and LDAP tables as they are if the agent cannot be given their sources.
+func (r *Relay) excludeUnsyncable(plan *Plan) {
+	why := r.agent.whyReadOnly("source")
+	if why == "" {
+		return
+	}
+	for _, t := range plan.Shared() {
+		if isServerTable(t.Name) {
+			t.exclude("the agent needs a source for it, but "+why, helpPassthrough)
 		}
 	}
-	return plan, nil
 }
 
 // NewLeave is like NewLeaveWithOptions, for a migration that Apply carries out.
 func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
-	return NewLeaveWithOptions(r.Settings, Options{Apply: true, Names: names, Mirrors: r.Status.Mirrors}, r.Status.Aliases)
+	plan, err := newBaseline(r.Settings, Options{Apply: true, Names: names, Mirrors: r.Status.Mirrors})
+	if err != nil {
+		return nil, err
+	}
+	r.completeRecord(plan.record)
+	if err := plan.chooseOriginals(r.Status.Aliases); err != nil {
+		return nil, err
+	}
+	return plan, nil
 }
 
 // Steps returns what Apply would change. It fails if Apply certainly would.
 func (r *Relay) Steps(ctx context.Context, plan *Plan) (*Steps, error) {
 	if plan.isLeave() {
 		steps := plan.LeaveSteps(r.config.Steps)
-		return steps, r.checkWords(steps.change.removedWords)
+		return steps, r.agent.checkWritable(steps.change.removedSettings)
 	}
 
 	steps, err := plan.steps(ctx, plan.Verified(), r.config.Steps)
@@ -209,32 +201,21 @@ func (r *Relay) Steps(ctx context.Context, plan *Plan) (*Steps, error) {
 	if err := r.checkTablesExist(plan); err != nil {
 		return nil, err
 	}
-	return steps, r.checkWords(steps.change.addedWords)
-}
-
-func (r *Relay) checkWords(words []rollout.Word) error {
-	for _, word := range words {
-		if why := r.whyFixed(word.Setting); why != "" {
-			return api.Errorf(api.Config, "cannot change %s %s, because %s", word.Setting, word.Text, why).
-				Advise("nothing was changed; move the setting to postraft.cf and restart the agent, or migrate without --apply")
-		}
+	if err := r.restoreAgentSettings(ctx, plan, steps); err != nil {
+		return nil, err
 	}
-	return nil
+	return steps, r.agent.checkWritable(steps.change.addedSettings)
 }
 
-// checkTablesExist returns an error if main.cf already names a raft table that the cluster lacks.
+// checkTablesExist returns an error if main.cf already names a raft table that the cluster lacks, and that the plan does not create.
 func (r *Relay) checkTablesExist(plan *Plan) error {
-	exists := map[string]bool{}
-	for _, info := range r.Status.Tables {
-		exists[info.Name] = true
-	}
-	for _, t := range plan.Shared() {
-		exists[t.Raft] = true
-	}
 	for _, t := range plan.Tables {
-		if t.serves != "" && !exists[t.serves] && !t.Uses[0].cache {
+		if t.serves == "" || t.Uses[0].cache || r.hasTable(t.serves) {
+			continue
+		}
+		if !slices.ContainsFunc(plan.Shared(), func(created *Table) bool { return created.Raft == t.serves }) {
 			return api.Errorf(api.NoTable, "%s needs the raft table %s, which does not exist", t.Uses[0].Place, t.serves).
-				Advise("nothing was changed; create it with postraft table import, or remove it from the configuration")
+				Advise("nothing was changed; restore it from a snapshot, or create it with postraft table import")
 		}
 	}
 	return nil

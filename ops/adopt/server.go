@@ -14,7 +14,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/sourcesync"
@@ -160,9 +159,9 @@ func (p *Plan) addSources(s *Steps, tables []*Table) {
 	var lines, delays []string
 	for _, t := range tables {
 		if t.isOnServer() && t.otherSource == "" {
-			word := rollout.Word{Setting: "source", Text: t.Raft + "=" + t.Name.Type + ":" + t.Source.File}
-			s.change.addedWords = append(s.change.addedWords, word)
-			lines = append(lines, "    "+word.Text)
+			word := agentSetting{name: "source", value: t.Raft + "=" + t.Name.Type + ":" + t.Source.File}
+			s.change.addedSettings = append(s.change.addedSettings, word)
+			lines = append(lines, "    "+word.value)
 			delay := sourcesync.IntervalFor(t.Source.readTime) + t.Source.readTime.Round(time.Second)
 			delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.Raft))
 		}

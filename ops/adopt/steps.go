@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/maincf"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/cfedit"
 )
 
 // Steps are the changes that make Postfix use the raft tables, as shell commands, and the commands that undo them.
@@ -75,7 +75,10 @@ func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 // steps is like Steps, but also connects a Postfix that has no table to migrate.
 func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Steps, error) {
 	s := newSteps()
-	e := &editor{plan: p, edits: map[*Place][]maincf.Replacement{}, aliased: map[string]string{}, proxied: approvals{}}
+	s.change.record = p.record.Clone()
+	s.change.record.State = adopted.Migrated
+	p.updateReplacements(s.change.record)
+	e := &editor{plan: p, renames: renames{}, aliased: map[string]string{}, proxied: approvals{}}
 	for _, t := range tables {
 		for _, u := range t.Uses {
 			if u.StaysBecause == "" && u.mention != nil {
@@ -97,13 +100,50 @@ func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 	}
 
 	s.FrontEnd = c.commands(s.change.connect)
-	if len(s.change.records) > 0 {
-		s.Change = append(s.Change, "printf '%s\\n' "+quoteAll(s.change.records)+" >>"+Quote(p.Settings.adoptedFile()))
-	}
-	s.Change = append(s.Change, c.commands(s.change.tables)...)
+	s.Change = c.commands(s.change.tables)
 	s.Back = c.commands(s.back)
+	e.recordReplacements(s)
+	p.recordExplicitDefaults(s.change)
 	s.Verify = e.checkCommand(c)
 	return s, nil
+}
+
+// recordReplacements adds the new replacements to the record, and to the commands that keep it in a migration by hand.
+func (e *editor) recordReplacements(s *Steps) {
+	if len(e.replaced) == 0 {
+		return
+	}
+	var done, undone []string
+	for _, x := range e.replaced {
+		s.change.record.Replace(x)
+		done = append(done, x.Line())
+		undone = append(undone, x.UndoLine())
+	}
+	if len(e.plan.record.Active()) == 0 {
+		undone = []string{string(adopted.Left)}
+	}
+	s.Change = slices.Insert(s.Change, 0, e.plan.Settings.appendToRecord(done...))
+	s.Back = append(s.Back, e.plan.Settings.appendToRecord(undone...))
+}
+
+// recordExplicitDefaults records for each parameter that loses its default value whether main.cf has a line for it.
+func (p *Plan) recordExplicitDefaults(c change) {
+	var params []string
+	if !p.actual.IsUnfinished() { // Otherwise their lines may be those of the unfinished run.
+		params = slices.Collect(maps.Keys(extraApprovals))
+	}
+	for _, e := range c.tables {
+		if extraApprovals[e.target] == "" {
+			params = append(params, e.target)
+		}
+	}
+	mainCF := cfedit.ParseMain(p.actual.mainCF)
+	for _, param := range params {
+		if place := p.actual.place(param); place.raw == place.standard {
+			_, hasLine := mainCF.Value(param)
+			c.record.ExplicitDefaults = withMember(c.record.ExplicitDefaults, param, hasLine)
+		}
+	}
 }
 
 // checkCommand returns the command that compares the old and the new tables after the change.
@@ -129,12 +169,12 @@ const raftPrefix = "proxy:" + dict.RaftType + ":"
 
 // An editor replaces tables by raft tables in the values of parameters.
 type editor struct {
-	plan    *Plan
-	edits   map[*Place][]maincf.Replacement
-	adopted []string          // lines for Settings.adoptedFile
-	aliased map[string]string // raft tables by the maptype:mapname of their alias
-	proxied approvals         // tables that proxymap(8) must approve
-	pairs   []string          // what postraft adopt --verify compares
+	plan     *Plan
+	renames  renames
+	replaced []adopted.Replacement
+	aliased  map[string]string // raft tables by the maptype:mapname of their alias
+	proxied  approvals         // tables that proxymap(8) must approve
+	pairs    []string          // what postraft adopt --verify compares
 }
 
 // usesAlias reports whether a table keeps its name in one place, and the agent answers for it.
@@ -161,7 +201,6 @@ func (e *editor) replaceUse(t *Table, u *Use) {
 	pair := t.Name.String() + arrow + replacement
 	if replacement == raftPrefix+t.Raft {
 		pair = t.Name.String() + "=" + t.Raft
-		e.proxied.add(u.approvalParam(), replacement)
 	}
 	if !t.Cache && !slices.Contains(e.pairs, pair) {
 		e.pairs = append(e.pairs, pair)
@@ -171,10 +210,16 @@ func (e *editor) replaceUse(t *Table, u *Use) {
 		e.aliased[t.Name.String()] = t.Raft
 		return
 	}
-	m := u.mention
-	e.edits[u.Place] = append(e.edits[u.Place], maincf.Replacement{From: m.From, To: m.To, Text: replacement})
-	replaced := record{place: u.Place.String(), table: u.Place.raw[m.From:m.To], raft: t.Raft}
-	e.adopted = append(e.adopted, replaced.String())
+	e.rename(u, replacement)
+	e.replaced = append(e.replaced, u.replacedBy(t.Raft))
+}
+
+// rename gives one use of a table another name, and has that approved if it is a raft table.
+func (e *editor) rename(u *Use, name string) {
+	e.renames.add(u.Place, u.mention, name)
+	if strings.HasPrefix(name, raftPrefix) {
+		e.proxied.add(u.approvalParam(), name)
+	}
 }
 
 // approveRaftTables makes sure that proxymap(8) approves the raft tables that the configuration already names.
@@ -191,20 +236,46 @@ func (e *editor) approveRaftTables() {
 
 // addEdits adds the edits of parameters to s.
 func (e *editor) addEdits(ctx context.Context, s *Steps, c StepsConfig) error {
-	settings := e.plan.Settings
-	s.change.records = e.adopted
-	overrides := settings.withoutExtraApprovals() // changed parameters of main.cf, for Approved
-	for _, place := range settings.places {
-		edits := e.edits[place]
-		if len(edits) == 0 {
-			continue
+	values := e.renames.values()
+	if e.plan.Options.Apply {
+		s.change.record.Assignments = e.assign(values, e.plan.mirrorSettings(values))
+	}
+	s.change.tables = e.plan.editsFor(values)
+	for _, done := range s.change.tables {
+		if place := e.plan.actual.params[done.target]; place != nil {
+			s.back = append(s.back, setParameter(place, place.raw))
+		} else {
+			s.back = append(s.back, removeOverride(newPlace(done.target, "")))
 		}
-		slices.SortFunc(edits, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })
-		value := maincf.Replace(place.raw, edits)
-		s.change.tables = append(s.change.tables, setParameter(place, value))
-		s.back = append(s.back, setParameter(place, place.raw))
-		if place.Service == "" {
-			overrides = append(overrides, place.Param+"="+value)
+	}
+	return e.addApprovals(ctx, s, c)
+}
+
+// assign adds settings to the raw values of places, and returns the records of those that change anything.
+func (e *editor) assign(values map[*Place]string, settings []setting) []adopted.Assignment {
+	var assignments []adopted.Assignment
+	for _, s := range settings {
+		a := adopted.Assignment{
+			Place:  s.place.String(),
+			Value:  s.value,
+			Before: cmp.Or(values[s.place], s.place.raw),
+			IsNew:  e.plan.Settings.params[s.place.String()] == nil,
+		}
+		if withCommas(a.Value) != withCommas(a.Before) {
+			values[s.place] = s.value
+			assignments = append(assignments, a)
+		}
+	}
+	return assignments
+}
+
+// addApprovals adds the edits that approve the tables which proxymap(8) would deny after the other edits of s.
+func (e *editor) addApprovals(ctx context.Context, s *Steps, c StepsConfig) error {
+	settings := e.plan.Settings
+	overrides := settings.withoutExtraApprovals()
+	for _, done := range s.change.tables {
+		if settings.place(done.target).Service == "" {
+			overrides = append(overrides, done.target+"="+done.value)
 		}
 	}
 	for i, param := range []string{"proxy_read_maps", "proxy_write_maps"} {
@@ -227,8 +298,8 @@ func (e *editor) addEdits(ctx context.Context, s *Steps, c StepsConfig) error {
 	return nil
 }
 
-func aliasWord(alias api.Alias) rollout.Word {
-	return rollout.Word{Setting: "alias", Text: alias.Name + "=" + alias.Table}
+func aliasSetting(alias api.Alias) agentSetting {
+	return agentSetting{name: "alias", value: alias.Name + "=" + alias.Table}
 }
 
 // addAliases adds the lines for postraft.cf, with the present aliases.
@@ -236,6 +307,7 @@ func (e *editor) addAliases(s *Steps, present []api.Alias) {
 	if len(e.aliased) == 0 {
 		return
 	}
+	maps.Copy(s.change.record.Aliases, e.aliased)
 	for _, a := range present {
 		e.aliased[a.Name] = cmp.Or(e.aliased[a.Name], a.Table)
 	}
@@ -243,60 +315,7 @@ func (e *editor) addAliases(s *Steps, present []api.Alias) {
 	for _, name := range slices.Sorted(maps.Keys(e.aliased)) {
 		s.PostraftCF = append(s.PostraftCF, "    "+name+"="+e.aliased[name])
 		if alias := (api.Alias{Name: name, Table: e.aliased[name]}); !slices.Contains(present, alias) {
-			s.change.addedWords = append(s.change.addedWords, aliasWord(alias))
+			s.change.addedSettings = append(s.change.addedSettings, aliasSetting(alias))
 		}
 	}
-}
-
-// proxymapServices returns the names of the services of proxymap(8): the one that reads, and the one that also writes.
-func (s *Settings) proxymapServices() []string {
-	return []string{s.Value("proxymap_service_name"), s.Value("proxywrite_service_name")}
-}
-
-// stockService returns the line that Postfix's own master.cf has for a service of proxymap(8).
-func (s *Settings) stockService(name string) []string {
-	processes := "-"
-	if name == s.Value("proxywrite_service_name") {
-		processes = "1"
-	}
-	return []string{name, "unix", "-", "-", "n", "-", processes, "proxymap"}
-}
-
-// addFrontEnd adds the edits that replace proxymap(8) by the front end. proxymap(8) keeps running under another
-// service name.
-func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
-	var runDir []string
-	if c.RunDir != "" {
-		runDir = []string{"--run-dir", c.RunDir}
-	}
-	if c.RunDir != "" && !plainWord.MatchString(c.RunDir) {
-		return api.Errorf(api.Config, "master.cf cannot hold the directory %q", c.RunDir).
-			Advise("choose a run_dir without white space and special characters")
-	}
-	for _, name := range p.Settings.proxymapServices() {
-		old, there := p.Settings.service(name + "/unix")
-		if !there {
-			old.fields = p.Settings.stockService(name)
-		}
-		if old.isFrontEnd() {
-			continue
-		}
-		s.back = append(s.back, setService(old.fields))
-		local := name + "-local"
-		if _, ok := p.Settings.service(local + "/unix"); !ok {
-			s.change.connect = append(s.change.connect, setService(slices.Concat([]string{local}, old.fields[1:], []string{"-n", name})))
-			s.back = append(s.back, removeService(local+"/unix"))
-		}
-		program := []string{p.Settings.frontEnd()}
-		for _, option := range p.Settings.overrides(name) { // postconf(1) sees -o only before the other options
-			if strings.ContainsAny(option, dict.Blanks) {
-				option = "{" + option + "}"
-			}
-			program = append(program, "-o", option)
-		}
-		// Without an option that has an argument before it, postconf(1) would take the "o" in --passthrough for the option -o.
-		s.change.connect = append(s.change.connect, setService(slices.Concat([]string{name}, old.fields[1:6], []string{"1"}, program, runDir,
-			[]string{"-n", name, "--passthrough", local})))
-	}
-	return nil
 }

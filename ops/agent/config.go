@@ -47,6 +47,7 @@ func settingName(flag string) string {
 func (s *Settings) Load(environ []string) error {
 	s.environ = environ
 	errs := s.loadFlags(settingVariables(environ))
+	errs = append(errs, s.loadAdoptFile()...)
 
 	// The remaining steps need the final values, whatever their origin.
 	s.warnOfOddities()

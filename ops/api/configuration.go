@@ -9,4 +9,7 @@ type AgentConfiguration struct {
 	// UsedBy names the Postfix instances that depend on the agent: by their configuration directories, or else by the services
 	// through which they have made lookups.
 	UsedBy []string `json:"used_by,omitempty"`
+
+	// AdoptFile has the settings that "postraft adopt" adds, and need not exist. It is empty for an agent of version 1.2.
+	AdoptFile string `json:"adopt_file,omitempty"`
 }

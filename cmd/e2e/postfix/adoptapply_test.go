@@ -86,7 +86,12 @@ func (r *relay) read(path string) string {
 
 // files returns the text of all configuration files.
 func (r *relay) files() string {
-	return r.read(r.path("main.cf")) + r.read(r.path("master.cf")) + r.read(r.agentFile)
+	added, _ := os.ReadFile(r.adoptFile()) // It exists only while the migration has settings for the agent.
+	return r.read(r.path("main.cf")) + r.read(r.path("master.cf")) + r.read(r.agentFile) + string(added)
+}
+
+func (r *relay) adoptFile() string {
+	return filepath.Join(r.dir, "postraft-adopt.cf")
 }
 
 // apply runs adopt --apply, and fails the test unless it exits with the given status and prints all the wanted texts.
@@ -197,7 +202,7 @@ func TestAdoptApply(t *testing.T) {
 	mirrors := filepath.Join(r.agent.dir, "data-mirrors")
 	migrated := r.files()
 	wantAll(t, migrated, "virtual_alias_maps = proxy:raft:virtual", "relay_recipient_maps = proxy:raft:recipients",
-		"alias_maps = lmdb:"+mirrors, "body_checks = regexp:"+mirrors, "postscreen_access_list = cidr:"+mirrors, agentSettings+"mirror =")
+		"alias_maps = lmdb:"+mirrors, "body_checks = regexp:"+mirrors, "postscreen_access_list = cidr:"+mirrors, agentSettings+"# Written")
 	if strings.Contains(migrated, "proxy_read_maps") {
 		t.Errorf("an approval is left:\n%s", migrated)
 	}
@@ -234,7 +239,7 @@ func TestAdoptApply(t *testing.T) {
 	}
 	stop()
 
-	if after := r.files(); strings.Join(strings.Fields(after), " ") != strings.Join(strings.Fields(before), " ") {
+	if after := r.files(); after != before {
 		t.Errorf("the configuration is\n%s\nit was\n%s", after, before)
 	}
 	wantAll(t, r.read(r.path("virtual")), "# ticket 1\ninfo@", "# ticket 2\nnew@")
@@ -368,7 +373,7 @@ func testApplyKilled(t *testing.T) {
 	})
 	r.master.SMTPOpts = " -o smtpd_sender_restrictions=check_sender_access,lmdb:$config_directory/virtual"
 	r.start()
-	before := strings.Join(strings.Fields(r.files()), " ")
+	before := r.files()
 	r.flow("info@alias.test")
 
 	name := "--name=lmdb:" + r.path("virtual") + "=renamed"
@@ -378,7 +383,7 @@ func testApplyKilled(t *testing.T) {
 		wantAll(t, r.files(), "virtual_alias_maps = proxy:raft:renamed", "check_sender_access,proxy:raft:renamed", "headers=regexp:")
 		r.applyAndKill(stage, "--leave")
 		r.apply("", "--yes --leave", 0)
-		if after := strings.Join(strings.Fields(r.files()), " "); after != before {
+		if after := r.files(); after != before {
 			t.Fatalf("killed in stage %d: the configuration is\n%s\nit was\n%s", stage, after, before)
 		}
 	}
@@ -396,14 +401,14 @@ func testApplySource(t *testing.T) {
 	r.flow("box@relay.test")
 
 	r.apply("", "--yes --alias", 0)
-	wantAll(t, r.read(r.agentFile), "source =\n    people=pgsql:", "alias =\n    pgsql:")
+	wantAll(t, r.read(r.adoptFile()), "source =\n    people=pgsql:", "alias =\n    pgsql:")
 	server.run("INSERT INTO t VALUES ('new@relay.test', 'x')")
 	r.agent.must("", "source", "sync", "people")
 	r.wantRcpt("a@sender.test", "new@relay.test", "250")
 	r.apply("", "--yes --alias", 0, "nothing to change")
 
 	r.apply("", "--yes --leave", 0)
-	if text := r.read(r.agentFile); strings.Contains(text, "alias") || !strings.Contains(text, "source") {
+	if text := r.read(r.adoptFile()); strings.Contains(text, "alias") || !strings.Contains(text, "source") {
 		t.Errorf("postraft.cf is:\n%s", text)
 	}
 }

@@ -86,6 +86,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	addConfigDirFlag(cmd, &c.configDir)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
+	flags.StringArrayVar(&c.options.Except, "except", nil, "keep this `table` or parameter local; --apply remembers that (repeatable)")
 	flags.StringVar(&c.options.Prefix, "prefix", "", "`prefix` for the names of the raft tables")
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
@@ -94,6 +95,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
 	flags.BoolVar(&c.apply, "apply", false, "migrate this relay completely: also edit and reload the configurations")
+	flags.BoolVar(&c.options.Repair, "repair", false, "with --apply, only repair the earlier migration, and migrate no further tables")
 	flags.StringVar(&c.options.MirrorDir, "mirror-dir", "", "with --apply, the `directory` for mirrors (default /var/lib/postraft-mirrors)")
 	flags.BoolVar(&c.options.NoMirrors, "no-mirrors", false, "with --apply, set up no mirrors")
 	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")
@@ -108,13 +110,15 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	for _, name := range []string{"yes", "lines", "alias", "leave", "apply"} {
 		cmd.MarkFlagsMutuallyExclusive("verify", name)
 	}
-	for _, name := range []string{"only", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors"} {
+	for _, name := range []string{
+		"only", "except", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors",
+	} {
 		cmd.MarkFlagsMutuallyExclusive("leave", name)
 	}
 }
 
 func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
-	for _, name := range []string{"mirror-dir", "no-mirrors", "wait"} {
+	for _, name := range []string{"mirror-dir", "no-mirrors", "wait", "repair"} {
 		if cmd.Flags().Changed(name) && !c.apply {
 			return fmt.Errorf("--%s needs --apply", name)
 		}
@@ -208,7 +212,7 @@ func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (
 
 // readPostfixSettings reads main.cf and master.cf.
 func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings, error) {
-	settings, err := adopt.Read(ctx, c.postfix)
+	settings, err := adopt.ReadInstance(ctx, c.configDir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
 	}

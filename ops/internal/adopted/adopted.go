@@ -58,12 +58,6 @@ type record struct {
 	stamp
 }
 
-// A stamp identifies a version of a file without reading it.
-type stamp struct {
-	Size     int64 `json:"size"`
-	Modified int64 `json:"modified"` // in nanoseconds since 1970
-}
-
 // A change is a version of a file that differs from its record.
 type change struct {
 	stamp       stamp

@@ -111,6 +111,15 @@ func (r *Record) Undo(place, raft string) {
 	}
 }
 
+// Resume is the opposite of Undo.
+func (r *Record) Resume(place, raft string) {
+	for i, x := range r.Replacements {
+		if x.Place == place && x.Raft == raft {
+			r.Replacements[i].IsUndone = false
+		}
+	}
+}
+
 // Leave records that the instance was migrated back.
 func (r *Record) Leave() {
 	r.State = Left

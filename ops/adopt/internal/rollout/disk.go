@@ -79,6 +79,11 @@ func (d *Disk) IsChanged() bool {
 	return !d.known.Equal(d.original)
 }
 
+// Has reports whether writing the files would change nothing.
+func (d *Disk) Has(files Files) bool {
+	return d.versionsOf(files).Equal(files)
+}
+
 // versionsOf returns the current content of the given files.
 func (d *Disk) versionsOf(files Files) Files {
 	current := Files{}

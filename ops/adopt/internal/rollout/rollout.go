@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"postraft/ops/api"
 )
@@ -16,12 +17,16 @@ import (
 // ErrBusy means that processes of a previous configuration are still running.
 var ErrBusy = errors.New("some processes of Postfix still have the previous configuration")
 
+// undoTimeout limits the wait for a server when one stage is undone. The operator cannot interrupt that wait, and the failure that
+// has caused it may have left the server hanging.
+const undoTimeout = 15 * time.Second
+
 // A Stage replaces files, and puts them into effect.
 type Stage struct {
 	Name  string // an imperative, for the operator
 	Files Files
 
-	// Reload makes the server read its files. It also runs after they were restored.
+	// Reload makes the server read its files. It also runs after they were restored. It may be nil.
 	Reload func(ctx context.Context) error
 
 	// Verify fails unless the server works with the files. It may be nil.
@@ -67,13 +72,33 @@ func (s Stage) activate(ctx context.Context, disk *Disk) error {
 	if err := disk.Write(s.Files); err != nil {
 		return err
 	}
-	if err := s.Reload(ctx); err != nil {
+	if err := s.reload(ctx); err != nil {
 		return err
 	}
 	if s.Verify == nil {
 		return nil
 	}
 	return s.Verify(ctx)
+}
+
+func (s Stage) reload(ctx context.Context) error {
+	if s.Reload == nil {
+		return nil
+	}
+	return s.Reload(ctx)
+}
+
+// reloadRestored puts the restored files of a stage into effect, within undoTimeout.
+func (s Stage) reloadRestored(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, undoTimeout)
+	defer cancel()
+	if err := s.reload(ctx); err != nil {
+		return err
+	}
+	if s.DrainOnUndo != nil {
+		s.DrainOnUndo(ctx) // A session that outlasts the wait must not keep a broken configuration in place.
+	}
+	return nil
 }
 
 // undo restores the files of the steps.
@@ -84,10 +109,8 @@ func undo(ctx context.Context, disk *Disk, begun []step) error {
 		if err := disk.Write(s.previous); err != nil {
 			return err
 		}
-		if err := s.Reload(ctx); err != nil {
+		if err := s.reloadRestored(ctx); err != nil {
 			reloadErr = err
-		} else if s.DrainOnUndo != nil {
-			s.DrainOnUndo(ctx) // A session that outlasts the wait must not keep a broken configuration in place.
 		}
 	}
 	if reloadErr != nil {

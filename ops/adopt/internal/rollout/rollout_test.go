@@ -96,26 +96,3 @@ func TestRun_ForeignChange(t *testing.T) {
 		t.Errorf("the file has %q", text)
 	}
 }
-
-// TestWords ensures that adding and removing a word of postraft.cf leaves all else as it is.
-func TestWords(t *testing.T) {
-	word := rollout.Word{Setting: "mirror", Text: "a=cidr:/a"}
-	for before, after := range map[string]string{
-		"":                              "mirror =\n    a=cidr:/a\n",
-		"#mirror = a=cidr:/a\n":         "#mirror = a=cidr:/a\nmirror =\n    a=cidr:/a\n",
-		"mirror = b\nmirror =\n":        "mirror = b\nmirror =\n    a=cidr:/a\n",
-		"mirror=aa=cidr:/a\nx = 1\n":    "mirror=aa=cidr:/a\n    a=cidr:/a\nx = 1\n",
-		"mirror = b\n# c\n\tc\n\nx=1\n": "mirror = b\n# c\n\tc\n    a=cidr:/a\n\nx=1\n",
-	} {
-		added := rollout.AddWord([]byte(before), word)
-		if string(added) != after || string(rollout.AddWord(added, word)) != after {
-			t.Errorf("added to %q: %q, want %q", before, added, after)
-		}
-		if removed := rollout.RemoveWord(added, word); string(removed) != before || removed == nil {
-			t.Errorf("removed from %q: %q, want %q", added, removed, before)
-		}
-	}
-	if got := rollout.RemoveWord([]byte("mirror=a=cidr:/a, b"), word); string(got) != "mirror=, b\n" {
-		t.Errorf("removed from the first line: %q", got)
-	}
-}

@@ -1,0 +1,73 @@
+package agent
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/sourcesync"
+)
+
+// "postraft adopt" gives the agent mirrors, sources and aliases. These differ between relays, so it keeps them in a file of its own,
+// and one postraft.cf can be deployed everywhere. The lists of both files are joined. Where they configure the same thing,
+// postraft.cf wins, and the command line and the environment override both.
+
+// adoptFileFor returns the path of that file: postraft-adopt.cf for postraft.cf.
+func adoptFileFor(configFile string) string {
+	return strings.TrimSuffix(configFile, ".cf") + "-adopt.cf"
+}
+
+// loadAdoptFile adds the settings in that file, if it exists, to those that are already loaded. Some of its errors may be nil.
+func (s *Settings) loadAdoptFile() []error {
+	path := adoptFileFor(s.config)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	isConfigured := map[string]func(word string) bool{
+		"alias":  s.hasAliasFor,
+		"mirror": s.hasMirrorFor,
+		"source": s.hasImportFor,
+	}
+	file, errs := s.readFile(path)
+	for _, name := range slices.Sorted(maps.Keys(file)) {
+		if isConfigured[name] == nil {
+			errs = append(errs, configError("%s line %d: %s belongs in %s", path, file[name].line, settingName(name), s.config))
+			continue
+		}
+		flag := s.Flags.Lookup(name)
+		if isOverridden(flag, settingVariables(s.environ)) {
+			continue
+		}
+		for _, word := range dict.Words(file[name].text) {
+			if !isConfigured[name](word) {
+				errs = append(errs, flag.Value.Set(word)) // Set appends to a list.
+			}
+		}
+		s.origin[name] = strings.TrimPrefix(s.origin[name]+" and "+path, " and ")
+	}
+	return errs
+}
+
+// hasAliasFor reports whether the Postfix table of a valid alias already has one.
+func (s *Settings) hasAliasFor(word string) bool {
+	added, _ := ParseAlias(word)
+	return slices.ContainsFunc(s.aliases, func(alias api.Alias) bool { return alias.Name == added.Name })
+}
+
+// hasMirrorFor reports whether the file of a valid mirror already belongs to one.
+func (s *Settings) hasMirrorFor(word string) bool {
+	added, _ := parseMirror(word)
+	return slices.ContainsFunc(s.mirrors, func(m mirrorSetting) bool { return m.target.Map == added.target.Map })
+}
+
+// hasImportFor reports whether the table of a valid source already has a source or a watched file.
+func (s *Settings) hasImportFor(word string) bool {
+	added, _ := parseSource(word)
+	return slices.ContainsFunc(s.sources, func(t sourcesync.Table) bool { return t.Table == added.Table }) ||
+		slices.ContainsFunc(s.watchFiles, func(file watchedFile) bool { return file.table == added.Table })
+}

@@ -1,0 +1,120 @@
+package adopted
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"postraft/dict/private"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+)
+
+// A Store is the agent's data directory, in which it keeps what it has learned about the migrations on its host. Only the agent
+// writes there. "postraft adopt" reads the files directly, because it also needs them while the agent is down. The empty Store has
+// no files.
+type Store string
+
+// The files of a Store.
+const (
+	originalsFile = "adopted.json"
+	instancesFile = "adopted.instances"
+	basePrefix    = "adopted-" // is followed by the name of a table
+)
+
+// An Original is the file from which a table was migrated. Its digest and stamp describe the base: the last version whose edits
+// the table has taken over.
+type Original struct {
+	api.AdoptedFile
+	stamp
+
+	IsEdited bool `json:"edited,omitempty"` // the file has an edit that the table lacks
+}
+
+// A stamp identifies a version of a file without reading it.
+type stamp struct {
+	Size     int64 `json:"size"`
+	Modified int64 `json:"modified"` // in nanoseconds since 1970
+}
+
+func (s Store) path(name string) string {
+	return filepath.Join(string(s), name)
+}
+
+func (s Store) read(name string) ([]byte, error) {
+	if s == "" {
+		return nil, fs.ErrNotExist
+	}
+	return os.ReadFile(s.path(name))
+}
+
+// Originals returns the files that the agent tracks, sorted by table.
+func (s Store) Originals() ([]Original, error) {
+	data, err := s.read(originalsFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var originals []Original
+	if err := json.Unmarshal(data, &originals); err != nil {
+		return nil, err
+	}
+	return originals, nil
+}
+
+func (s Store) saveOriginals(originals []Original) error {
+	data, err := json.Marshal(originals)
+	if err != nil {
+		return err
+	}
+	return private.WriteFile(s.path(originalsFile), data)
+}
+
+// Instances returns the configuration directories of the Postfix instances that were migrated when the agent last looked. The agent
+// finds most instances without this list, so one that cannot be read counts as empty.
+func (s Store) Instances() []string {
+	data, _ := s.read(instancesFile)
+	return strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })
+}
+
+func (s Store) saveInstances(dirs []string) error {
+	return private.WriteFile(s.path(instancesFile), []byte(strings.Join(dirs, "\n")+"\n"))
+}
+
+// Base returns the entries of the base of a file, or nil if they are missing, damaged or of another version.
+func (s Store) Base(o Original) *packed.Table {
+	data, err := s.read(basePrefix + o.Table)
+	if err != nil {
+		return nil
+	}
+	entries := new(packed.Table).Edit()
+	err = fsm.ReadChanges(bytes.NewReader(data), func(c fsm.Change) error {
+		entries.Put(c.Key, c.New)
+		return nil
+	})
+	base := entries.Table()
+	if err != nil || base.Digest().String() != o.Digest {
+		return nil
+	}
+	return base
+}
+
+func (s Store) hasBase(table string) bool {
+	_, err := os.Stat(s.path(basePrefix + table))
+	return err == nil
+}
+
+func (s Store) saveBase(table string, base *packed.Table) error {
+	var data bytes.Buffer
+	if err := fsm.WriteChanges(&data, fsm.Additions(base.All())); err != nil {
+		return err
+	}
+	return private.WriteFile(s.path(basePrefix+table), data.Bytes())
+}
