@@ -143,6 +143,23 @@ func TestSecret_OnlyOneVoterLeft(t *testing.T) {
 	})
 }
 
+// TestSecret_HalfOfTheVoters ensures that a node keeps serving while exactly half of the voters refuse it. They can commit nothing
+// without it, so it misses nothing.
+func TestSecret_HalfOfTheVoters(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 2, voters: 3}, func(w *world) {
+		agents := w.found()
+		w.awaitVoters(2)
+		w.checker.awaitConvergence()
+		w.checker.writer.paused = true
+		w.run(2 * time.Second)
+		healthy, wrong := agents[0], agents[1]
+		w.restartWith(wrong, withSecrets(trust.NewSecret()))
+		w.await("the refusal is noticed", func() bool { return healthy.node.Status().Refusal != nil })
+		w.requireServing(10*time.Second, healthy)
+	})
+}
+
 // TestSecret_Strangers ensures that a node whose peers are down keeps serving, although nodes with another secret connect to it. They
 // are the peers themselves, at addresses that it does not know.
 func TestSecret_Strangers(t *testing.T) {

@@ -2,7 +2,6 @@ package bans_test
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,17 +54,7 @@ type runningQueue struct {
 }
 
 func startQueue(t *testing.T, path string, cluster *fakeCluster) runningQueue {
-	warnings := &task.Warnings{Logger: slog.New(slog.DiscardHandler)}
-	queue := bans.OpenQueue(path, warnings)
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { queue.Run(ctx, cluster.commit) })
-	stop := func() {
-		cancel()
-		running.Wait()
-	}
-	t.Cleanup(stop)
-	return runningQueue{Queue: queue, warnings: warnings, stop: stop}
+	return runQueue(t, path, cluster.commit)
 }
 
 // submit waits for at most a second.
