@@ -61,11 +61,11 @@ var layers = map[string]layerRule{
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
 			"internal/tenant", "internal/listing", "internal/domains", "internal/bans", "internal/auth", "internal/board",
-			"internal/review", "internal/site", "internal/people"},
+			"internal/review", "internal/staleness", "internal/site", "internal/people"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/review": {
-		ops:       []string{"api", "check", "tables", "route", "internal/auth", "internal/postfix", "internal/site"},
+		ops:       []string{"api", "check", "tables", "route", "internal/auth", "internal/postfix", "internal/site", "internal/staleness"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/site": {
@@ -97,6 +97,8 @@ var layers = map[string]layerRule{
 	"internal/postfix":   {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
 	"internal/role":      {forbidden: web},
 	"internal/tenant":    {forbidden: slices.Concat(web, clusters)},
+	"internal/stalerule": {ops: []string{"internal/postfix", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
+	"internal/staleness": {ops: []string{"api", "internal/postfix", "internal/stalerule", "internal/task"}, forbidden: web},
 	"internal/listing":   {ops: []string{"tables"}, forbidden: web},
 	"internal/domains":   {ops: []string{"api", "tables", "route", "internal/role"}, forbidden: web},
 	"internal/people":    {ops: []string{"api", "tables", "route", "internal/domains"}, forbidden: web},
@@ -113,7 +115,7 @@ var layers = map[string]layerRule{
 	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
 		"adopt/internal/rollout", "internal/adopted", "internal/cfedit"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
-	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service",
+	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/staleness",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
 		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board"}},
 }

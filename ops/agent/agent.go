@@ -30,6 +30,7 @@ import (
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/internal/task"
 	"postraft/ops/keyring"
 	"postraft/ops/sourcesync"
@@ -80,6 +81,7 @@ type agent struct {
 	address       nodeAddress
 	adopted       *adopted.Tracker
 	board         *board.Board
+	staleness     *staleness.Guard
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server

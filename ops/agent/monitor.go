@@ -44,6 +44,7 @@ func (a *agent) Status() api.Status {
 	if text := a.keyring.Warning(); text != "" {
 		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: text})
 	}
+	a.staleness.AddTo(&status)
 
 	aliases := a.proxy.Aliases()
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {

@@ -24,6 +24,8 @@ type reloadable struct {
 	writeMaps     string
 	approveRaft   bool
 
+	staleRecipients string // a staleness.Policy
+
 	watchFiles      []watchedFile
 	watchOptions    []watchOption
 	watchMaxChange  float64 // percent; 0 means no limit
@@ -34,7 +36,7 @@ type reloadable struct {
 
 // reloadableFlags names the flags of the fields of reloadable.
 var reloadableFlags = []string{
-	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft",
+	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft", "stale-recipients",
 	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval",
 }
 

@@ -158,6 +158,8 @@ func (s *Settings) addTableFlags() {
 	node := &s.Node
 	s.Flags.Var(single(&node.MaxStaleness, "DURATION", "0", duration(0)), "max-staleness",
 		"defer lookups after this long without contact with a leader (default: 0, no limit)")
+	s.Flags.Var(single(&s.staleRecipients, "ACTION", "defer", text(oneOf("defer", "reject"))), "stale-recipients",
+		"what Postfix does with unknown recipients while a table may lack recent changes: defer or reject")
 	s.Flags.Var(single(&s.maxMemory, "SIZE", "", parseSize), "max-memory",
 		"memory of the agent, from which its memory budget is derived (default: the memory of the host or cgroup)")
 	s.Flags.Var(single(&node.MaxTableBytes, "SIZE", "", parseSize), "max-table-bytes",

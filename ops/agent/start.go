@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/apicert"
 	"postraft/ops/internal/autosave"
@@ -14,6 +13,7 @@ import (
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -48,6 +48,7 @@ func (a *agent) open(ctx context.Context) error {
 	// The node asks the proxymap server for its counts, so the server must exist first.
 	a.proxy = proxy.New(proxy.Config{
 		Tables:       proxyTables{node: &a.node},
+		Misses:       a,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
 	})
@@ -57,6 +58,7 @@ func (a *agent) open(ctx context.Context) error {
 	a.adopted = a.openAdoptedFiles()
 	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
+	a.staleness = a.newStalenessGuard()
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,
@@ -69,6 +71,7 @@ func (a *agent) open(ctx context.Context) error {
 
 		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		Board:         a.board,
+		Staleness:     a.staleness,
 		CheckSettings: a.settings.fileChecker(),
 		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
 	})
@@ -87,7 +90,7 @@ func (a *agent) open(ctx context.Context) error {
 
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
-	a.jobs = append(a.jobs, a.service.PublishProfile, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.staleness.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
@@ -128,6 +131,9 @@ func (a *agent) openProxymap(ctx context.Context) error {
 		Logger: a.log,
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
+			if !frontEnd.Write {
+				a.staleness.Prepare(ctx, frontEnd.ConfigDir)
+			}
 			a.proxy.ServeFrontEnd(ctx, frontEnd)
 		},
 	}
@@ -188,6 +194,9 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 		if err := a.node.WaitReady(ctx); err != nil {
 			a.log.Info("lookups are deferred until this node has caught up", "err", err)
 		}
+		if len(a.settings.proxymapSockets) > 0 {
+			a.staleness.Prepare(ctx, staleness.OwnSockets)
+		}
 	})
 	return doneCh
 }
@@ -209,5 +218,5 @@ type proxyTables struct {
 
 // Table implements proxy.Tables.
 func (t proxyTables) Table(name string) proxy.Table {
-	return t.node.Table(name, fsm.WayProxywrite)
+	return t.node.PostfixTable(name)
 }

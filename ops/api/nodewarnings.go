@@ -66,7 +66,7 @@ func membershipWarnings(status cluster.Status) []Warning {
 func refusalWarning(refusal cluster.Refusal) Warning {
 	effect := "there is no leader, and writes fail"
 	if refusal.LockedOut {
-		effect = "this node gets no changes, and defers mail"
+		effect = "this node gets no changes, and defers mail that could bounce"
 	}
 	warning := newWarning(WarnRefused, "the secret or certificate of this node does not match that of %s, so %s (%v)",
 		strings.Join(refusal.By, ", "), effect, refusal.Cause)

@@ -15,6 +15,8 @@ type Status struct {
 	Aliases       []Alias       `json:"aliases"`
 	Mirrors       []MirrorState `json:"mirrors"`
 
+	StaleTables []StaleTable `json:"stale_tables,omitempty"`
+
 	Snapshots *SnapshotState `json:"snapshots,omitempty"` // nil if automatic snapshots are off
 
 	// APIFingerprint is the fingerprint that remote clients can pin. APICertificate is nil unless

@@ -41,6 +41,9 @@ const (
 	WarnWatchedFile // a watched file will overwrite a change of Table
 	WarnSourceOwned // a source will overwrite a change of Table
 
+	WarnStaleTable   // Table may lack recent changes; without a Table all may, and Cause lists them
+	WarnStaleRejects // a table is stale, and Postfix still rejects unknown recipients; the text includes advice
+
 	WarnRefused     // Nodes are running, but do not share a secret or a CA with this node
 	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
 

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"postraft/ops/api"
 )
 
 // A table is stalled while changes of its source or watched file may not reach it. Relays then defer unknown recipients instead of
@@ -24,11 +26,7 @@ const (
 )
 
 // A Stall says that a table may lack changes of its source or watched file.
-type Stall struct {
-	Table  string    `json:"table"`
-	Reason string    `json:"reason"` // such as "its source fails on relay1"; it has no keys, values or secrets
-	Since  time.Time `json:"since"`
-}
+type Stall = api.StaleTable
 
 // Stalls returns the stalls in the cluster, sorted by table. It does not block. The caller must not modify the result.
 func (s *Syncer) Stalls() []Stall {

@@ -19,6 +19,8 @@ type Table struct {
 	node Node
 	name string
 	way  fsm.Way
+
+	callerChecksMisses bool // see Node.PostfixTable
 }
 
 var _ dict.FlagReader = (*Table)(nil)
@@ -27,6 +29,12 @@ var _ dict.FlagReader = (*Table)(nil)
 // through the handle with the given way.
 func (n Node) Table(name string, way fsm.Way) *Table {
 	return &Table{node: n, name: name, way: way}
+}
+
+// PostfixTable returns the handle for the proxymap server. Its lookups do not call CheckComplete after a miss: the server's
+// proxy.MissChecker must do that, unless it knows that the miss is harmless.
+func (n Node) PostfixTable(name string) *Table {
+	return &Table{node: n, name: name, way: fsm.WayProxywrite, callerChecksMisses: true}
 }
 
 // Lookup implements dict.Reader. It takes no lock, and allocates only if it fails.
@@ -40,7 +48,7 @@ func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found b
 		return nil, false, err
 	}
 	value, found, err = t.node.FSM().State().LookupFlags(t.name, key, flags)
-	if err == nil && !found {
+	if err == nil && !found && !t.callerChecksMisses {
 		err = t.node.CheckComplete()
 	}
 	return value, found, err
@@ -52,7 +60,7 @@ func (t *Table) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found
 		return nil, false, err
 	}
 	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, pattern.InlineBudget)
-	if err == nil && !found {
+	if err == nil && !found && !t.callerChecksMisses {
 		err = t.node.CheckComplete()
 	}
 	return value, found, err

@@ -5,7 +5,8 @@
 //   - The tables are current: a leader has proved that they have all that was committed a moment ago.
 //   - The node has no leader and knows of no newer tables. This is a deliberate risk: otherwise the loss of quorum would stop all
 //     mail. The node first waits LeaderWait for a leader if it has just started, was paused, or was behind when it lost the
-//     leader. Package cluster ends this case after the operator's max-staleness.
+//     leader. Package cluster ends this case after the operator's max-staleness. View.IsStale tells the layers above, which
+//     then defer unknown recipients.
 //
 // A node whose disk fails cannot catch up. It keeps returning the entries that it has, but once it knows of newer tables it no
 // longer claims that a key does not exist (View.IsKnownBehind).

@@ -15,6 +15,9 @@ const (
 	// TickInterval is how often a node must call View.AfterTick.
 	TickInterval = 250 * time.Millisecond
 
+	// electionAllowance is how long after the expiry of the last proof the tables become stale. An election is over by then.
+	electionAllowance = 2 * time.Second
+
 	// maxTickGap is the longest time between two ticks of a running process. A longer gap shows that the process was paused.
 	maxTickGap = 2 * time.Second
 )
@@ -96,6 +99,15 @@ func (v View) Check(now Moment) error {
 // IsCurrent reports whether the tables have every entry that was committed maxProofAge ago.
 func (v View) IsCurrent(now Moment) bool {
 	return slices.ContainsFunc(v.proofs, func(p Proof) bool { return now.Clock-p.Clock < v.maxProofAge && now.Applied >= p.Commit })
+}
+
+// IsStale reports whether the tables have not been current for longer than an election takes. A node that has not been current since
+// its start or its last pause is stale from the moment at which Check may let it answer.
+func (v View) IsStale(clock time.Duration) bool {
+	if v.currentAt <= v.awakeSince {
+		return clock >= v.awakeSince+LeaderWait
+	}
+	return clock >= v.currentAt+v.maxProofAge+electionAllowance
 }
 
 // IsKnownBehind reports whether the tables are not current, and lack a change that another node has reported.

@@ -116,6 +116,10 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 	for _, name := range status.Missing {
 		w.gauge("table_missing", "1 for a missing table that Postfix has looked up within the last hour.", 1, label{"table", name})
 	}
+	for _, state := range status.StaleTables {
+		w.gauge("table_stale_seconds", "Time for which a table may have lacked changes, with the reason. Only for stale tables.",
+			time.Since(state.Since).Seconds(), label{"table", state.Table}, label{"reason", state.Reason})
+	}
 	for _, rule := range status.LimitedRules {
 		w.counter("table_rule_limit_exceeded_total", "Lookups that exceeded the work limit at a rule of a pattern table.",
 			rule.Lookups, label{"table", rule.Table}, label{"line", strconv.Itoa(rule.Line)})

@@ -22,6 +22,11 @@ var (
 	substitutingRule = regexp.MustCompile(`(?m)^\s*[^#\s].*\$[{(]?\d`)
 )
 
+// IsPatternTable reports whether Postfix looks up only whole addresses and names in a table outside postraft.
+func IsPatternTable(table string) bool {
+	return patternTable.MatchString(table)
+}
+
 // passwdHomeField is the index of the home directory in a line of passwd(5).
 const passwdHomeField = 5
 

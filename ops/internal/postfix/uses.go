@@ -106,7 +106,7 @@ func (s Setup) isVariable(candidate setting, all []setting) bool {
 
 // isReadByPostfix reports whether Postfix is known to open the tables in a parameter.
 func (s Setup) isReadByPostfix(parameter string) bool {
-	_, isList := restriction.ListOf(parameter)
+	_, isList := restrictionListOf(parameter)
 	isClass := slices.Contains(dict.Words(s.Config.Value("smtpd_restriction_classes")), parameter)
 	return isList || isClass || catalog.Lists(parameter)
 }
@@ -151,12 +151,22 @@ func (s setting) uses() []catalog.Use {
 
 // restrictionAt returns the restriction whose table ends at an offset in the value, or "" if that table is not an access table.
 func (s setting) restrictionAt(end int) string {
-	list, _ := restriction.ListOf(s.parameter)
+	list, _ := restrictionListOf(s.parameter)
 	parsed := list.Parse(s.value[:end])
 	if len(parsed) == 0 || !parsed[len(parsed)-1].TakesTable() {
 		return ""
 	}
 	return parsed[len(parsed)-1].Name
+}
+
+// restrictionListOf returns the list of smtpd(8) in a parameter. In the zero List, a bare table implies no restriction.
+func restrictionListOf(parameter string) (list restriction.List, isList bool) {
+	for _, list := range restriction.Lists() {
+		if list.Parameter == parameter {
+			return list, true
+		}
+	}
+	return restriction.List{}, false
 }
 
 // tableOf returns the table of a mention, with "proxy:" if proxymap(8) opens it.

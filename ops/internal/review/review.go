@@ -17,6 +17,7 @@ import (
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/site"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/tables"
 )
 
@@ -26,12 +27,14 @@ const (
 	noPostfixNotice = "could not check for problems, because " + noPostfix
 )
 
-// Config is the configuration of a Reviewer. All fields are required.
+// Config is the configuration of a Reviewer. All fields but Staleness are required.
 type Config struct {
 	Node    tables.Node
 	Site    *site.Site
 	Postfix *postfix.Host
 	Logger  *slog.Logger
+
+	Staleness *staleness.Guard
 }
 
 // A Reviewer serves the requests of one node. It is safe for concurrent use.

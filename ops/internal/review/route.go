@@ -32,6 +32,7 @@ func (r *Reviewer) Route(ctx context.Context, viewer Viewer, mail route.Mail) (r
 		return route.Result{}, err
 	}
 	viewer.addLastChanges(result.Steps)
+	r.addStaleRemarks(viewer, &result)
 	return result, nil
 }
 
@@ -71,7 +72,7 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 	if !viewer.HasAllRights() {
 		files.ReadRecipients = postfix.ReadPublicRecipients
 	}
-	tracer := viewer.Tracer(instance.Setup, files)
+	tracer := r.withStaleRule(viewer, instance.Setup, viewer.Tracer(instance.Setup, files))
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
 	result.Node = r.config.Node.Name()

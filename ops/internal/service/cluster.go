@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"postraft/cluster"
 	"postraft/dict"
@@ -43,11 +44,17 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 		return status, nil
 	}
 
-	// Aliases, mirrors and the causes of failed tasks can reveal other tables and their entries.
+	// Aliases, mirrors, notes and the causes of failed tasks can reveal other tables and their entries.
 	status.Aliases = []api.Alias{}
 	status.Mirrors = []api.MirrorState{}
+	status.Notes = nil
+	status.StaleTables = slices.DeleteFunc(status.StaleTables, func(state api.StaleTable) bool { return !s.rights.CanSeeTable(state.Table) })
 	var redacted []api.Warning
 	for _, warning := range status.TypedWarnings {
+		isOfOtherTable := warning.Kind == api.WarnStaleTable && warning.Table != "" && !s.rights.CanSeeTable(warning.Table)
+		if isOfOtherTable || warning.Kind == api.WarnStaleRejects {
+			continue
+		}
 		warning.Cause = ""
 		redacted = append(redacted, warning)
 	}

@@ -106,7 +106,16 @@ func (s *Session) barrierWithin(ctx context.Context, timeout time.Duration) erro
 	return s.Barrier(ctx)
 }
 
-// Staleness reports whether this node may lack recent changes and cannot find out, and if so, why.
+// StaleTable reports whether a table that the caller can see may lack recent changes, why, and since when.
+func (s *Session) StaleTable(table string) (state api.StaleTable, isStale bool) {
+	if s.service.staleness == nil || !s.rights.CanSeeTable(table) {
+		return api.StaleTable{}, false
+	}
+	return s.service.staleness.Of(table)
+}
+
+// Staleness reports whether a request should stop waiting for a leader, and returns the warning for its reply. A person waits here,
+// so this happens a few seconds before the tables count as stale.
 func (s *Session) Staleness() (warning api.Warning, stale bool) {
 	status := s.node.Node.Status()
 	var cause string

@@ -37,6 +37,7 @@ import (
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/review"
 	"postraft/ops/internal/site"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/tables"
 )
 
@@ -92,6 +93,9 @@ type Config struct {
 	// Mirrors returns the raft table of each mirror, by its type:path. It may be nil.
 	Mirrors func() map[string]string
 
+	// Staleness knows which tables are stale. With nil, none counts as stale.
+	Staleness *staleness.Guard
+
 	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
 	CheckSettings func() []error
 }
@@ -114,6 +118,7 @@ type Service struct {
 	mirrors       func() map[string]string
 	site          *site.Site
 	reviewer      *review.Reviewer
+	staleness     *staleness.Guard
 	checkSettings func() []error
 	configuration Configuration
 
@@ -135,6 +140,7 @@ func New(config Config) *Service {
 		guards:   standardGuards(),
 		started:  time.Now(),
 
+		staleness:     config.Staleness,
 		checkSettings: config.CheckSettings,
 		configuration: config.Configuration,
 	}
@@ -158,7 +164,7 @@ func New(config Config) *Service {
 	s.postfix = siteConfig.Postfix
 	s.mirrors = siteConfig.Mirrors
 	s.site = site.New(siteConfig)
-	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Logger: s.logger})
+	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Staleness: config.Staleness, Logger: s.logger})
 	return s
 }
 

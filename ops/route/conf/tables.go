@@ -79,10 +79,7 @@ func (s *Service) findAccessTables() {
 
 // restrictionLists returns the lists of smtpd(8), and one for each restriction class.
 func (s *Service) restrictionLists() []restriction.List {
-	lists := []restriction.List{
-		restriction.ClientList, restriction.HeloList, restriction.SenderList, restriction.RelayList,
-		restriction.RecipientList, restriction.DataList, restriction.EndOfDataList, restriction.ETRNList,
-	}
+	lists := restriction.Lists()
 	for _, name := range dict.Words(s.Value("smtpd_restriction_classes")) {
 		class := restriction.RecipientList
 		class.Parameter = name

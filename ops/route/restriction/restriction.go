@@ -49,14 +49,9 @@ var (
 	EndOfDataList = List{Parameter: "smtpd_end_of_data_restrictions"}
 )
 
-// ListOf returns the list in a parameter. For any other parameter, it returns false, and a list in which tables imply no restriction.
-func ListOf(parameter string) (List, bool) {
-	for _, list := range []List{ClientList, HeloList, SenderList, RelayList, RecipientList, ETRNList, DataList, EndOfDataList} {
-		if list.Parameter == parameter {
-			return list, true
-		}
-	}
-	return List{Parameter: parameter}, false
+// Lists returns all lists of smtpd(8).
+func Lists() []List {
+	return []List{ClientList, HeloList, SenderList, RelayList, RecipientList, DataList, EndOfDataList, ETRNList}
 }
 
 // A Restriction is one element of a list.

@@ -105,7 +105,7 @@ type tableContext struct {
 	Rules      bool     // it is a pattern table
 	HasEntries bool     // single entries can be written: it is a hash table or a cidr table
 	CanWrite   bool     // the page may offer changes
-	Cautions   []string // say what would overwrite a change
+	Cautions   []string // say what would overwrite a change, and whether the table is stale
 
 	values catalog.Grammar
 	roles  *site.Roles
@@ -127,6 +127,9 @@ func newTableContext(r *request) tableContext {
 	}
 	if r.token().Write {
 		table.Cautions = wording.Warnings(r.Session.OverwriteWarnings(r.Table))
+	}
+	if state, isStale := r.Session.StaleTable(r.Table); isStale {
+		table.Cautions = append(table.Cautions, "This table is stale since "+wording.Time(state.Since)+": "+state.Reason+".")
 	}
 	return table
 }

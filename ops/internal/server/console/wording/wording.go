@@ -119,6 +119,13 @@ func Warning(warning api.Warning) string {
 		return Sentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
 		return Sentence("the "+warning.Text) + " Change the source instead."
+	case api.WarnStaleRejects:
+		return "This relay may reject recipients that were added recently."
+	case api.WarnStaleTable:
+		if warning.Table != "" {
+			return Sentence(warning.Text)
+		}
+		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
 	case api.WarnTask:
 		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
 	default:

@@ -1,0 +1,22 @@
+package agent
+
+import (
+	"postraft/dict/stale"
+	"postraft/ops/internal/staleness"
+)
+
+// newStalenessGuard returns the guard for the open node.
+func (a *agent) newStalenessGuard() *staleness.Guard {
+	return staleness.New(staleness.Config{
+		Node:    a.node.Node,
+		Postfix: &a.postfix,
+		Stalls:  a.sources.Stalls,
+		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
+		Policy:  func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
+	})
+}
+
+// CheckMiss implements proxy.MissChecker. The proxymap server cannot be given the guard itself, because it is created first.
+func (a *agent) CheckMiss(instance string, miss stale.Miss) error {
+	return a.staleness.CheckMiss(instance, miss)
+}

@@ -1,0 +1,18 @@
+package api
+
+import (
+	"fmt"
+	"time"
+)
+
+// A StaleTable is a table that may lack recent changes.
+type StaleTable struct {
+	Table  string    `json:"table"`
+	Reason string    `json:"reason"` // a clause such as "its source fails on mx1"; it has no keys, values or secrets
+	Since  time.Time `json:"since"`
+}
+
+// String describes the state in one line.
+func (s StaleTable) String() string {
+	return fmt.Sprintf("table %s is stale since %s: %s", s.Table, s.Since.Local().Format(time.DateTime), s.Reason)
+}

@@ -1,0 +1,108 @@
+package staleness
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// This file tells the operator which tables are stale, and where the rule cannot protect recipients. Such a limit is a note while the
+// tables are current, because no mail is harmed then. It becomes a warning when it starts to matter.
+
+// Tables returns the stale tables, sorted by name. Caches are left out, because a missing entry in one harms no mail.
+func (g *Guard) Tables() []api.StaleTable {
+	if g.areAllCurrent() {
+		return nil
+	}
+	var states []api.StaleTable
+	for _, table := range g.config.Node.FSM().State().Tables() {
+		state, isStale := g.Of(table.Name)
+		isCache := table.Settings.IsCache() && !g.IsLookedUp(table.Name)
+		if isStale && !isCache && !dict.IsReserved(table.Name) {
+			states = append(states, state)
+		}
+	}
+	return states
+}
+
+// AddTo completes the status of the agent.
+func (g *Guard) AddTo(status *api.Status) {
+	current := g.plans.Load()
+	status.StaleTables = g.Tables()
+	if outage, isCutOff := g.config.Node.Outage(); isCutOff && len(status.StaleTables) > 0 {
+		var names []string
+		for _, state := range status.StaleTables {
+			names = append(names, state.Table)
+		}
+		status.AddWarning(api.Warning{
+			Kind:  api.WarnStaleTable,
+			Text:  "all tables may be stale, because " + outage.Reason + current.effectOf(names),
+			Since: outage.Since,
+			Cause: strings.Join(names, ", "),
+		})
+	} else {
+		for _, state := range status.StaleTables {
+			text := state.String() + current.effectOf([]string{state.Table})
+			status.AddWarning(api.Warning{Kind: api.WarnStaleTable, Text: text, Table: state.Table})
+		}
+	}
+
+	for _, limit := range g.limits(current) {
+		if limit.isHarmful {
+			status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: limit.text})
+		} else {
+			status.Notes = append(status.Notes, limit.text)
+		}
+	}
+}
+
+// effectOf returns a clause on what it means for this relay's mail that some tables are stale, or "" if nothing changes.
+func (p *plans) effectOf(tables []string) string {
+	if p.policy == Reject {
+		return "; new recipients may be rejected (stale_recipients = reject)"
+	}
+	isStale := func(table string) bool { return slices.Contains(tables, table) }
+	for _, plan := range p.byDir {
+		for _, decider := range plan.Rule.Deciders {
+			if slices.ContainsFunc(decider.DependsOn, isStale) {
+				return "; unknown recipients are deferred"
+			}
+		}
+	}
+	return ""
+}
+
+// A limit is a reason why a stale table can still reject a new recipient.
+type limit struct {
+	text      string
+	isHarmful bool // such a table is stale now
+}
+
+func (g *Guard) limits(current *plans) []limit {
+	var limits []limit
+	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
+		for _, gap := range current.byDir[dir].Gaps {
+			_, isStale := g.firstStale(gap.DependsOn)
+			text := fmt.Sprintf("while a table is stale, %s of %s still rejects unknown recipients: %s", gap.Parameter, dir, gap.Reason)
+			limits = append(limits, limit{text: text, isHarmful: isStale})
+		}
+	}
+	for _, instance := range current.clients {
+		if current.policy == Defer && current.find(instance) == nil {
+			text := "while a table is stale, Postfix still rejects unknown recipients: " + whyNoPlan(instance)
+			limits = append(limits, limit{text: text, isHarmful: !g.areAllCurrent()})
+		}
+	}
+	return limits
+}
+
+func whyNoPlan(instance string) string {
+	if instance == OwnSockets {
+		return "the agent cannot read main.cf; to defer them, set postfix_config to a directory with main.cf and master.cf"
+	}
+	return "the agent cannot read main.cf and master.cf in " + instance + "; postraft check shows why"
+}
