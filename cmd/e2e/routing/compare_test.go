@@ -136,20 +136,23 @@ func (c *comparison) finish() {
 		time.Sleep(20 * time.Millisecond)
 	}
 
-	// postlogd(8) writes lines in the order of their arrival, so any unexpected ones precede this marker.
-	_, err := proxy.RunPostfix(c.lab.t.Context(), c.lab.path("etc"), "postlog", nil, nil, "end of the comparison")
-	must(c.lab.t, err)
-	testkit.Eventually(c.lab.t, "the marker", func() error {
-		if !strings.Contains(c.lab.log(), "end of the comparison") {
-			return errors.New("the log lacks it")
-		}
-		return nil
-	})
-
+	c.lab.flushLog("end of the comparison")
 	difference, q := c.difference()
 	if difference != "" {
 		c.lab.t.Error(difference + c.lab.explain(q))
 	}
+}
+
+// flushLog waits until the log has all lines so far. postlogd(8) writes them in the order of their arrival, so they precede a marker.
+func (l *lab) flushLog(marker string) {
+	_, err := proxy.RunPostfix(l.t.Context(), l.path("etc"), "postlog", nil, nil, marker)
+	must(l.t, err)
+	testkit.Eventually(l.t, "the marker", func() error {
+		if !strings.Contains(l.log(), marker) {
+			return errors.New("the log lacks it")
+		}
+		return nil
+	})
 }
 
 // difference describes the first message whose copies are not those that route has predicted. The text is empty if

@@ -90,8 +90,8 @@ type lab struct {
 	stopPostfix func() // does nothing while Postfix is not running
 }
 
-// newLab returns a lab whose Postfix has not been started.
-func newLab(t testing.TB) *lab {
+// newLab returns a lab whose Postfix has not been started. agentFlags may contain {dir}.
+func newLab(t testing.TB, agentFlags ...string) *lab {
 	needPostfix(t)
 	dir, err := os.MkdirTemp("", "pr")
 	must(t, err)
@@ -112,7 +112,7 @@ func newLab(t testing.TB) *lab {
 	l.network.serve(policyPort, servePolicy)
 	l.network.serve(saslPort, serveSASL)
 	l.installPostfix()
-	l.startAgent()
+	l.startAgent(agentFlags)
 	t.Cleanup(func() { l.stopPostfix() })
 	return l
 }
@@ -184,7 +184,7 @@ func (l *lab) run(cmd *exec.Cmd) (exited <-chan struct{}, stop func()) {
 }
 
 // startAgent starts a cluster of one node.
-func (l *lab) startAgent() {
+func (l *lab) startAgent(flags []string) {
 	l.mkdir("agent", "nobody", 0o700)
 	l.mkdir("run", "nobody", 0o755)
 	secret, err := exec.Command(filepath.Join(programs, "postraft"), "keygen").Output()
@@ -197,6 +197,9 @@ func (l *lab) startAgent() {
 	agent := exec.Command(filepath.Join(programs, "postraft"), "agent", "--name", "mx", "--bootstrap-expect", "1", "--http", "",
 		"--bind", "127.0.0.1:7000", "--gossip", "127.0.0.1:7001", "--data-dir", l.path("agent/data"), "--run-dir", l.path("run"),
 		"--secret-file", l.path("agent/secret"), "--postfix-config", l.path("etc"))
+	for _, flag := range flags {
+		agent.Args = append(agent.Args, l.expand.Replace(flag))
+	}
 	agent.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(nobody.UID), Gid: uint32(nobody.GID)}}
 	_, stop := l.run(agent)
 	l.t.Cleanup(stop)

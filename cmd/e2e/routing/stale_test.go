@@ -1,0 +1,218 @@
+package routing
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/route"
+)
+
+// These tests make one raft table, "synced", stale by breaking its source.
+
+// newStaleLab returns a lab whose table synced is current, and has the one address new@far.test.
+func newStaleLab(t *testing.T) *lab {
+	l := newLab(t, "--source", "synced=command:{dir}/etc/source", "--source-interval", "1s")
+	l.reset()
+	l.repairSource()
+	return l
+}
+
+func (l *lab) repairSource() {
+	l.setSource("echo new@far.test new@far.test", 0)
+}
+
+func (l *lab) breakSource() api.Status {
+	return l.setSource("exit 1", 1)
+}
+
+// setSource replaces the script of the source, and returns the first status with the expected number of stale tables.
+func (l *lab) setSource(script string, staleTables int) (status api.Status) {
+	next := l.write("source.new", "#!/bin/sh\n"+script+"\n")
+	must(l.t, os.Chmod(next, 0o755))
+	must(l.t, os.Rename(next, l.path("etc/source")))
+	testkit.Eventually(l.t, "the state of the source", func() error {
+		var err error
+		status, err = l.client.Status(l.t.Context())
+		must(l.t, err)
+		if len(status.StaleTables) != staleTables {
+			return fmt.Errorf("the stale tables are %v", status.StaleTables)
+		}
+		if out, code := l.postraft("", "get", "synced", "new@far.test"); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	return status
+}
+
+// messageTo returns a message from a trusted client.
+func messageTo(recipient string) question {
+	return question{Mail: route.Mail{To: recipient, From: "someone@else.test", Client: localClient, Helo: "client.test"}, port: "25"}
+}
+
+// TestStale_AllClasses ensures that a stale table of aliases defers the unknown recipients of each address class, that known ones get
+// their mail, and that the operator learns why.
+func TestStale_AllClasses(t *testing.T) {
+	t.Parallel()
+	l := newStaleLab(t)
+	l.raftTable("aliases", "hash", "alias.test x\ninfo@alias.test ann@box.test\nall.test x\n@all.test bob@relay.test\n")
+	l.raftTable("mailboxes", "hash", "ann@box.test x\n")
+	l.raftTable("recipients", "hash", "bob@relay.test x\n")
+	l.configure("alias_maps = "+l.compile("postalias", "hash", "aliases", "staff: root\n")+`
+mydestination = local.test
+recipient_delimiter = +
+virtual_alias_maps = proxy:raft:synced proxy:raft:aliases
+virtual_mailbox_domains = box.test
+virtual_mailbox_maps = proxy:raft:mailboxes
+virtual_transport = discard
+relay_domains = relay.test
+relay_recipient_maps = proxy:raft:recipients
+`, "smtp inet n - n - - smtpd\n")
+	l.startPostfix()
+
+	const known = "info@alias.test info+x@alias.test any@all.test ann+x@box.test Bob@Relay.test root@local.test staff@local.test x@far.test"
+	const unknown = "new@alias.test new+x@ALIAS.test new@box.test new@relay.test new@sub.relay.test new@local.test"
+	expect := func(recipients, code string) {
+		t.Helper()
+		for _, recipient := range strings.Fields(recipients) {
+			if reply := l.send(messageTo(recipient), "m@lab.test", false); !strings.HasPrefix(reply, code) {
+				t.Errorf("%s: got %q, want %s", recipient, reply, code)
+			}
+		}
+	}
+	expect(unknown, "550")
+
+	status := l.breakSource()
+	expect(unknown, "451")
+	expect(known, "250")
+	if !status.Ready {
+		t.Errorf("the node is not ready: %s", status.NotReady)
+	}
+	explanation := regexp.MustCompile(`table synced is stale since .*: its source fails on mx`)
+	testkit.Eventually(t, "the explanations", func() error {
+		for _, text := range []string{strings.Join(status.Warnings, "\n"), l.explain(messageTo("new@box.test")), l.log()} {
+			if !explanation.MatchString(strings.Join(strings.Fields(text), " ")) {
+				return fmt.Errorf("there is none in:\n%s", text)
+			}
+		}
+		return nil
+	})
+
+	l.repairSource()
+	expect(unknown, "550")
+}
+
+// TestStale_LikeCurrentRelay sends the same messages to random sites before and after a table becomes stale. Invariants:
+//
+//  1. A message has the same reply and the same copies, unless a rejection or a bounce has become a deferral.
+//  2. An unknown recipient is still rejected only if the status warns of that parameter.
+//  3. route predicts the reply.
+//
+// ROUTE_SEED chooses other sites.
+func TestStale_LikeCurrentRelay(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROUTE_SEED"), "1"), 10, 64)
+	must(t, err)
+	l := newStaleLab(t)
+
+	seen := make(map[string]int)
+	for number := range testkit.Size(10, 60) {
+		l.reset()
+		site := newSharingSite(l, seed, number)
+		l.startPostfix()
+		var questions []question
+		for range 50 {
+			questions = append(questions, site.question())
+		}
+
+		current := l.sendAll("current", questions)
+		warnings := strings.Join(l.breakSource().Warnings, "\n")
+		for i, stale := range l.sendAll("stale", questions) {
+			verdict, err := compareWithCurrent(stale, current[i], warnings)
+			if err != nil {
+				l.dump()
+				t.Fatalf("seed %d, site %d: %v\ncurrent: %+v\nstale: %+v\n%s\n%s\n%s", seed, number, err, current[i], stale,
+					l.explain(questions[i]), warnings, strings.Join(site.tables, "\n"))
+			}
+			seen[verdict]++
+		}
+		l.repairSource()
+	}
+
+	t.Log(seen)
+	for _, verdict := range []string{"accepted", "rejection deferred", "rejected with a warning"} {
+		if seen[verdict] == 0 {
+			t.Errorf("no message has the verdict %q", verdict)
+		}
+	}
+}
+
+// A receipt is what has become of one message.
+type receipt struct {
+	reply     string
+	predicted string   // the reply according to route
+	copies    []string // sorted; see describeCopy
+}
+
+// sendAll sends some messages, and waits for their delivery. The name of the round must be new in the log.
+func (l *lab) sendAll(round string, questions []question) []receipt {
+	messageID := func(i int) string { return fmt.Sprintf("%s%d@lab.test", round, i) }
+	receipts := make([]receipt, len(questions))
+	for i, q := range questions {
+		result, err := l.client.Route(l.t.Context(), q.Mail)
+		must(l.t, err)
+		receipts[i] = receipt{predicted: result.Reply, reply: l.send(q, messageID(i), false)}
+	}
+	testkit.Eventually(l.t, "the deliveries", func() error {
+		if files := l.queueFiles("incoming", "active", "incoming"); len(files) > 0 {
+			return fmt.Errorf("the queue has %v", files)
+		}
+		return nil
+	})
+	l.flushLog("end of the round " + round)
+
+	fates := l.fates()
+	for i := range receipts {
+		if fate := fates[messageID(i)]; fate != nil {
+			receipts[i].copies = slices.Sorted(slices.Values(fate.copies))
+		}
+	}
+	return receipts
+}
+
+// unknownUser captures the words of the parameter that has rejected an address, such as "relay recipient".
+var unknownUser = regexp.MustCompile(`Recipient address rejected: User unknown in (\w+) (\w+) table`)
+
+// compareWithCurrent checks the invariants of TestStale_LikeCurrentRelay for one message, and names its case for the statistics.
+func compareWithCurrent(stale, current receipt, warnings string) (verdict string, err error) {
+	isDeferred := stale.reply[0] == '4'
+	unknown := unknownUser.FindStringSubmatch(stale.reply)
+	switch {
+	case stale.predicted != stale.reply:
+		return "", errors.New("route is wrong")
+	case isDeferred && current.reply[0] == '5':
+		return "rejection deferred", nil
+	case isDeferred && strings.Contains(strings.Join(current.copies, "\n"), " bounced "):
+		return "bounce deferred", nil
+	case stale.reply != current.reply || !slices.Equal(stale.copies, current.copies):
+		return "", errors.New("the message has another fate")
+	case stale.reply[0] == '2':
+		return "accepted", nil
+	case unknown == nil:
+		return "refused for another reason", nil
+	case strings.Contains(warnings, "stale, "+unknown[1]+"_"+unknown[2]+"_maps"):
+		return "rejected with a warning", nil
+	default:
+		return "", errors.New("an unknown recipient is rejected without a warning")
+	}
+}
