@@ -140,17 +140,20 @@ func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	n := clitest.StartAgentIn(t, dir, "--bootstrap-expect", "1", "--http", address, "--snapshot-dir",
 		filepath.Join(dir, "snapshots"), "--snapshot-every", "1s",
 		"--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA, "--proxywrite-socket", socket,
-		"--approve-all-raft", "--mail-version", "3.7", "--source", "{s=command:/bin/echo a b}")
+		"--approve-all-raft", "--mail-version", "3.7", "--source", "{s=command:/bin/echo a b}", "--source", "stale=command:"+sourceThatFailsLater(t, dir),
+		"--source-interval", "1s")
 	n.OK("table", "create", "t", "--expire-after", "1d")
 	client := clitest.DialProxymap(t, socket)
 	client.Lookup("raft:t", "k")
 	client.Lookup("raft:missing", "k")
 	n.OK("table", "import", "rules", rulesFile(t, runawayRules), "--type", "pcre")
 	client.Lookup("raft:rules", runawayKey())
-	testkit.Eventually(t, "a snapshot was saved", func() error {
+	testkit.Eventually(t, "a snapshot was saved, and a source has failed", func() error {
 		body = clitest.Fetch(t, "http://"+address+"/metrics")
-		if !strings.Contains(body, "\npostraft_snapshot_current_timestamp_seconds ") {
-			return fmt.Errorf("it is not told of")
+		for _, late := range []string{"postraft_snapshot_current_timestamp_seconds ", `postraft_table_stale_seconds{reason="its source fails on n1"`} {
+			if !strings.Contains(body, "\n"+late) {
+				return fmt.Errorf("the metrics lack %s", late)
+			}
 		}
 		return nil
 	})
@@ -162,4 +165,13 @@ func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	}
 	http.DefaultClient.CloseIdleConnections()
 	return names, body
+}
+
+// sourceThatFailsLater returns the path of a program that prints one entry, and deletes itself.
+func sourceThatFailsLater(t *testing.T, dir string) string {
+	path := filepath.Join(dir, "source")
+	if err := os.WriteFile(path, []byte("#!/bin/sh\necho a b\n/bin/rm $0\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
