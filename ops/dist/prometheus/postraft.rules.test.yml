@@ -227,6 +227,22 @@ tests:
           - {labels: '{alertname="PostraftWriteRetries", instance="mx1"}', value: 1}
           - {labels: '{alertname="PostraftLookupRetries", instance="mx2"}', value: 1}
 
+  - name: a failing source raises one alert for all relays, after five minutes
+    interval: 1m
+    input_series:
+      - series: 'postraft_table_stale_seconds{job="postraft", instance="mx1", table="t", reason="its source fails on mx1"}'
+        values: 0+60x10
+      - series: 'postraft_table_stale_seconds{job="postraft", instance="mx2", table="t", reason="its source fails on mx1"}'
+        values: 0+60x10
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PostraftTableStale"}', value: 1}
+
   - name: a missing table raises only one alert
     interval: 1m
     input_series:

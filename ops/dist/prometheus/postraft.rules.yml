@@ -44,7 +44,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has had no contact with a leader for {{ $value | humanizeDuration }}'
-          description: 'It serves lookups from tables that may be out of date. If max_staleness is set, it defers them after that time.'
+          description: 'It accepts the recipients that it knows, and defers the others. If max_staleness is set, it defers all mail after that time.'
 
       - alert: PostraftMemberFailed
         expr: max without (instance) (postraft_members{state="failed"}) > 0
@@ -137,6 +137,14 @@ groups:
         annotations:
           summary: 'Postfix on {{ $labels.instance }} looks up table {{ $labels.table }}, which does not exist: mail is deferred'
           description: 'postraft status there shows how to create or restore the table. The alert resolves when it exists, or an hour after the last request.'
+
+      # All relays report a table whose source fails, so this fires once for each table. PostraftStale covers a node without a leader.
+      - alert: PostraftTableStale
+        expr: max without (instance, reason) (postraft_table_stale_seconds unless on (instance) postraft_staleness_seconds > 60) > 300
+        labels: {severity: critical}
+        annotations:
+          summary: 'Table {{ $labels.table }} has been stale for {{ $value | humanizeDuration }}'
+          description: 'Changes do not reach it, and mail for new recipients is deferred. For the reason, run postraft status.'
 
       - alert: PostraftLookupRetries
         expr: sum by (instance, table) (rate(postraft_lookups_total{result="retry"}[5m])) > 0 unless on (instance, table) postraft_table_missing
