@@ -55,15 +55,22 @@ func PostfixConfig(t testing.TB, mainCF, masterCF string) string {
 	}
 
 	dir := ShortDir(t)
-	old := time.Now().Add(-time.Hour) // postconf(1) waits for a file that has just been written.
-	for name, text := range map[string]string{"main.cf": mainCF, "master.cf": masterCF} {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, old, old); err != nil {
-			t.Fatal(err)
-		}
-	}
+	WriteOldFile(t, filepath.Join(dir, "main.cf"), mainCF, 0o644)
+	WriteOldFile(t, filepath.Join(dir, "master.cf"), masterCF, 0o644)
 	return dir
+}
+
+// WriteOldFile writes a file that seems an hour old, because the programs of Postfix wait for one that has just been written.
+func WriteOldFile(t testing.TB, path, text string, mode os.FileMode) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), mode); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(path, mode); err != nil { // whatever the umask
+		t.Fatal(err)
+	}
+	old := time.Now().Add(-time.Hour)
+	if err := os.Chtimes(path, old, old); err != nil {
+		t.Fatal(err)
+	}
 }

@@ -190,7 +190,11 @@ func (r *Reader) askMember(member *Member, req request) (answer, error) {
 func (req request) translate(from, to *Member) request {
 	req.Dir = to.Config.Dir()
 	var pairs []string
-	for _, parameter := range []string{"config_directory", "queue_directory", "data_directory"} {
+	// A profile has config_directory only as its Dir.
+	if from.Config.Dir() != to.Config.Dir() {
+		pairs = append(pairs, from.Config.Dir(), to.Config.Dir())
+	}
+	for _, parameter := range []string{"queue_directory", "data_directory"} {
 		if dir := from.Config.Value(parameter); dir != to.Config.Value(parameter) && dir != "" {
 			pairs = append(pairs, dir, to.Config.Value(parameter))
 		}

@@ -200,12 +200,18 @@ func sharedTables(config *conf.Config) map[string]bool {
 		for _, use := range service.Tables() {
 			shared[dict.TrimProxy(use.Table)] = true
 			if conf.IsSecret(use.Parameter) {
-				secret = append(secret, dict.TrimProxy(use.Table))
+				secret = append(secret, use.Table)
 			}
 		}
 	}
+	// The tables of a service include a password table only if it is opened through proxymap(8).
+	for parameter, value := range config.Parameters() {
+		if conf.IsSecret(parameter) {
+			secret = append(secret, dict.Words(value)...)
+		}
+	}
 	for _, table := range secret {
-		delete(shared, table)
+		delete(shared, dict.TrimProxy(table))
 	}
 	return shared
 }
