@@ -1,0 +1,122 @@
+package review_test
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/route"
+)
+
+func (r relay) trace(mail route.Mail) route.Result {
+	r.t.Helper()
+	result, err := r.Route(r.t.Context(), mail)
+	if err != nil {
+		r.t.Fatalf("%+v: %v", mail, err)
+	}
+	return result
+}
+
+// TestRoute_ChoosesRelay ensures that a trace runs on the named relay, else on this node, else on a running one that takes the mail.
+func TestRoute_ChoosesRelay(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const ann = "ann@example.com"
+		relays := startRelays(t, "smtpd_recipient_restrictions = reject\n", "", "", noPostfix)
+		closed, open, witness := relays[0], relays[1], relays[3]
+		for _, test := range []struct {
+			asked relay
+			mail  route.Mail
+			want  string
+		}{
+			{asked: closed, mail: route.Mail{To: ann}, want: "n1"},
+			{asked: closed, mail: route.Mail{To: ann, Node: "n1"}, want: "n1"},
+			{asked: closed, mail: route.Mail{To: ann, Node: "n3"}, want: "n3"},
+			{asked: closed, mail: route.Mail{To: ann, Node: open.node.ID(), ConfigDir: open.dir + "/"}, want: "n2"},
+			{asked: witness, mail: route.Mail{To: ann}, want: "n2"},
+			{asked: witness, mail: route.Mail{To: ann, Node: "n1"}, want: "n1"},
+			{asked: witness, mail: route.Mail{To: "nobody@example.com"}, want: "n1"},
+		} {
+			result := test.asked.trace(test.mail)
+			namesRelay := strings.Contains(fmt.Sprint(result.Remarks), "relay "+test.want+".")
+			if result.Node != test.want || (result.Result == route.Accepted) != (test.want != "n1") || namesRelay != (test.want != test.asked.node.Name()) {
+				t.Errorf("%+v is traced on %s: %s %q", test.mail, result.Node, result.Verdict, result.Remarks)
+			}
+		}
+		for mail, want := range map[route.Mail]api.Kind{
+			{}:                                api.Usage,
+			{To: ann, Node: "n9"}:             api.Usage,
+			{To: ann, ConfigDir: "relative"}:  api.Usage,
+			{To: ann, Node: "n4"}:             api.Config,
+			{To: ann, ConfigDir: witness.dir}: api.Config,
+			{To: ann, Node: "n2", ConfigDir: closed.dir}: api.Config,
+		} {
+			if _, err := witness.Route(t.Context(), mail); !api.HasKind(err, want) {
+				t.Errorf("%+v: %v, want the kind %s", mail, err, want)
+			}
+		}
+
+		open.node.Kill()
+		time.Sleep(20 * time.Second)
+		if result := witness.trace(route.Mail{To: ann}); result.Node != "n3" {
+			t.Errorf("while n2 is down, %s answers", result.Node)
+		}
+		if remarks := witness.trace(route.Mail{To: ann, Node: "n2"}).Remarks; !strings.Contains(fmt.Sprint(remarks), "down") {
+			t.Errorf("the remarks for a relay that is down are %q", remarks)
+		}
+		if _, err := startRelays(t, noPostfix)[0].Route(t.Context(), route.Mail{To: ann}); !api.HasKind(err, api.Config) {
+			t.Errorf("without any relay: %v", err)
+		}
+	})
+}
+
+// TestRoute_Tokens ensures that a token can neither probe nor see what is not its own, nor make the agent read other configurations.
+func TestRoute_Tokens(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const sales = "sales@example.com"
+		r := startRelays(t, "")[0]
+		delegate, reader := r.asDelegate(), r.as(auth.Holder(api.Token{Name: "reader"}))
+		otherDir := opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)
+		for mail, refused := range map[route.Mail]relay{
+			{To: "eve@other.example"}:         delegate,
+			{To: sales, From: "sam@far.test"}: delegate,
+			{To: sales, ConfigDir: otherDir}:  reader,
+		} {
+			if _, err := refused.Route(t.Context(), mail); !api.HasKind(err, api.Denied) {
+				t.Errorf("%+v: %v", mail, err)
+			}
+			r.trace(mail)
+		}
+		reader.trace(route.Mail{To: sales, From: "sam@far.test", ConfigDir: r.dir})
+
+		r.node.Put("aliases", sales, "partner@other.example")
+		own, whole := fmt.Sprint(delegate.trace(route.Mail{To: sales})), fmt.Sprint(reader.trace(route.Mail{To: sales}))
+		if !strings.Contains(own, "partner@") || strings.Contains(own, "bob@") || !strings.Contains(whole, "bob@") {
+			t.Errorf("a delegate sees %s\nand a reader %s", own, whole)
+		}
+	})
+}
+
+// TestRoute_LastChange ensures that a trace says who has last changed each entry, and when.
+func TestRoute_LastChange(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "")[0]
+		began := time.Now().Truncate(time.Second)
+		r.asDelegate().submit(alias("team@example.com", "sales@example.com"))
+		r.as(auth.OperatorNamed("kim")).submit(alias("sales@example.com", "bob@example.com"))
+		authors := map[string]string{}
+		for _, step := range r.trace(route.Mail{To: "Team@example.com"}).Steps {
+			if entry := step.Entry; entry != nil && !entry.Changed.Before(began) {
+				authors[entry.Key] = entry.Token + entry.User + " on " + entry.Node
+			}
+		}
+		if !maps.Equal(authors, map[string]string{"team@example.com": "desk on n1", "sales@example.com": "kim on n1"}) {
+			t.Errorf("the authors are %q", authors)
+		}
+	})
+}
