@@ -32,29 +32,30 @@ const Day = 24 * time.Hour
 // have, durations are in nanoseconds.
 type Settings struct {
 	// With more entries, those whose last write is the oldest are removed.
-	MaxEntries int64 `json:"max_entries,omitzero"`
+	MaxEntries int64 `json:"max_entries,omitzero" api:"max_entries"`
 
 	// Entries are removed this long after their last write.
-	ExpireAfter time.Duration `json:"expire_after,omitzero"`
+	ExpireAfter time.Duration `json:"expire_after,omitzero" api:"expire_after_ms"`
 
 	// Time limit for the answer to an update or delete of Postfix.
-	WriteDeadline time.Duration `json:"write_deadline,omitzero"`
+	WriteDeadline time.Duration `json:"write_deadline,omitzero" api:"write_deadline_ms"`
 
 	// Lookups fail with ErrRetry on a node without contact to a leader for this long.
-	MaxStaleness time.Duration `json:"max_staleness,omitzero"`
+	MaxStaleness time.Duration `json:"max_staleness,omitzero" api:"max_staleness_ms"`
 
 	// How many percent of the entries an import may remove; 0 means defaultMaxRemoval.
-	MaxRemoval int `json:"max_removal,omitzero"`
+	MaxRemoval int `json:"max_removal,omitzero" api:"max_removal_percent"`
 
 	// The table is for Postfix with smtputf8_enable = no, see SourceOptions. Only an import changes this setting, because the
 	// stored keys must be folded to fit.
-	NoUTF8 bool `json:"no_utf8,omitzero"`
+	NoUTF8 bool `json:"no_utf8,omitzero" api:"no_utf8,omitzero"`
 
 	// What happens to a change of the table that would break mail.
-	OnProblem ProblemPolicy `json:"on_problem,omitzero"`
+	OnProblem ProblemPolicy `json:"on_problem,omitzero" api:"on_problem,omitzero"`
 }
 
-// A SettingsChange changes those settings that are not nil. A pointer to zero removes the setting.
+// A SettingsChange changes those settings that are not nil. A pointer to zero removes the setting. Each field
+// stands for the field of Settings that has its name.
 type SettingsChange struct {
 	MaxEntries    *int64         `json:"max_entries,omitempty"`
 	ExpireAfter   *time.Duration `json:"expire_after,omitempty"`
@@ -62,39 +63,6 @@ type SettingsChange struct {
 	MaxStaleness  *time.Duration `json:"max_staleness,omitempty"`
 	MaxRemoval    *int           `json:"max_removal,omitempty"`
 	OnProblem     *ProblemPolicy `json:"on_problem,omitempty"`
-}
-
-// With returns the settings after a change.
-func (s Settings) With(c SettingsChange) Settings {
-	set(&s.MaxEntries, c.MaxEntries)
-	set(&s.ExpireAfter, c.ExpireAfter)
-	set(&s.WriteDeadline, c.WriteDeadline)
-	set(&s.MaxStaleness, c.MaxStaleness)
-	set(&s.MaxRemoval, c.MaxRemoval)
-	set(&s.OnProblem, c.OnProblem)
-	return s
-}
-
-func set[T any](to, from *T) {
-	if from != nil {
-		*to = *from
-	}
-}
-
-// Change returns a change that turns any settings into s, except for NoUTF8. It includes OnProblem only if s has a
-// policy, because older nodes do not know that setting.
-func (s Settings) Change() SettingsChange {
-	change := SettingsChange{
-		MaxEntries:    &s.MaxEntries,
-		ExpireAfter:   &s.ExpireAfter,
-		WriteDeadline: &s.WriteDeadline,
-		MaxStaleness:  &s.MaxStaleness,
-		MaxRemoval:    &s.MaxRemoval,
-	}
-	if s.OnProblem != "" {
-		change.OnProblem = &s.OnProblem
-	}
-	return change
 }
 
 // IsCache reports whether entries are removed automatically, because the table has max-entries or expire-after.

@@ -86,6 +86,12 @@ type (
 	// An ItemEditor makes the next version of a table by changing single items.
 	ItemEditor = table.ItemEditor
 
+	// A SortedEditor is an ItemEditor for any number of keys in ascending order.
+	SortedEditor = table.SortedEditor
+
+	// A Base is the content of a table as the last apply has left it.
+	Base = table.Base
+
 	// A LimitedRule is a rule of a pattern table at which lookups on this node have exceeded the work limit.
 	LimitedRule = table.LimitedRule
 )
@@ -93,6 +99,12 @@ type (
 // DraftTable returns a version of a table that no state holds, such as the result of a change that is not committed yet.
 func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Table {
 	return table.New(entries, typ, 0, settings)
+}
+
+// NewBase returns the base of a table that equals its file, whose dated rows ascend by key. stamp must differ from that of the table's
+// previous base.
+func NewBase(stamp uint64, dated iter.Seq2[[]byte, dict.Item]) (*Base, error) {
+	return table.NewBase(stamp, dated)
 }
 
 // SizeOf returns what a table with this type and these entries adds to State.Size, unless it is a cache.
@@ -151,6 +163,8 @@ const (
 	WayServer     = history.WayServer
 	WayApply      = history.WayApply
 	WayUndo       = history.WayUndo
+	WayMerge      = history.WayMerge
+	WayLimit      = history.WayLimit
 )
 
 // Undo returns a table as it was before the changes in records. now is the table after them.

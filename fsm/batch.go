@@ -99,6 +99,7 @@ func (b *batch) replace(name string, previous, next *Table) {
 	b.recordWhole(name, Record{Before: previous, Dropped: next == nil})
 	if next != nil {
 		table.ContinueOrder(next, previous)
+		table.ContinueBase(next, previous)
 	}
 	b.tables.Store(name, next)
 	b.removeDue(name)

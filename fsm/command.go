@@ -54,7 +54,7 @@ const firstTypes = 9
 
 // Level is the highest level of commands that this program supports; it supports all lower levels too. The types of the
 // first release have level 1. A leader refuses commands that one of the servers does not support.
-const Level = commitLevel
+const Level = baseLevel
 
 // The levels, each named after what it has added.
 const (
@@ -65,6 +65,7 @@ const (
 	onProblemLevel    = 5 // the setting OnProblem
 	itemsLevel        = 6 // notes, temporary values and single networks: StagePart.Type may be TypeItems
 	commitLevel       = 7
+	baseLevel         = 8 // the base of an apply: StagePart.Type may be TypeBase, and TableCommit has IfBase
 )
 
 // laterTypeLevels has the level of each type of Body after firstTypes.
@@ -73,31 +74,19 @@ var laterTypeLevels = [len(bodies) - firstTypes]int{stageEditLevel, ifUnchangedL
 // CommandLevel returns the lowest level that supports an encoded command.
 func CommandLevel(command []byte) int {
 	number := int(command[1])
+	level := 1
 	if number >= firstTypes {
-		return max(laterTypeLevels[number-firstTypes], nestedLevel(command))
+		level = laterTypeLevels[number-firstTypes]
 	}
 	if _, ok := bodies[number].(grownBody); ok {
 		if c, err := DecodeCommand(command); err == nil {
-			return c.Body.(grownBody).level()
+			level = max(level, c.Body.(grownBody).level())
 		}
 	}
-	return 1
+	return level
 }
 
-// nestedLevel returns the level of the command inside an IfUnchanged, or 0 for any other command.
-func nestedLevel(command []byte) int {
-	decoded, err := DecodeCommand(command)
-	if err != nil {
-		return 0
-	}
-	outer, ok := decoded.Body.(*IfUnchanged)
-	if !ok || outer.Then.Body == nil {
-		return 0
-	}
-	return CommandLevel(EncodeCommand(&Command{Body: outer.Then.Body}))
-}
-
-// A grownBody is a Body of the first release that has got a new field since.
+// A grownBody is a Body whose level depends on its fields.
 type grownBody interface{ level() int }
 
 func (c *Create) level() int { return settingsLevel(c.Settings) }
@@ -107,7 +96,8 @@ func (c *Set) level() int { return levelIf(c.Change.OnProblem != nil, onProblemL
 func (c *StageChunk) level() int {
 	level := 1
 	for _, part := range c.Parts {
-		level = max(level, settingsLevel(part.Settings), levelIf(part.Type == TypeItems, itemsLevel))
+		level = max(level, settingsLevel(part.Settings), levelIf(part.Type == TypeItems, itemsLevel),
+			levelIf(part.Type == TypeBase, baseLevel))
 	}
 	return level
 }
@@ -117,6 +107,21 @@ func settingsLevel(settings dict.Settings) int {
 }
 
 func (c *StageCommit) level() int { return levelIf(c.MustNotExist, mustNotExistLevel) }
+
+func (c *IfUnchanged) level() int {
+	if c.Then.Body == nil {
+		return ifUnchangedLevel
+	}
+	return CommandLevel(EncodeCommand(&Command{Body: c.Then.Body}))
+}
+
+func (c *Commit) level() int {
+	level := commitLevel
+	for _, details := range c.Tables {
+		level = max(level, levelIf(details.IfBase != "", baseLevel))
+	}
+	return level
+}
 
 func levelIf(used bool, level int) int {
 	if used {

@@ -71,6 +71,7 @@ type TableCommit struct {
 	// These are the signatures that the table must have, unless they are empty.
 	IfPermanent string `json:",omitzero"` // see Table.PermanentSignature
 	IfText      string `json:",omitzero"` // see Table.TextSignature
+	IfBase      string `json:",omitzero"` // see Base.Signature
 
 	// CheckedVersion is the version for which the sender of an ActionImport has checked max-removal. For any other version the check is
 	// repeated. Nil means that there is no check.
@@ -95,7 +96,7 @@ type tableUpdate struct {
 
 func (c *Commit) apply(b *batch) Result {
 	// From now on the data directory must keep earlier releases out, as they cannot read this entry. They can read a StageEdit.
-	b.f.commitUsed.Store(true)
+	b.f.noteLevel(commitLevel)
 	return c.applyStage(b)
 }
 
@@ -117,7 +118,7 @@ func (c *Commit) applyStage(b *batch) Result {
 
 	// Nothing below can fail.
 	delete(b.f.stages, c.ID)
-	b.applyUpdates(updates)
+	b.withStagedBases(stage, func() { b.applyUpdates(updates) })
 	return Result{Status: Applied}
 }
 
@@ -127,7 +128,7 @@ func (b *batch) applyUpdates(updates []tableUpdate) {
 	var editHistory int64
 	for _, update := range updates {
 		if update.Action == ActionEdit {
-			size := historySize(update.edit, b.table(update.name))
+			size := historySize(update.edit, b.table(update.name), maxEditHistory)
 			if size == 0 {
 				continue
 			}
@@ -184,7 +185,8 @@ func (u tableUpdate) check(t *Table) Result {
 	name := u.name
 	permanentDiffers := u.IfPermanent != "" && u.IfPermanent != t.PermanentSignature()
 	textDiffers := u.IfText != "" && u.IfText != t.TextSignature()
-	if permanentDiffers || textDiffers {
+	baseDiffers := u.IfBase != "" && u.IfBase != t.Base().Signature()
+	if permanentDiffers || textDiffers || baseDiffers {
 		return Result{Status: Conflict, Text: "table " + name}
 	}
 	if result := u.checkAction(t); result.Status != Applied {

@@ -45,7 +45,7 @@ type FSM struct {
 
 	itemsUsedCh   chan struct{} // see ItemsUsed
 	noteItemsUsed func()        // closes itemsUsedCh; it may be called repeatedly
-	commitUsed    atomic.Bool   // see CommitUsed
+	usedLevel     atomic.Int64  // see noteLevel
 }
 
 var (
@@ -78,8 +78,14 @@ func (f *FSM) History() *History { return f.history.History }
 // Earlier releases cannot read such data.
 func (f *FSM) ItemsUsed() <-chan struct{} { return f.itemsUsedCh }
 
-// CommitUsed reports whether the log has had a Commit, which earlier releases cannot read.
-func (f *FSM) CommitUsed() bool { return f.commitUsed.Load() }
+// CommitUsed reports whether the log has had a Commit or something newer, which earlier releases cannot read.
+func (f *FSM) CommitUsed() bool { return f.usedLevel.Load() >= commitLevel }
+
+// BaseUsed reports whether the log or a snapshot has had a Base, or anything else that releases up to 1.2 cannot read.
+func (f *FSM) BaseUsed() bool { return f.usedLevel.Load() >= baseLevel }
+
+// noteLevel records that the data directory has something of a level, so that it can keep older releases out. The caller holds f.mu.
+func (f *FSM) noteLevel(level int64) { f.usedLevel.Store(max(level, f.usedLevel.Load())) }
 
 // Err returns why this node cannot apply any more entries, nil if it can.
 func (f *FSM) Err() error {

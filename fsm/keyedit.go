@@ -12,7 +12,7 @@ import (
 // record for the whole table instead.
 func (b *batch) editKeys(name string, edit table.KeyEdit) {
 	previous := b.table(name)
-	if historySize(edit, previous) > b.f.history.MaxEntryRecords() {
+	if limit := b.f.history.MaxEntryRecords(); historySize(edit, previous, limit) > limit {
 		b.recordWhole(name, Record{Before: previous})
 		b.unrecorded = true
 		defer func() { b.unrecorded = false }()
@@ -30,11 +30,15 @@ func (b *batch) editAsWhole(name string, edit table.KeyEdit) {
 	b.replace(name, previous, table.WithVersion(edit.AppliedTo(previous), b.index))
 }
 
-// historySize estimates the memory of one history record for each change to t. It is 0 if the edit writes nothing.
-func historySize(edit table.KeyEdit, t *Table) int64 {
+// historySize estimates the memory of one history record for each change to t. It is 0 if the edit writes nothing. It stops
+// counting once the size exceeds limit.
+func historySize(edit table.KeyEdit, t *Table, limit int64) int64 {
 	var size int64
 	for change := range edit.Changes(t.Item) {
 		size += history.RecordSize(change)
+		if size > limit {
+			break
+		}
 	}
 	return size
 }

@@ -40,6 +40,9 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 		if s.hasItems() {
 			f.noteItemsUsed()
 		}
+		if s.hasBases() {
+			f.noteLevel(baseLevel)
+		}
 	}
 	f.mu.Unlock()
 	if f.opts.OnApplied != nil {
@@ -57,6 +60,21 @@ func (s *Snapshot) hasItems() bool {
 	}
 	for _, stage := range s.stages {
 		if slices.ContainsFunc(stage.tables, stagedTable.holdsItems) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasBases reports whether a table or a stage of the snapshot has a Base.
+func (s *Snapshot) hasBases() bool {
+	for _, t := range s.State.Each() {
+		if t.Base() != nil {
+			return true
+		}
+	}
+	for _, stage := range s.stages {
+		if slices.ContainsFunc(stage.tables, stagedTable.holdsBase) {
 			return true
 		}
 	}

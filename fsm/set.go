@@ -23,6 +23,10 @@ func (c *Set) apply(b *batch) Result {
 	if settings == t.Settings {
 		return Result{}
 	}
+	if b.origin.Way == WayLimit {
+		// The removals are spread over later commands, so an undo needs the previous version to find them all.
+		b.recordWhole(c.Table, Record{Before: t})
+	}
 	next := *t
 	next.Version = b.index
 	next.Settings = settings

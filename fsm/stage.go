@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/fsm/internal/table"
 	"postraft/fsm/internal/wire"
 	"postraft/fsm/packed"
 )
@@ -29,17 +30,47 @@ type stagedTable struct {
 // The command that ends the stage gives each of its keys exactly that item, after all other changes.
 const TypeItems = "items"
 
+// TypeBase is the Type of a StagePart with the records of a Base. The command that ends the stage gives the table that base, even if it
+// changes nothing else in it. A new base alone is no new version of the table, and is not in the history.
+const TypeBase = "base"
+
+// withStagedBases calls change, and then stores the bases of a stage. It removes the previous ones first, which spares change the work
+// of updating them.
+func (b *batch) withStagedBases(s *stage, change func()) {
+	for _, part := range s.tables {
+		if part.holdsBase() {
+			b.setBase(part.name, nil)
+		}
+	}
+	change()
+	for _, part := range s.tables {
+		if part.holdsBase() {
+			b.setBase(part.name, part.blocks.Table())
+		}
+	}
+}
+
+func (b *batch) setBase(name string, records *packed.Table) {
+	if t := b.table(name); t != nil {
+		b.tables.Store(name, table.WithBase(t, records))
+	}
+}
+
+func (t stagedTable) holdsBase() bool {
+	return t.typ == TypeBase
+}
+
 func (t stagedTable) holdsItems() bool {
 	return t.typ == TypeItems
 }
 
-// split returns the tables of the stage that hold entries, and the others by name.
+// split returns the tables of the stage that hold entries, and those with items by name.
 func (s *stage) split() (tables []stagedTable, items map[string]*packed.Table) {
 	items = map[string]*packed.Table{}
 	for _, t := range s.tables {
 		if t.holdsItems() {
 			items[t.name] = t.blocks.Table()
-		} else {
+		} else if !t.holdsBase() {
 			tables = append(tables, t)
 		}
 	}
@@ -95,7 +126,7 @@ func (c *StageChunk) decode(d *wire.Decoder) {
 		p := StagePart{Table: string(d.Bytes())}
 		if p.Table != "" {
 			p.Type = string(d.Bytes())
-			if err := dict.CheckTableType(p.Type); err != nil && p.Type != TypeItems { // see TableType
+			if err := dict.CheckTableType(p.Type); err != nil && p.Type != TypeItems && p.Type != TypeBase { // see TableType
 				d.Fail("%v", err)
 			}
 			d.JSON(d.Bytes(), &p.Settings)
@@ -123,6 +154,9 @@ func (c *StageChunk) apply(b *batch) Result {
 		if p.Type == TypeItems {
 			b.f.noteItemsUsed()
 		}
+		if p.Type == TypeBase {
+			b.f.noteLevel(baseLevel)
+		}
 		if err := next.add(p); err != nil {
 			return refused(err)
 		}
@@ -147,6 +181,9 @@ func (s *stage) add(p StagePart) error {
 	check := dict.CheckEntry
 	if t.holdsItems() {
 		check = nil // The command that ends the stage knows the type of the table; see table.CheckItems.
+	}
+	if t.holdsBase() {
+		check = table.CheckBaseRecord
 	}
 	for _, b := range p.Blocks {
 		if err := t.blocks.AppendChecked(b, check); err != nil {

@@ -58,11 +58,13 @@ func (c *StageCommit) apply(b *batch) Result {
 		result.PreviousVersion = b.table(staged[0].name).Version
 	}
 	delete(b.f.stages, c.ID)
-	if c.isDifference(staged) {
-		b.importDifference(staged, items[staged[0].name])
-	} else {
-		c.installAll(b, staged, items)
-	}
+	b.withStagedBases(stage, func() {
+		if c.isDifference(staged) {
+			b.importDifference(staged, items[staged[0].name])
+		} else {
+			c.installAll(b, staged, items)
+		}
+	})
 	return result
 }
 

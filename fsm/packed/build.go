@@ -7,34 +7,53 @@ import (
 
 // Build returns a table of entries, whose keys must be in strictly ascending order. Keys and values are copied.
 func Build(entries iter.Seq2[[]byte, []byte]) (*Table, error) {
-	var (
-		a      Assembler
-		next   []entry // entries of the next leaf
-		memory []byte  // their keys and values
-		size   leafSizer
-	)
+	var b Builder
 	for key, value := range entries {
-		if n := len(next); n > 0 && bytes.Compare(next[n-1].key, key) >= 0 {
-			return nil, errKeyOrder
-		}
-		if !size.add(next, key, value) {
-			if err := a.appendLeaf(next); err != nil {
-				return nil, err
-			}
-			next, memory = next[:0], memory[:0]
-			size.add(next, key, value)
-		}
-		from := len(memory)
-		memory = append(append(memory, key...), value...)
-		middle := from + len(key)
-		next = append(next, entry{memory[from:middle:middle], memory[middle:]})
-	}
-	if len(next) > 0 {
-		if err := a.appendLeaf(next); err != nil {
-			return nil, err
+		b.Add(key, value)
+		if b.err != nil {
+			break
 		}
 	}
-	return a.Table(), nil
+	return b.Table()
+}
+
+// A Builder is Build for a caller that fills several tables in one loop. The zero value is empty.
+type Builder struct {
+	leaves Assembler
+	next   []entry // entries of the next leaf
+	memory []byte  // their keys and values
+	size   leafSizer
+	err    error
+}
+
+// Add copies an entry. If its key does not follow the previous one, Table fails.
+func (b *Builder) Add(key, value []byte) {
+	if n := len(b.next); n > 0 && bytes.Compare(b.next[n-1].key, key) >= 0 {
+		b.err = errKeyOrder
+	}
+	if b.err != nil {
+		return
+	}
+	if !b.size.add(b.next, key, value) {
+		b.err = b.leaves.appendLeaf(b.next)
+		b.next, b.memory = b.next[:0], b.memory[:0]
+		b.size.add(b.next, key, value)
+	}
+	from := len(b.memory)
+	b.memory = append(append(b.memory, key...), value...)
+	middle := from + len(key)
+	b.next = append(b.next, entry{key: b.memory[from:middle:middle], value: b.memory[middle:]})
+}
+
+// Table returns the entries. The Builder must not be used after that.
+func (b *Builder) Table() (*Table, error) {
+	if b.err == nil && len(b.next) > 0 {
+		b.err = b.leaves.appendLeaf(b.next)
+	}
+	if b.err != nil {
+		return nil, b.err
+	}
+	return b.leaves.Table(), nil
 }
 
 // A leafSizer estimates the size of a leaf from above while entries are added to it. layoutOf would need all of them each

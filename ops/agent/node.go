@@ -27,8 +27,9 @@ const (
 	plainFormat  = 1
 	itemsFormat  = 2 // notes, temporary entries or single networks
 	commitFormat = 3 // an fsm.Commit
+	baseFormat   = 4 // an fsm.Base
 
-	dataFormat = commitFormat // the newest
+	dataFormat = baseFormat // the newest
 )
 
 const (
@@ -220,8 +221,11 @@ func (a *agent) maintainVersionFile(ctx context.Context) {
 
 // formatInUse returns the oldest format that describes the data directory.
 func (a *agent) formatInUse() int {
+	if a.node.FSM().BaseUsed() {
+		return baseFormat
+	}
 	if a.node.FSM().CommitUsed() {
-		return commitFormat
+		return max(a.formatAtStart, commitFormat)
 	}
 	select {
 	case <-a.node.FSM().ItemsUsed():

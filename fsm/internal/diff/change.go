@@ -76,6 +76,12 @@ func ByLayer(changes iter.Seq[Change]) iter.Seq[Change] {
 			}
 			before := change.Items.Old
 			after := change.Items.New
+			if !before.IsTemporary() && !after.IsTemporary() {
+				if !change.IsEmpty() && !yield(change) {
+					return
+				}
+				continue
+			}
 			permanent := NewChange(change.Key, before.WithoutTemporary(), after.WithoutTemporary())
 			if !permanent.IsEmpty() && !yield(permanent) {
 				return

@@ -22,12 +22,17 @@ const (
 	WayServer     Way = 8 // read from the SQL or LDAP server or command that the table follows
 	WayApply      Way = 9 // from a directory of tables
 	WayUndo       Way = 10
+
+	// These refine another way for the program, and people see the name of that one.
+	WayMerge Way = 11 // a WayImport that has kept the other entries, so that the table need not equal any file
+	WayLimit Way = 12 // a WayCommand that has set max-entries or expire-after, and so removes entries
 )
 
 // imports are the ways that change many entries at once.
-var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer, WayApply}
+var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer, WayApply, WayMerge}
 
-var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source", "apply", "undo"}
+var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source", "apply", "undo",
+	"import", "command"}
 
 // String returns the name that the history shows. It is empty for WayUnknown.
 func (w Way) String() string {

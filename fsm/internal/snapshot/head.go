@@ -20,7 +20,7 @@ type Header struct {
 	Program string // version of the program that wrote it
 }
 
-// A TableHead stands for a table. The blocks of its Entries, Metadata and Order follow later, in that order.
+// A TableHead stands for a table. The blocks of its Entries, Metadata, Base and Order follow later, in that order.
 type TableHead struct {
 	Name     string
 	Type     string
@@ -30,6 +30,9 @@ type TableHead struct {
 
 	// Metadata stands for table.Metadata. Releases without notes and temporary values refuse a snapshot that has this field.
 	Metadata *BlocksHead `json:",omitempty"`
+
+	// Base stands for the records of a table.Base. Releases up to 1.2 refuse a snapshot that has this field.
+	Base *BlocksHead `json:",omitempty"`
 
 	// Order is the order in which the entries of a cache were written. Only raft's own snapshots have it.
 	// Without it, all entries count as written when the snapshot is restored.
@@ -67,7 +70,7 @@ func (b *Body) Add(blocks Blocks) BlocksHead {
 	return BlocksHead{Count: blocks.Len(), Digest: blocks.Digest()}
 }
 
-// AddTable adds the entries and the metadata of a table.
+// AddTable adds the entries, the metadata and the base of a table.
 func (b *Body) AddTable(name string, t *table.Table) TableHead {
 	head := TableHead{
 		Name:     name,
@@ -78,6 +81,9 @@ func (b *Body) AddTable(name string, t *table.Table) TableHead {
 	}
 	if t.HasMetadata() {
 		head.Metadata = new(b.Add(table.Metadata(t)))
+	}
+	if base := t.Base(); base != nil {
+		head.Base = new(b.Add(base.Records()))
 	}
 	return head
 }

@@ -86,6 +86,18 @@ func (r *Reader) table(head TableHead) (*table.Table, error) {
 			return nil, r.Invalid("table %s: %v", head.Name, err)
 		}
 	}
+	if head.Base != nil {
+		records, err := r.Blocks(*head.Base)
+		if err != nil {
+			return nil, err
+		}
+		for key, value := range records.Table().After(nil) {
+			if err := table.CheckBaseRecord(key, value); err != nil {
+				return nil, r.Invalid("table %s: %v", head.Name, err)
+			}
+		}
+		t = table.WithBase(t, records.Table())
+	}
 	if head.Order == nil || !t.Settings.IsCache() {
 		table.ContinueOrder(t, nil)
 		return t, nil

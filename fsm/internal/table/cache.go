@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"postraft/fsm/internal/diff"
@@ -60,4 +61,19 @@ func (t *Table) Clock() time.Duration {
 // expire-after, and for an entry that is as good as new.
 func (t *Table) Aged(key []byte) bool {
 	return t.order != nil && t.order.Aged(key)
+}
+
+// EvictionOrder yields the keys in the order in which max-entries would evict them. A key is valid until the next one is yielded.
+func (t *Table) EvictionOrder() iter.Seq[[]byte] {
+	if t.order != nil {
+		return t.order.Oldest()
+	}
+	// A table that becomes a cache counts as written in the order of its keys.
+	return func(yield func([]byte) bool) {
+		for key := range t.After(nil) {
+			if !yield(key) {
+				return
+			}
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 
+	"postraft/dict"
 	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
@@ -14,7 +15,20 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 	if !from.HasMetadata() && !to.HasMetadata() {
 		return entries
 	}
+	if isHash(from) && isHash(to) && (hasDenseMetadata(from) || hasDenseMetadata(to)) {
+		return diffRows(from, to)
+	}
 	return withStoredChanges(from, to, entries)
+}
+
+// isHash reports whether a table is a hash table, or is nil and so counts as an empty one.
+func isHash(t *Table) bool {
+	return t == nil || t.Type == dict.TypeHash
+}
+
+// hasDenseMetadata reports whether reading all entries of a table is faster than looking up those with metadata. t may be nil.
+func hasDenseMetadata(t *Table) bool {
+	return t.HasMetadata() && t.meta.items.Len() > t.Len()/8
 }
 
 // withStoredChanges yields the changes of whole items, for the keys of some changed entries and for those whose metadata differs.

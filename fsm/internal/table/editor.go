@@ -10,7 +10,7 @@ import (
 	"postraft/fsm/internal/writeorder"
 )
 
-// An Editor is the ItemEditor of the state machine. It also keeps the order of a cache, and returns each change for the history. The
+// An Editor is the ItemEditor of the state machine. It also keeps the base and the order of a cache, and returns each change for the history. The
 // changes share memory with the arguments and the table.
 type Editor struct {
 	items ItemEditor
@@ -44,7 +44,15 @@ func (e *Editor) Put(key, value []byte) diff.Change {
 	}
 	old, _ := e.items.entries.Put(key, value)
 	e.order.RecordWrite(key)
-	return diff.Change{Key: key, Old: old, New: value}
+	change := diff.Change{Key: key, Old: old, New: value}
+	e.updateBase(change)
+	return change
+}
+
+func (e *Editor) updateBase(change diff.Change) {
+	if next := &e.items.next; next.base.IsKnown() {
+		next.base = next.base.after(next.Type, slices.Values([]diff.Change{change}))
+	}
 }
 
 // Delete removes the whole item of a key.
@@ -56,6 +64,7 @@ func (e *Editor) Set(key []byte, item dict.Item) diff.Change {
 	e.items.Set(key, item)
 	change := diff.NewChange(key, previous, item)
 	e.order.Record(change)
+	e.updateBase(change)
 	return change
 }
 

@@ -1,11 +1,6 @@
 package table
 
-import (
-	"encoding/json"
-	"time"
-
-	"postraft/dict"
-)
+import "postraft/dict"
 
 // Info describes a table.
 type Info struct {
@@ -49,43 +44,8 @@ func Describe(name string, t *Table) Info {
 // Settings are the settings of a table, with a JSON for operators: it has all settings, and durations in milliseconds.
 type Settings struct{ dict.Settings }
 
-type settingsJSON struct {
-	MaxEntries    int64 `json:"max_entries"`
-	ExpireAfter   int64 `json:"expire_after_ms"`
-	WriteDeadline int64 `json:"write_deadline_ms"`
-	MaxStaleness  int64 `json:"max_staleness_ms"`
-	MaxRemoval    int   `json:"max_removal_percent"`
-	NoUTF8        bool  `json:"no_utf8,omitzero"`
-
-	OnProblem dict.ProblemPolicy `json:"on_problem,omitzero"`
-}
-
 // MarshalJSON implements json.Marshaler.
-func (s Settings) MarshalJSON() ([]byte, error) {
-	return json.Marshal(settingsJSON{
-		MaxEntries:    s.MaxEntries,
-		ExpireAfter:   s.ExpireAfter.Milliseconds(),
-		WriteDeadline: s.WriteDeadline.Milliseconds(),
-		MaxStaleness:  s.MaxStaleness.Milliseconds(),
-		MaxRemoval:    s.MaxRemoval,
-		NoUTF8:        s.NoUTF8,
-		OnProblem:     s.OnProblem,
-	})
-}
+func (s Settings) MarshalJSON() ([]byte, error) { return s.MarshalAPI() }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (s *Settings) UnmarshalJSON(text []byte) error {
-	var j settingsJSON
-	err := json.Unmarshal(text, &j)
-	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
-	s.Settings = dict.Settings{
-		MaxEntries:    j.MaxEntries,
-		ExpireAfter:   ms(j.ExpireAfter),
-		WriteDeadline: ms(j.WriteDeadline),
-		MaxStaleness:  ms(j.MaxStaleness),
-		MaxRemoval:    j.MaxRemoval,
-		NoUTF8:        j.NoUTF8,
-		OnProblem:     j.OnProblem,
-	}
-	return err
-}
+func (s *Settings) UnmarshalJSON(text []byte) error { return s.UnmarshalAPI(text) }

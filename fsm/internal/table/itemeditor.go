@@ -66,24 +66,29 @@ func (e *ItemEditor) stored(key []byte) (item dict.Item, found bool) {
 
 // Set replaces the item of a key. It copies both.
 func (e *ItemEditor) Set(key []byte, item dict.Item) {
-	if previous, found := e.stored(key); found {
-		e.items.Delete(key)
+	previous, hadMetadata := e.stored(key)
+	if hadMetadata {
 		e.networks.count(key, previous, -1)
-		if previous.IsTemporary() {
-			e.deadlines.Delete(deadlineKey(key, previous.Expires))
-		}
+	}
+	if previous.IsTemporary() {
+		e.deadlines.Delete(deadlineKey(key, previous.Expires))
 	}
 	if !item.IsPlain() {
 		e.store(key, item)
+	} else if hadMetadata {
+		e.items.Delete(key)
 	}
+	// The entries of a cidr table are the lines of its text.
+	if e.next.Type != dict.TypeCIDR {
+		e.setEntry(key, item.Current().Value)
+	}
+}
 
-	value := item.Current().Value
-	switch {
-	case e.next.Type == dict.TypeCIDR:
-		// The entries are the lines of the text.
-	case value == nil:
+// setEntry writes an entry, or deletes it if value is nil.
+func (e *ItemEditor) setEntry(key, value []byte) {
+	if value == nil {
 		e.entries.Delete(key)
-	default:
+	} else {
 		e.entries.Put(key, value)
 	}
 }

@@ -77,20 +77,11 @@ func (e KeyEdit) Changes(itemOf func(key []byte) dict.Item) iter.Seq[diff.Change
 
 // AppliedTo returns a table after the edit.
 func (e KeyEdit) AppliedTo(t *Table) *Table {
-	// Merging sorted tables is several times faster than editing, but it only changes the permanent values of a hash table.
-	if t.Type == dict.TypeHash && (e.Scope == PermanentOnly || !t.HasMetadata()) {
-		permanent := diff.Merge(t.Permanent(), e.Written).Edit()
-		for key := range e.Removed.All() {
-			permanent.Delete(key)
-		}
-		return ReplaceItems(t.Reimported(permanent.Table()), e.Items)
+	editor := t.EditSorted()
+	for write := range diff.Join(e.Removed, e.Written) {
+		editor.Set(write.Key, e.Scope.write(editor.Item(write.Key), write.New))
 	}
-
-	editor := t.EditItems()
-	for change := range e.Changes(editor.Item) {
-		editor.Set(change.Key, change.NewItem())
-	}
-	return editor.Table()
+	return ReplaceItems(editor.Table(), e.Items)
 }
 
 // ReplaceItems returns t with some items replaced. items has verified results of dict.Item.Encode, and may be nil.
@@ -98,43 +89,9 @@ func ReplaceItems(t *Table, items *packed.Table) *Table {
 	if items == nil {
 		return t
 	}
-	if t.Type == dict.TypeHash && items.Len() > t.Len()/8 {
-		return t.rebuiltWith(items)
-	}
-	e := t.EditItems()
+	e := t.EditSorted()
 	for key, encoded := range items.After(nil) {
 		e.Set(key, decodeStored(encoded))
 	}
 	return e.Table()
-}
-
-// rebuiltWith is ReplaceItems for a hash table in which many items change. Rebuilding it is several times faster than editing it.
-func (t *Table) rebuiltWith(items *packed.Table) *Table {
-	entries := overlay(t.Table, items, func(item dict.Item) []byte { return item.Current().Value })
-	stored := overlay(Metadata(t), items, func(item dict.Item) []byte {
-		if item.IsPlain() {
-			return nil
-		}
-		return item.EncodeMetadata()
-	})
-	next := New(entries, t.Type, t.Version, t.Settings)
-	_ = LoadMetadata(next, stored) // It cannot fail, because both come from the same verified items.
-	return next
-}
-
-// overlay returns base with the value that valueOf returns for each of the items. Nil removes the key.
-func overlay(base, items *packed.Table, valueOf func(dict.Item) []byte) *packed.Table {
-	// Build cannot fail, because the keys ascend.
-	result, _ := packed.Build(func(yield func(key, value []byte) bool) {
-		for c := range diff.Join(base, items) {
-			value := c.Old
-			if c.New != nil {
-				value = valueOf(decodeStored(c.New))
-			}
-			if value != nil && !yield(c.Key, value) {
-				return
-			}
-		}
-	})
-	return result
 }

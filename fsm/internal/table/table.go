@@ -9,6 +9,7 @@ package table
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 
 	"postraft/dict"
@@ -27,6 +28,7 @@ type Table struct {
 	Settings dict.Settings
 	order    *writeorder.Order // nil unless the table has max-entries or expire-after
 	meta     *metadata         // nil unless some item has a note or a temporary value
+	base     *Base             // nil unless the table was applied from a file
 
 	compiled *compiled // nil unless the table holds patterns
 }
@@ -56,7 +58,7 @@ func New(entries *packed.Table, typ string, version uint64, settings dict.Settin
 	return t
 }
 
-// WithVersion returns the content of t under another version, without its compiled rules and the order of its entries.
+// WithVersion returns the content of t under another version, without its compiled rules, its base and the order of its entries.
 func WithVersion(t *Table, version uint64) *Table {
 	next := New(t.Table, t.Type, version, t.Settings)
 	next.meta = t.meta
@@ -106,16 +108,33 @@ func (t *Table) Reimported(permanent *packed.Table) *Table {
 		return next
 	}
 	next.meta = t.meta
-	e := next.EditItems()
-	for key, encoded := range t.meta.items.All() {
-		item := decodeStored(encoded)
-		value, _ := permanent.Get(key)
-		isUnaffected := !item.IsTemporary() && value != nil
-		if !isUnaffected {
-			e.Set(key, t.completeItem(key, encoded).WithPermanent(value))
+	e := next.EditSorted()
+	for key, value := range t.annotatedKeysIn(permanent) {
+		if value == nil || !t.Expiry(key).IsZero() {
+			e.Set(key, t.Item(key).WithPermanent(value))
 		}
 	}
 	return e.Table()
+}
+
+// annotatedKeysIn yields each key of the metadata with the value that some entries have for it, or with nil.
+func (t *Table) annotatedKeysIn(entries *packed.Table) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		if hasDenseMetadata(t) {
+			for pair := range diff.Join(t.meta.items, entries) {
+				if pair.Old != nil && !yield(pair.Key, pair.New) {
+					return
+				}
+			}
+			return
+		}
+		for key := range t.meta.items.After(nil) {
+			value, _ := entries.Get(key)
+			if !yield(key, value) {
+				return
+			}
+		}
+	}
 }
 
 // CountRemoved returns how many permanent entries of t are missing in next, and how many t has. Lines of a pattern table have no

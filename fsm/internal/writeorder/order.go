@@ -14,6 +14,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
@@ -105,12 +106,17 @@ func Invert(t *packed.Table) (*packed.Table, error) {
 func (o *Order) Numbers() *packed.Table { return o.byKey }
 
 // Keys returns the keys, the one with the oldest write first.
-func (o *Order) Keys() [][]byte {
-	var keys [][]byte
-	for _, key := range o.byNumber.All() {
-		keys = append(keys, key)
+func (o *Order) Keys() [][]byte { return slices.Collect(o.Oldest()) }
+
+// Oldest yields the keys, the one with the oldest write first.
+func (o *Order) Oldest() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for _, key := range o.byNumber.After(nil) {
+			if !yield(key) {
+				return
+			}
+		}
 	}
-	return keys
 }
 
 // Overdue reports whether Editor.RemoveDue would remove an entry.

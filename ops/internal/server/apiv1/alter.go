@@ -1,9 +1,6 @@
 package apiv1
 
 import (
-	"math"
-	"time"
-
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -12,14 +9,10 @@ import (
 )
 
 // settingsBody has the settings to change, named as in the description of a table. Zero removes a setting.
-type settingsBody struct {
-	MaxEntries    *int64              `json:"max_entries"`
-	ExpireAfter   *int64              `json:"expire_after_ms"`
-	WriteDeadline *int64              `json:"write_deadline_ms"`
-	MaxStaleness  *int64              `json:"max_staleness_ms"`
-	MaxRemoval    *int                `json:"max_removal_percent"`
-	OnProblem     *dict.ProblemPolicy `json:"on_problem"`
-}
+type settingsBody struct{ change dict.SettingsChange }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (b *settingsBody) UnmarshalJSON(text []byte) error { return b.change.UnmarshalAPI(text) }
 
 // setTable changes some settings of a table.
 func setTable(r *gate.Request) error {
@@ -30,27 +23,11 @@ func setTable(r *gate.Request) error {
 	if body == (settingsBody{}) {
 		return api.Errorf(api.Usage, `want at least one setting, such as {"max_removal_percent": 10}`)
 	}
-	change := dict.SettingsChange{
-		MaxEntries:    body.MaxEntries,
-		ExpireAfter:   durationOf(body.ExpireAfter),
-		WriteDeadline: durationOf(body.WriteDeadline),
-		MaxStaleness:  durationOf(body.MaxStaleness),
-		MaxRemoval:    body.MaxRemoval,
-		OnProblem:     body.OnProblem,
-	}
+	change := body.change
 	if change.OnProblem != nil && *change.OnProblem == dict.WarnOfProblems {
 		*change.OnProblem = "" // The default is not stored, so that older releases can read a snapshot of the table.
 	}
 	return submitCommand(r, &fsm.Set{Table: r.Table, Change: change})
-}
-
-// durationOf converts optional milliseconds. A number that would overflow stays out of the range of every setting.
-func durationOf(milliseconds *int64) *time.Duration {
-	if milliseconds == nil {
-		return nil
-	}
-	const largest = math.MaxInt64 / int64(time.Millisecond)
-	return new(time.Duration(min(max(*milliseconds, -largest), largest)) * time.Millisecond)
 }
 
 // dropTable deletes a table with all its entries.

@@ -1,0 +1,95 @@
+package table
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm/packed"
+)
+
+func randomItem(random *rand.Rand) dict.Item {
+	var item dict.Item
+	if random.IntN(4) > 0 {
+		item.Permanent = dict.Layer{Value: []byte("ab")[:random.IntN(3)], Note: "n"[:random.IntN(2)]}
+	}
+	if random.IntN(4) == 0 {
+		item = item.PutTemporary([]byte("ban"), time.Unix(1+random.Int64N(5), 0))
+	}
+	return item
+}
+
+func numberedKey(i int) []byte {
+	if i == 0 {
+		return []byte{}
+	}
+	return fmt.Appendf(nil, "k%03d", i)
+}
+
+func deploy(t *testing.T, content *Table) *Table {
+	base, err := NewBase(1, func(func([]byte, dict.Item) bool) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return WithBase(content, base.Records())
+}
+
+// TestEditors_Agree ensures that changing a table key by key and as a whole gives the same items and the same base, that DiffItems finds
+// exactly those changes, and that the base keeps giving the deployed values.
+func TestEditors_Agree(t *testing.T) {
+	const keys = 300
+	random := rand.New(rand.NewPCG(76, 1))
+	current := New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{})
+	var deployed *Table
+	for round := range 200 {
+		if round%10 == 0 {
+			current = deploy(t, current)
+			deployed = current
+		}
+		single, sorted := NewEditor(current), current.EditSorted()
+		var want, got []string
+		stride := 1 << random.IntN(9)
+		for i := random.IntN(stride); i < keys; i += 1 + random.IntN(stride) {
+			key, item := numberedKey(i), randomItem(random)
+			if !sorted.Item(key).Equal(current.Item(key)) {
+				t.Fatalf("round %d: the sorted editor reads %+v for %q", round, sorted.Item(key), key)
+			}
+			sorted.Set(key, item)
+			if !single.Set(key, item).IsEmpty() {
+				want = append(want, fmt.Sprintf("%s %x", key, item.Encode()))
+			}
+		}
+		byKey, whole := single.Table(0), sorted.Table()
+		ContinueBase(whole, current)
+		for change := range DiffItems(current, whole) {
+			got = append(got, fmt.Sprintf("%s %x", change.Key, change.NewItem().Encode()))
+		}
+		if !slices.Equal(got, want) || Describe("t", byKey) != Describe("t", whole) || !byKey.Base().Equal(whole.Base()) {
+			t.Fatalf("round %d: the editors disagree; changes %q, want %q", round, got, want)
+		}
+		for change := range DiffItems(deployed, whole.Deployed()) {
+			if !change.OldItem().WithoutTemporary().Equal(change.NewItem().WithoutTemporary()) {
+				t.Fatalf("round %d: the base has lost the value of %q", round, change.Key)
+			}
+		}
+		current = whole
+	}
+}
+
+func TestBase_IsBounded(t *testing.T) {
+	const valueBytes = 32 << 10
+	filler := New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{}).EditSorted()
+	for i := range maxEarlierBytes / valueBytes {
+		filler.Set(numberedKey(i), dict.PlainItem(make([]byte, valueBytes)))
+	}
+	editor := NewEditor(deploy(t, filler.Table()))
+	for i := range maxEarlierBytes / valueBytes {
+		editor.Put(numberedKey(i), []byte("other"))
+	}
+	if edited := editor.Table(1); edited.Base() == nil || edited.Base().Records().Len() > 0 || edited.Deployed() != nil {
+		t.Error("want a base that says that it is unknown")
+	}
+}
