@@ -33,7 +33,15 @@ var (
 var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
 	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/loginuser"}, forbidden: flags},
-	"tables": {forbidden: slices.Concat(web, flags)},
+
+	"tables": {
+		ops:       []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway"},
+		forbidden: slices.Concat(web, flags),
+	},
+	"tables/internal/changeset": {forbidden: []string{"postraft/cluster"}},
+	"tables/internal/commit":    {ops: []string{"tables/internal/changeset"}},
+	"tables/internal/replica":   {ops: []string{"tables/internal/changeset"}},
+	"tables/internal/threeway":  {forbidden: clusters},
 
 	"route": {
 		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/mailaddr",

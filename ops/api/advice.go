@@ -85,7 +85,7 @@ func errorAdvice(reason Reason, subject Subject) string {
 		return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
 			"postraft table create %s --type %s", subject.Table, subject.Type)
 	case ReasonRemovalLimit:
-		return "nothing was changed; import with --force if this is intended, or raise the limit: " + RaiseRemovalLimit(subject)
+		return "nothing was changed; use --force if this is intended, or raise the limit: " + RaiseRemovalLimit(subject)
 	case ReasonFileFormat:
 		if subject.Format != nil {
 			return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)

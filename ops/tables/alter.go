@@ -6,12 +6,16 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // AlterTable is the Operation that applies a command of the state machine as it is: fsm.Create,
 // fsm.Set, fsm.Rename or fsm.Drop.
 type AlterTable struct {
 	Command fsm.Body
+
+	// Force allows a new max-entries or expire-after to delete more entries than max-removal does.
+	Force bool
 }
 
 // Targets implements Operation.
@@ -29,6 +33,10 @@ func (op *AlterTable) Targets() []Target {
 	return nil
 }
 
+func (op *AlterTable) request() Request {
+	return Request{Privilege: ManagesTables, isSmall: true}
+}
+
 func (op *AlterTable) validate() error {
 	// Any other command could write entries that no plan describes.
 	if len(op.Targets()) == 0 {
@@ -43,6 +51,7 @@ func (op *AlterTable) validate() error {
 
 func (op *AlterTable) plan(p *Plan) error {
 	p.command = op.Command
+	p.Forced = op.Force
 	name := op.Targets()[0].Table
 	current := p.Peek(name)
 	if create, ok := op.Command.(*fsm.Create); ok {
@@ -59,10 +68,10 @@ func (op *AlterTable) plan(p *Plan) error {
 			return fmt.Errorf("%w: %v", dict.ErrBadSource, err)
 		}
 		if settings == current.Settings {
-			p.addEdit(name, noChanges)
+			p.addEdit(name, changeset.None)
 			return nil
 		}
-		p.addReplacement(name, fsm.ActionRestore, current)
+		return p.addSettings(name, settings)
 	case *fsm.Rename:
 		if taken := p.Peek(command.To); taken != nil {
 			return existsError(command.To, taken)
@@ -82,7 +91,7 @@ func planCreate(p *Plan, create *fsm.Create, current *fsm.Table) error {
 	case create.MustNotExist || current.Type != string(create.Type):
 		return existsError(create.Table, current)
 	default:
-		p.addEdit(create.Table, noChanges)
+		p.addEdit(create.Table, changeset.None)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // A Jail identifies who holds a ban.
@@ -54,6 +55,10 @@ func (op *Ban) Targets() []Target {
 	return []Target{{Table: op.Table, Key: append([]byte{}, op.Key...)}}
 }
 
+func (op *Ban) request() Request {
+	return Request{}
+}
+
 func (op *Ban) validate() error {
 	op.Jail = op.Jail.normalized()
 	if op.Jail.Name == "" || op.Jail.Host == "" {
@@ -91,7 +96,7 @@ func (op *Ban) plan(p *Plan) error {
 	}
 	added := op.hold()
 	if !added.until.After(p.now) {
-		p.addEdit(op.Table, noChanges)
+		p.addEdit(op.Table, changeset.None)
 		return nil
 	}
 
@@ -118,6 +123,10 @@ type Unban struct {
 // Targets implements Operation.
 func (op *Unban) Targets() []Target {
 	return []Target{{Table: op.Table, Key: op.Key}}
+}
+
+func (op *Unban) request() Request {
+	return Request{}
 }
 
 func (op *Unban) validate() error {
@@ -163,7 +172,7 @@ func (op *Unban) plan(p *Plan) error {
 func checkRestoredHolds(typ string, changes []fsm.Change) error {
 	for _, change := range changes {
 		if item := change.NewItem(); item.IsTemporary() {
-			if err := checkTemporary(typ, change.Key, item); err != nil {
+			if err := changeset.CheckTemporary(typ, change.Key, item); err != nil {
 				return fmt.Errorf("key %.200q: the note lists an invalid ban: %w", change.Key, err)
 			}
 		}

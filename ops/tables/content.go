@@ -9,7 +9,11 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
+
+// bulkChanges is the number of changed entries above which a condition for each is a large part of the cost of a commit.
+const bulkChanges = 10_000
 
 // A content is what an import or a restore wants a table to hold.
 type content struct {
@@ -32,19 +36,19 @@ type content struct {
 // A hash table normally gets only the keys that differ. That is the same as replacing it only while its other permanent values stay as
 // they were compared, so the commit depends on those. After a conflict it no longer does: an absolute content is then sent as a
 // whole, and any other depends only on the keys that it changes. So no writer of other keys can starve an import.
-func (p *Plan) addContent(c content) (*TableChange, counts, error) {
+func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 	if err := p.checkContent(c); err != nil {
-		return nil, counts{}, err
+		return nil, changeset.Counts{}, err
 	}
-	changes := changesBetween(c.before, c.after)
-	changed := count(changes)
+	changes := changeset.Between(c.before, c.after)
+	changed := changeset.Count(changes)
 	version := versionOf(c.before)
 	p.result.Import = ImportResult{
 		Table:     c.table,
-		Added:     changed.added,
-		Changed:   changed.changed,
-		Removed:   changed.removed,
-		Unchanged: max(0, c.values-changed.added-changed.changed),
+		Added:     changed.Added,
+		Changed:   changed.Changed,
+		Removed:   changed.Removed,
+		Unchanged: max(0, c.values-changed.Added-changed.Changed),
 		Version:   version,
 		Was:       version,
 	}
@@ -55,13 +59,13 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 		// The keys and the setting must change atomically.
 		table = p.addReplacement(c.table, fsm.ActionRestore, c.after)
 		p.Read(c.table)
-	case c.before != nil && changed.total() == 0:
-		table = p.addEdit(c.table, noChanges)
+	case c.before != nil && changed.Total() == 0:
+		table = p.addEdit(c.table, changeset.None)
 	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
 		table = p.addReplacement(c.table, c.action, c.after)
 		table.changes = changes
-		table.payload.itemWrites = c.items
-		table.payload.merged = c.merged
+		table.payload.Writes = c.items
+		table.payload.Merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
 		if !c.isAbsolute {
 			p.readReplaced(c)
@@ -69,12 +73,13 @@ func (p *Plan) addContent(c content) (*TableChange, counts, error) {
 	default:
 		table = p.addEdit(c.table, changes)
 		if !p.node.hasDomains() {
-			table.payload.after = c.after
+			table.payload.After = c.after
 		}
 		if p.attempt != afterConflict {
 			p.dependOnPermanent(c.table)
 		}
 	}
+	table.payload.IsBulk = changed.Total() > bulkChanges
 	return table, changed, nil
 }
 
@@ -95,14 +100,14 @@ func (c content) changesFolding() bool {
 
 // prefersWhole reports whether a hash table is better replaced than edited. The history of a replacement does not list its entries,
 // which a caller with a precondition has seen and may want to undo one by one.
-func (p *Plan) prefersWhole(c content, changed counts) bool {
+func (p *Plan) prefersWhole(c content, changed changeset.Counts) bool {
 	if !c.isAbsolute || p.isConditional || p.node.hasDomains() {
 		return false
 	}
 	if p.attempt == afterConflict {
 		return true
 	}
-	return changed.bytes > cmp.Or(c.merged, c.after.Table).Bytes()/2 && !hasAny(c.items)
+	return changed.Bytes > cmp.Or(c.merged, c.after.Table).Bytes()/2 && !changeset.HasAny(c.items)
 }
 
 // readReplaced makes the replacement of a whole table depend on what it replaces.

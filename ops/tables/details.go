@@ -1,13 +1,11 @@
 package tables
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
 )
 
 // Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value
@@ -98,23 +96,4 @@ func (d Details) apply(item dict.Item, value []byte) dict.Item {
 		item = item.WithNote(*d.Note)
 	}
 	return item
-}
-
-// checkTemporary returns an error unless an item has a temporary value that a type of table can hold under a key. It is for the items
-// that do not come from Details.
-func checkTemporary(typ string, key []byte, item dict.Item) error {
-	layer := item.Temporary
-	annotation := dict.Annotation{Key: key, Note: layer.Note, Value: layer.Value, Expires: item.Expires}
-	if err := annotation.Check(); err != nil {
-		return err
-	}
-	if item.IsTemporary() && typ == dict.TypeHash {
-		return nil
-	}
-	network, err := pattern.ParseNetwork(string(key))
-	isNetwork := err == nil && bytes.Equal(key, pattern.AppendNetwork(nil, network))
-	if item.IsTemporary() && typ == dict.TypeCIDR && isNetwork && layer.Rank > 0 {
-		return pattern.CheckResult(key, layer.Value)
-	}
-	return fmt.Errorf("%w: a %s table cannot hold it", dict.ErrBadSource, typ)
 }

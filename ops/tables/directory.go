@@ -12,12 +12,13 @@ import (
 )
 
 // ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are
-// missing. Each table changes as by an import, except that its file also has all notes. Tables that are as wanted are not written.
+// missing. Each table changes as by an import, except that its file also has all notes, and that a dated row ends when the file
+// no longer has it. Tables that are as wanted are not written.
 type ApplyDirectory struct {
 	// Force allows what ImportOptions.Force allows, and to revert the changes of others.
 	Force bool
 
-	// Marks says when each table was last known to equal its file, by table name. Without a mark, only the history tells.
+	// Marks has the marks that release 1.2 has left, by table name. They matter only for a table without an fsm.Base.
 	Marks map[string]Mark
 
 	files []*ImportTable
@@ -36,6 +37,9 @@ type Applied struct {
 	Index  uint64         `json:"index"`  // of the change, by which it can be undone; 0 if nothing was committed
 	Tables []AppliedTable `json:"tables"` // those with a file, in the order of the files
 	Drift
+
+	Hidden     []HiddenChange `json:"hidden,omitempty"`
+	MoreHidden int            `json:"more_hidden,omitempty"` // that are not listed
 }
 
 // An AppliedTable is the effect of one file.
@@ -48,21 +52,7 @@ type AppliedTable struct {
 	Removed   int    `json:"removed"`
 	Unchanged int    `json:"unchanged"`
 
-	version   uint64 // before the change
-	signature string // fsm.Table.PermanentSignature after the change
-}
-
-// Marks returns the marks for the next ApplyDirectory. The operation must not have been a dry run.
-func (a Applied) Marks() map[string]Mark {
-	marks := map[string]Mark{}
-	for _, table := range a.Tables {
-		mark := Mark{Index: table.version, Signature: table.signature}
-		if table.Modified {
-			mark.Index = a.Index
-		}
-		marks[table.Table] = mark
-	}
-	return marks
+	version uint64 // before the change
 }
 
 // Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
@@ -121,6 +111,10 @@ func (op *ApplyDirectory) Targets() []Target {
 	return targets
 }
 
+func (op *ApplyDirectory) request() Request {
+	return Request{Privilege: DeploysTables}
+}
+
 func (op *ApplyDirectory) validate() error {
 	if len(op.files) == 0 {
 		return fmt.Errorf("%w: there is no file of a table", dict.ErrBadSource)
@@ -136,6 +130,14 @@ func (op *ApplyDirectory) plan(p *Plan) error {
 		if err := op.planFile(p, file); err != nil {
 			return err
 		}
+		// This includes the tables that need no change. Two overlapping applies could otherwise leave a mixture of their directories.
+		// Temporary values are left out, because bans that come and go must not starve the commit.
+		if p.Peek(file.Table).HasMetadata() {
+			p.dependOnPermanent(file.Table)
+			p.dependencies.On(file.Table).Base = true
+		} else {
+			p.Read(file.Table)
+		}
 		imported += p.result.Import.Imported()
 	}
 	p.result.Import = ImportResult{Unchanged: imported}
@@ -148,40 +150,54 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 		return fmt.Errorf("%w: %s is of type %s, but the name of its file means %s; change the ending of the file, or drop the table first",
 			fsm.ErrExists, file.Table, before.Type, file.Options.Type)
 	}
-	wanted, err := file.contentFor(before, p.now)
+	wanted, err := file.contentFor(before, p.now, p.memory)
 	if err != nil {
 		return err
 	}
 	wanted.isAbsolute = false // It must not replace what somebody else writes meanwhile.
+
+	var base applyBase
+	dated := map[string]bool{}
+	if before != nil {
+		base = op.baseOf(p, file)
+		for key := range file.datedKeys(p.now) {
+			dated[string(key)] = true
+		}
+		wanted.after = base.withoutDeletedRows(wanted.after, dated)
+	}
 	table, changed, err := p.addContent(wanted)
 	if err != nil {
 		return err
 	}
-	applied := &p.result.Applied
-	applied.Tables = append(applied.Tables, AppliedTable{
+	applied := AppliedTable{
 		Table:     file.Table,
 		Created:   before == nil,
 		Modified:  table.needsCommit(),
-		Added:     changed.added,
-		Changed:   changed.changed,
-		Removed:   changed.removed,
+		Added:     changed.Added,
+		Changed:   changed.Changed,
+		Removed:   changed.Removed,
 		Unchanged: p.result.Import.Unchanged,
 		version:   versionOf(before),
-		signature: wanted.after.PermanentSignature(),
-	})
-	if !table.needsCommit() {
+	}
+	p.result.Applied.Tables = append(p.result.Applied.Tables, applied)
+
+	next, err := file.nextBase(p, wanted.after)
+	if err != nil {
+		return err
+	}
+	// Even a table that needs no change gets a new base if its file has adopted the changes of others.
+	if applied.Modified || !next.Equal(before.Base()) {
+		p.bases[file.Table] = next
+	}
+	if before != nil {
+		p.findHidden(table, base, dated)
+	}
+	if !applied.Modified {
 		p.Tables = p.Tables[:len(p.Tables)-1]
 		return nil
 	}
-
 	table.limits = newImportLimits(file.Options, before, file.loaded, changed)
-	if before.HasMetadata() {
-		p.dependOnPermanent(file.Table) // Bans that come and go must not starve the commit.
-	} else {
-		p.Read(file.Table)
-	}
-	if before != nil {
-		p.findDrift(table, op.Marks[file.Table])
-	}
-	return nil
+	// The dated rows that end are among the removed entries, so max-removal must count them among the previous ones too.
+	table.limits.entries += base.countDatedRows(before) - base.countDatedRows(wanted.after)
+	return p.findDrift(table, base)
 }

@@ -62,7 +62,7 @@ func TestApplyDirectory_ConcurrentWriter(t *testing.T) {
 func TestApplyDirectory_EvictedHistory(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
-		marks := execute(t, n, directoryOp(t, n, "t", "a 1\n", "u", "a 1\n")).Applied.Marks()
+		index := execute(t, n, directoryOp(t, n, "t", "a 1\n", "u", "a 1\n")).Index
 		execute(t, n, writeOp("other", "1", tables.Details{}))
 		for round := range 16 {
 			var edits []tables.Edit
@@ -76,12 +76,11 @@ func TestApplyDirectory_EvictedHistory(t *testing.T) {
 			}
 			execute(t, n, &tables.EditEntries{Edits: edits})
 		}
-		if n.FSM().History().CompleteSince() <= marks["t"].Index {
+		if n.FSM().History().CompleteSince() <= index {
 			t.Fatal("the history is still complete")
 		}
 
 		op := directoryOp(t, n, "t", "a 1\n", "u", "a 2\n")
-		op.Marks = marks
 		result, err := n.Execute(t.Context(), op, tables.ExecuteOptions{DryRun: true})
 		if reverts := result.Applied.Reverts; err != nil || len(reverts) != 1 || reverts[0].Key != "other" {
 			t.Errorf("%v: %+v", err, reverts)

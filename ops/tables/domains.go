@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // This file restricts what a Node shows to the keys in Node.Domains, which it calls "own" keys.
@@ -153,7 +154,7 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	if !n.hasDomains() || table == nil {
 		return table, nil
 	}
-	entries, err := n.pack(n.OwnEntries(name, table.After(nil)))
+	entries, err := changeset.Pack(n.Memory, n.OwnEntries(name, table.After(nil)))
 	if err != nil {
 		return nil, err
 	}

@@ -1,33 +1,32 @@
 package tables
 
 import (
-	"bytes"
+	"cmp"
 	"iter"
-	"slices"
-	"strings"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/threeway"
 )
 
 // This file finds the changes of others that an apply would revert. It compares three versions of a table, as a merge in git does: the
-// base, which the last apply has left, the current one, and the file.
+// base, which the last apply has left, the current one, and the file. If the base is unknown, the file stands in for it: every
+// difference then looks like a change of others, which is the cautious assumption.
 
-// maxListedReverts limits Drift.Reverts.
-const maxListedReverts = 200
-
-// A Mark says that a table has equalled its file. An apply that changes nothing leaves no trace in the history, and the history
-// forgets, so the caller keeps marks.
-type Mark struct {
-	Index     uint64 `json:"index"`
-	Signature string `json:"signature"` // see fsm.Table.PermanentSignature
-}
+// maxListed limits Drift.Reverts and Applied.Hidden.
+const maxListed = 200
 
 // Drift lists the changes of others that an apply reverts.
 type Drift struct {
 	Reverts     []Reversal `json:"reverts,omitempty"`
 	MoreReverts int        `json:"more_reverts,omitempty"` // that are not listed
+
+	// UnknownBase names the tables whose last deployment is unknown, so that each difference from the file is among the reverts.
+	UnknownBase []string `json:"unknown_base,omitempty"`
 }
 
 // Len returns the number of reverted changes.
@@ -51,156 +50,119 @@ type Reversal struct {
 	User  string    `json:"user,omitempty"`
 }
 
-// findDrift adds what a change of an existing table reverts to Result.Applied. If the base is unknown, that may be every entry that
-// the change touches.
-func (p *Plan) findDrift(table *TableChange, mark Mark) {
-	current := p.Peek(table.Name)
-	index := p.baseIndex(table.Name, mark)
-	if current.Version <= index {
-		return
+// findDrift adds what the change of a table reverts to Result.Applied.
+func (p *Plan) findDrift(table *TableChange, base applyBase) error {
+	if table.Creates {
+		return nil
 	}
-	base, _ := p.node.FSM().History().At(p.state, table.Name, index)
-	if base == nil && current.PermanentSignature() == mark.Signature {
-		return
+	reverts := revertedEntries(table, base)
+	if dict.IsPattern(table.payload.Before.Type) {
+		var err error
+		reverts, err = revertedRules(table, base)
+		if err != nil {
+			return err
+		}
 	}
 
-	reverts := revertedEntries(table.changes, base, p.now)
-	if dict.IsPattern(current.Type) {
-		reverts = revertedRules(base, current, table.payload.after)
-	}
 	drift := &p.result.Applied.Drift
-	for change := range reverts {
-		if len(drift.Reverts) == maxListedReverts {
+	inOtherTables := drift.Len()
+	var suspects []suspect
+	for reversal, suspect := range reverts {
+		if len(drift.Reverts) == maxListed {
 			drift.MoreReverts++
 			continue
 		}
-		drift.Reverts = append(drift.Reverts, p.describeReversal(table.Name, change, index))
+		suspect.position = len(drift.Reverts)
+		suspects = append(suspects, suspect)
+		drift.Reverts = append(drift.Reverts, reversal)
 	}
+	if base.table == nil && drift.Len() > inOtherTables {
+		drift.UnknownBase = append(drift.UnknownBase, table.Name)
+	}
+	p.nameAuthors(table.Name, suspects)
+	return nil
 }
 
-// baseIndex returns the index of the last apply of a table. Before the first one, it is that of the last import or of the creation,
-// because that is how the table was deployed until then. It is 0 if neither is known.
-func (p *Plan) baseIndex(name string, mark Mark) uint64 {
-	var applied, imported uint64
-	if mark.Index <= p.state.Index {
-		applied = mark.Index
-	}
-	records, _ := p.node.FSM().History().Records(p.state, name)
-	for i := range records {
-		record := &records[i]
-		switch {
-		case record.Way == fsm.WayApply:
-			applied = max(applied, record.Index)
-		case record.Way == fsm.WayImport, record.Way == fsm.WayWatchFile, record.Way == fsm.WayServer, record.Whole && record.Before == nil:
-			imported = record.Index
+// revertedEntries yields the values of others that the change of a hash table overwrites.
+func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, suspect] {
+	return func(yield func(Reversal, suspect) bool) {
+		// Usually nobody else has written a permanent value, and then no key needs a lookup.
+		isUntouched := base.table != nil && !changeset.HasAny(fsm.DiffItems(base.table, table.payload.Before))
+		if isUntouched && len(base.dated)+table.payload.Before.TemporaryLen() == 0 {
+			return
 		}
-	}
-	if applied == 0 {
-		return imported
-	}
-	return applied
-}
-
-// revertedEntries yields those changes of a hash table that overwrite a value or a note which differs from the base. base is nil if
-// it is unknown. The permanent and the temporary value of a key count separately.
-func revertedEntries(changes iter.Seq[fsm.Change], base *fsm.Table, now time.Time) iter.Seq[fsm.Change] {
-	return filter(fsm.ByLayer(changes), func(change fsm.Change) bool {
-		if base == nil {
-			return true
-		}
-		was := base.Item(change.Key).At(now)
-		is, wanted := change.OldItem(), change.NewItem()
-		if is.IsTemporary() || wanted.IsTemporary() {
-			return !was.WithPermanent(nil).Equal(is.At(now))
-		}
-		revertsValue := !sameValue(was.Permanent.Value, is.Permanent.Value) && !sameValue(is.Permanent.Value, wanted.Permanent.Value)
-		revertsNote := was.Permanent.Note != is.Permanent.Note && is.Permanent.Note != wanted.Permanent.Note
-		return revertsValue || revertsNote
-	})
-}
-
-// revertedRules yields each line that others have added and the file lacks, each that they have removed and the file has, and each
-// that they have moved and the file moves again. base is nil if it is unknown. The changes have no keys.
-func revertedRules(base, current, wanted *fsm.Table) iter.Seq[fsm.Change] {
-	planned := lineChanges(current.Permanent(), wanted.Permanent())
-	removes, adds := changedLines(planned)
-	othersRemoved, othersAdded := adds, removes
-	if base != nil {
-		othersRemoved, othersAdded = changedLines(lineChanges(base.Permanent(), current.Permanent()))
-	}
-	return func(yield func(fsm.Change) bool) {
-		for _, change := range planned {
-			removed, added := plainLine(change.Old), plainLine(change.New)
-			// A line of somebody else that the file has in another place is not lost.
-			revertsAddition := othersAdded[removed] && (!adds[removed] || othersRemoved[removed])
-			revertsRemoval := othersRemoved[added] && !othersAdded[added]
-			if (revertsAddition || revertsRemoval) && !yield(fsm.Change{Old: change.Old, New: change.New}) {
+		for change := range fsm.ByLayer(table.changes) {
+			items := threeway.Items{Base: change.NewItem(), Current: change.OldItem(), Wanted: change.NewItem()}
+			isTemporary := items.Current.IsTemporary() || items.Wanted.IsTemporary()
+			if isUntouched && !isTemporary {
+				continue
+			}
+			if base.table != nil {
+				items.Base = base.item(change.Key)
+			}
+			// The other value is absent from both Current and Wanted, so it is never overwritten.
+			items = items.At(table.plan.now)
+			if !items.Permanent().Overwrites && !items.Temporary().Overwrites {
+				continue
+			}
+			reversal := Reversal{Table: table.Name, Key: string(change.Key), Now: valueOrNull(change.Old), File: valueOrNull(change.New)}
+			if !yield(reversal, suspect{key: reversal.Key, isTemporary: isTemporary}) {
 				return
 			}
 		}
 	}
 }
 
-// changedLines returns the plainLine of each line that some changes remove or add, except for empty ones.
-func changedLines(changes []fsm.Change) (removed, added map[string]bool) {
-	removed = map[string]bool{}
-	added = map[string]bool{}
-	for _, change := range changes {
-		removed[plainLine(change.Old)] = true
-		added[plainLine(change.New)] = true
+// revertedRules yields the rules of others that the change of a pattern table overwrites.
+func revertedRules(table *TableChange, base applyBase) (iter.Seq2[Reversal, suspect], error) {
+	current := table.payload.Before.Permanent()
+	deployed := cmp.Or(base.table, table.After()).Permanent()
+	if deployed.Digest() == current.Digest() {
+		return func(func(Reversal, suspect) bool) {}, nil
 	}
-	delete(removed, "")
-	delete(added, "")
-	return removed, added
-}
-
-// plainLine returns a line without the differences in white space.
-func plainLine(line []byte) string {
-	return strings.Join(strings.Fields(string(line)), " ")
-}
-
-// describeReversal names the author of what a change reverts. base is the index of the last apply.
-func (p *Plan) describeReversal(name string, change fsm.Change, base uint64) Reversal {
-	reversal := Reversal{Table: name, Key: string(change.Key)}
-	if change.Old != nil {
-		reversal.Now = new(string(change.Old))
+	rules, err := table.plan.compareRules(table.After().Type, deployed, current, table.After().Permanent())
+	if err != nil {
+		return nil, err
 	}
-	if change.New != nil {
-		reversal.File = new(string(change.New))
-	}
-	if event := p.revertedEvent(name, change); event.Index > base {
-		reversal.Index = event.Index
-		reversal.Time = event.Time
-		reversal.Way = event.Way.String()
-		reversal.Node = event.Node
-		reversal.Token = event.Token
-		reversal.User = event.User
-	}
-	return reversal
-}
-
-// revertedEvent returns the newest change of the value or the rule that a change overwrites. It is zero if the history lacks it.
-func (p *Plan) revertedEvent(name string, change fsm.Change) Event {
-	typ := p.Peek(name).Type
-	key := change.Key
-	if words := bytes.Fields(slices.Concat(change.Old, []byte(" "), change.New)); typ == dict.TypeCIDR && len(words) > 0 {
-		key = words[0]
-	}
-	isTemporary := change.OldItem().IsTemporary() || change.NewItem().IsTemporary()
-	if !hasExpressions(typ) {
-		for _, event := range slices.Backward(p.node.keyHistory(p.state, name, key).Events) {
-			if isTemporary || !event.OldItem().WithoutTemporary().Equal(event.NewItem().WithoutTemporary()) {
-				return event
+	return func(yield func(Reversal, suspect) bool) {
+		for change := range rules.Theirs() {
+			if !change.Overwrites {
+				continue
+			}
+			sought := suspect{currentLine: change.Current, baseLine: change.Base}
+			if change.Network.IsValid() {
+				sought.key = string(pattern.AppendNetwork(nil, change.Network))
+			}
+			if !yield(Reversal{Table: table.Name, Now: lineOrNull(change.Current), File: lineOrNull(change.Wanted)}, sought) {
+				return
 			}
 		}
-	}
-	if dict.IsPattern(typ) {
-		records, _ := p.node.FSM().History().Records(p.state, name)
-		for _, record := range slices.Backward(records) {
-			if record.Whole {
-				return record
-			}
+	}, nil
+}
+
+// compareRules parses the lines of three versions of a pattern table, subject to the memory budget.
+func (p *Plan) compareRules(typ string, base, current, wanted *packed.Table) (*threeway.Rules, error) {
+	// Once the parsed rules exist, the budget finds them in the heap.
+	memory := p.memory.Sibling()
+	defer memory.Release()
+	for _, lines := range []*packed.Table{base, current, wanted} {
+		if err := memory.Reserve(lines.Bytes() + int64(lines.Len())*threeway.BytesPerLine); err != nil {
+			return nil, err
 		}
 	}
-	return Event{}
+	return threeway.NewRules(typ, pattern.Text(base.After(nil)), pattern.Text(current.After(nil)), pattern.Text(wanted.After(nil))), nil
+}
+
+func valueOrNull(value []byte) *string {
+	if value == nil {
+		return nil
+	}
+	return new(string(value))
+}
+
+func lineOrNull(line string) *string {
+	if line == "" {
+		return nil
+	}
+	return &line
 }

@@ -41,6 +41,16 @@ func (op *EditEntries) Targets() []Target {
 	return targets
 }
 
+func (op *EditEntries) request() Request {
+	request := Request{SparesTokens: true, isSmall: true}
+	for _, edit := range op.Edits {
+		if edit.If != "" {
+			request.preconditions = append(request.preconditions, IfEntry(edit.Table, edit.Key, edit.If.Holds))
+		}
+	}
+	return request
+}
+
 func (op *EditEntries) validate() error {
 	if len(op.Edits) > MaxEdits {
 		return errTooManyEdits

@@ -29,6 +29,18 @@ func (op *WriteEntry) Targets() []Target {
 	return []Target{{Table: op.Table, Key: append([]byte{}, op.Key...)}}
 }
 
+func (op *WriteEntry) request() Request {
+	request := Request{isSmall: true}
+	if op.Accept != nil {
+		accept := func(item dict.Item) bool { return op.Accept(item.Current().Value) }
+		request.preconditions = append(request.preconditions, IfEntry(op.Table, op.Key, accept))
+	}
+	if op.If != "" {
+		request.preconditions = append(request.preconditions, IfEntry(op.Table, op.Key, op.If.Holds))
+	}
+	return request
+}
+
 func (op *WriteEntry) validate() error {
 	if err := dict.CheckEntry(op.Key, op.Value); err != nil {
 		return err
@@ -61,7 +73,7 @@ func (op *WriteEntry) plan(p *Plan) error {
 	change := fsm.NewChange(op.Key, before, op.apply(before, op.Value))
 	p.result.Tag = fsm.TagOf(change.NewItem())
 	edit := p.addEdit(op.Table, slices.Values([]fsm.Change{change}))
-	edit.payload.isBlind = op.IsZero()
+	edit.payload.IsBlind = op.IsZero()
 	return nil
 }
 

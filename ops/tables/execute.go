@@ -31,6 +31,9 @@ type Operation interface {
 	// any table or upload. The plan may touch more.
 	Targets() []Target
 
+	// request says who may ask for the operation, and what it expects.
+	request() Request
+
 	// validate checks the request itself, independently of the state of the tables.
 	validate() error
 
@@ -75,6 +78,9 @@ type ExecuteOptions struct {
 	// error. It is called again whenever a concurrent write invalidates the plan. Nil accepts
 	// every plan.
 	Check func(*Plan) error
+
+	// UseOf says what Postfix does with a table. It is called only for one that may evict entries. Nil knows no use.
+	UseOf func(table string) TableUse
 }
 
 // A Result describes what an operation has done, or would do in a dry run.
@@ -123,28 +129,19 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 			return Result{}, err
 		}
 	}
-	opts.If = IfAll(preconditionOf(op), opts.If)
+	request := op.request()
+	opts.If = IfAll(append(request.preconditions, opts.If)...)
 	e := execution{node: n, op: op, opts: opts}
 
 	// The tables of this node are usually current, so a small change first does without the round trip of a barrier. A node that is
 	// known to lag pays for one, because the warnings about a change must take account of a write that another node has just made.
-	if isSmall(op) && !opts.DryRun && !n.IsCatchingUp() {
+	if request.isSmall && !opts.DryRun && !n.IsCatchingUp() {
 		result, err := e.attempt(ctx, withoutBarrier)
 		if !errors.Is(err, fsm.ErrConflict) {
 			return result, err
 		}
 	}
 	return e.retry(ctx)
-}
-
-// isSmall reports whether an operation is cheap to plan twice, and makes its commit depend on everything that it has read.
-func isSmall(op Operation) bool {
-	switch op.(type) {
-	case *WriteEntry, *EditEntries, *EditMembers, *AlterTable:
-		return true
-	default:
-		return false
-	}
 }
 
 // An attemptKind says what has preceded a plan.
@@ -197,6 +194,7 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 // attempt plans, checks and commits once. It returns fsm.ErrConflict if the plan is outdated.
 func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error) {
 	plan := newPlan(e.node, kind)
+	defer plan.memory.Release()
 	err := e.decide(plan)
 	commits := err == nil && !e.opts.DryRun && plan.needsCommit()
 	if plan.MayBeStale() && !commits {
@@ -221,8 +219,12 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 // decide fills the plan, and returns why it must not be committed.
 func (e execution) decide(plan *Plan) error {
 	plan.isConditional = e.opts.If != nil
+	plan.useOf = e.opts.UseOf
 	if err := e.op.plan(plan); err != nil {
 		return err
+	}
+	for _, table := range plan.Tables {
+		table.addEvictions()
 	}
 	if e.opts.If != nil {
 		if err := e.opts.If(plan); err != nil {

@@ -42,7 +42,8 @@ type ImportTable struct {
 	loaded *packed.Table // Entries, once they have been read
 	step   *Step         // if not nil, the import also copies the temporary values of this step
 
-	hasAllNotes bool // a permanent value of a hash table loses its note unless an annotation has one
+	annotations []*dict.Annotation // those of Options, sorted by key
+	hasAllNotes bool               // a permanent value of a hash table loses its note unless an annotation has one
 }
 
 // Targets implements Operation.
@@ -57,6 +58,10 @@ func (op *ImportTable) setDefaults() {
 	if op.Options.Way == fsm.WayUnknown {
 		op.Options.Way = fsm.WayImport
 	}
+}
+
+func (op *ImportTable) request() Request {
+	return Request{preconditions: op.Options.preconditions(op.Table)}
 }
 
 func (op *ImportTable) validate() error {
@@ -78,6 +83,7 @@ func (op *ImportTable) validate() error {
 			return fmt.Errorf("import into %s: %w", op.Table, err)
 		}
 	}
+	op.sortAnnotations()
 	return nil
 }
 
@@ -145,13 +151,16 @@ func (op *ImportTable) plan(p *Plan) error {
 			return err
 		}
 	}
-	wanted, err := op.contentFor(before, p.now)
+	wanted, err := op.contentFor(before, p.now, p.memory)
 	if err != nil {
 		return err
 	}
 
 	p.Forced = opts.Force
 	p.way = opts.Way
+	if opts.Merge && opts.Way == fsm.WayImport {
+		p.way = fsm.WayMerge
+	}
 	table, changed, err := p.addContent(wanted)
 	if err != nil {
 		return err
@@ -179,5 +188,5 @@ func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
 		return
 	}
 	item := visible.Item(key)
-	t.payload.itemWrites = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
+	t.payload.Writes = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
 }

@@ -1,11 +1,12 @@
 package tables
 
 import (
-	"slices"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/replica"
 )
 
 // This file computes the table that an import wants. In all its functions, before is the current table, or nil if there is none. The
@@ -19,15 +20,17 @@ import (
 //  4. The keys in Options.Keep get their current items back.
 //  5. The temporary values of another cluster are copied.
 //  6. The keys that were written since ReadAt get their current items back.
-func (op *ImportTable) contentFor(before *fsm.Table, now time.Time) (content, error) {
+func (op *ImportTable) contentFor(before *fsm.Table, now time.Time, memory *budget.Reservation) (content, error) {
 	imported := before
 	if !op.isOwnExport(before) {
 		imported = op.withPermanentValues(before)
 	}
 
-	editor := imported.EditItems()
-	op.adjustNotes(editor, imported, before)
-	op.annotate(editor, now)
+	annotated, err := op.annotate(op.adjustNotes(imported, before), now, memory)
+	if err != nil {
+		return content{}, err
+	}
+	editor := annotated.EditItems()
 	for _, key := range op.Options.Keep {
 		editor.Set(key, before.Item(key))
 	}
@@ -81,42 +84,16 @@ func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
 }
 
 // adjustNotes carries the notes of a cidr table over to its new text, or removes those that a complete file no longer has.
-func (op *ImportTable) adjustNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
-	if before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before) {
+func (op *ImportTable) adjustNotes(imported, before *fsm.Table) *fsm.Table {
+	switch {
+	case before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before):
+		editor := imported.EditItems()
 		keepRuleNotes(editor, imported, before)
-	}
-	if op.hasAllNotes && imported.Type == dict.TypeHash {
-		op.removeOtherNotes(editor, imported)
-	}
-}
-
-// removeOtherNotes removes the notes of the permanent values that have no annotation. editor edits the imported table.
-func (op *ImportTable) removeOtherNotes(editor *fsm.ItemEditor, imported *fsm.Table) {
-	if !imported.HasMetadata() {
-		return
-	}
-	isNoted := make(map[string]bool, len(op.Options.Annotations))
-	for _, annotation := range op.Options.Annotations {
-		if annotation.Value == nil {
-			isNoted[string(annotation.Key)] = true
-		}
-	}
-	for key, item := range imported.AnnotatedItems() {
-		if item.Permanent.Note != "" && !isNoted[string(key)] {
-			item.Permanent.Note = ""
-			editor.Set(key, item)
-		}
-	}
-}
-
-// annotate applies the annotations backwards, so that the first line of a repeated key counts. It skips values that have already expired.
-func (op *ImportTable) annotate(editor *fsm.ItemEditor, now time.Time) {
-	for _, annotation := range slices.Backward(op.Options.Annotations) {
-		hasExpired := annotation.Value != nil && !annotation.Expires.After(now)
-		item := editor.Item(annotation.Key)
-		if annotated := annotation.Apply(item); !hasExpired && !annotated.Equal(item) {
-			editor.Set(annotation.Key, annotated)
-		}
+		return editor.Table()
+	case op.hasAllNotes && imported.Type == dict.TypeHash:
+		return op.withoutOtherNotes(imported)
+	default:
+		return imported
 	}
 }
 
@@ -124,7 +101,7 @@ func (op *ImportTable) copyTemporaryValues(editor *fsm.ItemEditor, imported *fsm
 	if op.step == nil || op.step.Temporary == nil {
 		return nil
 	}
-	changes, err := op.step.temporaryChanges(imported, now)
+	changes, err := replica.TemporaryChanges(*op.step, imported, now)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // This file has the safety limits that are properties of a table or of its settings. None of them adds a condition to the commit,
@@ -32,6 +34,7 @@ func (n Node) CheckLimits(plan *Plan) error {
 
 // importLimits holds the figures of an import that the limits are checked against.
 type importLimits struct {
+	subject  string // precedes the name of the table in a refusal, unless the change is an import
 	typ      string
 	settings dict.Settings
 
@@ -45,17 +48,17 @@ type importLimits struct {
 
 // newImportLimits collects the figures of an import. current is nil if the table does not exist.
 // next is the imported content; it may be nil unless the table is new or holds patterns.
-func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table, counts counts) *importLimits {
+func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table, counts changeset.Counts) *importLimits {
 	limits := &importLimits{
 		typ:          opts.Type,
-		removed:      counts.removed,
-		added:        counts.added,
-		entriesAfter: counts.added - counts.removed,
+		removed:      counts.Removed,
+		added:        counts.Added,
+		entriesAfter: counts.Added - counts.Removed,
 	}
 	// An empty value in a pattern table is an empty line, and another cluster has already
 	// accepted the entries of a copy.
 	if !dict.IsPattern(opts.Type) && !opts.isCopy {
-		limits.empty = counts.empty
+		limits.empty = counts.Empty
 	}
 	if current == nil {
 		limits.blank = !opts.MayBeEmpty && isBlank(next) && len(opts.Annotations) == 0
@@ -153,9 +156,13 @@ func (t *TableChange) refuseImport(reason error, format string, args ...any) err
 // removalLimitError returns the refusal for an import that deletes too much. excess is the
 // result of dict.Settings.TooMuchRemoved, and limits is nil if the figures are unknown.
 func removalLimitError(table, excess string, limits *importLimits) error {
+	subject := "import into"
+	if limits != nil {
+		subject = cmp.Or(limits.subject, subject)
+	}
 	refusal := &Refusal{
 		Reason: ErrRemovalLimit,
-		Text:   fmt.Sprintf("import into %s refused: it would delete %s", table, excess),
+		Text:   fmt.Sprintf("%s %s refused: it would delete %s", subject, table, excess),
 		Table:  table,
 	}
 	if limits != nil {
@@ -248,8 +255,8 @@ func (t *TableChange) newRules() *fsm.Table {
 	if t.plan.command != nil {
 		return nil // A rename or a change of settings keeps the rules.
 	}
-	if t.payload.action == fsm.ActionEdit || t.payload.after == nil || !dict.IsPattern(t.payload.after.Type) {
+	if t.payload.Action == fsm.ActionEdit || t.payload.After == nil || !dict.IsPattern(t.payload.After.Type) {
 		return nil
 	}
-	return t.payload.after
+	return t.payload.After
 }

@@ -22,6 +22,10 @@ func (op *EditMembers) Targets() []Target {
 	return []Target{{Table: op.Table, Key: append([]byte{}, op.Key...)}}
 }
 
+func (op *EditMembers) request() Request {
+	return Request{isSmall: true}
+}
+
 // validate checks the addresses and strips their angle brackets.
 func (op *EditMembers) validate() error {
 	if len(op.Add)+len(op.Remove) == 0 {

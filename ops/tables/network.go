@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // This file writes single networks of a cidr table.
@@ -112,12 +113,12 @@ func (op *WriteEntry) assignRanks(before, after dict.Item, newRank uint64) dict.
 // addNetwork adds a change of one network that leaves the text as it is. The items of the change may include the rule in the text.
 func (p *Plan) addNetwork(name string, change fsm.Change) {
 	table := p.addEdit(name, slices.Values([]fsm.Change{change}))
-	table.payload.itemWrites = p.storedItemChange(name, change)
+	table.payload.Writes = p.storedItemChange(name, change)
 }
 
 // addNetworkWithText adds a change of one network after which the table has the given text.
 func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) error {
-	lines, err := p.node.pack(pattern.Entries(text))
+	lines, err := changeset.Pack(p.node.Memory, pattern.Entries(text))
 	if err != nil {
 		return err
 	}
@@ -139,5 +140,5 @@ func (p *Plan) addNetworkWithText(name string, change fsm.Change, text []byte) e
 // storedItemChange yields the part of a network's change that is stored as an item and not in the text, if there is one.
 func (p *Plan) storedItemChange(name string, change fsm.Change) iter.Seq[fsm.Change] {
 	stored := fsm.NewChange(change.Key, p.Peek(name).Item(change.Key), withoutText(change.NewItem()))
-	return filter(slices.Values([]fsm.Change{stored}), isEffective)
+	return changeset.Filter(slices.Values([]fsm.Change{stored}), changeset.IsEffective)
 }

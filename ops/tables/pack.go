@@ -9,20 +9,12 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
-// pack builds a table from valid entries in ascending order, subject to the memory budget.
-func (n Node) pack(entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
-	table, err := packed.Build(n.Memory.Entries(entries))
-	if refusal := n.Memory.Err(); refusal != nil {
-		return nil, refusal
-	}
-	return table, err
-}
-
-// build is pack for entries from outside. It fails if ctx has ended, because entries may then be missing.
+// build is changeset.Pack for entries from outside. It fails if ctx has ended, because entries may then be missing.
 func (n Node) build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
-	table, err := n.pack(entries)
+	table, err := changeset.Pack(n.Memory, entries)
 	if refusal := n.Memory.Err(); refusal != nil {
 		return nil, refusal
 	}
@@ -35,34 +27,12 @@ func (n Node) build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*pa
 	return table, nil
 }
 
-// packChanges splits changes, which must ascend by key, into the written entries and the removed keys.
-func (n Node) packChanges(changes iter.Seq[fsm.Change]) (written, removed *packed.Table, err error) {
-	packWhere := func(wanted func(fsm.Change) bool) (*packed.Table, error) {
-		return n.pack(func(yield func(key, value []byte) bool) {
-			for change := range changes {
-				if wanted(change) && !yield(change.Key, change.New) {
-					return
-				}
-			}
-		})
-	}
-	written, err = packWhere(func(change fsm.Change) bool { return change.New != nil })
-	if err != nil {
-		return nil, nil, err
-	}
-	removed, err = packWhere(func(change fsm.Change) bool { return change.New == nil })
-	if err != nil {
-		return nil, nil, err
-	}
-	return written, removed, nil
-}
-
 // withItemsOf returns a table that has no metadata with the items that source has for some keys, as they are at a time.
 func withItemsOf(table, source *fsm.Table, isWanted func(key []byte) bool, now time.Time) *fsm.Table {
 	if !source.HasMetadata() {
 		return table
 	}
-	editor := table.EditItems()
+	editor := table.EditSorted()
 	for key, item := range source.AnnotatedItems() {
 		if isWanted(key) {
 			editor.Set(key, item.At(now))

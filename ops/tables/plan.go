@@ -6,7 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict/budget"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/commit"
 )
 
 // A Plan is the effect that an operation will have if it is committed. It says for each table which keys get which items, and what
@@ -29,13 +32,17 @@ type Plan struct {
 	state         *fsm.State
 	now           time.Time
 	attempt       attemptKind
-	isConditional bool // the caller has a Precondition
+	isConditional bool                        // the caller has a Precondition
+	useOf         func(table string) TableUse // may be nil
+	memory        *budget.Reservation         // for what only this attempt needs
 
 	// The operation fills in the remaining fields.
-	dependencies map[string]*dependency // by table name; checks and the commit can add to them
-	way          fsm.Way                // the label of the change in the history, such as "import" or "undo"
-	result       Result                 // the commit adds the raft index
+	dependencies commit.Dependencies  // checks can add to them
+	bases        map[string]*fsm.Base // to store, by table name
+	way          fsm.Way              // the label of the change in the history, such as "import" or "undo"
+	result       Result               // the commit adds the raft index
 	hooks        commitHooks
+	privilege    Privilege
 
 	// command is set only by AlterTable, whose changes are not about entries. It is committed instead of Tables, which then only describe it.
 	command fsm.Body
@@ -54,22 +61,16 @@ type commitHooks struct {
 	afterCommit func(ctx context.Context) error
 }
 
-// A dependency says which parts of one table must be unchanged at the commit.
-type dependency struct {
-	wholeTable bool     // everything, including whether the table exists; the other fields then do not matter
-	permanent  bool     // all permanent values
-	text       bool     // the imported rules of a pattern table; a network that "put" or "ban" has added is a key instead
-	keys       [][]byte // the items of these keys
-}
-
 func newPlan(node Node, attempt attemptKind) *Plan {
 	return &Plan{
 		node:         node,
 		state:        node.FSM().State(),
+		memory:       node.Memory.Sibling(),
 		now:          node.Now(),
 		attempt:      attempt,
 		way:          fsm.WayCommand,
-		dependencies: map[string]*dependency{},
+		dependencies: commit.Dependencies{},
+		bases:        map[string]*fsm.Base{},
 	}
 }
 
@@ -86,28 +87,33 @@ func (p *Plan) Peek(name string) *fsm.Table {
 }
 
 func (p *Plan) dependOnWholeTable(name string) {
-	p.dependencyOn(name).wholeTable = true
+	p.dependencies.On(name).WholeTable = true
 }
 
 func (p *Plan) dependOnPermanent(name string) {
-	p.dependencyOn(name).permanent = true
+	p.dependencies.On(name).Permanent = true
 }
 
 func (p *Plan) dependOnText(name string) {
-	p.dependencyOn(name).text = true
+	p.dependencies.On(name).Text = true
 }
 
 // dependOnKey is needed only for a key that the plan does not write. The commit checks the others anyway. The plan keeps key.
 func (p *Plan) dependOnKey(name string, key []byte) {
-	dependency := p.dependencyOn(name)
-	dependency.keys = append(dependency.keys, key)
+	dependency := p.dependencies.On(name)
+	dependency.Keys = append(dependency.Keys, key)
 }
 
-func (p *Plan) dependencyOn(name string) *dependency {
-	if p.dependencies[name] == nil {
-		p.dependencies[name] = &dependency{}
-	}
-	return p.dependencies[name]
+// Privilege returns what the effect of the plan requires, in addition to Request.Privilege.
+func (p *Plan) Privilege() Privilege {
+	return p.privilege
+}
+
+// OnlyConfigures reports whether the plan only creates an empty table or changes settings, and so alters no answer of a lookup.
+func (p *Plan) OnlyConfigures() bool {
+	return p.command != nil && !slices.ContainsFunc(p.Tables, func(table *TableChange) bool {
+		return table.After() == nil || changeset.HasAny(table.changes)
+	})
 }
 
 // Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
@@ -137,5 +143,5 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 
 // needsCommit reports whether the plan has anything to commit.
 func (p *Plan) needsCommit() bool {
-	return slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
+	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
 }

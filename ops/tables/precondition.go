@@ -113,36 +113,6 @@ func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Preco
 	}
 }
 
-// preconditionOf translates the fields with which released operations state their preconditions. New operations have no such fields, and
-// use ExecuteOptions.If.
-func preconditionOf(op Operation) Precondition {
-	var all []Precondition
-	switch op := op.(type) {
-	case *WriteEntry:
-		if op.Accept != nil {
-			all = append(all, IfEntry(op.Table, op.Key, func(item dict.Item) bool { return op.Accept(item.Current().Value) }))
-		}
-		if op.If != "" {
-			all = append(all, IfEntry(op.Table, op.Key, op.If.Holds))
-		}
-	case *EditEntries:
-		for _, edit := range op.Edits {
-			if edit.If != "" {
-				all = append(all, IfEntry(edit.Table, edit.Key, edit.If.Holds))
-			}
-		}
-	case *ImportTable:
-		all = op.Options.preconditions(op.Table)
-	case *ApplyStep:
-		all = op.Options.preconditions(op.Table)
-	case *ReplaceRecipient:
-		if op.Request.IfDigest != "" {
-			all = append(all, op.ifSameChanges)
-		}
-	}
-	return IfAll(all...)
-}
-
 func (o ImportOptions) preconditions(table string) []Precondition {
 	var all []Precondition
 	if o.Accept != nil {

@@ -6,6 +6,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // renewBatch is the number of entries that are rewritten in one log entry. Postfix's writes wait
@@ -51,6 +52,10 @@ func (op *renewEntries) Targets() []Target {
 	return tableTargets(op.table)
 }
 
+func (op *renewEntries) request() Request {
+	return Request{}
+}
+
 func (op *renewEntries) validate() error {
 	return nil
 }
@@ -63,7 +68,7 @@ func (op *renewEntries) plan(p *Plan) error {
 	var rewrites []fsm.Change
 	for _, entry := range op.entries {
 		item := table.Item(entry.Key)
-		if sameValue(item.Permanent.Value, entry.New) && table.Aged(entry.Key) {
+		if changeset.SameValue(item.Permanent.Value, entry.New) && table.Aged(entry.Key) {
 			rewrites = append(rewrites, fsm.NewChange(entry.Key, item, item))
 		}
 	}

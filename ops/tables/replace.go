@@ -84,6 +84,14 @@ func (op *ReplaceRecipient) Targets() []Target {
 	return tableTargets(op.Request.Tables...)
 }
 
+func (op *ReplaceRecipient) request() Request {
+	request := Request{PreviewIsSearch: true}
+	if op.Request.IfDigest != "" {
+		request.preconditions = []Precondition{op.ifSameChanges}
+	}
+	return request
+}
+
 // validate checks the addresses and strips their angle brackets.
 func (op *ReplaceRecipient) validate() error {
 	request := &op.Request
@@ -244,8 +252,7 @@ func (op *ReplaceRecipient) skipReason(name string, table *fsm.Table) string {
 	if dict.IsPattern(table.Type) {
 		return "the table holds rules"
 	}
-	// Table.Create gives Postfix's caches this write deadline.
-	if table.Settings.IsCache() || table.Settings.WriteDeadline == dict.CacheWriteDeadline {
+	if isCache(table) {
 		return "the table is a cache"
 	}
 	return op.SkipReason(name)

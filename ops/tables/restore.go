@@ -7,6 +7,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // RestoreTable is the Operation that replaces the content of a table with its content as of a
@@ -21,6 +22,10 @@ type RestoreTable struct {
 // Targets implements Operation.
 func (op *RestoreTable) Targets() []Target {
 	return tableTargets(op.Table)
+}
+
+func (op *RestoreTable) request() Request {
+	return Request{}
 }
 
 func (op *RestoreTable) validate() error {
@@ -53,7 +58,7 @@ func (op *RestoreTable) plan(p *Plan) error {
 		after:      after,
 		values:     previous.Len(),
 		action:     fsm.ActionRestore,
-		items:      noChanges,
+		items:      changeset.None,
 		isAbsolute: before != nil,
 	})
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/commit"
 )
 
 // SaveSnapshot writes a snapshot of all tables of this node to w.
@@ -57,6 +59,10 @@ func (op *LoadSnapshot) Targets() []Target {
 // Restored returns the sorted names of the tables that the operation takes from the snapshot.
 func (op *LoadSnapshot) Restored() []string {
 	return op.restored
+}
+
+func (op *LoadSnapshot) request() Request {
+	return Request{Privilege: OperatesCluster}
 }
 
 func (op *LoadSnapshot) validate() error {
@@ -133,12 +139,16 @@ type RestoredTable struct {
 // The commit does not depend on the counts. Postfix writes to its caches all the time, so such a restore might never be committed.
 func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 	table := p.addReplacement(name, fsm.ActionRestore, content)
-	changed := count(table.changes)
+	// A table that has a base keeps it, so that the next apply sees the restore as a change of others.
+	if content.Base() != nil && p.Peek(name).Base() == nil {
+		p.bases[name] = content.Base()
+	}
+	changed := changeset.Count(table.changes)
 	p.result.Restored = append(p.result.Restored, RestoredTable{
 		Table:   name,
-		Added:   changed.added,
-		Changed: changed.changed,
-		Removed: changed.removed,
+		Added:   changed.Added,
+		Changed: changed.Changed,
+		Removed: changed.Removed,
 		Created: table.Creates,
 		Dropped: content == nil,
 
@@ -154,7 +164,7 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 		table, _ := n.FSM().State().Table(name)
 		write := &fsm.Write{}
 		size := 0
-		for len(keys) > 0 && len(write.Ops) < renewBatch && size < chunkBytes {
+		for len(keys) > 0 && len(write.Ops) < renewBatch && size < commit.ChunkBytes {
 			key := keys[0]
 			keys = keys[1:]
 			item := table.Item(key)
@@ -165,7 +175,7 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 			write.Ops = append(write.Ops, fsm.Op{Kind: fsm.OpUpdate, Way: fsm.WayRestore, Table: name, Key: key, Value: value})
 			size += len(key) + len(value)
 		}
-		if _, err := n.applyIf(ctx, fsm.WayUnknown, nil, write); err != nil {
+		if _, err := n.log().ApplyIf(ctx, fsm.WayUnknown, nil, write); err != nil {
 			return err
 		}
 	}

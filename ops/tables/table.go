@@ -142,7 +142,7 @@ func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
 	}
 	op.Table = t.name
 	op.Way = t.way
-	result, err := t.node.writeOne(ctx, op, nil)
+	result, err := t.node.log().WriteOne(ctx, op, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -156,7 +156,7 @@ func (t *Table) Create(ctx context.Context) error {
 		Type:     dict.TypeHash,
 		Settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline},
 	}
-	if _, err := t.node.applyIf(ctx, t.way, nil, create); err != nil {
+	if _, err := t.node.log().ApplyIf(ctx, t.way, nil, create); err != nil {
 		return fmt.Errorf("create table %s: %w", t.name, err)
 	}
 	return nil

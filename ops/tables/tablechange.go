@@ -4,6 +4,9 @@ import (
 	"iter"
 
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/commit"
+	"postraft/ops/tables/internal/replica"
 )
 
 // A TableChange is the part of a Plan that concerns one table.
@@ -25,22 +28,15 @@ type TableChange struct {
 	// Invariant: changes describes the whole effect of payload. Checks and previews read changes, and the commit sends payload. For example,
 	// an import that alters most keys of a table has those keys as changes, and the whole new table as payload.
 	changes iter.Seq[fsm.Change] // for the text of a pattern table, the lines that differ
-	payload payload
+	payload commit.Table
 
-	limits *importLimits // nil unless the change is an import, a sync, an apply or a restore
+	limits *importLimits // nil unless the change is an import, a sync, an apply, a restore, or a limit that evicts entries
 }
 
 // After returns the table as it will be after the change, or nil if it will not exist. The caller must not use the result once the
 // check has returned, because a commit consumes imported entries.
 func (t *TableChange) After() *fsm.Table {
-	if t.payload.after != nil || t.payload.action != fsm.ActionEdit {
-		return t.payload.after
-	}
-	editor := t.plan.Peek(t.Name).EditItems()
-	for change := range t.payload.itemWrites {
-		editor.Set(change.Key, change.NewItem())
-	}
-	return editor.Table()
+	return t.payload.Result()
 }
 
 // Changes yields each key that the change modifies, with its old and new value. After this call, the commit fails with a conflict if another
@@ -52,10 +48,10 @@ func (t *TableChange) Changes() iter.Seq[fsm.Change] {
 
 // dependOnChanges makes the commit depend on those parts of the table from which changes was computed.
 func (t *TableChange) dependOnChanges() {
-	switch t.payload.action {
+	switch t.payload.Action {
 	case fsm.ActionEdit:
 		// Only the written keys matter, and an edit that is not blind has a condition on each of them.
-		t.payload.isBlind = false
+		t.payload.IsBlind = false
 	case fsm.ActionImport, fsm.ActionMerge:
 		// These overwrite whatever permanent values the table has by then.
 		t.plan.dependOnPermanent(t.Name)
@@ -68,12 +64,16 @@ func (t *TableChange) dependOnChanges() {
 
 // PeekChanges yields the keys for which a lookup will get another answer, with the old and the new one.
 func (t *TableChange) PeekChanges() iter.Seq[fsm.Change] {
-	return filter(t.changes, func(change fsm.Change) bool { return !sameValue(change.Old, change.New) })
+	return changeset.Filter(t.changes, func(change fsm.Change) bool { return !changeset.SameValue(change.Old, change.New) })
 }
 
 // PeekCoveredChanges yields the changes that lookups will see only after an expiry: those of permanent values underneath a temporary one.
 func (t *TableChange) PeekCoveredChanges() iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
+		// The changes of a large import are not iterated without need.
+		if after := t.payload.After; after != nil && after.TemporaryLen() == 0 {
+			return
+		}
 		for change := range t.changes {
 			if !change.NewItem().IsTemporary() {
 				continue
@@ -104,23 +104,27 @@ func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 // KeepsPermanentValues reports whether the change survives the next import or sync of its table, because it concerns only notes and
 // temporary values. A temporary value that was copied from another cluster belongs to the sync.
 func (t *TableChange) KeepsPermanentValues() bool {
-	if t.Structural || t.hasImportLimits() {
-		return false
+	if t.Structural {
+		return t.plan.OnlyConfigures()
 	}
-	return !hasAny(filter(t.changes, changesPermanentValue)) && !hasAny(filter(t.changes, altersCopiedValue))
+	// Digests spare a large import another pass over its entries.
+	if after := t.payload.After; after != nil && after.TemporaryLen()+t.payload.Before.TemporaryLen() == 0 {
+		return after.Digest() == t.payload.Before.Digest()
+	}
+	return !changeset.HasAny(changeset.Filter(t.changes, changesPermanentValue)) && !changeset.HasAny(changeset.Filter(t.changes, replica.AltersCopiedValue))
 }
 
 func changesPermanentValue(change fsm.Change) bool {
-	return !sameValue(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value)
+	return !changeset.SameValue(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value)
 }
 
 // changesAnything reports whether the table will differ afterwards.
 func (t *TableChange) changesAnything() bool {
-	return t.payload.action != fsm.ActionEdit || hasAny(t.changes)
+	return t.payload.Action != fsm.ActionEdit || changeset.HasAny(t.changes)
 }
 
 // needsCommit reports whether the commit has anything to do for the table. Unlike changesAnything, it includes the renewal of an
 // entry in a cache.
 func (t *TableChange) needsCommit() bool {
-	return t.payload.action != fsm.ActionEdit || hasAny(t.payload.itemWrites)
+	return t.payload.HasWork()
 }

@@ -16,6 +16,9 @@
 // as what was read: the items of some keys, the permanent values, the text of the rules, or the whole table. After a conflict, Execute
 // plans again, a limited number of times. A plan that changes nothing commits nothing.
 //
+// The packages below internal do what needs no Operation: changeset finds and counts changes, threeway compares versions for apply and
+// undo, commit sends a plan in a form that all nodes can apply, and replica copies a table to another cluster.
+//
 // This package knows nothing about callers and their rights. The agent supplies the check from
 // its service layer. The only writes that bypass Execute are Postfix's own cache updates (Table)
 // and the leader's removal of expired entries (Leader).
@@ -36,6 +39,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/export"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // A Node is a cluster.Node with the operations of this package.
@@ -206,11 +210,11 @@ func (n Node) DiffAnnotated(ctx context.Context, name string, entries iter.Seq2[
 	if err := op.validate(); err != nil {
 		return nil, err
 	}
-	wanted, err := op.contentFor(part, n.Now())
+	wanted, err := op.contentFor(part, n.Now(), n.Memory)
 	if err != nil {
 		return nil, err
 	}
-	return fsm.ByLayer(changesBetween(part, wanted.after)), nil
+	return fsm.ByLayer(changeset.Between(part, wanted.after)), nil
 }
 
 // An Explanation is the result of a lookup on this node, with the facts that led to it.

@@ -9,6 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/threeway"
 )
 
 // UndoEntry is the Operation that reverts one change of one entry. If the entry has changed again
@@ -29,6 +31,10 @@ func (op *UndoEntry) Targets() []Target {
 		return tableTargets(op.Table)
 	}
 	return []Target{{Table: op.Table, Key: op.Key}}
+}
+
+func (op *UndoEntry) request() Request {
+	return Request{}
 }
 
 func (op *UndoEntry) validate() error {
@@ -90,13 +96,19 @@ func (op *UndoEntry) planText(p *Plan, table *fsm.Table, revert fsm.Change) erro
 	return p.addNetworkWithText(op.Table, revert, text)
 }
 
-// Revert returns the change that reverts an earlier one. ok is false if the current item has been modified since. The expiry of a
-// temporary value is no such modification, and an expired value is not restored.
+// Revert returns the change that reverts an earlier one. ok is false if a value that it has changed was modified again since. The
+// permanent and the temporary value count separately. An expiry is no such modification, and an expired value is not restored.
 func Revert(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Change, ok bool) {
-	if !earlier.NewItem().At(now).Equal(current.At(now)) {
+	items := undoItems(earlier, current, now)
+	if items.Conflicts() {
 		return fsm.Change{}, false
 	}
-	return fsm.NewChange(earlier.Key, current, earlier.OldItem().At(now)), true
+	return fsm.NewChange(earlier.Key, current, items.Merged()), true
+}
+
+// undoItems returns the three versions of a key that the undo of an earlier change compares.
+func undoItems(earlier fsm.Change, current dict.Item, now time.Time) threeway.Items {
+	return threeway.Items{Base: earlier.NewItem(), Current: current, Wanted: earlier.OldItem()}.At(now)
 }
 
 func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
@@ -128,7 +140,7 @@ func undoExpiryError(index uint64) error {
 // CanUndo reports whether an event changed the value of its entry, and the entry still has the new one.
 // now is the current value, or nil if there is no entry.
 func CanUndo(e Event, now []byte) bool {
-	return sameValue(e.New, now) && !sameValue(e.Old, now)
+	return changeset.SameValue(e.New, now) && !changeset.SameValue(e.Old, now)
 }
 
 // findChange returns the change of a key at an index, or the newest one if index is 0. A write of

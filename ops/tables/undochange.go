@@ -47,8 +47,8 @@ type Guard struct {
 type UndoChange struct {
 	Index uint64
 
-	// KeepModified reverts the rest of the change if some of its entries have been modified again. It does not apply to the text
-	// of a pattern table, or to a table that the change has dropped.
+	// KeepModified reverts the rest of the change if some of its entries have been modified again. It does not apply to rules
+	// other than networks, or to a table that the change has dropped.
 	KeepModified bool
 
 	// Guard is asked before an error is built that would name a table or key. Only the history
@@ -61,6 +61,10 @@ func (op *UndoChange) Targets() []Target {
 	return nil
 }
 
+func (op *UndoChange) request() Request {
+	return Request{SparesTokens: true}
+}
+
 func (op *UndoChange) validate() error {
 	return nil
 }
@@ -70,6 +74,10 @@ func (op *UndoChange) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
+	if parts[0].kind == limitedTable {
+		return op.planLimitUndo(p, parts[0])
+	}
+
 	undone := &p.result.Undone
 	var undos []tableUndo
 	for _, part := range parts {
@@ -77,7 +85,14 @@ func (op *UndoChange) plan(p *Plan) error {
 		if err != nil {
 			return err
 		}
-		undos = append(undos, tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)})
+		undo := tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)}
+		if part.isStructural() && part.before != nil {
+			undo.reverted, err = op.revertedTable(p, part, &outcome)
+			if err != nil {
+				return err
+			}
+		}
+		undos = append(undos, undo)
 		undone.add(outcome)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
@@ -198,20 +213,31 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 		return Undone{}, noTableError(part.name)
 	}
 	for change := range part.changes() {
-		if _, canRevert := Revert(change, part.current.Item(change.Key), p.now); canRevert {
-			continue
+		items := undoItems(change, part.current.Item(change.Key), p.now)
+		if items.Conflicts() {
+			if err := op.keepModified(p, Target{Table: part.name, Key: bytes.Clone(change.Key)}, &outcome); err != nil {
+				return Undone{}, err
+			}
 		}
-		if !op.KeepModified {
-			who := p.node.whoChanged(part.name, change.Key, op.Index)
-			return Undone{}, fmt.Errorf("table %s, key %q: %w: %s", part.name, change.Key, ErrChanged, who)
-		}
-		outcome.Kept++
-		if len(outcome.KeptSample) < maxKeptSample {
-			outcome.KeptSample = append(outcome.KeptSample, Target{Table: part.name, Key: bytes.Clone(change.Key)})
+		// If only one value of the key is kept, the other is still reverted.
+		if !items.Conflicts() || !items.Merged().Equal(items.Current) {
+			outcome.Entries++
 		}
 	}
-	outcome.Entries = changed - outcome.Kept
 	return outcome, nil
+}
+
+// keepModified records in outcome that an entry has been modified again, or fails because of that.
+func (op *UndoChange) keepModified(p *Plan, entry Target, outcome *Undone) error {
+	if !op.KeepModified {
+		who := p.node.whoChanged(entry.Table, entry.Key, op.Index)
+		return fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who)
+	}
+	outcome.Kept++
+	if len(outcome.KeptSample) < maxKeptSample {
+		outcome.KeptSample = append(outcome.KeptSample, entry)
+	}
+	return nil
 }
 
 func (op *UndoChange) checkStructuralPart(part tablePart) error {

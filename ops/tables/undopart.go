@@ -6,6 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // This file reads from the history what a log entry has done to a table, so that UndoChange can take it back.
@@ -20,6 +22,7 @@ import (
 //	convertedTable    one           set                set
 //	createdTable      one           nil                set
 //	droppedTable      one           set                nil
+//	limitedTable      one           set                nil
 //	evictedResult     one           set or nil         nil
 type partKind int
 
@@ -30,6 +33,7 @@ const (
 	convertedTable                  // the table got another type or key folding
 	createdTable
 	droppedTable
+	limitedTable  // the table got a max-entries or expire-after that evicts entries
 	evictedResult // the table was replaced, and the history no longer shows by what; this cannot be undone
 )
 
@@ -65,6 +69,10 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 	}
 
 	part.before = part.records[0].Before
+	if part.records[0].Way == fsm.WayLimit {
+		part.kind = limitedTable
+		return part, true
+	}
 	after, isKnown := history.At(state, name, index)
 	if !isKnown {
 		part.kind = evictedResult
@@ -72,6 +80,11 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 	}
 	part.after = after
 	part.kind = kindOfReplacement(part.before, after)
+	if part.kind == createdTable && part.isApplyOrUndo() && !part.isModifiedSince() && part.hasLaterTemporary() {
+		// Dropping the table would lift the bans of others, so the undo only takes the entries out of it.
+		part.before = fsm.DraftTable(&packed.Table{}, after.Type, after.Settings)
+		part.kind = kindOfReplacement(part.before, after)
+	}
 	return part, true
 }
 
@@ -102,7 +115,7 @@ func (part tablePart) isStructural() bool {
 func (part tablePart) isEmpty() bool {
 	switch part.kind {
 	case editedEntries, replacedEntries, replacedRules:
-		return !hasAny(part.changes())
+		return !changeset.HasAny(part.changes())
 	default:
 		return false
 	}
@@ -122,11 +135,27 @@ func (part tablePart) isModifiedSince() bool {
 	case part.current == nil || part.current.Type != part.after.Type:
 		return true
 	case part.kind == createdTable:
-		// The undo drops the table, so notes and temporary values count too.
-		return hasAny(fsm.DiffItems(part.after, part.current))
+		// The undo drops the table, so notes count too.
+		return changeset.HasAny(changeset.Filter(fsm.DiffItems(part.after, part.current), func(change fsm.Change) bool {
+			return !change.OldItem().WithoutTemporary().Equal(change.NewItem().WithoutTemporary())
+		}))
+	case part.hasNetworks():
+		return false // UndoChange.revertedTable compares them one by one.
 	default:
 		return part.current.Digest() != part.after.Digest()
 	}
+}
+
+// hasLaterTemporary reports whether the table has a temporary value that was written after the log entry.
+func (part tablePart) hasLaterTemporary() bool {
+	return changeset.HasAny(changeset.Filter(fsm.DiffMetadata(part.after, part.current), func(change fsm.Change) bool {
+		return change.NewItem().IsTemporary()
+	}))
+}
+
+// hasNetworks reports whether the log entry has replaced the rules of a cidr table.
+func (part tablePart) hasNetworks() bool {
+	return part.kind == replacedRules && part.before.Type == dict.TypeCIDR
 }
 
 // changes yields the keys that the log entry has modified. A key is valid only until the next iteration.
@@ -151,5 +180,5 @@ func (part tablePart) previewChanges() iter.Seq[fsm.Change] {
 	if part.kind == editedEntries {
 		return part.changes()
 	}
-	return changesBetween(part.before, part.after)
+	return changeset.Between(part.before, part.after)
 }

@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"bytes"
 	"fmt"
 	"iter"
 	"slices"
@@ -23,6 +22,8 @@ type tableUndo struct {
 	tablePart
 	entries    int  // how many the undo changes
 	canRestore bool // before and current are set, nothing has changed the table since, and the caller may replace it
+
+	reverted *fsm.Table // the result of a revert, if the part is structural and has a previous version
 }
 
 // planUndos adds the undo of each table to the plan. entries is the sum over all of them.
@@ -68,12 +69,12 @@ func (undo tableUndo) revert(plan *Plan) {
 	switch undo.kind {
 	case editedEntries:
 		// The records are in the order of their writing, and an edit needs ascending keys.
-		byKey := func(a, b fsm.Change) int { return bytes.Compare(a.Key, b.Key) }
-		sorted := slices.SortedStableFunc(undo.changes(), byKey)
+		sorted := slices.SortedStableFunc(undo.changes(), compareKeys)
 		plan.addEdit(undo.name, undo.opposites(slices.Values(sorted), plan.now))
 
 	case replacedEntries:
-		plan.addEdit(undo.name, undo.opposites(undo.changes(), plan.now))
+		edit := plan.addEdit(undo.name, undo.opposites(undo.changes(), plan.now))
+		edit.payload.IsBulk = undo.entries > bulkChanges
 		// An edit is correct without this wider dependency, which lets the commit send one condition instead of one per key. Writers of
 		// other keys violate it, so it is left out after a conflict, and the undo cannot starve.
 		if plan.attempt != afterConflict {
@@ -81,48 +82,26 @@ func (undo tableUndo) revert(plan *Plan) {
 		}
 
 	case replacedRules:
-		reverted := undo.revertedTable(plan.now)
 		plan.Forced = true // The limits have accepted these rules before.
-		plan.addRules(undo.name, reverted, fsm.DiffMetadata(undo.current, reverted))
+		plan.addRules(undo.name, undo.reverted, fsm.DiffMetadata(undo.current, undo.reverted))
 
 	case createdTable:
 		undo.replaceWith(plan, fsm.ActionDrop, nil)
 
 	case droppedTable, convertedTable:
-		undo.replaceWith(plan, fsm.ActionRestore, undo.revertedTable(plan.now))
+		undo.replaceWith(plan, fsm.ActionRestore, undo.reverted)
 	}
 }
 
-// opposites yields the opposite of each change whose key has not been modified since.
+// opposites yields the opposite of each change, for the values that have not been modified since.
 func (undo tableUndo) opposites(changes iter.Seq[fsm.Change], now time.Time) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		for change := range changes {
-			opposite, isUnmodified := Revert(change, undo.current.Item(change.Key), now)
-			if isUnmodified && !yield(opposite) {
+			current := undo.current.Item(change.Key)
+			opposite := fsm.NewChange(change.Key, current, undoItems(change, current, now).Merged())
+			if !opposite.IsEmpty() && !yield(opposite) {
 				return
 			}
 		}
 	}
-}
-
-// revertedTable returns the previous version of the table, with the notes, temporary values and single networks that were written since.
-// A permanent value that has got a note stays with that note.
-//
-// For example, an import removes the rule "192.0.2.1 OK", and fail2ban then blocks that address for an hour. After the undo of the import,
-// the address is still blocked, and the rule applies again when the hour is over.
-func (undo tableUndo) revertedTable(now time.Time) *fsm.Table {
-	reverted := restoredOver(undo.current, undo.before, now).EditItems()
-	for later := range fsm.DiffMetadata(undo.after, undo.current) {
-		oldItem := later.OldItem().At(now)
-		newItem := later.NewItem().At(now)
-		if oldItem.Equal(newItem) {
-			continue // A temporary value has merely expired.
-		}
-		onlyTemporaryDiffers := oldItem.WithoutTemporary().Equal(newItem.WithoutTemporary())
-		if onlyTemporaryDiffers {
-			newItem.Permanent = reverted.Item(later.Key).Permanent
-		}
-		reverted.Set(later.Key, newItem)
-	}
-	return reverted.Table()
 }

@@ -38,7 +38,8 @@ func newApplyCommand(a *app) *cobra.Command {
 		Short: "Make the tables equal to a directory of files",
 		Long: `Imports each file of DIR into the table of its name, as one atomic change that "postraft undo --index" reverts. The endings
 .cidr, .regexp, .pcre, .aliases and .csv give the type or the format, and are not part of the name. Hidden files, subdirectories,
-*.md and README* are ignored. The comment above an entry is its note. Temporary entries and tables without a file stay.
+*.md and README* are ignored. The comment above an entry is its note. A dated row ends when it is deleted from its file. Other
+temporary entries and tables without a file stay.
 
 If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
 and exits 1. The limits of "postraft table import" apply too.`,
@@ -59,9 +60,12 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	var appliedIndex uint64 // of the agent when it replied
 	reply, wasUnknown, err := retryBulk(ctx, c.bulkTimeout(size), "apply", func(timeout time.Duration) (api.ApplyReply, error) {
 		agent := c.changeClient(c.dryRun).WithTimeout(timeout)
-		return agent.Apply(ctx, os.DirFS(dir), names, c.force)
+		reply, err := agent.Apply(ctx, os.DirFS(dir), names, c.force)
+		appliedIndex = agent.Index()
+		return reply, err
 	})
 	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Drift != nil {
 		c.warnOfDrift(*refusal.Drift)
@@ -76,10 +80,11 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	if wasUnknown && !reply.Changed {
 		c.warnf("an interrupted attempt may have made the change; see: postraft history --limit 10")
 	}
-	if err := c.print(reply); err != nil || reply.Index == 0 {
+	if err := c.print(reply); err != nil || c.dryRun {
 		return err
 	}
-	return c.waitAllIfRequested(ctx, reply.Index)
+	// Even if nothing has changed, some node may still lack an earlier run.
+	return c.waitAllIfRequested(ctx, max(reply.Index, appliedIndex))
 }
 
 // listTableFiles returns the names of the files to apply, and their total size.
@@ -108,6 +113,7 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 		c.warnf("%s", warning)
 	}
 	c.warnOfDrift(reply.Drift)
+	c.warnOfHidden(reply.Applied)
 	c.warnOfRefusal()
 	if c.json {
 		return c.printJSON(reply)
@@ -156,6 +162,18 @@ func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 	}
 }
 
+// warnOfHidden lists the changes of the files that temporary values keep from taking effect.
+func (c *applyCommand) warnOfHidden(applied tables.Applied) {
+	for _, hidden := range applied.Hidden {
+		c.warnf("%s: the temporary value of %s hides the change until %s, and lookups still get %s; to end it: postraft delete %s %s --temporary",
+			hidden.Table, formatField([]byte(hidden.Key)), timeOrDash(hidden.Expires), previewValue(&hidden.Value, ""),
+			hidden.Table, oneLine(tablefile.ShellQuote(hidden.Key)))
+	}
+	if applied.MoreHidden > 0 {
+		c.warnf("and %d more temporary values hide changes", applied.MoreHidden)
+	}
+}
+
 func describeReversal(r tables.Reversal) string {
 	subject := "a rule"
 	if r.Key != "" {
@@ -164,6 +182,9 @@ func describeReversal(r tables.Reversal) string {
 	values := fmt.Sprintf("the table has %s, the file has %s", previewValue(r.Now, "none"), previewValue(r.File, "none"))
 	if r.Now != nil && r.File != nil && *r.Now == *r.File {
 		values = "the file has another note or expiry"
+		if r.Key == "" {
+			values = "the file has " + previewValue(r.File, "") + " in another order"
+		}
 	}
 	if r.Index == 0 {
 		return fmt.Sprintf("%s may have been changed by others, which the history no longer shows: %s", subject, values)

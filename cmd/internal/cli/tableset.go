@@ -20,6 +20,8 @@ import (
 type tableSetCommand struct {
 	*app
 	settings settingFlags
+	dryRun   bool
+	force    bool
 }
 
 func newTableSetCommand(a *app) *cobra.Command {
@@ -28,7 +30,10 @@ func newTableSetCommand(a *app) *cobra.Command {
 		Use:   "set NAME",
 		Short: "Change the settings of a table",
 		Long: `Changes the given settings of a table on all nodes. The value "off" clears a setting. When --expire-after is set, existing
-entries count as written at that moment. "postraft table info" shows the current settings.`,
+entries count as written at that moment. "postraft table info" shows the current settings.
+
+--max-entries and --expire-after delete entries. Unless the table is a cache, its --max-removal and --on-problem apply to that,
+and "postraft undo --index" restores the entries and the previous limit.`,
 		Example: `  postraft table set relay_recipients --max-removal 10% --max-staleness 1h
   postraft table set verify_cache --expire-after off`,
 		Args:              exactArgs(1),
@@ -36,6 +41,8 @@ entries count as written at that moment. "postraft table info" shows the current
 		RunE:              a.runE(c.run),
 	}
 	c.settings.addTo(cmd.Flags())
+	addDryRunFlag(cmd, &c.dryRun)
+	cmd.Flags().BoolVar(&c.force, "force", false, "let a new limit delete entries despite --max-removal and --on-problem refuse")
 	return cmd
 }
 
@@ -44,12 +51,15 @@ func (c *tableSetCommand) run(ctx context.Context, args []string) error {
 	if c.settings.change == (dict.SettingsChange{}) {
 		return api.Errorf(api.Usage, "nothing to set").Advise("see: postraft table set --help")
 	}
-	agent := c.client()
-	if err := agent.ChangeTable(ctx, &fsm.Set{Table: name, Change: c.settings.change}); err != nil {
+	agent := c.changeClient(c.dryRun)
+	if err := agent.AlterTable(ctx, &fsm.Set{Table: name, Change: c.settings.change}, c.force); err != nil {
 		return err
 	}
+	if c.dryRun {
+		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
+	}
 	if c.json {
-		return c.printJSON(alterResult{Index: agent.Index(), Changed: agent.Changed()})
+		return c.printJSON(changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review})
 	}
 
 	table, err := agent.Table(ctx, name)

@@ -15,7 +15,9 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 	if !from.HasMetadata() && !to.HasMetadata() {
 		return entries
 	}
-	if isHash(from) && isHash(to) && (hasDenseMetadata(from) || hasDenseMetadata(to)) {
+	isDense := hasDenseMetadata(from) || hasDenseMetadata(to)
+	isEqual := from != nil && to != nil && from.Digest() == to.Digest() && Metadata(from).Digest() == Metadata(to).Digest()
+	if isHash(from) && isHash(to) && isDense && !isEqual {
 		return diffRows(from, to)
 	}
 	return withStoredChanges(from, to, entries)

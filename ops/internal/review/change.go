@@ -33,7 +33,6 @@ const (
 
 // A Request is the change that a Search is for.
 type Request struct {
-	Op             tables.Operation
 	DryRun         bool
 	AcceptProblems bool // despite the policy of its tables
 }
@@ -124,7 +123,7 @@ func (s *Search) run(ctx context.Context, plan *tables.Plan) {
 			entries[table.Name] = table.PeekChanges()
 		}
 	}
-	if len(entries) == 0 || changesNoEntries(s.Op) {
+	if len(entries) == 0 || plan.OnlyConfigures() {
 		return
 	}
 
@@ -162,20 +161,6 @@ func (s *Search) run(ctx context.Context, plan *tables.Plan) {
 	s.report.Problems = namingRelays(s.report.Problems, s.view)
 	if s.DryRun {
 		s.routes = s.previewRoutes(ctx, change)
-	}
-}
-
-// changesNoEntries reports whether an operation only creates an empty table or configures one, which breaks no mail.
-func changesNoEntries(op tables.Operation) bool {
-	alter, isAlter := op.(*tables.AlterTable)
-	if !isAlter {
-		return false
-	}
-	switch alter.Command.(type) {
-	case *fsm.Create, *fsm.Set:
-		return true
-	default:
-		return false
 	}
 }
 
@@ -318,9 +303,6 @@ func versionOf(table *fsm.Table) uint64 {
 // coveredChange returns the part of a change that takes effect only when temporary values expire. Nothing checks an expiry, so
 // that part has to be checked now. ok is false if there is none.
 func (s *Search) coveredChange(plan *tables.Plan, change check.Change) (covered check.Change, ok bool) {
-	imported, isImport := s.Op.(*tables.ImportTable)
-	_, isApply := s.Op.(*tables.ApplyDirectory)
-	mayAddTemporary := isApply || isImport && len(imported.Options.Annotations) > 0
 
 	covered.Entries = map[string]iter.Seq[fsm.Change]{}
 	before := map[string]*fsm.Table{}
@@ -328,10 +310,6 @@ func (s *Search) coveredChange(plan *tables.Plan, change check.Change) (covered 
 	for _, table := range plan.Tables {
 		current := plan.Peek(table.Name)
 		if change.Entries[table.Name] == nil || table.Structural || current == nil || current.Type != dict.TypeHash {
-			continue
-		}
-		// The changes of a large import are not iterated without need.
-		if current.TemporaryLen() == 0 && !mayAddTemporary {
 			continue
 		}
 		for range table.PeekCoveredChanges() {

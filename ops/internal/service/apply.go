@@ -4,9 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
-	"maps"
+	"path"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
@@ -18,7 +19,7 @@ import (
 )
 
 const (
-	// marksSubject is the record in which a node has the tables.Mark of each table that was applied through it.
+	// marksSubject is where release 1.2 has left the tables.Mark of each applied table. It is only read, for the upgrade.
 	marksSubject board.Subject = "applied"
 
 	// maxPlanEntries is the number of entries that the dry run of an apply lists.
@@ -43,7 +44,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 	op := &tables.ApplyDirectory{Force: req.Force}
 	opts := WriteOptions{DryRun: req.DryRun, OverrideSource: req.Force, AcceptProblems: req.Force}
 	// The files may be large, so a hopeless request is rejected before they are read.
-	if err := s.admit(submission{op: op, WriteOptions: opts}); err != nil {
+	if err := s.admit(newSubmission(op, opts)); err != nil {
 		return api.ApplyReply{}, nil, err
 	}
 	if err := s.Barrier(ctx); err != nil {
@@ -61,9 +62,10 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 	}
 	if req.DryRun {
 		err = s.listPlan(result.Review.Preview, result.Preview)
-	} else {
-		s.service.recordApply(result)
+	} else if result.Changed {
+		s.service.logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
 	}
+	reading.Warnings = append(reading.Warnings, s.service.strayFileWarnings(ctx, result.Applied)...)
 	return api.ApplyReply{
 		Changed:     result.Changed,
 		DryRun:      req.DryRun,
@@ -180,7 +182,7 @@ func (s *Session) tablesBesides(targets []tables.Target) []string {
 	return others
 }
 
-// newestMarks returns the newest mark that any node has for each table. A mark that is late or lost only makes an apply more cautious.
+// newestMarks returns the newest mark that any node has for each table.
 func (s *Service) newestMarks() map[string]tables.Mark {
 	newest := map[string]tables.Mark{}
 	for _, entry := range s.board.Read(marksSubject) {
@@ -197,20 +199,24 @@ func (s *Service) newestMarks() map[string]tables.Mark {
 	return newest
 }
 
-// recordApply logs an apply, and publishes its marks.
-func (s *Service) recordApply(result Result) {
-	if result.Changed {
-		s.logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
+// strayFileWarnings warns about each new table that no relay uses. Its file is probably misnamed or a leftover, such as virtual.bak.
+func (s *Service) strayFileWarnings(ctx context.Context, applied tables.Applied) []string {
+	var warnings []string
+	for _, table := range applied.Tables {
+		if !table.Created {
+			continue
+		}
+		relays := s.site.View(ctx)
+		ending := path.Ext(table.Table)
+		// A cluster without Postfix uses no table, so there only an unknown ending is suspicious.
+		if len(relays.Uses(table.Table)) > 0 || relays.LacksPostfix() && ending == "" {
+			continue
+		}
+		advice := "add it to main.cf, or remove its file"
+		if ending != "" {
+			advice = fmt.Sprintf("the ending %s is part of its name, so rename or remove the file if that is a mistake", ending)
+		}
+		warnings = append(warnings, fmt.Sprintf("no relay uses the new table %s; %s", table.Table, advice))
 	}
-	s.marksMu.Lock()
-	defer s.marksMu.Unlock()
-	marks := s.newestMarks()
-	maps.Copy(marks, result.Applied.Marks())
-	maps.DeleteFunc(marks, func(name string, _ tables.Mark) bool {
-		_, exists := s.node.FSM().State().Table(name)
-		return !exists
-	})
-	if err := board.Post(s.board, marksSubject, marks); err != nil {
-		s.logger.Warn("cannot publish which tables were applied", "err", err)
-	}
+	return warnings
 }

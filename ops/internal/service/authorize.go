@@ -13,14 +13,14 @@ import (
 
 // admit returns an error if a change can be rejected from its request alone.
 func (s *Session) admit(change submission) error {
-	if err := s.authorizeOperation(change); err != nil {
+	if err := s.requirePrivilege(change, change.Privilege); err != nil {
 		return err
 	}
-	targets := change.op.Targets()
+	targets := change.targets
 	admitted := map[string]bool{}
 	for i, target := range targets {
 		if !admitted[target.Table] {
-			if err := s.admitTable(change, target.Table); err != nil {
+			if err := s.authorizeTable(change, target.Table); err != nil {
 				return err
 			}
 			admitted[target.Table] = true
@@ -28,7 +28,7 @@ func (s *Session) admit(change submission) error {
 		if target.Key == nil || s.rights.CanSeeKey(target.Table, target.Key) {
 			continue
 		}
-		if _, isBatch := change.op.(*tables.EditEntries); isBatch {
+		if len(targets) > 1 {
 			return auth.Denied("the token %s has no access to the key of changes[%d]", s.rights.Name(), i)
 		}
 		return s.rights.OtherDomainError()
@@ -36,34 +36,14 @@ func (s *Session) admit(change submission) error {
 	return nil
 }
 
-// admitTable returns an error if a change may not touch a table at all.
-func (s *Session) admitTable(change submission, table string) error {
-	if err := s.authorizeTable(change, table); err != nil {
-		return err
-	}
-	// The plan of an apply leaves out the tables that equal their files.
-	_, isApply := change.op.(*tables.ApplyDirectory)
-	if change.OverrideSource || isApply || mayKeepPermanentValue(change.op) {
-		return nil
-	}
-	return s.service.checkNotSourceOwned(table)
-}
-
-// mayKeepPermanentValue reports whether an operation may concern only a note or a temporary value, which a sync leaves in place.
-// Only its plan can tell.
-func mayKeepPermanentValue(op tables.Operation) bool {
-	write, isWrite := op.(*tables.WriteEntry)
-	return isWrite && !write.IsZero()
-}
-
-// authorizeOperation returns an error unless the caller may perform this kind of change.
-func (s *Session) authorizeOperation(change submission) error {
-	switch change.op.(type) {
-	case *tables.AlterTable:
+// requirePrivilege returns an error unless the caller has a privilege.
+func (s *Session) requirePrivilege(change submission, privilege tables.Privilege) error {
+	switch privilege {
+	case tables.ManagesTables:
 		return s.Require(auth.ManageTables, "")
-	case *tables.LoadSnapshot, *tables.ApplyStep:
+	case tables.OperatesCluster:
 		return s.Require(auth.OperatorOnly, "")
-	case *tables.ApplyDirectory:
+	case tables.DeploysTables:
 		// An apply of some domains would count as the last apply of the whole table, and hide the changes of others.
 		if s.rights.HasDomains() {
 			return auth.Denied("the token %s is limited to domains, so it can import tables but not apply a directory", s.rights.Name())
@@ -77,12 +57,8 @@ func (s *Session) authorizeOperation(change submission) error {
 
 // authorizeTable returns an error unless the caller may make a change to a table.
 func (s *Session) authorizeTable(change submission, table string) error {
-	switch change.op.(type) {
-	case *tables.EditEntries, *tables.UndoChange:
-		// An operator can repair a single token, but these would affect tokens in passing.
-		if dict.IsReserved(table) {
-			return auth.Denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
-		}
+	if change.SparesTokens && dict.IsReserved(table) {
+		return auth.Denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
 	}
 	if isSearchPreview(change) {
 		return s.Require(auth.ReadTable, table)
@@ -93,12 +69,14 @@ func (s *Session) authorizeTable(change submission, table string) error {
 // isSearchPreview reports whether a change is the dry run of a replacement. That reveals no more than
 // a search, so it only needs the right to read.
 func isSearchPreview(change submission) bool {
-	_, isReplacement := change.op.(*tables.ReplaceRecipient)
-	return isReplacement && change.DryRun
+	return change.PreviewIsSearch && change.DryRun
 }
 
 // authorizePlan returns an error unless the caller may write every table and key of a plan.
 func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
+	if err := s.requirePrivilege(change, plan.Privilege()); err != nil {
+		return err
+	}
 	for _, table := range plan.Tables {
 		if err := s.authorizeTable(change, table.Name); err != nil {
 			return err
@@ -128,7 +106,7 @@ func (s *Session) undoGuard(change submission, index uint64) tables.Guard {
 			if !s.rights.CanSeeTable(table) {
 				return foreign
 			}
-			return s.admitTable(change, table)
+			return s.authorizeTable(change, table)
 		},
 		Key: func(table string, key []byte) error {
 			if !s.rights.CanSeeKey(table, key) {

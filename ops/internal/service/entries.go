@@ -65,7 +65,7 @@ func (s *Session) UndoEntry(ctx context.Context, op tables.UndoEntry, opts Write
 // Undo reverts a whole change atomically, and reports it in Result.Undone. The caller must have the
 // right to change all of it.
 func (s *Session) Undo(ctx context.Context, op tables.UndoChange, opts WriteOptions) (Result, error) {
-	op.Guard = s.undoGuard(submission{op: &op, WriteOptions: opts}, op.Index)
+	op.Guard = s.undoGuard(newSubmission(&op, opts), op.Index)
 	result, err := s.Submit(ctx, &op, opts)
 	return result, explainUndoConflict(err)
 }

@@ -26,7 +26,7 @@ type guard func(r *inspection) error
 type inspection struct {
 	ctx     context.Context // of the submission
 	session *Session
-	change  submission
+	options WriteOptions
 	plan    *tables.Plan
 
 	problems *review.Search // outlives the inspection
@@ -81,16 +81,18 @@ func guardLocalTargets(r *inspection) error {
 	})
 }
 
-// guardSourceOwnership refuses to change a table that the next sync from its source would overwrite.
+// guardSourceOwnership refuses a change that the next sync of its table would overwrite. Notes and temporary values survive that.
 func guardSourceOwnership(r *inspection) error {
-	if r.change.OverrideSource {
+	if r.options.OverrideSource {
 		return nil
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
-		if _, isWrite := r.change.op.(*tables.WriteEntry); isWrite && table.KeepsPermanentValues() {
-			return nil
+		refusal := r.session.service.checkNotSourceOwned(table.Name)
+		if refusal == nil || !table.KeepsPermanentValues() {
+			return refusal
 		}
-		return r.session.service.checkNotSourceOwned(table.Name)
+		table.Changes() // The verdict rests on the old values, so the commit must depend on them.
+		return nil
 	})
 }
 
@@ -105,13 +107,17 @@ func guardDrift(r *inspection) error {
 		what = "1 entry"
 	}
 	refusal := api.Errorf(api.Changed, "it would revert %s that others have changed since the last apply", what).Because(api.ReasonDrift)
+	if len(drift.UnknownBase) > 0 {
+		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: the base of %s is unknown, "+
+			"which is what the last apply has left", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift)
+	}
 	refusal.Drift = drift
 	return refusal
 }
 
 // guardChangeLimit enforces WriteOptions.MaxChangePercent.
 func guardChangeLimit(r *inspection) error {
-	if r.change.MaxChangePercent == 0 {
+	if r.options.MaxChangePercent == 0 {
 		return nil
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
@@ -119,7 +125,7 @@ func guardChangeLimit(r *inspection) error {
 			return nil
 		}
 		effect := table.Inspect()
-		return api.CheckChangeLimit(r.change.MaxChangePercent, effect.EntriesBefore(), effect.Changed, effect.Removed)
+		return api.CheckChangeLimit(r.options.MaxChangePercent, effect.EntriesBefore(), effect.Changed, effect.Removed)
 	})
 }
 
@@ -173,7 +179,15 @@ func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool
 // CheckWritable returns an error unless the caller could change entries of a table without overriding
 // its source. Front ends use it to decide whether to offer a change.
 func (s *Session) CheckWritable(table string) error {
-	return s.admitTable(submission{op: &tables.EditEntries{}}, table)
+	if err := s.CheckTemporaryWritable(table); err != nil {
+		return err
+	}
+	return s.service.checkNotSourceOwned(table)
+}
+
+// CheckTemporaryWritable is CheckWritable for temporary values and notes, which a source leaves in place.
+func (s *Session) CheckTemporaryWritable(table string) error {
+	return s.authorizeTable(submission{Request: tables.Request{SparesTokens: true}}, table)
 }
 
 // OverwriteWarnings returns the watched files and the source that would overwrite a change of a table.

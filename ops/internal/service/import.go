@@ -35,23 +35,20 @@ func NewImportRequest(table string, opts tables.ImportOptions) ImportRequest {
 	}
 }
 
-// submission returns the import of the given entries.
-func (req ImportRequest) submission(entries iter.Seq2[[]byte, []byte]) submission {
-	return submission{
-		op:           &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries, ReadAt: req.ReadAt},
-		WriteOptions: req.WriteOptions,
-	}
+// operation returns the import of the given entries.
+func (req ImportRequest) operation(entries iter.Seq2[[]byte, []byte]) *tables.ImportTable {
+	return &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries, ReadAt: req.ReadAt}
 }
 
 // ImportEntries imports entries, and logs the outcome. See tables.ImportTable for the requirements on
 // the entries.
 func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries iter.Seq2[[]byte, []byte]) (Result, error) {
-	change := req.submission(entries)
+	op := req.operation(entries)
 	// A change that is not even admitted is the caller's mistake, not worth a warning in the log.
-	if err := s.admit(change); err != nil {
+	if err := s.admit(newSubmission(op, req.WriteOptions)); err != nil {
 		return Result{}, err
 	}
-	result, err := s.Submit(ctx, change.op, change.WriteOptions)
+	result, err := s.Submit(ctx, op, req.WriteOptions)
 	s.logImport(req, result.Import, err)
 	return result, err
 }
@@ -66,7 +63,7 @@ type Text struct {
 // table has, or that the request would give a new table.
 func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
 	// The text may be large, so a hopeless request is rejected before it is read.
-	if err := s.admit(req.submission(nil)); err != nil {
+	if err := s.admit(newSubmission(req.operation(nil), req.WriteOptions)); err != nil {
 		return Text{}, err
 	}
 	return s.parseText(ctx, req, r)
@@ -124,8 +121,8 @@ func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) 
 // Import implements api.Importer for watched files, which log their own outcome.
 func (s *Session) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
-	change := NewImportRequest(table, opts).submission(entries)
-	result, err := s.Submit(ctx, change.op, change.WriteOptions)
+	req := NewImportRequest(table, opts)
+	result, err := s.Submit(ctx, req.operation(entries), req.WriteOptions)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}

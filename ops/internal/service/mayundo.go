@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"iter"
 	"slices"
@@ -47,8 +48,15 @@ func (s *Session) MayUndoEntry(ctx context.Context, table string, change fsm.Cha
 }
 
 func (s *Session) mayRevert(ctx context.Context, table string, changes iter.Seq[fsm.Change]) bool {
-	if s.CheckWritable(table) != nil {
+	if s.CheckTemporaryWritable(table) != nil {
 		return false
+	}
+	if s.CheckWritable(table) != nil {
+		for change := range changes {
+			if !bytes.Equal(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value) {
+				return false
+			}
+		}
 	}
 	if !s.rights.HasDomains() {
 		return true

@@ -70,5 +70,5 @@ func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
 // prevent that, because it only owns the entries.
 func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {
 	opts.OverrideSource = true
-	return s.Submit(ctx, &tables.AlterTable{Command: command}, opts)
+	return s.Submit(ctx, &tables.AlterTable{Command: command, Force: opts.AcceptProblems}, opts)
 }

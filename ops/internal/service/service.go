@@ -24,7 +24,6 @@ package service
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -122,7 +121,6 @@ type Service struct {
 	checkSettings func() []error
 	configuration Configuration
 
-	marksMu   sync.Mutex // serializes the updates of this node's marks on the board
 	tokenUses tokenUses
 }
 

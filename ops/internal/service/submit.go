@@ -3,9 +3,11 @@ package service
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/review"
 	"postraft/ops/tables"
 )
@@ -30,10 +32,15 @@ type WriteOptions struct {
 	MaxChangePercent float64
 }
 
-// A submission is an operation with the options of its caller.
+// A submission is what is known about a change before it has a plan. It lacks the operation, so that no rule can depend on its type.
 type submission struct {
-	op tables.Operation
+	tables.Request
 	WriteOptions
+	targets []tables.Target
+}
+
+func newSubmission(op tables.Operation, opts WriteOptions) submission {
+	return submission{Request: tables.RequestOf(op), WriteOptions: opts, targets: op.Targets()}
 }
 
 // A Result describes a change that was made, or that would be made if it were not a dry run.
@@ -63,7 +70,7 @@ func (r Result) PreviewDigest() string {
 // The guards see the exact effect of the change. If a concurrent writer modifies something that a guard
 // has read, the commit fails and the change is planned and checked again.
 func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOptions) (Result, error) {
-	change := submission{op: op, WriteOptions: opts}
+	change := newSubmission(op, opts)
 	if err := s.admit(change); err != nil {
 		return Result{}, err
 	}
@@ -74,12 +81,12 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
-	problems := s.service.reviewer.NewSearch(s.viewer(), review.Request{Op: op, DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
+	problems := s.service.reviewer.NewSearch(s.viewer(), review.Request{DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
 		}
-		refusal := s.runGuards(&inspection{session: s, change: change, plan: plan, ctx: ctx, problems: problems})
+		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -87,13 +94,18 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 		result.Preview = plan.Preview()
 		return nil
 	}
-	executed, err := s.node.Execute(ctx, op, tables.ExecuteOptions{DryRun: opts.DryRun, If: opts.If, Check: check})
+	executed, err := s.node.Execute(ctx, op, tables.ExecuteOptions{
+		DryRun: opts.DryRun,
+		If:     opts.If,
+		Check:  check,
+		UseOf:  func(table string) tables.TableUse { return s.service.useOf(ctx, table) },
+	})
 	if err != nil {
 		return Result{}, err
 	}
 
 	result.Result = executed
-	result.Warnings = s.overwriteWarnings(op, executed)
+	result.Warnings = s.overwriteWarnings(executed)
 	if executed.Changed && !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
 	}
@@ -111,7 +123,7 @@ func (s *Session) runGuards(r *inspection) error {
 	var refusal error
 	for _, guard := range s.service.guards {
 		err := guard(r)
-		if err != nil && (!r.change.DryRun || s.Memory().Err() != nil) {
+		if err != nil && (!r.options.DryRun || s.Memory().Err() != nil) {
 			return err
 		}
 		if refusal == nil {
@@ -122,24 +134,25 @@ func (s *Session) runGuards(r *inspection) error {
 }
 
 // overwriteWarnings warns about each table of a change that a watched file will overwrite.
-func (s *Session) overwriteWarnings(op tables.Operation, result tables.Result) []api.Warning {
-	switch op.(type) {
-	case *tables.ImportTable, *tables.ApplyStep, *tables.AlterTable:
-		// Importing the watched file by hand is the usual way to get past a refusal, and the
-		// settings of a table do not come from its file.
-		return nil
-	}
-	names := result.Overwritable
-	if !result.Changed && !mayKeepPermanentValue(op) {
-		// The entries that the caller has asked for may not be in the file either.
-		names = result.Tables
-	}
-
+func (s *Session) overwriteWarnings(result tables.Result) []api.Warning {
 	var warnings []api.Warning
-	for _, name := range names {
+	for _, name := range result.Overwritable {
 		if warning, ok := s.service.watchedFileWarning(name); ok {
 			warnings = append(warnings, warning)
 		}
 	}
 	return warnings
+}
+
+// useOf says what the relays do with a table.
+func (s *Service) useOf(ctx context.Context, table string) tables.TableUse {
+	uses := s.site.View(ctx).Uses(table)
+	switch {
+	case len(uses) == 0:
+		return tables.UnknownUse
+	case slices.ContainsFunc(uses, func(use catalog.Use) bool { return !catalog.Of(use).IsCache() }):
+		return tables.MailUse
+	default:
+		return tables.CacheUse
+	}
 }

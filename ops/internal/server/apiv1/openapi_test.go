@@ -190,6 +190,9 @@ func fieldsOfType(t *testing.T, prefix string, typ reflect.Type) []string {
 		return fieldsOfType(t, prefix, typ.Elem())
 	case typ.Kind() != reflect.Struct, typ == reflect.TypeFor[time.Time]():
 		return nil
+	case typ == reflect.TypeFor[settingsBody]():
+		shown := fieldsOfSample(t, prefix, reflect.TypeFor[fsm.TableSettings]())
+		return slices.DeleteFunc(shown, func(field string) bool { return field == prefix+".no_utf8" })
 	case typ == reflect.TypeFor[undoEntryReply]():
 		return append(fieldsOfType(t, prefix, typ.Field(0).Type), fieldsOfType(t, prefix, typ.Field(1).Type)...)
 	case typ.Implements(reflect.TypeFor[json.Marshaler]()):

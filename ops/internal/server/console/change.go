@@ -34,6 +34,7 @@ var tokenVerbs = map[string]string{
 
 // waySuffixes completes the description of a change that was not simply made by hand.
 var waySuffixes = map[fsm.Way]string{
+	fsm.WayMerge:      " by an import",
 	fsm.WayImport:     " by an import",
 	fsm.WayApply:      " from a directory of tables",
 	fsm.WayUndo:       " by an undo",
@@ -77,8 +78,11 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 	}
 	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way] + describeDomainChange(r, records)
 
-	mayWriteAll := !slices.ContainsFunc(names, func(table string) bool {
-		return r.Session.CheckWritable(table) != nil
+	readOnly := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckTemporaryWritable(table) == nil })
+	synchronized := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckWritable(table) == nil })
+	mayWriteAll := !slices.ContainsFunc(records, func(record fsm.TableRecord) bool {
+		keepsPermanent := !isAboutTable(record) && bytes.Equal(record.OldItem().Permanent.Value, record.NewItem().Permanent.Value)
+		return slices.Contains(readOnly, record.Table) || !keepsPermanent && slices.Contains(synchronized, record.Table)
 	})
 	// Of a change of several entries, the rest can still be undone.
 	canRevert := !view.Overtaken || view.hasRevertible

@@ -91,7 +91,7 @@ func (p *forwardPage) plan(r *request) (tables.Edit, error) {
 	switch {
 	case err != nil:
 		return tables.Edit{}, err
-	case usual.IsShadowed || table != r.Table && r.Session.CheckWritable(table) != nil:
+	case usual.IsShadowed || table != r.Table && r.Session.CheckTemporaryWritable(table) != nil:
 		return tables.Edit{}, errShadowedForward
 	case usual.IsUnknown && p.KeepCopy:
 		return tables.Edit{}, errUnknownRecipients

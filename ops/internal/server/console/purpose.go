@@ -106,6 +106,7 @@ type tableContext struct {
 	HasEntries bool     // single entries can be written: it is a hash table or a cidr table
 	CanWrite   bool     // the page may offer changes
 	Cautions   []string // say what would overwrite a change, and whether the table is stale
+	CanForward bool     // it may offer a holiday forward, which a sync leaves in place
 
 	values catalog.Grammar
 	roles  *site.Roles
@@ -114,11 +115,12 @@ type tableContext struct {
 func newTableContext(r *request) tableContext {
 	roles := r.Session.Roles(r.Context())
 	table := tableContext{
-		Purpose:  purposeOf(r, roles, r.Table),
-		Rules:    dict.IsPattern(r.Session.TypeOf(r.Table)),
-		CanWrite: r.Session.CheckWritable(r.Table) == nil,
-		values:   roles.Of(r.Table).Values,
-		roles:    roles,
+		Purpose:    purposeOf(r, roles, r.Table),
+		Rules:      dict.IsPattern(r.Session.TypeOf(r.Table)),
+		CanWrite:   r.Session.CheckWritable(r.Table) == nil,
+		CanForward: r.Session.CheckTemporaryWritable(r.Table) == nil,
+		values:     roles.Of(r.Table).Values,
+		roles:      roles,
 	}
 	table.HasEntries = !table.Rules
 	if r.Session.TypeOf(r.Table) == dict.TypeCIDR {

@@ -1,4 +1,4 @@
-package tables
+package commit
 
 import (
 	"time"
@@ -8,16 +8,16 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file expresses a plan as an fsm.StageCommit, which every release can apply. Its only condition is the version of a table.
+// This file expresses a change as an fsm.StageCommit, which every release can apply. Its only condition is the version of a table.
 
 // differenceStage returns the commands for formDifference.
-func (p *Plan) differenceStage() (*stage, error) {
-	table := p.Tables[0]
-	changes, err := table.packChanges()
+func (c *Change) differenceStage() (*stage, error) {
+	table := c.Tables[0]
+	changes, err := c.packChanges(table)
 	if err != nil {
 		return nil, err
 	}
-	stage := newStage(p.requiredVersions())
+	stage := c.newStage()
 	stage.parts = []part{{table: table.Name, typ: dict.TypeHash, entries: changes.values, items: changes.items}}
 	if changes.deletes.Len() > 0 {
 		stage.parts = append(stage.parts, part{table: table.Name, typ: dict.TypeHash, entries: changes.deletes})
@@ -27,18 +27,18 @@ func (p *Plan) differenceStage() (*stage, error) {
 	return stage, nil
 }
 
-// wholeStage returns the commands for formWhole. The plan must have no narrow conditions.
-func (p *Plan) wholeStage() *stage {
-	stage := newStage(p.requiredVersions())
-	commit := &fsm.StageCommit{ID: stage.id, DropOthers: p.dropsOthers}
+// wholeStage returns the commands for formWhole. The change must have no narrow conditions.
+func (c *Change) wholeStage() *stage {
+	stage := c.newStage()
+	commit := &fsm.StageCommit{ID: stage.id, DropOthers: c.DropsOthers}
 	stage.final = commit
 
-	if len(p.Tables) == 1 {
-		table := p.Tables[0]
+	if len(c.Tables) == 1 {
+		table := c.Tables[0]
 		version, isRead := stage.versions[table.Name]
-		if (table.payload.action == fsm.ActionImport || table.payload.action == fsm.ActionMerge) && !isRead {
-			commit.Merge = table.payload.action == fsm.ActionMerge
-			commit.CheckedVersion = table.checkedVersion()
+		if (table.Action == fsm.ActionImport || table.Action == fsm.ActionMerge) && !isRead {
+			commit.Merge = table.Action == fsm.ActionMerge
+			commit.CheckedVersion = c.checkedVersion(table)
 			stage.parts = []part{table.importedPart()}
 			return stage
 		}
@@ -50,25 +50,25 @@ func (p *Plan) wholeStage() *stage {
 
 	// For a known version of a table, every action gives a known result, which can be restored.
 	commit.Restore = true
-	for _, table := range p.Tables {
-		after := table.After()
-		if after != nil && table.needsCommit() {
-			stage.parts = append(stage.parts, restoredPart(table.Name, after, p.now))
+	for _, table := range c.Tables {
+		after := table.Result()
+		if after != nil && table.HasWork() {
+			stage.parts = append(stage.parts, restoredPart(table.Name, after, c.Now))
 		}
 	}
 	return stage
 }
 
 // importedPart returns the part for fsm.ActionImport, fsm.ActionMerge or fsm.ActionText, without items.
-func (t *TableChange) importedPart() part {
-	entries := t.payload.after.Table
+func (t *Table) importedPart() part {
+	entries := t.After.Table
 	switch {
-	case t.payload.action == fsm.ActionMerge:
-		entries = t.payload.merged
-	case t.payload.after.Type == dict.TypeHash:
-		entries = t.payload.after.Permanent()
+	case t.Action == fsm.ActionMerge:
+		entries = t.Merged
+	case t.After.Type == dict.TypeHash:
+		entries = t.After.Permanent()
 	}
-	return part{table: t.Name, typ: t.payload.after.Type, settings: t.payload.after.Settings, entries: entries}
+	return part{table: t.Name, typ: t.After.Type, settings: t.After.Settings, entries: entries}
 }
 
 // restoredPart returns the part that restores a version of a table. It leaves out the temporary values that have expired, which an

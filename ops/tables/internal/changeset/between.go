@@ -1,4 +1,4 @@
-package tables
+package changeset
 
 import (
 	"bytes"
@@ -12,11 +12,11 @@ import (
 	"postraft/fsm/packed"
 )
 
-// changesBetween yields the difference between two versions of a table, as people know it. Either may be nil.
+// Between yields the difference between two versions of a table, as people know it. Either may be nil.
 //
 // The keys of a pattern table are line numbers, so one inserted rule would change all later keys. Its text is therefore compared as
 // diff(1) does it.
-func changesBetween(before, after *fsm.Table) iter.Seq[fsm.Change] {
+func Between(before, after *fsm.Table) iter.Seq[fsm.Change] {
 	haveRules := before != nil && after != nil && dict.IsPattern(before.Type) && dict.IsPattern(after.Type)
 	if !haveRules || before.Digest() == after.Digest() {
 		return fsm.DiffItems(before, after)
@@ -79,7 +79,7 @@ func temporaryChanges(before, after *fsm.Table) []fsm.Change {
 	var changes []fsm.Change
 	for change := range fsm.DiffMetadata(before, after) {
 		change = fsm.NewChange(bytes.Clone(change.Key), change.OldItem().WithPermanent(nil), change.NewItem().WithPermanent(nil))
-		if isEffective(change) {
+		if IsEffective(change) {
 			changes = append(changes, change)
 		}
 	}

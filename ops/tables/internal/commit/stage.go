@@ -1,4 +1,4 @@
-package tables
+package commit
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -17,10 +18,10 @@ import (
 )
 
 const (
-	// chunkBytes limits the size of a log entry with staged data. Only a single larger block may
+	// ChunkBytes limits the size of a log entry with staged data. Only a single larger block may
 	// exceed it. A follower receives an entry of more than 256 KiB into a growing buffer, and
 	// copies it each time the buffer grows.
-	chunkBytes = 248 << 10
+	ChunkBytes = 248 << 10
 
 	// partOverhead is the estimated size of a part without its name and blocks.
 	partOverhead = 64
@@ -39,7 +40,8 @@ var errStageLost = fmt.Errorf("%w: the leader did not confirm a part of the chan
 // until the final command applies them atomically.
 type stage struct {
 	id       fsm.ID
-	parts    []part // consumed by sendStage: each block is released once it is sent
+	parts    []part               // consumed by sendStage: each block is released once it is sent
+	bases    map[string]*fsm.Base // by table name
 	final    fsm.Body
 	versions map[string]uint64 // that the tables must have, besides the conditions of final
 }
@@ -53,8 +55,8 @@ type part struct {
 	items    *packed.Table // see fsm.TypeItems; may be nil
 }
 
-func newStage(versions map[string]uint64) *stage {
-	s := &stage{versions: versions}
+func (c *Change) newStage() *stage {
+	s := &stage{versions: c.requiredVersions(), bases: c.Bases}
 	rand.Read(s.id[:])
 	return s
 }
@@ -81,27 +83,30 @@ func (s *stage) purpose() string {
 }
 
 // sendStage sends the chunks of a stage and then its final command. If any step fails, the tables do not change.
-func (n Node) sendStage(ctx context.Context, way fsm.Way, s *stage) (fsm.Result, error) {
-	if err := n.sendChunks(ctx, s); err != nil {
-		n.abortStage(s.id)
+func (l Log) sendStage(ctx context.Context, way fsm.Way, s *stage) (fsm.Result, error) {
+	if err := l.sendChunks(ctx, s); err != nil {
+		l.abortStage(s.id)
 		if errors.Is(err, dict.ErrUnknownOutcome) {
 			// Whatever has become of the chunk, the tables do not change without the final command.
 			return fsm.Result{}, errStageLost
 		}
 		return fsm.Result{}, err
 	}
-	result, err := n.applyIf(ctx, way, s.versions, s.final)
+	result, err := l.ApplyIf(ctx, way, s.versions, s.final)
 	if err != nil && !errors.Is(err, dict.ErrUnknownOutcome) {
-		n.abortStage(s.id)
+		l.abortStage(s.id)
 	}
 	return result, err
 }
 
-// sendChunks sends the parts of a stage in log entries of about chunkBytes.
-func (n Node) sendChunks(ctx context.Context, s *stage) error {
-	w := &chunkWriter{node: n, chunk: &fsm.StageChunk{ID: s.id, Number: 1}}
+// sendChunks sends the parts of a stage in log entries of about ChunkBytes.
+func (l Log) sendChunks(ctx context.Context, s *stage) error {
+	w := &chunkWriter{log: l, chunk: &fsm.StageChunk{ID: s.id, Number: 1}}
 
-	// The items go first, so that a cluster that does not support them refuses before it has received a large table.
+	if err := w.sendBases(ctx, s.bases); err != nil {
+		return err
+	}
+	// The items precede the entries, so that a cluster that does not support them refuses before it has received a large table.
 	for i := range s.parts {
 		part := &s.parts[i]
 		if part.items == nil {
@@ -126,9 +131,33 @@ func (n Node) sendChunks(ctx context.Context, s *stage) error {
 
 // A chunkWriter collects blocks in a chunk, and sends the chunk when it is full.
 type chunkWriter struct {
-	node  Node
+	log   Log
 	chunk *fsm.StageChunk // not sent yet
 	size  int             // of chunk, in bytes
+}
+
+// sendBases sends bases as the first chunks of a stage. If some node is too old for them, the stage begins again without them. The next
+// apply then takes its base from the history.
+func (w *chunkWriter) sendBases(ctx context.Context, bases map[string]*fsm.Base) error {
+	if len(bases) == 0 {
+		return nil
+	}
+	err := w.addBases(ctx, bases)
+	if errors.Is(err, cluster.ErrRefused) && w.chunk.Number == 1 {
+		w.chunk.Parts = nil
+		w.size = 0
+		return nil
+	}
+	return err
+}
+
+func (w *chunkWriter) addBases(ctx context.Context, bases map[string]*fsm.Base) error {
+	for _, name := range slices.Sorted(maps.Keys(bases)) {
+		if err := w.add(ctx, fsm.StagePart{Table: name, Type: fsm.TypeBase}, bases[name].Records().Blocks()); err != nil {
+			return err
+		}
+	}
+	return w.flush(ctx)
 }
 
 // add adds the blocks of one part, which header describes.
@@ -136,7 +165,7 @@ func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter
 	w.chunk.Parts = append(w.chunk.Parts, header)
 	w.size += len(header.Table) + partOverhead
 	for block := range blocks {
-		if w.size+len(block) > chunkBytes && w.size > partOverhead {
+		if w.size+len(block) > ChunkBytes && w.size > partOverhead {
 			if err := w.flush(ctx); err != nil {
 				return err
 			}
@@ -152,19 +181,21 @@ func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter
 
 // flush sends the chunk, and begins the next one.
 func (w *chunkWriter) flush(ctx context.Context) error {
-	full := w.chunk
-	w.chunk = &fsm.StageChunk{ID: full.ID, Number: full.Number + 1}
+	if err := w.log.sendChunk(ctx, w.chunk); err != nil {
+		return err
+	}
+	w.chunk = &fsm.StageChunk{ID: w.chunk.ID, Number: w.chunk.Number + 1}
 	w.size = 0
-	return w.node.sendChunk(ctx, full)
+	return nil
 }
 
 // sendChunk sends one chunk. If there is no memory for it, the stages of senders that have crashed make way.
-func (n Node) sendChunk(ctx context.Context, chunk *fsm.StageChunk) error {
-	_, err := n.applyIf(ctx, fsm.WayUnknown, nil, chunk)
+func (l Log) sendChunk(ctx context.Context, chunk *fsm.StageChunk) error {
+	_, err := l.ApplyIf(ctx, fsm.WayUnknown, nil, chunk)
 	if !errors.Is(err, dict.ErrFull) {
 		return err
 	}
-	others := n.FSM().Stages()
+	others := l.Node.FSM().Stages()
 	delete(others, chunk.ID)
 	if len(others) == 0 {
 		return err
@@ -176,22 +207,22 @@ func (n Node) sendChunk(ctx context.Context, chunk *fsm.StageChunk) error {
 		return err
 	}
 	// The barrier proves that a live sender would have got its chunks through.
-	if err := n.Barrier(ctx); err != nil {
+	if err := l.Node.Barrier(ctx); err != nil {
 		return err
 	}
-	for id, lastIndex := range n.FSM().Stages() {
+	for id, lastIndex := range l.Node.FSM().Stages() {
 		if others[id] == lastIndex {
-			n.abortStage(id)
+			l.abortStage(id)
 		}
 	}
-	_, err = n.applyIf(ctx, fsm.WayUnknown, nil, chunk)
+	_, err = l.ApplyIf(ctx, fsm.WayUnknown, nil, chunk)
 	return err
 }
 
-// abortStage discards the chunks of a stage. If that fails, the leader discards them after Leader.StageTimeout.
-func (n Node) abortStage(id fsm.ID) {
+// abortStage discards the chunks of a stage. If that fails, the leader discards them after a timeout.
+func (l Log) abortStage(id fsm.ID) {
 	// The context of the change may already have ended.
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
-	n.Apply(ctx, &fsm.Command{Body: &fsm.StageAbort{ID: id}})
+	l.Node.Apply(ctx, &fsm.Command{Body: &fsm.StageAbort{ID: id}})
 }

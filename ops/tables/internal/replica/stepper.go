@@ -1,22 +1,67 @@
-package tables
+package replica
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
-// A Stepper produces the steps for one copy of a table. They contain only keys of Node.Domains.
+// An Original is the table that is copied, as far as the receiver may see it.
+type Original struct {
+	Node  *cluster.Node
+	Table string
+
+	// Owner returns a test for the keys that the receiver may see. It is called for each step, because the test depends on how the table
+	// folds its keys. Nil stands for all keys.
+	Owner func() func(key []byte) bool
+}
+
+func (o Original) owner() func(key []byte) bool {
+	if o.Owner == nil {
+		return func([]byte) bool { return true }
+	}
+	return o.Owner()
+}
+
+// visible yields the entries of a version of the table that the receiver may see.
+func (o Original) visible(table *fsm.Table) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		owns := o.owner()
+		for key, value := range table.After(nil) {
+			if owns(key) && !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
+func (o Original) visibleDigest(table *fsm.Table) packed.Digest {
+	if o.Owner == nil {
+		return table.ContentDigest()
+	}
+	return packed.DigestOf(o.visible(table))
+}
+
+func (o Original) visibleEntries(memory *budget.Reservation, table *fsm.Table) (*packed.Table, error) {
+	if o.Owner == nil {
+		return table.Table, nil
+	}
+	return changeset.Pack(memory, o.visible(table))
+}
+
+// A Stepper produces the steps for one copy of a table.
 //
 // The Stepper remembers what the copy has, and assumes that each step is applied. After a lost step, make a new Stepper.
 type Stepper struct {
-	node Node
-	name string
-	form CopyForm
+	original Original
+	form     CopyForm
 
 	copied *fsm.Table // the entries that the copy has, with the keys of all domains; nil if unknown
 	index  uint64     // the raft index at which the table was equal to copied
@@ -24,24 +69,19 @@ type Stepper struct {
 	temporary *packed.Table // Step.Temporary for the version of copied; nil before the first step
 }
 
-// NewStepper returns the Stepper for a FlatCopy; see NewStepperFor.
-func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
-	return n.NewStepperFor(FlatCopy, name, signature, from)
-}
-
-// NewStepperFor returns the Stepper for a copy with the given CopySignature. from is the index of the
+// NewStepper returns the Stepper for a copy with the given CopySignature. from is the index of the
 // copy's last step, or 0. If the table had this signature neither then nor now, the first step
 // contains the whole table.
-func (n Node) NewStepperFor(form CopyForm, name, signature string, from uint64) *Stepper {
-	s := &Stepper{node: n, name: name, form: form}
-	state := n.FSM().State()
+func NewStepper(original Original, form CopyForm, signature string, from uint64) *Stepper {
+	s := &Stepper{original: original, form: form}
+	state := original.Node.FSM().State()
 	if from > 0 && from < state.Index {
-		previous, known := n.FSM().History().At(state, name, from)
+		previous, known := original.Node.FSM().History().At(state, original.Table, from)
 		if known && s.resume(previous, from, signature) {
 			return s
 		}
 	}
-	current, _ := state.Table(name)
+	current, _ := state.Table(original.Table)
 	s.resume(current, state.Index, signature)
 	return s
 }
@@ -52,7 +92,7 @@ func (s *Stepper) resume(table *fsm.Table, index uint64, signature string) (matc
 		return false
 	}
 	entries := s.form.entriesOf(table)
-	if signatureOf(entries, s.node.PartDigest(s.name, entries)) != signature {
+	if signatureOf(entries, s.original.visibleDigest(entries)) != signature {
 		return false
 	}
 	s.copied = entries
@@ -67,18 +107,17 @@ func (s *Stepper) Next() (Step, error) {
 
 // NextWithin is Next, subject to a memory budget.
 func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
-	node := s.node
-	node.Memory = memory
+	node := s.original.Node
 	state, err := node.State()
 	if err != nil {
 		return Step{}, err
 	}
-	table, exists := state.Table(s.name)
+	table, exists := state.Table(s.original.Table)
 	if !exists {
-		return Step{}, noTableError(s.name)
+		return Step{}, fmt.Errorf("table %s: %w", s.original.Table, dict.ErrNoTable)
 	}
 
-	current, temporary, err := s.contentOf(node, table)
+	current, temporary, err := s.contentOf(memory, table)
 	if err != nil {
 		return Step{}, err
 	}
@@ -99,13 +138,12 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 		// Nothing has changed.
 	case s.needsWholeTable(current):
 		step.Whole = true
-		part, err := node.partWithin(s.name, current)
+		step.Put, err = s.original.visibleEntries(memory, current)
 		if err != nil {
 			return Step{}, err
 		}
-		step.Put = part.Table
 	default:
-		step.Put, step.Removed, err = node.packChanges(s.changesInDomains(state, current))
+		step.Put, step.Removed, err = changeset.PackChanges(memory, s.changesInDomains(state, current))
 		if err != nil {
 			return Step{}, err
 		}
@@ -118,7 +156,7 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 
 // contentOf returns the entries and the temporary values that the copy has when it equals a table. Both take time to derive, so those
 // of the last step are reused while the table has the same version.
-func (s *Stepper) contentOf(node Node, table *fsm.Table) (entries *fsm.Table, temporary *packed.Table, err error) {
+func (s *Stepper) contentOf(memory *budget.Reservation, table *fsm.Table) (entries *fsm.Table, temporary *packed.Table, err error) {
 	if s.copied != nil && s.copied.Version == table.Version {
 		entries = s.copied
 		temporary = s.temporary
@@ -126,7 +164,7 @@ func (s *Stepper) contentOf(node Node, table *fsm.Table) (entries *fsm.Table, te
 		entries = s.form.entriesOf(table)
 	}
 	if s.form == LayeredCopy && temporary == nil {
-		temporary, err = node.temporaryToCopy(s.name, table)
+		temporary, err = s.original.temporaryToCopy(memory, table)
 	}
 	return entries, temporary, err
 }
@@ -146,7 +184,7 @@ func (s *Stepper) changesInDomains(state *fsm.State, current *fsm.Table) iter.Se
 	if recorded, complete := s.recordedChanges(state, current); complete {
 		changes = slices.Values(recorded)
 	}
-	owns := s.node.Owner(s.name)
+	owns := s.original.owner()
 	return func(yield func(fsm.Change) bool) {
 		for change := range changes {
 			if owns(change.Key) && !yield(change) {
@@ -159,7 +197,7 @@ func (s *Stepper) changesInDomains(state *fsm.State, current *fsm.Table) iter.Se
 // recordedChanges returns the single changes that the history has recorded since the last step,
 // ordered by key. complete is false if the table has also changed in other ways.
 func (s *Stepper) recordedChanges(state *fsm.State, current *fsm.Table) (changes []fsm.Change, complete bool) {
-	records, _ := s.node.FSM().History().Since(state, s.name, s.index)
+	records, _ := s.original.Node.FSM().History().Since(state, s.original.Table, s.index)
 	var keys []string
 	for _, record := range records {
 		if record.Whole {

@@ -1,4 +1,4 @@
-package tables
+package replica
 
 import (
 	"bytes"
@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // This file carries temporary values from a table to its copy in another cluster. They are temporary there too, so they end on time
@@ -30,19 +32,19 @@ func isCopied(item dict.Item) bool {
 	return item.IsTemporary() && item.Temporary.Note == copiedNote(item.Expires)
 }
 
-// altersCopiedValue reports whether a change ends or edits a copied value, which the next step would undo.
-func altersCopiedValue(change fsm.Change) bool {
+// AltersCopiedValue reports whether a change ends or edits a copied value, which the next step would undo.
+func AltersCopiedValue(change fsm.Change) bool {
 	after := change.NewItem()
 	return isCopied(change.OldItem()) && (!after.IsTemporary() || isCopied(after))
 }
 
 // temporaryToCopy returns Step.Temporary for a version of a table.
-func (n Node) temporaryToCopy(name string, table *fsm.Table) (*packed.Table, error) {
-	if table.TemporaryLen() == 0 || n.hasDomains() && dict.IsPattern(table.Type) {
+func (o Original) temporaryToCopy(memory *budget.Reservation, table *fsm.Table) (*packed.Table, error) {
+	if table.TemporaryLen() == 0 || o.Owner != nil && dict.IsPattern(table.Type) {
 		return &packed.Table{}, nil
 	}
-	owns := n.Owner(name)
-	temporary, err := n.pack(func(yield func(key, value []byte) bool) {
+	owns := o.owner()
+	temporary, err := changeset.Pack(memory, func(yield func(key, value []byte) bool) {
 		for key, item := range table.AnnotatedItems() {
 			if item.IsTemporary() && owns(key) && !yield(key, encodeTemporary(item.Temporary, item.Expires)) {
 				return
@@ -113,8 +115,8 @@ func (s Step) hasTemporaryValue(key []byte) bool {
 	return found
 }
 
-// temporaryChanges returns the changes that give a table the temporary values of the step, ordered by key.
-func (s Step) temporaryChanges(table *fsm.Table, now time.Time) ([]fsm.Change, error) {
+// TemporaryChanges returns the changes that give a table the temporary values of the step, ordered by key.
+func TemporaryChanges(s Step, table *fsm.Table, now time.Time) ([]fsm.Change, error) {
 	if s.Temporary == nil {
 		return nil, nil
 	}
@@ -135,7 +137,7 @@ func (s Step) temporaryChanges(table *fsm.Table, now time.Time) ([]fsm.Change, e
 		if after.Equal(before) || !before.IsTemporary() && !after.Expires.After(now) {
 			continue
 		}
-		if err := checkTemporary(table.Type, key, after); err != nil {
+		if err := changeset.CheckTemporary(table.Type, key, after); err != nil {
 			return nil, fmt.Errorf("a temporary value from the other cluster: %w", err)
 		}
 		changes = append(changes, fsm.NewChange(bytes.Clone(key), before, after))

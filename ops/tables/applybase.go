@@ -1,0 +1,144 @@
+package tables
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// An applyBase is what the previous deployment has left in a table.
+type applyBase struct {
+	table *fsm.Table           // for its permanent values and notes; nil if those are unknown
+	dated map[string]dict.Item // by key: the temporary values that came from the file
+}
+
+// item returns the base of one key.
+func (b applyBase) item(key []byte) dict.Item {
+	item := b.dated[string(key)]
+	item.Permanent = b.table.Item(key).Permanent
+	return item
+}
+
+// baseOf returns the base for the file of an existing table. Each apply stores one with the table. Until then, the history has to tell.
+func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
+	current := p.Peek(file.Table)
+	if current.Base() == nil {
+		return baseFromHistory(p, file, op.Marks[file.Table])
+	}
+	base := applyBase{table: current.Deployed(), dated: map[string]dict.Item{}}
+	for key, item := range current.Base().Dated() {
+		base.dated[string(key)] = item
+	}
+	return base
+}
+
+// A Mark says when a table has last equalled its file. Release 1.2 kept marks instead of a base. They are still read, so that the first
+// apply after an upgrade continues where that release has stopped.
+type Mark struct {
+	Index     uint64 `json:"index"`
+	Signature string `json:"signature"` // see fsm.Table.PermanentSignature
+}
+
+// baseFromHistory returns the base of a table that was last deployed by an import, or by an apply in a cluster with older nodes.
+func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
+	history := p.node.FSM().History()
+	records, _ := history.Records(p.state, file.Table)
+	if mark.Index > p.state.Index {
+		mark.Index = 0
+	}
+	base := applyBase{dated: map[string]dict.Item{}}
+	base.table, _ = history.At(p.state, file.Table, lastDeployment(records, mark.Index))
+	current := p.Peek(file.Table)
+	if base.table == nil && current.PermanentSignature() == mark.Signature {
+		base.table = current
+	}
+	if base.table == nil || base.table.Type != dict.TypeHash || base.table.TemporaryLen() == 0 {
+		return base
+	}
+
+	// A temporary value came from the file if an apply has written it, or if the file still has a dated row for its key.
+	for _, record := range records {
+		if record.Way != fsm.WayApply {
+			continue
+		}
+		changes := slices.Values([]fsm.Change{record.Change})
+		if record.Whole {
+			after, _ := history.At(p.state, file.Table, record.Index)
+			changes = fsm.DiffMetadata(record.Before, after)
+		}
+		for change := range fsm.ByLayer(changes) {
+			if change.NewItem().IsTemporary() {
+				base.dated[string(change.Key)] = change.NewItem()
+			}
+		}
+	}
+	for key := range file.datedKeys(p.now) {
+		base.dated[string(key)] = base.table.Item(key)
+	}
+	return base
+}
+
+// lastDeployment returns the index of the last apply of a table, which is at least applied. Before the first one, it is that of the last
+// complete import or of the creation. It is 0 if none of these is known.
+//
+// A merge or a restore does not count, because its result includes whatever people had changed before.
+func lastDeployment(records []fsm.Record, applied uint64) uint64 {
+	var imported uint64
+	for i := range records {
+		switch record := &records[i]; record.Way {
+		case fsm.WayApply:
+			applied = max(applied, record.Index)
+		case fsm.WayImport, fsm.WayWatchFile, fsm.WayServer:
+			imported = record.Index
+		case fsm.WayCommand, fsm.WayMerge, fsm.WayProxywrite:
+			if record.Whole && record.Before == nil {
+				imported = record.Index
+			}
+		}
+	}
+	return cmp.Or(applied, imported)
+}
+
+// withoutDeletedRows ends the dated rows of the base that a file no longer has. dated has the keys of those that it has. A temporary value
+// that somebody else has written since stays.
+func (b applyBase) withoutDeletedRows(table *fsm.Table, dated map[string]bool) *fsm.Table {
+	editor := table.EditSorted()
+	for _, key := range slices.Sorted(maps.Keys(b.dated)) {
+		if item := editor.Item([]byte(key)); !dated[key] && b.isDatedRow(key, item) {
+			editor.Set([]byte(key), item.WithoutTemporary())
+		}
+	}
+	return editor.Table()
+}
+
+// isDatedRow reports whether an item still has the temporary value that the file has given it, perhaps with another note.
+func (b applyBase) isDatedRow(key string, item dict.Item) bool {
+	row := b.dated[key]
+	return item.IsTemporary() && item.Expires.Equal(row.Expires) && bytes.Equal(item.Temporary.Value, row.Temporary.Value)
+}
+
+// countDatedRows returns how many dated rows of the base a table still has.
+func (b applyBase) countDatedRows(table *fsm.Table) int {
+	count := 0
+	for key := range b.dated {
+		if b.isDatedRow(key, table.Item([]byte(key))) {
+			count++
+		}
+	}
+	return count
+}
+
+// nextBase returns the base to store with a table that has got the content of its file.
+func (op *ImportTable) nextBase(p *Plan, after *fsm.Table) (*fsm.Base, error) {
+	return fsm.NewBase(p.state.Index, func(yield func([]byte, dict.Item) bool) {
+		for key := range op.datedKeys(p.now) {
+			if !yield(key, after.Item(key)) {
+				return
+			}
+		}
+	})
+}

@@ -1,0 +1,142 @@
+package tables
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+)
+
+// The settings max-entries and expire-after make the state machine delete entries. That is the purpose of a cache, but in a table of
+// recipients it rejects mail. This file puts those deletions into the plan, where previews, guards and undo see them like any others.
+
+// A TableUse says what Postfix does with a table.
+type TableUse int
+
+// The uses.
+const (
+	UnknownUse TableUse = iota // no relay is known to use it
+	CacheUse                   // a daemon keeps its cache in it
+	MailUse                    // its entries decide about mail
+)
+
+// isProtected reports whether evictions from a table need the same care as deletions. Without a known use, that is so if the operator
+// has asked for guards, or deploys the table from a file.
+func (p *Plan) isProtected(name string) bool {
+	if p.useOf != nil {
+		if use := p.useOf(name); use != UnknownUse {
+			return use == MailUse
+		}
+	}
+	table := p.Peek(name)
+	return table.Settings.MaxRemoval != 0 || table.Settings.OnProblem == dict.RefuseProblems || table.Base() != nil
+}
+
+// isCache reports whether a table evicts entries, or has the write deadline that Table.Create gives to the caches of Postfix.
+func isCache(table *fsm.Table) bool {
+	return table.Settings.IsCache() || table.Settings.WriteDeadline == dict.CacheWriteDeadline
+}
+
+// addSettings adds the change that gives a table other settings, with the entries that those delete.
+func (p *Plan) addSettings(name string, settings dict.Settings) error {
+	current := p.Peek(name)
+	surplus := surplusOf(current.Len(), settings)
+	// Nobody writes the entries of an ordinary table again, so all of them will expire.
+	expiresSooner := isTighter(settings.ExpireAfter, current.Settings.ExpireAfter)
+	isProtected := (expiresSooner || isTighter(settings.MaxEntries, current.Settings.MaxEntries)) && p.isProtected(name)
+	if isProtected {
+		p.Read(name)
+	}
+	isUndoable := isProtected || !isCache(current)
+	if isUndoable && expiresSooner {
+		surplus = current.Len()
+	}
+
+	table := p.addReplacement(name, fsm.ActionRestore, current)
+	table.changes = evictions(current, surplus, nil)
+	if surplus == 0 || !isUndoable {
+		return nil
+	}
+
+	if err := p.memory.Reserve(current.Size() + int64(surplus)*listedChangeBytes); err != nil {
+		return err
+	}
+	editor := current.EditSorted()
+	for _, evicted := range slices.SortedFunc(table.changes, compareKeys) {
+		editor.Set(evicted.Key, dict.Item{})
+	}
+	table.payload.After = editor.Table()
+	p.way = fsm.WayLimit
+	if isProtected {
+		table.limits = &importLimits{subject: "new limit for", settings: settings, entries: current.Len(), removed: surplus}
+	}
+	return nil
+}
+
+// isTighter reports whether a limit is lower than the previous one. Zero stands for no limit.
+func isTighter[T ~int64](limit, previous T) bool {
+	return limit > 0 && (previous == 0 || limit < previous)
+}
+
+// surplusOf returns by how many a number of entries exceeds max-entries.
+func surplusOf(entries int, settings dict.Settings) int {
+	if settings.MaxEntries == 0 {
+		return 0
+	}
+	return int(max(0, int64(entries)-settings.MaxEntries))
+}
+
+// evictions yields the deletions of the count least recently written keys that are not spared.
+func evictions(table *fsm.Table, count int, spared map[string]bool) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		left := count
+		for key := range table.EvictionOrder() {
+			if spared[string(key)] {
+				continue
+			}
+			if left == 0 || !yield(fsm.NewChange(bytes.Clone(key), table.Item(key), dict.Item{})) {
+				return
+			}
+			left--
+		}
+	}
+}
+
+// addEvictions makes an edit of a full, protected table delete the entries that it would otherwise evict unseen. An import is refused
+// instead; see CheckMaxEntries.
+func (t *TableChange) addEvictions() {
+	current := t.payload.Before
+	if t.payload.Action != fsm.ActionEdit || t.hasImportLimits() || current.Settings.MaxEntries == 0 || !t.plan.isProtected(t.Name) {
+		return
+	}
+	var writes []fsm.Change
+	isWritten := map[string]bool{}
+	growth := 0
+	for write := range t.payload.Writes {
+		write.Key = bytes.Clone(write.Key)
+		writes = append(writes, write)
+		isWritten[string(write.Key)] = true
+		if write.Old == nil {
+			growth++
+		} else if write.New == nil {
+			growth--
+		}
+	}
+	// A surplus that the table already has is being evicted by the leader.
+	surplus := min(growth, surplusOf(current.Len()+growth, current.Settings))
+	if surplus <= 0 {
+		return
+	}
+	writes = slices.AppendSeq(writes, evictions(current, surplus, isWritten))
+	slices.SortFunc(writes, compareKeys)
+	t.payload.Writes = slices.Values(writes)
+	t.payload.IsBlind = false
+	t.changes = changeset.Filter(t.payload.Writes, changeset.IsEffective)
+}
+
+func compareKeys(a, b fsm.Change) int {
+	return bytes.Compare(a.Key, b.Key)
+}

@@ -1,0 +1,81 @@
+package tables
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
+)
+
+// A HiddenChange is a change of a file that lookups do not see yet, because somebody else's temporary value covers it. For example, a
+// member who is removed from a list keeps getting its mail while the list has a holiday forward.
+type HiddenChange struct {
+	Table   string    `json:"table"`
+	Key     string    `json:"key"`   // of the temporary value
+	Value   string    `json:"value"` // that lookups get instead
+	Expires time.Time `json:"expires"`
+}
+
+// findHidden adds the hidden changes of an existing table to Result.Applied. dated has the keys whose temporary value is the file's own.
+func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]bool) {
+	after := table.After()
+	if after.TemporaryLen() == 0 {
+		return
+	}
+	isCovered := func(key []byte, item dict.Item) bool {
+		_, wasDated := base.dated[string(key)] // Its row was deleted, but somebody has extended or replaced the value.
+		isChanged := !changeset.SameValue(table.payload.Before.Item(key).Permanent.Value, item.Permanent.Value)
+		return !dated[string(key)] && (isChanged || wasDated) && !changeset.SameValue(item.Permanent.Value, item.Temporary.Value)
+	}
+	if after.Type == dict.TypeCIDR {
+		covering := coveringNetworks(after, table.changes)
+		isCovered = func(key []byte, _ dict.Item) bool { return covering[string(key)] }
+	}
+
+	applied := &p.result.Applied
+	for key, item := range after.TemporaryItems() {
+		switch {
+		case !item.Expires.After(p.now) || !isCovered(key, item):
+		case len(applied.Hidden) == maxListed:
+			applied.MoreHidden++
+		default:
+			applied.Hidden = append(applied.Hidden, HiddenChange{
+				Table:   table.Name,
+				Key:     string(key),
+				Value:   string(item.Temporary.Value),
+				Expires: item.Expires,
+			})
+		}
+	}
+}
+
+// coveringNetworks returns the temporary networks of a cidr table that contain the network of one of some changed lines.
+func coveringNetworks(table *fsm.Table, lines iter.Seq[fsm.Change]) map[string]bool {
+	keys := map[netip.Prefix]string{}
+	prefixLengths := map[int]bool{}
+	for key := range table.TemporaryItems() {
+		network, _ := pattern.ParseNetwork(string(key)) // The state machine has verified it.
+		keys[network] = string(key)
+		prefixLengths[network.Bits()] = true
+	}
+	var changed []byte
+	for line := range lines {
+		changed = fmt.Appendf(changed, "%s\n%s\n", line.Old, line.New)
+	}
+
+	covering := map[string]bool{}
+	for rule := range pattern.NetworkRules(changed) {
+		for bits := range prefixLengths {
+			key, found := keys[netip.PrefixFrom(rule.Network.Addr(), bits).Masked()]
+			if found && bits <= rule.Network.Bits() {
+				covering[key] = true
+			}
+		}
+	}
+	return covering
+}

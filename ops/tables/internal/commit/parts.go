@@ -1,0 +1,191 @@
+package commit
+
+import (
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
+)
+
+// This file encodes the changes of a change as the parts of a stage, for formEdit and formCommit. See fsm.Commit for their layout.
+
+// editStage returns the commands for formEdit.
+func (c *Change) editStage() (*stage, error) {
+	stage, err := c.commitStage()
+	if err != nil {
+		return nil, err
+	}
+	stage.final = &fsm.StageEdit{ID: stage.id}
+	return stage, nil
+}
+
+// commitStage returns the commands for formCommit.
+func (c *Change) commitStage() (*stage, error) {
+	stage := c.newStage()
+	commit := &fsm.Commit{ID: stage.id, Tables: map[string]fsm.TableCommit{}}
+	for _, table := range c.Tables {
+		parts, err := c.parts(table)
+		if err != nil {
+			return nil, err
+		}
+		stage.parts = append(stage.parts, parts...)
+		commit.Tables[table.Name] = c.commitDetails(table)
+	}
+	stage.final = commit
+	return stage, nil
+}
+
+// commitDetails returns the action and the conditions on the whole table, for an fsm.Commit.
+func (c *Change) commitDetails(t *Table) fsm.TableCommit {
+	before := t.Before
+	dependency := c.Dependencies.On(t.Name)
+	details := fsm.TableCommit{Action: t.Action, CheckedVersion: c.checkedVersion(t)}
+	if dependency.Permanent {
+		details.IfPermanent = before.PermanentSignature()
+	}
+	if dependency.Text {
+		details.IfText = before.TextSignature()
+	}
+	if dependency.Base {
+		details.IfBase = before.Base().Signature()
+	}
+	return details
+}
+
+// checkedVersion returns the version for which max-removal was checked, if the state machine has to check any other one again.
+func (c *Change) checkedVersion(t *Table) *uint64 {
+	before := t.Before
+	mayHaveLimit := before == nil || before.Settings.HasRemovalLimit()
+	if t.Action != fsm.ActionImport || c.Forced || !mayHaveLimit {
+		return nil
+	}
+	return new(versionOf(before))
+}
+
+// parts returns the conditions, the removed keys and the entries of a table. Its items travel inside the third part.
+func (c *Change) parts(t *Table) ([]part, error) {
+	conditions, err := c.keyConditions(t)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := c.packChanges(t)
+	if err != nil {
+		return nil, err
+	}
+	entries := c.entriesPart(t, changes)
+
+	// A release without notes would misread a condition on a whole item. It refuses a stage with items, even if there are none in it.
+	// The edit of a cidr table needs that part too.
+	isCIDREdit := t.Action == fsm.ActionEdit && t.Before.Type == dict.TypeCIDR
+	if entries.items == nil && (isCIDREdit || conditions.Len() > 0 && t.comparesItems()) {
+		entries.items = &packed.Table{}
+	}
+	return []part{
+		{table: t.Name, typ: dict.TypeHash, entries: conditions},
+		{table: t.Name, typ: dict.TypeHash, entries: changes.deletes},
+		entries,
+	}, nil
+}
+
+func (c *Change) entriesPart(t *Table, changes packedChanges) part {
+	switch t.Action {
+	case fsm.ActionImport, fsm.ActionMerge, fsm.ActionText:
+		imported := t.importedPart()
+		imported.items = changes.items
+		return imported
+	case fsm.ActionRestore:
+		return restoredPart(t.Name, t.After, c.Now) // It has all items of the table, and thus the changed ones.
+	default:
+		return part{table: t.Name, typ: dict.TypeHash, entries: changes.values, items: changes.items}
+	}
+}
+
+// comparesItems reports whether the conditions on keys must cover notes and expiries too.
+func (t *Table) comparesItems() bool {
+	return t.Before.HasMetadata()
+}
+
+// keyConditions returns the condition of each key that the change has read or writes.
+func (c *Change) keyConditions(t *Table) (*packed.Table, error) {
+	dependency := c.Dependencies.On(t.Name)
+	if dependency.WholeTable {
+		return &packed.Table{}, nil
+	}
+	before := t.Before
+	conditionOf := func(key []byte) []byte {
+		if t.comparesItems() {
+			return []byte(fsm.IfItem(before.Item(key)))
+		}
+		return []byte(fsm.IfValue(before.Item(key).Permanent.Value))
+	}
+
+	conditions, err := changeset.Pack(c.Memory, func(yield func(key, value []byte) bool) {
+		for change := range t.Writes {
+			if !yield(change.Key, conditionOf(change.Key)) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	editor := conditions.Edit()
+	for _, key := range dependency.Keys {
+		editor.Put(key, conditionOf(key))
+	}
+	return editor.Table(), nil
+}
+
+// packedChanges has Table.Writes in the form in which they are sent.
+type packedChanges struct {
+	deletes *packed.Table // keys
+	values  *packed.Table // key -> value
+	items   *packed.Table // key -> encoded item; nil if there are none
+}
+
+// packChanges partitions the writes of a table in one pass, because each pass may compare two large tables.
+func (c *Change) packChanges(t *Table) (packedChanges, error) {
+	var items packed.Builder
+	input := c.Memory.NewInput()
+	bareValues := func(yield func(fsm.Change) bool) {
+		for change := range t.Writes {
+			if t.sendsValueOnly(change) {
+				if !yield(change) {
+					return
+				}
+				continue
+			}
+			encoded := change.NewItem().Encode()
+			if input.AddEntry(change.Key, encoded) != nil {
+				return // The reservation remembers the refusal.
+			}
+			items.Add(change.Key, encoded)
+		}
+	}
+	values, deletes, err := changeset.PackChanges(c.Memory, bareValues)
+	if err != nil {
+		return packedChanges{}, err
+	}
+	if err := c.Memory.Err(); err != nil {
+		return packedChanges{}, err
+	}
+	changes := packedChanges{deletes: deletes, values: values}
+	wholeItems, err := items.Table()
+	if err == nil && wholeItems.Len() > 0 {
+		changes.items = wholeItems
+	}
+	return changes, err
+}
+
+// sendsValueOnly reports whether writing or deleting the bare value gives a key its new item. That is shorter, and every release
+// understands it. Only an edit can do so: any other action sends its values as entries.
+func (t *Table) sendsValueOnly(change fsm.Change) bool {
+	if t.Action != fsm.ActionEdit {
+		return false
+	}
+	if change.Items == nil {
+		return true
+	}
+	before := change.Items.Old
+	return t.Before.Type == dict.TypeHash && !before.IsTemporary() && before.Put(change.New).Equal(change.Items.New)
+}

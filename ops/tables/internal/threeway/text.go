@@ -1,0 +1,165 @@
+package threeway
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+)
+
+// This file splits the text of a pattern table into rules that can be found again in another version of it.
+
+// A ruleID identifies a rule across versions. An unconditional rule of a cidr table is identified by its network, however that is
+// spelled, and its result is its value. Any other line, even a comment, has only its words: editing it removes one rule and adds another.
+type ruleID struct {
+	network netip.Prefix // invalid unless the rule is for one network
+	words   string       // of any other line, joined by single spaces
+	repeat  int          // how many earlier rules have the same network or words, as each "endif" does
+}
+
+// A rule is one line with its continuation lines.
+type rule struct {
+	ruleID
+	result string // only for a network
+	source string // as written, with the final newline
+}
+
+func (r *rule) isNetwork() bool { return r.network.IsValid() }
+func (r *rule) isBlank() bool   { return !r.isNetwork() && r.words == "" }
+func (r *rule) isComment() bool { return strings.HasPrefix(r.words, "#") }
+
+// firstLine returns the line on which the rule starts, or "" if r is nil.
+func (r *rule) firstLine() string {
+	if r == nil {
+		return ""
+	}
+	line, _, _ := strings.Cut(r.source, "\n")
+	return line
+}
+
+// sameRule compares two versions of one rule. Nil stands for a text that lacks it.
+func sameRule(a, b *rule) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.result == b.result
+}
+
+// A text is one version of a pattern table.
+type text struct {
+	rules     []rule
+	positions map[ruleID]int // in rules
+
+	prefixLengths []int // that occur among the networks
+	hasOtherRules bool  // some line is neither blank, a comment nor a network
+}
+
+// find returns a rule, or nil if the text lacks it.
+func (t *text) find(id ruleID) *rule {
+	position, found := t.positions[id]
+	if !found {
+		return nil
+	}
+	return &t.rules[position]
+}
+
+// parse reads the source of a table of the given type. Each of its lines must end with a newline.
+func parse(typ string, source []byte) *text {
+	rules, lineNumbers := split(string(source))
+	if typ == dict.TypeCIDR {
+		for parsed := range pattern.NetworkRules(source) {
+			if i, found := slices.BinarySearch(lineNumbers, parsed.Line); found {
+				rules[i].network = parsed.Network
+				rules[i].result = parsed.Result
+			}
+		}
+	}
+
+	t := &text{rules: rules, positions: make(map[ruleID]int, len(rules))}
+	repeats := map[ruleID]int{}
+	for i := range rules {
+		r := &rules[i]
+		if !r.isNetwork() {
+			r.words = strings.Join(strings.Fields(r.source), " ")
+			t.hasOtherRules = t.hasOtherRules || !r.isBlank() && !r.isComment()
+		} else if !slices.Contains(t.prefixLengths, r.network.Bits()) {
+			t.prefixLengths = append(t.prefixLengths, r.network.Bits())
+		}
+		if t.find(r.ruleID) != nil {
+			repeats[r.ruleID]++
+			r.repeat = repeats[r.ruleID]
+		}
+		t.positions[r.ruleID] = i
+	}
+	return t
+}
+
+// split returns rules that have only their source, and the number of the first line of each.
+func split(source string) (rules []rule, lineNumbers []int) {
+	rules = make([]rule, 0, strings.Count(source, "\n"))
+	open, openOffset := -1, 0 // the rule that an indented line would continue, and where it starts
+	offset, number := 0, 0
+	for line := range strings.Lines(source) {
+		number++
+		content := strings.TrimLeft(line, dict.Blanks)
+		hasContent := content != "" && content[0] != '#'
+		if hasContent && content != line && open >= 0 {
+			// Comments between a rule and its continuation become a part of the rule.
+			rules, lineNumbers = rules[:open+1], lineNumbers[:open+1]
+			rules[open].source = source[openOffset : offset+len(line)]
+		} else {
+			if hasContent {
+				open, openOffset = len(rules), offset
+			}
+			rules = append(rules, rule{source: line})
+			lineNumbers = append(lineNumbers, number)
+		}
+		offset += len(line)
+	}
+	return rules, lineNumbers
+}
+
+// isShadowed reports whether the rule for a network never matches, because a larger network with another result precedes it. Only those
+// larger networks count that another text has too.
+func (t *text) isShadowed(id ruleID, other *text) bool {
+	for _, bits := range t.prefixLengths {
+		if bits >= id.network.Bits() {
+			continue
+		}
+		larger := ruleID{network: netip.PrefixFrom(id.network.Addr(), bits).Masked()}
+		position, found := t.positions[larger]
+		if found && position < t.positions[id] && t.rules[position].result != t.find(id).result && other.find(larger) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// movedSince returns the rules that an earlier text has too, but at another place among the rules that both have.
+func (t *text) movedSince(earlier *text) map[ruleID]bool {
+	// Each shared rule is named by its position in t, so that diff(1) can compare the two orders.
+	var shared []int
+	for _, r := range earlier.rules {
+		if position, found := t.positions[r.ruleID]; found && !r.isBlank() && !r.isComment() {
+			shared = append(shared, position)
+		}
+	}
+	if slices.IsSorted(shared) {
+		return nil
+	}
+	var oldOrder, newOrder []string
+	for i, position := range slices.Sorted(slices.Values(shared)) {
+		oldOrder = append(oldOrder, strconv.Itoa(shared[i]))
+		newOrder = append(newOrder, strconv.Itoa(position))
+	}
+	moved := map[ruleID]bool{}
+	for _, line := range pattern.DiffLines(oldOrder, newOrder) {
+		if !line.Added {
+			moved[t.rules[shared[line.Number-1]].ruleID] = true
+		}
+	}
+	return moved
+}

@@ -1,0 +1,68 @@
+package tables
+
+import (
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/tables/internal/threeway"
+)
+
+// revertedTable returns the version of a table before a log entry that has replaced it, with what others have written since. It records
+// the networks that both have changed in outcome, or fails because of them.
+//
+// For example, an import removes the rule "192.0.2.1 OK", and fail2ban then blocks that address for an hour. After the undo of the import,
+// the address is still blocked, and the rule applies again when the hour is over.
+func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*fsm.Table, error) {
+	editor := restoredOver(part.current, part.before, p.now).EditItems()
+	for later := range fsm.DiffMetadata(part.after, part.current) {
+		items := threeway.Items{Base: later.OldItem(), Current: later.NewItem(), Wanted: editor.Item(later.Key)}
+		editor.Set(later.Key, items.At(p.now).Merged())
+	}
+	if !part.hasNetworks() || part.after.PermanentSignature() == part.current.PermanentSignature() {
+		return editor.Table(), nil
+	}
+
+	// A network can be a line of the text in one version and an item in another. Permanent lists both as lines.
+	rules, err := p.compareRules(dict.TypeCIDR, part.after.Permanent(), part.current.Permanent(), part.before.Permanent())
+	if err != nil {
+		return nil, err
+	}
+	for change := range rules.Theirs() {
+		if !change.Network.IsValid() {
+			return nil, changedError(part.name)
+		}
+		key := pattern.AppendNetwork(nil, change.Network)
+		if change.Conflicts() {
+			if err := op.keepModified(p, Target{Table: part.name, Key: key}, outcome); err != nil {
+				return nil, err
+			}
+			outcome.Entries = max(0, outcome.Entries-1)
+		}
+		item := editor.Item(key)
+		item.Permanent = part.current.Item(key).Permanent
+		editor.Set(key, item)
+	}
+	lines, err := part.revertedText(p)
+	if err != nil {
+		return nil, err
+	}
+	return editor.Table().WithText(lines), nil
+}
+
+// revertedText returns the previous text of a cidr table, with the networks that others have rewritten in the text since.
+func (part tablePart) revertedText(p *Plan) (*packed.Table, error) {
+	if part.after.Digest() == part.current.Digest() {
+		return part.before.Table, nil
+	}
+	rules, err := p.compareRules(dict.TypeCIDR, part.after.Table, part.current.Table, part.before.Table)
+	if err != nil {
+		return nil, err
+	}
+	merged, ok := rules.Merged()
+	if !ok {
+		return nil, changedError(part.name)
+	}
+	return changeset.Pack(p.node.Memory, pattern.Entries(merged))
+}
