@@ -10,6 +10,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/tablefile"
 	"postraft/dict/testkit"
 	"postraft/ops/tables"
@@ -101,6 +102,108 @@ func TestApplyDirectory_OlderNode(t *testing.T) {
 		_, err := attempt(t.Context(), n, &tables.UndoChange{Index: index, Guard: guard})
 		if _, exists := n.FSM().State().Table("new"); !errors.Is(err, tables.ErrUpgradeNeeded) || !exists {
 			t.Errorf("the undo returns %v; the table exists: %v", err, exists)
+		}
+	})
+}
+
+// TestApplyDirectory_Overlapping ensures that of two applies that change different tables, the later one leaves its whole directory. Bans
+// in a table that needs no change must not starve it.
+func TestApplyDirectory_Overlapping(t *testing.T) {
+	for _, other := range []string{"a 2\n", "# only a note\na 1\n"} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			apply := func(first, second string) tables.Operation {
+				return directoryOp(t, n, "t", first, "u", second, "c.cidr", "192.0.2.0/24 OK\n", "r.regexp", "/x/ OK\n")
+			}
+			execute(t, n, apply("a 1\n", "a 1\n"))
+			attempts := 0
+			_, err := n.Execute(t.Context(), apply("a 1\n", "a 2\n"), tables.ExecuteOptions{Check: func(*tables.Plan) error {
+				attempts++
+				for _, table := range []string{"t", "c"} {
+					ban := writeOp(fmt.Sprint("10.0.0.", attempts), "REJECT", tables.Details{Expires: time.Now().Add(time.Hour)})
+					ban.Table = table
+					execute(t, n, ban)
+				}
+				if attempts <= 2 {
+					execute(t, n, apply([]string{"a 1\n", other}[attempts-1], "a 1\n"))
+				}
+				return nil
+			}})
+			if err != nil || execute(t, n, apply("a 1\n", "a 2\n")).Changed {
+				t.Errorf("beside %q, the tables are a mixture: %v", other, err)
+			}
+		})
+	}
+}
+
+// TestApplyDirectory_WithoutStoredBase ensures that the first apply, and any beside older nodes, is as cautious as the history allows.
+func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newWith(t, 2, func(config *cluster.Config) { config.CommandLevel = 7 }).Leader())
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
+		execute(t, n, writeOp("put", "1", tables.Details{}))
+		execute(t, n, importOp(t, "", "merged 1\n", tables.ImportOptions{Merge: true}))
+		dated := "key,value,expires\na,2,\nfair,1,2099-01-01\n"
+		if drift := execute(t, n, directoryOp(t, n, "t.csv", dated)).Applied.Drift; drift.Len() != 2 {
+			t.Errorf("after a merge: %+v", drift)
+		}
+		if drift := execute(t, n, directoryOp(t, n, "t", "a 3\n")).Applied.Drift; drift.Len() != 0 || currentTable(n).Len() != 1 {
+			t.Errorf("after the dated row was deleted: %+v, %d entries", drift, currentTable(n).Len())
+		}
+
+		// The file has adopted this change in an apply of which only a mark is left.
+		index := execute(t, n, writeOp("a", "4", tables.Details{})).Index
+		op := directoryOp(t, n, "t", "a 5\n")
+		op.Marks = map[string]tables.Mark{"t": {Index: index}}
+		if drift := execute(t, n, op).Applied.Drift; drift.Len() != 0 || currentTable(n).Base() != nil {
+			t.Errorf("with a mark: %+v", drift)
+		}
+
+		var backup bytes.Buffer
+		if err := n.SaveSnapshot(t.Context(), &backup); err != nil {
+			t.Fatal(err)
+		}
+		n = on(newCluster(t, 1).Leader())
+		execute(t, n, &tables.LoadSnapshot{Snapshot: &backup})
+		if drift := execute(t, n, directoryOp(t, n, "t", "a 6\n")).Applied.Drift; drift.Len() != 1 || len(drift.UnknownBase) != 1 {
+			t.Errorf("in a new cluster: %+v", drift)
+		}
+	})
+}
+
+func TestApplyDirectory_BesideTemporaryValues(t *testing.T) {
+	for _, name := range []string{"t", "t.cidr"} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			created := execute(t, n, directoryOp(t, n, name, "192.0.2.1 a\n192.0.2.2 a\n")).Index
+			for _, key := range []string{"192.0.2.1", "192.0.2.2"} {
+				execute(t, n, writeOp(key, "cover", tables.Details{Expires: time.Now().Add(time.Hour)}))
+			}
+			applied := execute(t, n, directoryOp(t, n, name, "192.0.2.1 b\n192.0.2.2 a\n")).Applied
+			if len(applied.Hidden) != 1 || applied.Hidden[0].Key != "192.0.2.1" || applied.Hidden[0].Value != "cover" {
+				t.Errorf("%s: hidden are %+v", name, applied.Hidden)
+			}
+			for _, index := range []uint64{applied.Index, created} {
+				execute(t, n, &tables.UndoChange{Index: index, Guard: allowAll()})
+			}
+			if table := currentTable(n); table.Permanent().Len() != 0 || table.TemporaryLen() != 2 {
+				t.Errorf("%s: the undo of the creation has left %d permanent and %d temporary entries", name, table.Permanent().Len(), table.TemporaryLen())
+			}
+		})
+	}
+}
+
+func TestApplyDirectory_NotesNeedMemory(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		var text strings.Builder
+		for i := range 1000 {
+			fmt.Fprintf(&text, "# %s\nu%d ann\n", strings.Repeat("remark", 150), i)
+		}
+		op := directoryOp(t, n, "t", text.String())
+		n.Memory = budget.New(budget.Config{Limit: 1 << 20, InUse: func() int64 { return 0 }}).NewReservation("")
+		if _, err := attempt(t.Context(), n, op); !errors.Is(err, budget.ErrExhausted) || currentTable(n) != nil {
+			t.Errorf("the apply returns %v", err)
 		}
 	})
 }

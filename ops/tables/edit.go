@@ -42,7 +42,7 @@ func (op *EditEntries) Targets() []Target {
 }
 
 func (op *EditEntries) request() Request {
-	request := Request{SparesTokens: true, isSmall: true}
+	request := Request{SparesTokens: true, ListsChanges: true, isSmall: true}
 	for _, edit := range op.Edits {
 		if edit.If != "" {
 			request.preconditions = append(request.preconditions, IfEntry(edit.Table, edit.Key, edit.If.Holds))

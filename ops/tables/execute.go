@@ -235,8 +235,10 @@ func (e execution) decide(plan *Plan) error {
 	result := &plan.result
 	for _, table := range plan.Tables {
 		result.Tables = append(result.Tables, table.Name)
-		result.Changed = result.Changed || table.changesAnything()
-		if !table.KeepsPermanentValues() {
+		isChanged := table.changesAnything()
+		result.Changed = result.Changed || isChanged
+		// A content that the table already has may not be that of its file either.
+		if !table.KeepsPermanentValues() || !isChanged && table.hasImportLimits() {
 			result.Overwritable = append(result.Overwritable, table.Name)
 		}
 	}

@@ -11,6 +11,9 @@ type Request struct {
 	// PreviewIsSearch is true if a dry run reveals no more than a search does.
 	PreviewIsSearch bool
 
+	// ListsChanges is true if each Target is one element of a list in the request, which an error can name by its position.
+	ListsChanges bool
+
 	// isSmall is true if the operation is cheap to plan twice, and makes its commit depend on everything that it has read.
 	isSmall bool
 

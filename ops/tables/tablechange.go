@@ -107,6 +107,9 @@ func (t *TableChange) KeepsPermanentValues() bool {
 	if t.Structural {
 		return t.plan.OnlyConfigures()
 	}
+	if t.payload.IsBlind {
+		return false // It writes the permanent value, whatever that is by then.
+	}
 	// Digests spare a large import another pass over its entries.
 	if after := t.payload.After; after != nil && after.TemporaryLen()+t.payload.Before.TemporaryLen() == 0 {
 		return after.Digest() == t.payload.Before.Digest()

@@ -156,7 +156,7 @@ func TestAPI_Tables(t *testing.T) {
 	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	seen := r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain").Get("ETag")
 	r.wants(200, `"added":1,"changed":1,"removed":1`, "PUT", "/v1/tables/t?dry_run", "a 2\nb 2\nc 4\n")
-	r.wants(422, "import with --force", "PUT", "/v1/tables/t", "")
+	r.wants(422, "use --force", "PUT", "/v1/tables/t", "")
 	r.wants(422, "no entries or comments", "PUT", "/v1/tables/new", "")
 	r.wants(200, `"added":0`, "PUT", "/v1/tables/new", "# nobody\n")
 	r.wants(200, `"changed":1`, "PUT", "/v1/tables/t?source=7", "a 5\nb 2\nba 3\n")

@@ -38,3 +38,13 @@ func TestApply_IsCheckedAsAWhole(t *testing.T) {
 		t.Errorf("%v: %+v", err, reply)
 	}
 }
+
+func TestApply_WarnsOfStrayFiles(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "relocated_maps = proxy:raft:moved\n")
+	const line = "gone@example.com new@far.test"
+	reply, _, err := s.Apply(t.Context(), &additions{"aliases", "", "aliases.bak", line, "moved", line}, ApplyRequest{DryRun: true})
+	if err != nil || len(reply.Warnings) != 1 || !strings.Contains(reply.Warnings[0], "aliases.bak") {
+		t.Errorf("%v: %q", err, reply.Warnings)
+	}
+}

@@ -16,9 +16,8 @@ func (s *Session) admit(change submission) error {
 	if err := s.requirePrivilege(change, change.Privilege); err != nil {
 		return err
 	}
-	targets := change.targets
 	admitted := map[string]bool{}
-	for i, target := range targets {
+	for i, target := range change.targets {
 		if !admitted[target.Table] {
 			if err := s.authorizeTable(change, target.Table); err != nil {
 				return err
@@ -28,7 +27,7 @@ func (s *Session) admit(change submission) error {
 		if target.Key == nil || s.rights.CanSeeKey(target.Table, target.Key) {
 			continue
 		}
-		if len(targets) > 1 {
+		if change.ListsChanges {
 			return auth.Denied("the token %s has no access to the key of changes[%d]", s.rights.Name(), i)
 		}
 		return s.rights.OtherDomainError()

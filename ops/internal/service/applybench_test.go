@@ -1,0 +1,103 @@
+package service
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/tables"
+)
+
+// cpuOfApply applies one file, and returns the CPU time that this process has used for it.
+func cpuOfApply(b *testing.B, s *Session, name, text string) (time.Duration, api.ApplyReply, error) {
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+			b.Fatal(err)
+		}
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	runtime.GC()
+	start := used()
+	reply, _, err := s.Apply(b.Context(), &additions{name, text}, ApplyRequest{})
+	return used() - start, reply, err
+}
+
+func reportRatio(b *testing.B, cost, peer time.Duration, limit float64) {
+	ratio := float64(cost) / float64(peer)
+	b.ReportMetric(ratio, "ratio")
+	b.ReportMetric(float64(cost.Milliseconds())/float64(b.N), "cpu-ms")
+	if ratio > limit {
+		b.Errorf("it takes %v instead of %v, want at most %g times as long", cost, peer, limit)
+	}
+}
+
+// BenchmarkApply_Notes compares a change of 100,000 entries that have notes with one of entries that have none.
+func BenchmarkApply_Notes(b *testing.B) {
+	const entry = "u%[1]d@example.com v%[2]d-%[1]d@example.net\n"
+	for name, comment := range map[string]string{"same-notes": "# ticket %[1]d\n", "new-notes": "# ticket %[1]d, revision %[2]d\n"} {
+		b.Run(name, func(b *testing.B) {
+			s := newService(opstest.NewNode(b, nil).Node).Session(auth.Operator())
+			version := 0
+			deploy := func(table, format string) time.Duration {
+				version++
+				var text strings.Builder
+				for i := range 100_000 {
+					fmt.Fprintf(&text, format, i, version)
+				}
+				cost, _, err := cpuOfApply(b, s, table, text.String())
+				if err != nil {
+					b.Fatal(err)
+				}
+				return cost
+			}
+			deploy("plain", entry)
+			deploy("noted", comment+entry)
+			var without, with time.Duration
+			for b.Loop() {
+				without += deploy("plain", entry)
+				with += deploy("noted", comment+entry)
+			}
+			reportRatio(b, with, without, 4)
+		})
+	}
+}
+
+// BenchmarkApply_CIDRDrift compares the refusal to repeat an undone deployment of 10,000 networks with that deployment.
+func BenchmarkApply_CIDRDrift(b *testing.B) {
+	s := newService(opstest.NewNode(b, nil).Node).Session(auth.Operator())
+	var applies, refusals time.Duration
+	for round := 0; b.Loop(); round++ {
+		name := fmt.Sprint("list", round, ".cidr")
+		var text strings.Builder
+		var cost time.Duration
+		var reply api.ApplyReply
+		var err error
+		for version := range 10 {
+			text.Reset()
+			for i := 100 * version; i < 100*version+10_000; i++ {
+				fmt.Fprintf(&text, "10.0.%d.%d REJECT\n", i/256, i%256)
+			}
+			cost, reply, err = cpuOfApply(b, s, name, text.String())
+			if err != nil {
+				b.Fatal(err)
+			}
+		}
+		applies += cost
+		if _, err := s.Undo(b.Context(), tables.UndoChange{Index: reply.Index}, WriteOptions{}); err != nil {
+			b.Fatal(err)
+		}
+		cost, _, err = cpuOfApply(b, s, name, text.String())
+		if !api.HasKind(err, api.Changed) {
+			b.Fatalf("want a refusal, got %v", err)
+		}
+		refusals += cost
+	}
+	reportRatio(b, refusals, applies, 3)
+}

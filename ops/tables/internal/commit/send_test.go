@@ -1,0 +1,93 @@
+package commit
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict"
+	"postraft/dict/testkit"
+	"postraft/fsm"
+)
+
+// newLog returns the log of a cluster whose nodes support a level of commands. It has the empty table t.
+func newLog(t *testing.T, level int) Log {
+	log := Log{Node: clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = level }).Leader().Node}
+	if _, err := log.ApplyIf(t.Context(), fsm.WayCommand, nil, &fsm.Create{Table: "t", Type: dict.TypeHash}); err != nil {
+		t.Fatal(err)
+	}
+	return log
+}
+
+// put returns the change that gives a key of t an item.
+func put(log Log, key string, item dict.Item) *Change {
+	c := &Change{Log: log, State: log.Node.FSM().State(), Way: fsm.WayCommand, Dependencies: Dependencies{}}
+	write := fsm.NewChange([]byte(key), c.table("t").Item([]byte(key)), item)
+	c.Tables = []*Table{{Name: "t", Before: c.table("t"), Writes: slices.Values([]fsm.Change{write})}}
+	return c
+}
+
+func mustSend(t *testing.T, c *Change) {
+	t.Helper()
+	if _, err := c.Send(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestSend_OlderNodes ensures that a change takes an older form where there is one, and otherwise asks for an upgrade.
+func TestSend_OlderNodes(t *testing.T) {
+	const notesLevel, baseLevel = 6, 8
+	for level := 1; level <= fsm.Level; level++ {
+		testkit.Simulate(t, func(t *testing.T) {
+			log := newLog(t, level)
+			value := dict.PlainItem([]byte("1"))
+			base, err := fsm.NewBase(1, func(func([]byte, dict.Item) bool) {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			change := put(log, "a", value)
+			change.Bases = map[string]*fsm.Base{"t": base}
+			mustSend(t, change)
+			table, _ := log.Node.FSM().State().Table("t")
+			if table.Len() != 1 || table.Base().IsKnown() != (level >= baseLevel) || log.Node.FSM().BaseUsed() != (level >= baseLevel) {
+				t.Errorf("level %d: %d entries, base %v", level, table.Len(), table.Base())
+			}
+
+			_, err = put(log, "a", value.WithNote("note")).Send(t.Context())
+			if _, needsUpgrade := errors.AsType[*UpgradeError](err); needsUpgrade != (level < notesLevel) || len(log.Node.FSM().Stages()) > 0 {
+				t.Errorf("level %d: a note gives %v", level, err)
+			}
+		})
+	}
+}
+
+// TestSend_Dependencies ensures that a concurrent write is a conflict exactly if the change depends on it.
+func TestSend_Dependencies(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		log := newLog(t, fsm.Level)
+		value := dict.PlainItem([]byte("1"))
+		ban := dict.Item{}.PutTemporary([]byte("no"), time.Now().Add(time.Hour).Truncate(time.Second))
+		mustSend(t, put(log, "banned", ban))
+		for key, test := range map[string]struct {
+			dependency Dependency
+			concurrent dict.Item
+			want       error
+		}{
+			"nothing":   {concurrent: value},
+			"key":       {dependency: Dependency{Keys: [][]byte{[]byte("key")}}, concurrent: ban, want: fsm.ErrConflict},
+			"permanent": {dependency: Dependency{Permanent: true}, concurrent: value, want: fsm.ErrConflict},
+			"temporary": {dependency: Dependency{Permanent: true}, concurrent: ban},
+			"whole":     {dependency: Dependency{WholeTable: true}, concurrent: ban, want: fsm.ErrConflict},
+		} {
+			change := put(log, "beside-"+key, value)
+			change.Dependencies["t"] = &test.dependency
+			mustSend(t, put(log, key, test.concurrent))
+			if _, err := change.Send(t.Context()); !errors.Is(err, test.want) {
+				t.Errorf("%s: got %v, want %v", key, err, test.want)
+			}
+		}
+	})
+}
