@@ -1,6 +1,16 @@
 package proxy
 
-import "postraft/dict"
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+
+	"postraft/dict"
+	"postraft/dict/private"
+)
+
+// aliasesFile is the file in the agent's run directory from which a front end learns the aliases while the agent is down.
+const aliasesFile = "aliases.json"
 
 // Aliases map the maptype:mapname that Postfix asks for to the name of the raft table that answers. They must not
 // change after they were passed to a Server.
@@ -11,6 +21,28 @@ func (s *Server) SetAliases(a Aliases) { s.aliases.Store(&a) }
 
 // Aliases returns the aliases that were set last. The caller must not change them.
 func (s *Server) Aliases() Aliases { return *s.aliases.Load() }
+
+// Save writes the aliases to a run directory, for LoadAliases.
+func (a Aliases) Save(runDir string) error {
+	path := filepath.Join(runDir, aliasesFile)
+	return private.ReplaceFile(path, path+".new", func(file *os.File) error {
+		if err := file.Chmod(0o644); err != nil {
+			return err
+		}
+		return json.NewEncoder(file).Encode(a)
+	})
+}
+
+// LoadAliases returns the aliases that were last saved in a run directory.
+func LoadAliases(runDir string) (Aliases, error) {
+	text, err := os.ReadFile(filepath.Join(runDir, aliasesFile))
+	if err != nil {
+		return nil, err
+	}
+	var aliases Aliases
+	err = json.Unmarshal(text, &aliases)
+	return aliases, err
+}
 
 // resolve returns the name of the raft table that answers for name. ok is false if no raft table does.
 func (a Aliases) resolve(name dict.Name) (table string, ok bool) {

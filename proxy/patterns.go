@@ -14,9 +14,10 @@ const PatternsFile = "patterns.json"
 // patterns remembers which tables were pattern tables when they were opened. The reply to an open has to say it, and a Postfix
 // process never asks again. So the agent keeps the names in a file, for opens while it is down or has no tables.
 type patterns struct {
-	file  string     // holds the names as JSON; empty means that nothing is remembered
-	mu    sync.Mutex // guards names
-	names []string
+	file     string // holds the names as JSON; empty means that nothing is remembered
+	readOnly bool
+	mu       sync.Mutex // guards names
+	names    []string
 }
 
 // load reads the file. Without it, all raft tables count as tables of fixed keys.
@@ -35,7 +36,7 @@ func (p *patterns) has(name string) bool {
 func (p *patterns) note(name string, is bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.file == "" || slices.Contains(p.names, name) == is {
+	if p.file == "" || p.readOnly || slices.Contains(p.names, name) == is {
 		return nil
 	}
 	names := slices.DeleteFunc(slices.Clone(p.names), func(n string) bool { return n == name })

@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/throttle"
+	"postraft/proxy/master"
 )
 
 // Tables gives access to the raft tables. Table may be called from any goroutine at any time and must not block.
@@ -49,7 +50,7 @@ type Service struct {
 	Announce    bool        // for Postfix 3.6 and later: send the announcement
 	Postfix311  bool        // for Postfix 3.11 and later; used only for malformed requests that do not show the version
 	SMTPUTF8    bool        // smtputf8_enable in main.cf
-	RetryAll    bool        // there is no agent: answer OK to each open and RETRY to all other requests
+	RetryAll    bool        // answer OK to each open and RETRY to all other requests
 	Passthrough Passthrough // nil: deny all tables but raft tables
 	Hint        string      // tells the operator in the log how to configure a Passthrough
 
@@ -70,6 +71,7 @@ type Service struct {
 	Deferred func()
 
 	approved atomic.Pointer[Approval]
+	frontEnd *master.FrontEnd // set by ServeFrontEnd
 }
 
 func (s *Service) timeout() time.Duration { return cmp.Or(s.Timeout, time.Hour) }
@@ -99,6 +101,9 @@ type Config struct {
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
 	MaxMemory    int           // maximum size of all large buffers for requests and replies, in bytes; default 64 MiB
+
+	// PatternsReadOnly is for a front end, which may not write to the agent's PatternsFile.
+	PatternsReadOnly bool
 
 	// NoEventLoop serves each connection from its own goroutine, as on systems other than Linux.
 	NoEventLoop bool
@@ -131,7 +136,7 @@ func New(cfg Config) *Server {
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		patterns: patterns{file: cfg.PatternsFile}}
+		patterns: patterns{file: cfg.PatternsFile, readOnly: cfg.PatternsReadOnly}}
 	s.patterns.load()
 	s.SetAliases(nil)
 	return s
@@ -151,6 +156,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	return throttle.Accept(ctx, ln, func(nc net.Conn) {
+		release := svc.shareClient(nc)
 		c := newConn(s, svc, nc)
 		for !s.clients.add(c) && ctx.Err() == nil { // the limit is reached and no connection waits for its client
 			select {
@@ -158,7 +164,10 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 			case <-ctx.Done():
 			}
 		}
-		serving.Go(func() { c.serve(ctx, loop) })
+		serving.Go(func() {
+			defer release()
+			c.serve(ctx, loop)
+		})
 	}, func(err error) {
 		s.clients.closeOne()
 		s.cfg.Logger.Warn("cannot accept a connection", "service", svc.Name, "err", err)

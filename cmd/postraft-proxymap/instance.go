@@ -45,20 +45,30 @@ func postconfPath(configDir string) string {
 	return filepath.Join(dir, "postconf")
 }
 
-// hello returns what the agent must know about this service.
-func (s *service) hello(instance proxy.Instance) (*master.Hello, error) {
+// approval returns the tables that main.cf approves for this service.
+func (s *service) approval(instance proxy.Instance) *proxy.Approval {
+	if s.opts.Name == instance.ProxywriteService {
+		return proxy.ParseApproval(instance.WriteMaps)
+	}
+	return proxy.ParseApproval(instance.ReadMaps)
+}
+
+// newHello returns what the agent must know about this service.
+func (s *service) newHello(instance proxy.Instance) (*master.Hello, error) {
 	stock, passthrough := s.opts.LongOptions["passthrough"]
 	if passthrough && (stock == "" || strings.Contains(stock, "/") || stock == s.opts.Name) {
 		return nil, fmt.Errorf("--passthrough %s: want the name of another service in master.cf", stock)
 	}
-	write := s.opts.Name == instance.ProxywriteService
-	list := instance.ReadMaps
-	if write {
-		list = instance.WriteMaps
-	}
 	return &master.Hello{
-		Service: s.opts.Name, PID: os.Getpid(), ConfigDir: s.env.ConfigDir, Write: write,
-		MailVersion: instance.MailVersion, SMTPUTF8: instance.SMTPUTF8, Approved: proxy.ParseApproval(list).Tables(),
-		Passthrough: passthrough, Program: s.opts.Process(), IPCTimeout: instance.IPCTimeout,
+		Service:     s.opts.Name,
+		Program:     s.opts.Process(),
+		PID:         os.Getpid(),
+		ConfigDir:   s.env.ConfigDir,
+		Write:       s.opts.Name == instance.ProxywriteService,
+		MailVersion: instance.MailVersion,
+		SMTPUTF8:    instance.SMTPUTF8,
+		Approved:    s.approval(instance).Tables(),
+		Passthrough: passthrough,
+		IPCTimeout:  instance.IPCTimeout,
 	}, nil
 }

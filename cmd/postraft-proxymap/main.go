@@ -1,6 +1,6 @@
 // Command postraft-proxymap is the front end of postraft: master(8) starts it for the proxymap and proxywrite services in
 // master.cf. It passes the listening socket of the service to the agent, which answers Postfix directly, and ends when the
-// agent ends. If there is no agent, it answers RETRY itself. It is installed as postraft_proxymap: see master.Program.
+// agent ends. If there is no agent, it answers itself (alone.go). It is installed as postraft_proxymap: see master.Program.
 //
 //	proxymap   unix  -  -  n  -  1  postraft_proxymap -n proxymap --passthrough proxymap-local
 //	proxywrite unix  -  -  n  -  1  postraft_proxymap -n proxywrite --passthrough proxywrite-local
@@ -9,9 +9,11 @@
 //
 //	--run-dir DIR         run directory of the agent; default /run/postraft
 //	--passthrough SERVICE service name of the stock proxymap(8), which answers for all tables but raft tables
+//	--standby             without an agent, answer for raft tables from the standby copy instead of with RETRY
+//	--data-dir DIR        data directory of the agent, which has that copy; default /var/lib/postraft
 //
-// The service with the name in proxywrite_service_name can write; all others are read-only. The front end reads main.cf
-// once, at its start. postfix reload ends it, and master(8) starts another one for the next client.
+// The service with the name in proxywrite_service_name can write; all others are read-only. The front end takes its
+// settings at its start. postfix reload or a withdrawn approval ends it, and master(8) starts another one for the next client.
 //
 // The agent also sends its warnings about the service, such as unapproved tables. They appear in the log of Postfix with
 // the process name of the front end.

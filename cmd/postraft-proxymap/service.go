@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -19,14 +17,14 @@ import (
 )
 
 const (
-	defaultRunDir = "/run/postraft"
+	defaultRunDir  = "/run/postraft"
+	defaultDataDir = "/var/lib/postraft"
 
 	// findAgentTimeout is how long clients wait for an agent that may be starting.
 	findAgentTimeout = 1500 * time.Millisecond
 
-	// refusedWait is the minimum time for which the front end answers RETRY if the agent has refused it, or if it cannot
-	// see the socket of the agent without root. The next front end would probably have the same problem.
-	refusedWait = 10 * time.Second
+	// noChroot makes dropPrivileges keep the root directory.
+	noChroot = ""
 )
 
 // A service is the process of one service in master.cf.
@@ -35,7 +33,12 @@ type service struct {
 	opts master.Options
 	log  *master.Log
 
-	deferrals *master.DeferralFile // set by run
+	// These are set by run.
+	status    *master.Status
+	mainCf    *mainCf
+	instance  proxy.Instance
+	hello     *master.Hello
+	deferrals *master.DeferralFile
 }
 
 // newLog returns a log with the format and the destination of the Postfix daemons.
@@ -56,64 +59,97 @@ func newLog(env master.Environment, opts master.Options) *master.Log {
 
 func (s *service) warn(text string) { s.log.Print(slog.LevelWarn, text) }
 
-// run serves until the agent ends or master(8) ends this process.
+func (s *service) runDir() string {
+	return cmp.Or(s.opts.LongOptions["run-dir"], os.Getenv("POSTRAFT_RUN_DIR"), defaultRunDir)
+}
+
+func (s *service) dataDir() string {
+	return cmp.Or(s.opts.LongOptions["data-dir"], os.Getenv("POSTRAFT_DATA_DIR"), defaultDataDir)
+}
+
+func (s *service) handoffPath() string { return filepath.Join(s.runDir(), "handoff.sock") }
+
+// run reads the settings, and serves until the agent stops or returns, main.cf changes, or master(8) ends this process.
 func (s *service) run() error {
 	status, sockets, err := master.Inherit(s.env, s.opts)
 	if err != nil {
 		return err
 	}
 	defer status.Close()
+	s.status = status
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() { // ends with the process at the latest
 		<-status.Done()
 		cancel()
 	}()
-	instance, err := s.askPostfix(ctx)
+
+	s.mainCf, err = openMainCf(s.env.ConfigDir)
+	if err != nil {
+		return err
+	}
+	defer s.mainCf.file.Close()
+	s.instance, err = s.askPostfix(ctx)
 	if ctx.Err() != nil {
 		return nil // master(8) reloads or has ended: an error would make it throttle the service
 	}
 	if err != nil {
 		return err
 	}
-	hello, err := s.hello(instance)
+	s.hello, err = s.newHello(s.instance)
 	if err != nil {
 		return err
 	}
 	s.openDeferralFile(status)
 	defer s.deferrals.Close()
-	hello.FirstDeferral = s.deferrals.First()
+	s.hello.FirstDeferral = s.deferrals.First()
+	s.hello.Standby = s.wantsStandby() && s.hasCopy()
+	return s.serve(ctx, sockets)
+}
 
-	path := filepath.Join(cmp.Or(s.opts.LongOptions["run-dir"], os.Getenv("POSTRAFT_RUN_DIR"), defaultRunDir), "handoff.sock")
+// serve passes the sockets to the agent, or else answers on them itself.
+func (s *service) serve(ctx context.Context, sockets []int) error {
 	findCtx, stop := context.WithTimeout(ctx, findAgentTimeout)
 	// This process is still root here. The agent accepts sockets from root only.
-	agent, findErr := master.FindAgent(findCtx, path, hello, sockets)
+	agent, findErr := master.FindAgent(findCtx, s.handoffPath(), s.hello, sockets)
 	stop()
-	if err := status.ReportServed(); err != nil {
+	err := s.status.ReportServed()
+	if err != nil {
 		return nil // master(8) has ended
 	}
-	if findErr != nil {
-		// No chroot: WaitForAgent must see the socket of the agent.
-		if err := s.dropPrivileges(instance, false); err != nil {
-			return err
-		}
-		if err := s.serveRetry(ctx, path, hello, sockets, findErr); err != nil {
-			return err
-		}
-		if ctx.Err() == nil {
-			s.reportDeferrals()
-		}
-		return nil
+	if findErr == nil {
+		err = s.serveAgent(ctx, agent)
+	} else {
+		err = s.serveAlone(ctx, sockets, findErr)
 	}
-	if err := s.dropPrivileges(instance, s.opts.Chroot); err != nil {
+	if err != nil {
 		return err
 	}
+
+	// master(8) would start the next front end only for the next client. But the standby should begin and be logged as soon as the
+	// agent is gone, and an agent that is back should learn of deferred lookups now.
+	hasDeferredAlone := findErr != nil && !s.deferrals.First().IsZero()
+	if ctx.Err() == nil && (s.wantsStandby() || hasDeferredAlone) {
+		s.requestSuccessor()
+	}
+	return nil
+}
+
+// serveAgent assists the agent, which answers the clients.
+func (s *service) serveAgent(ctx context.Context, agent *master.Agent) error {
+	root := noChroot
+	if s.opts.Chroot {
+		root = s.instance.QueueDirectory
+	}
+	if err := s.dropPrivileges(root); err != nil {
+		return err
+	}
+	ctx, stop := s.untilOutdated(ctx)
+	defer stop()
 	dial := func() (net.Conn, error) {
 		conn, err := s.dialStock()
-		if err != nil && status.IsDone() {
-			// The reload may have removed the stock service. The error would defer mail, whereas the end of the link makes
-			// the client repeat its request to the next process.
-			agent.Close()
+		if errors.Is(err, master.ErrGone) {
+			agent.Close() // The end of the link gives the agent the same error.
 		}
 		return conn, err
 	}
@@ -121,58 +157,57 @@ func (s *service) run() error {
 	return nil
 }
 
-// serveRetry answers RETRY to all clients until an agent answers at path. Then this process ends, and the next front
-// end passes the sockets to the agent.
-func (s *service) serveRetry(ctx context.Context, path string, hello *master.Hello, sockets []int, why error) error {
-	text := "deferring requests: " + why.Error()
-	if !errors.Is(why, master.ErrRefused) {
-		text += "; start postraft, or set its run directory in master.cf: postraft_proxymap --run-dir DIR"
+// untilOutdated returns a context that also ends when main.cf calls for the next front end. stop ends it at once.
+func (s *service) untilOutdated(parent context.Context) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(parent)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		s.awaitOutdatedSettings(ctx)
+		cancel()
+	})
+	return ctx, func() {
+		cancel()
+		watching.Wait()
 	}
-	s.warn(text)
-	server := proxy.New(proxy.Config{PatternsFile: filepath.Join(filepath.Dir(path), proxy.PatternsFile)})
-	svc := &proxy.Service{Name: hello.Service, Write: hello.Write, RetryAll: true, Warn: s.warn}
-	svc.Deferred = func() { s.recordDeferral(time.Now()) }
-	svc.SetVersion(hello.MailVersion)
-	serving, stop := context.WithCancel(ctx)
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	defer stop()
-	for _, fd := range sockets {
-		ln, err := net.FileListener(os.NewFile(uintptr(fd), "listening socket"))
-		if err != nil {
-			return fmt.Errorf("accept on descriptor %d: %w", fd, err)
-		}
-		tasks.Go(func() { server.Serve(serving, ln, svc) })
-	}
-	if _, err := os.Stat(path); errors.Is(why, master.ErrRefused) || errors.Is(err, fs.ErrPermission) {
-		select {
-		case <-time.After(refusedWait):
-		case <-ctx.Done():
-		}
-	}
-	master.WaitForAgent(ctx, path)
-	return nil
 }
 
-// dialStock connects to the stock proxymap(8). The path is relative to queue_directory, which is also the working
-// directory in a chroot.
+// dialStock connects to the stock proxymap(8).
 func (s *service) dialStock() (net.Conn, error) {
-	return net.DialTimeout("unix", filepath.Join("private", s.opts.LongOptions["passthrough"]), time.Second)
+	if !s.hello.Passthrough {
+		return nil, errors.New("this service has no --passthrough in master.cf")
+	}
+	conn, err := dialService(s.opts.LongOptions["passthrough"])
+	if err != nil && s.status.IsDone() {
+		// The reload may have removed the stock service. Any other error would defer mail, whereas this one makes the client
+		// repeat its request to the next process.
+		return nil, master.ErrGone
+	}
+	return conn, err
 }
 
-// dropPrivileges carries out the option -u, and -c if chroot is true.
-func (s *service) dropPrivileges(instance proxy.Instance, chroot bool) error {
-	var account *master.Account
-	if s.opts.Unprivileged {
-		a, err := master.LookupAccount(instance.MailOwner)
-		if err != nil {
-			return err
-		}
-		account = &a
+// requestSuccessor leaves a connection on the socket of this service, for which master(8) starts the next front end. It must be
+// called when nobody accepts connections any more.
+func (s *service) requestSuccessor() {
+	conn, err := dialService(s.opts.Name)
+	if err == nil {
+		conn.Close()
 	}
-	root := ""
-	if chroot {
-		root = instance.QueueDirectory
+}
+
+// dialService connects to a service of master.cf. The path is relative to queue_directory, which is also the working directory
+// in a chroot.
+func dialService(name string) (net.Conn, error) {
+	return net.DialTimeout("unix", filepath.Join("private", name), time.Second)
+}
+
+// dropPrivileges carries out the option -u, and changes the root directory unless root is noChroot.
+func (s *service) dropPrivileges(root string) error {
+	if !s.opts.Unprivileged {
+		return master.DropPrivileges(nil, root)
 	}
-	return master.DropPrivileges(account, root)
+	account, err := master.LookupAccount(s.instance.MailOwner)
+	if err != nil {
+		return err
+	}
+	return master.DropPrivileges(&account, root)
 }

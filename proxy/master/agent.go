@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"syscall"
+	"os"
 	"time"
 )
 
@@ -15,6 +15,9 @@ const dialInterval = 25 * time.Millisecond
 
 // ErrRefused means that an agent is running but does not accept sockets from this process.
 var ErrRefused = errors.New("the agent rejected this front end")
+
+// ErrNotReady means that an agent is running, but would defer lookups that the front end can answer from the standby copy.
+var ErrNotReady = errors.New("the agent has not caught up with its cluster yet")
 
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
@@ -36,6 +39,9 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 		}
 		select {
 		case <-ctx.Done():
+			if errors.Is(lastErr, ErrNotReady) {
+				return nil, lastErr
+			}
 			if op, ok := errors.AsType[*net.OpError](lastErr); ok { // its text repeats the path
 				lastErr = op.Err
 			}
@@ -47,8 +53,18 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 
 // WaitForAgent returns when an agent answers at path, when this user has no permission to connect, or when ctx ends.
 func WaitForAgent(ctx context.Context, path string) {
+	probeAgent(ctx, path, &Hello{})
+}
+
+// WaitForReadyAgent is like WaitForAgent, but keeps waiting while the agent would defer lookups.
+func WaitForReadyAgent(ctx context.Context, path string) {
+	probeAgent(ctx, path, &Hello{Standby: true})
+}
+
+// probeAgent offers the agent no sockets until it refuses them, which shows that it is running.
+func probeAgent(ctx context.Context, path string, hello *Hello) {
 	for ctx.Err() == nil {
-		if a, err := connect(ctx, path, &Hello{}, nil); err == nil || errors.Is(err, ErrRefused) || errors.Is(err, fs.ErrPermission) {
+		if a, err := connect(ctx, path, hello, nil); err == nil || errors.Is(err, ErrRefused) || errors.Is(err, fs.ErrPermission) {
 			a.Close()
 			return
 		}
@@ -67,17 +83,33 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 	a := &Agent{link: link{conn: conn.(*net.UnixConn)}}
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
-	if err = a.link.send(&message{Hello: hello}, sockets...); err == nil {
-		var m message
-		if m, _, err = a.link.receive(); err == nil && m.Refused != "" {
-			err = fmt.Errorf("%w: %s", ErrRefused, m.Refused)
-		}
-	}
-	if err != nil {
+	if err := a.offer(hello, sockets); err != nil {
 		a.Close()
 		return nil, err
 	}
+	if !stop() {
+		a.Close() // The expired deadline has made the link unusable.
+		return nil, ctx.Err()
+	}
 	return a, nil
+}
+
+// offer sends the first message, and returns nil if the agent accepts the sockets.
+func (a *Agent) offer(hello *Hello, sockets []int) error {
+	if err := a.link.send(&message{Hello: hello, HoldsClients: true}, sockets...); err != nil {
+		return err
+	}
+	reply, fds, err := a.link.receive()
+	closeAll(fds)
+	switch {
+	case err != nil:
+		return err
+	case reply.NotReady && hello.Standby:
+		return ErrNotReady
+	case reply.Refused != "":
+		return fmt.Errorf("%w: %s", ErrRefused, reply.Refused)
+	}
+	return nil
 }
 
 // Serve handles requests of the agent until the link ends or ctx ends. dial connects to the stock proxymap(8). warn
@@ -88,13 +120,32 @@ func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn f
 
 // ServeWithDeferrals is like Serve, and also calls deferred when the agent reports that it has deferred a lookup.
 func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) {
-	defer context.AfterFunc(ctx, a.Close)()
+	clients := heldClients{}
+	defer clients.releaseAll()
+	defer a.Close()
+
+	// A working agent answers the end of its input by ending the link. Waiting for that finds out whether it hangs.
+	stop := context.AfterFunc(ctx, func() { a.link.conn.CloseWrite() })
+	defer stop()
 	for {
-		a.link.conn.SetReadDeadline(time.Now().Add(linkTimeout)) // treat a stopped agent (SIGSTOP) as ended
-		m, _, err := a.link.receive()
+		a.link.conn.SetReadDeadline(time.Now().Add(maxSilence))
+		m, fds, err := a.link.receive()
+		if m.Accepted != 0 && len(fds) == 1 {
+			clients[m.Accepted] = fds[0]
+			continue
+		}
+		closeAll(fds)
 		switch {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			clients.disconnectAll()
+			if warn != nil {
+				warn(fmt.Sprintf("the agent has not responded for %v, so its clients were disconnected and will try again", maxSilence))
+			}
+			return
 		case err != nil:
 			return
+		case m.Closed != 0:
+			clients.release(m.Closed)
 		case m.Log != "":
 			warn(m.Log)
 		case m.Dial != 0:
@@ -110,13 +161,11 @@ func (a *Agent) sendStockConn(number int, dial func() (net.Conn, error)) {
 	conn, err := dial()
 	if err == nil {
 		defer conn.Close()
-		var raw syscall.RawConn
-		if raw, err = conn.(syscall.Conn).SyscallConn(); err == nil {
-			raw.Control(func(fd uintptr) { a.link.send(&message{Dial: number}, int(fd)) })
-			return
-		}
+		err = a.link.sendConn(&message{Dial: number}, conn)
 	}
-	a.link.send(&message{Dial: number, Error: err.Error()})
+	if err != nil {
+		a.link.send(&message{Dial: number, Error: err.Error()})
+	}
 }
 
 // Close ends the link. The agent then stops accepting on the listening sockets, but answers the requests that it has

@@ -26,6 +26,9 @@ type FrontEnds struct {
 	Serve  func(ctx context.Context, front *FrontEnd)
 	Logger *slog.Logger
 
+	// Ready reports whether the agent answers lookups now; see Hello.Standby. Nil means that it always does.
+	Ready func() bool
+
 	links sync.WaitGroup // goroutines that read from and write to links
 	mu    sync.Mutex
 	open  map[*FrontEnd]struct{} // guarded by mu; nil after Close
@@ -41,6 +44,9 @@ type FrontEnd struct {
 	gone      chan struct{} // closed when the link has ended
 
 	deferred atomic.Pointer[time.Time] // see NoteDeferral
+
+	holdsClients bool          // false for the front end of an earlier release; see ShareClient
+	lastClient   atomic.Uint64 // number of the last connection that was shared
 
 	dialing    sync.Mutex // held by DialStock, so that there is one request at a time
 	lastDial   int        // number of the last request for a connection; guarded by dialing
@@ -67,7 +73,7 @@ func (f *FrontEnds) Run(ctx context.Context, ln net.Listener) error {
 		front := &FrontEnd{link: link{conn: conn.(*net.UnixConn)}, connected: time.Now(), gone: make(chan struct{}),
 			stockConns: make(chan stockConn, 1)}
 		if err := front.checkRoot(); err != nil { // checked before the next Accept, so that other users hold one descriptor at most
-			front.refuse(err)
+			f.refuse(front, err)
 			return
 		}
 		serving.Go(func() { f.handle(ctx, front) })
@@ -88,7 +94,11 @@ func (f *FrontEnds) Close() {
 // handle serves one front end until its link ends or ctx ends.
 func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 	if err := front.readHello(); err != nil {
-		front.refuse(err)
+		f.refuse(front, err)
+		return
+	}
+	if front.Standby && !f.isReady() {
+		f.refuse(front, ErrNotReady)
 		return
 	}
 	if front.link.send(&message{}) != nil {
@@ -134,10 +144,13 @@ func (f *FrontEnd) checkRoot() error {
 }
 
 // refuse tells the front end why its sockets are not accepted, and ends the link.
-func (f *FrontEnd) refuse(why error) {
-	f.link.send(&message{Refused: why.Error()})
-	f.close()
+func (f *FrontEnds) refuse(front *FrontEnd, why error) {
+	notReady := errors.Is(why, ErrNotReady) || !f.isReady()
+	front.link.send(&message{Refused: why.Error(), NotReady: notReady})
+	front.close()
 }
+
+func (f *FrontEnds) isReady() bool { return f.Ready == nil || f.Ready() }
 
 // readHello receives the first message with the listening sockets.
 func (f *FrontEnd) readHello() error {
@@ -164,6 +177,7 @@ func (f *FrontEnd) readHello() error {
 		return err
 	}
 	f.Hello = *m.Hello
+	f.holdsClients = m.HoldsClients
 	return nil
 }
 

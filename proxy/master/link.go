@@ -13,8 +13,11 @@ import (
 
 const (
 	maxMessage        = 16 << 20
-	linkTimeout       = 5 * time.Second // for sending a message, and for the next message from the agent
+	linkTimeout       = 5 * time.Second // for sending a message, and for the hello of a front end
 	heartbeatInterval = time.Second     // pause between heartbeats of the agent
+
+	// maxSilence is how long a front end waits for a message before it regards the agent as hung.
+	maxSilence = 3 * heartbeatInterval
 )
 
 // A Hello has what the agent must know about a front end.
@@ -28,6 +31,9 @@ type Hello struct {
 	SMTPUTF8    bool     // smtputf8_enable
 	Approved    [][]byte // tables that main.cf approves, as maptype:mapname; JSON would change a string that is not UTF-8
 	Passthrough bool     // the front end can connect to the stock proxymap(8)
+
+	// Standby says that the front end has a standby copy. It then keeps its sockets until the agent is ready.
+	Standby bool `json:",omitempty"`
 
 	// IPCTimeout is ipc_timeout. It is zero if that is unknown.
 	IPCTimeout time.Duration `json:",omitzero"`
@@ -43,6 +49,15 @@ type message struct {
 
 	Refused string `json:",omitempty"` // from the agent: why it does not accept the sockets
 	Log     string `json:",omitempty"` // from the agent: a warning for the log of Postfix
+
+	// NotReady accompanies Refused while the agent would defer lookups.
+	NotReady bool `json:",omitempty"`
+
+	// HoldsClients accompanies the Hello of a front end that understands Accepted and Closed. Those have the number of a
+	// client's connection, which is attached to Accepted; see clients.go.
+	HoldsClients bool   `json:",omitempty"`
+	Accepted     uint64 `json:",omitempty"`
+	Closed       uint64 `json:",omitempty"`
 
 	// FirstDeferral in a heartbeat is like the field of Hello, but includes the lookups that the agent has deferred.
 	FirstDeferral time.Time `json:",omitzero"`

@@ -1,0 +1,221 @@
+package main
+
+// This file presents the standby copy to the proxymap server. The tables are read-only, and all of them count as stale.
+//
+// Invariant: a raft table answers "not found" only from a copy that is intact and within max_staleness, and only if the rule of
+// package stale calls the miss harmless. Everything else that is unknown is an error, which the server answers with RETRY.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/dict/stale"
+	"postraft/fsm/standby"
+	"postraft/proxy"
+	"postraft/proxy/master"
+)
+
+var (
+	errNotInCopy = fmt.Errorf("the agent is down, and the standby copy does not have this table: %w", dict.ErrRetry)
+	errTooOld    = fmt.Errorf("the agent is down, and the standby copy is older than max_staleness: %w", dict.ErrRetry)
+	errReadOnly  = fmt.Errorf("tables cannot change while the agent is down: %w", dict.ErrRetry)
+	errNoRule    = errors.New("the agent had not read the main.cf of this Postfix instance, so any missing key may be a new recipient")
+
+	errUnknownRecipient = fmt.Errorf("this relay is on standby, so its tables may be stale: %w", stale.ErrUnknownRecipient)
+)
+
+// A storedCopy is the result of opening the copy as root.
+type storedCopy struct {
+	file *standby.File // nil if err is set
+	err  error
+}
+
+func openStoredCopy(dataDir string) storedCopy {
+	file, err := standby.Open(dataDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w (master.cf needs --data-dir if the agent has another data directory)", err)
+	}
+	return storedCopy{file: file, err: err}
+}
+
+func (s storedCopy) close() {
+	if s.err == nil {
+		s.file.Close()
+	}
+}
+
+// aliases returns the agent's aliases, or nil if the copy does not tell.
+func (s storedCopy) aliases() proxy.Aliases {
+	if s.err != nil {
+		return nil
+	}
+	settings, _ := s.file.Settings()
+	return settings.Aliases
+}
+
+// load parses the copy for the Postfix instance in configDir.
+func (s storedCopy) load(configDir string) *copyTables {
+	if s.err != nil {
+		return unavailableTables(fmt.Errorf("there is no standby copy: %w", s.err))
+	}
+	loaded, err := s.file.Load()
+	if err != nil {
+		return unavailableTables(fmt.Errorf("the standby copy is unusable: %w", err))
+	}
+	return &copyTables{copy: loaded, rule: loaded.Rules[filepath.Clean(configDir)]}
+}
+
+// copyTables implements proxy.Tables and proxy.MissChecker. It is immutable.
+type copyTables struct {
+	unavailable error // why there is no copy; the other fields are nil if it is set
+
+	copy *standby.Copy
+	rule *stale.Rule // nil if the copy has none for this Postfix instance
+}
+
+// unavailableTables returns tables in which every lookup fails for the given reason.
+func unavailableTables(reason error) *copyTables {
+	return &copyTables{unavailable: reason}
+}
+
+// describe returns the report on a standby that uses these tables.
+func (c *copyTables) describe(since time.Time) master.Outage {
+	if c.unavailable != nil {
+		return master.Outage{Since: since, Problem: c.unavailable.Error()}
+	}
+	if c.rule == nil {
+		return master.Outage{Since: since, Problem: errNoRule.Error()}
+	}
+	outage := master.Outage{Since: since, Confirmed: c.copy.Confirmed}
+	limit := c.copy.MaxStaleness
+	for _, table := range c.copy.State.Each() {
+		limit = stricterLimit(limit, table.Settings.MaxStaleness)
+	}
+	if limit > 0 {
+		outage.Expires = c.copy.Confirmed.Add(limit)
+	}
+	return outage
+}
+
+// stricterLimit returns the shorter of two limits, where zero means no limit.
+func stricterLimit(a, b time.Duration) time.Duration {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// CheckMiss implements proxy.MissChecker.
+func (c *copyTables) CheckMiss(_ string, miss stale.Miss) error {
+	if c.rule == nil {
+		if miss.RaftTable == "" {
+			return nil // Other table types do not depend on the agent.
+		}
+		return errNoRule
+	}
+	if len(c.rule.Rejects(miss, c.copy.State)) > 0 {
+		return errUnknownRecipient
+	}
+	return nil
+}
+
+// Table implements proxy.Tables.
+func (c *copyTables) Table(name string) proxy.Table {
+	if c.unavailable != nil {
+		return &copyTable{unavailable: c.unavailable}
+	}
+	table, ok := c.copy.State.Table(name)
+	if !ok {
+		return &copyTable{unavailable: errNotInCopy}
+	}
+	return &copyTable{
+		copy:      c.copy,
+		name:      name,
+		isPattern: dict.IsPattern(table.Type),
+		noUTF8:    table.Settings.NoUTF8,
+		maxAge:    stricterLimit(c.copy.MaxStaleness, table.Settings.MaxStaleness),
+	}
+}
+
+// A copyTable is one table of the copy.
+type copyTable struct {
+	refuseWrites
+	unavailable error // why the table cannot answer; the other fields are zero if it is set
+
+	copy      *standby.Copy
+	name      string
+	isPattern bool
+	noUTF8    bool
+	maxAge    time.Duration // zero means no limit
+}
+
+// check returns an error if the table must not answer now.
+func (t *copyTable) check() error {
+	// A copy from the future means that the clock was set back. Its age is then unknown.
+	if t.maxAge > 0 && time.Since(t.copy.Confirmed).Abs() > t.maxAge {
+		return errTooOld
+	}
+	return t.unavailable
+}
+
+// Lookup implements dict.Reader.
+func (t *copyTable) Lookup(key []byte) (value []byte, found bool, err error) {
+	return t.LookupFlags(key, 0)
+}
+
+// LookupFlags implements dict.FlagReader.
+func (t *copyTable) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	if err := t.check(); err != nil {
+		return nil, false, err
+	}
+	return t.copy.State.LookupFlags(t.name, key, flags)
+}
+
+// LookupQuickly implements dict.QuickReader.
+func (t *copyTable) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	if err := t.check(); err != nil {
+		return nil, false, err
+	}
+	return t.copy.State.LookupWithin(t.name, key, flags, pattern.InlineBudget)
+}
+
+// Next implements dict.Reader.
+func (t *copyTable) Next(after []byte) (key, value []byte, found bool, err error) {
+	if err := t.check(); err != nil {
+		return nil, nil, false, err
+	}
+	if t.isPattern {
+		return nil, nil, false, fmt.Errorf("%w: a pattern table has no keys to list", dict.ErrConfig)
+	}
+	return t.copy.State.Next(t.name, after)
+}
+
+// Kind implements dict.Reader.
+func (t *copyTable) Kind() dict.Flags {
+	if t.isPattern {
+		return dict.Pattern
+	}
+	return dict.Fixed
+}
+
+// AppendFold implements dict.Folder.
+func (t *copyTable) AppendFold(dst, key []byte) []byte {
+	return dict.AppendFoldAs(dst, key, t.noUTF8)
+}
+
+// refuseWrites implements the writing methods of proxy.Table.
+type refuseWrites struct{}
+
+func (refuseWrites) Create(context.Context) error                 { return errReadOnly }
+func (refuseWrites) Update(context.Context, []byte, []byte) error { return errReadOnly }
+func (refuseWrites) Delete(context.Context, []byte) (bool, error) { return false, errReadOnly }
+func (refuseWrites) DeleteIf(context.Context, []byte, []byte) (bool, error) {
+	return false, errReadOnly
+}
+func (refuseWrites) WriteWithin() time.Duration { return 0 }

@@ -1,0 +1,109 @@
+package main
+
+// The stock proxymap(8) picks up a changed main.cf without a reload, because its processes exit after some use. A front end could run
+// for months. So it watches main.cf, and exits when its settings are out of date. master(8) then starts the next one.
+//
+// Only withdrawn approvals and ipc_timeout need this. A new approval is noticed when a client asks for the table; see
+// proxy.Service.RefreshApproval.
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"postraft/proxy"
+)
+
+const (
+	mainCfPollInterval = time.Second
+
+	// mainCfCoolDown is how long postconf(1) refuses to read a file that was just changed. Clients would wait for that time if the
+	// front end exited at once.
+	mainCfCoolDown = 2 * time.Second
+)
+
+// A mainCf notices changes of main.cf. It keeps the file open, because the path is not visible from a chroot.
+type mainCf struct {
+	file    *os.File
+	atStart fileVersion
+}
+
+// A fileVersion changes whenever a file is written, renamed or replaced.
+type fileVersion struct {
+	inode uint64
+	ctime unix.Timespec
+}
+
+// openMainCf must be called before the settings are read, so that no change is missed. The caller must close the file.
+func openMainCf(configDir string) (*mainCf, error) {
+	file, err := os.Open(filepath.Join(configDir, "main.cf"))
+	if err != nil {
+		return nil, err
+	}
+	m := &mainCf{file: file}
+	m.atStart = m.version()
+	return m, nil
+}
+
+// version returns the version of the file at the path, or else that of the open file. It is zero if both are unknown.
+func (m *mainCf) version() fileVersion {
+	var stat unix.Stat_t
+	if err := unix.Stat(m.file.Name(), &stat); err != nil {
+		unix.Fstat(int(m.file.Fd()), &stat)
+	}
+	return fileVersion{inode: stat.Ino, ctime: stat.Ctim}
+}
+
+// awaitOutdatedSettings returns when the next front end must take over, or when ctx ends.
+func (s *service) awaitOutdatedSettings(ctx context.Context) {
+	checked := s.mainCf.atStart
+	for sleep(ctx, mainCfPollInterval) {
+		current := s.mainCf.version()
+		if current == checked {
+			continue
+		}
+		if !sleep(ctx, mainCfCoolDown) || s.settingsAreOutdated(ctx) {
+			return
+		}
+		checked = current
+	}
+}
+
+// settingsAreOutdated compares the settings of this process with a changed main.cf. It assumes a difference if only root, or only a
+// process outside the chroot, can read the file.
+func (s *service) settingsAreOutdated(ctx context.Context) bool {
+	accessErr := unix.Access(s.mainCf.file.Name(), unix.R_OK)
+	if s.opts.Chroot || errors.Is(accessErr, fs.ErrPermission) {
+		return true
+	}
+	instance, err := s.askPostfix(ctx)
+	if err != nil {
+		// The next front end would fail too, and master(8) would then throttle the service.
+		if ctx.Err() == nil {
+			s.warn("keeping the previous settings of main.cf: " + err.Error())
+		}
+		return false
+	}
+	approval := s.approval(instance)
+	wasApproved := proxy.ApproveTables(s.hello.Approved)
+	isWithdrawn := func(table []byte) bool {
+		return wasApproved.Allows(string(table)) && !approval.Allows(string(table))
+	}
+	return instance.IPCTimeout != s.hello.IPCTimeout || slices.ContainsFunc(s.hello.Approved, isWithdrawn)
+}
+
+// sleep waits for the duration. It returns false if ctx has ended first.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,127 @@
+package master
+
+// "postraft status" normally asks the agent. To report a relay on standby, it reads a small file that the front end leaves in the
+// agent's run directory. The agent removes the file once it serves lookups again.
+//
+// The front end creates the file as root, in a directory of the agent's user. So it never writes to an existing file, and follows no
+// link there.
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	outageFile    = "standby.json"
+	maxOutageSize = 8 << 10 // in bytes
+)
+
+// An Outage describes a relay whose front end answers in place of the agent.
+type Outage struct {
+	Since     time.Time `json:"since"`
+	Confirmed time.Time `json:"confirmed,omitzero"` // when the standby copy was last known to be current; zero until it is loaded
+	Expires   time.Time `json:"expires,omitzero"`   // when the first table exceeds max_staleness; zero without such a limit
+	Problem   string    `json:"problem,omitempty"`  // why mail is deferred nevertheless; empty if it is not
+}
+
+// String describes the outage for an operator.
+func (o Outage) String() string {
+	text := "this relay is on standby since " + localTime(o.Since)
+	if o.Problem != "" {
+		return text + ", but defers mail: " + o.Problem
+	}
+	if !o.Confirmed.IsZero() {
+		text += ", and answers from its tables as of " + localTime(o.Confirmed)
+	}
+	if !o.Expires.IsZero() {
+		text += "; max_staleness defers lookups from " + localTime(o.Expires) + " on"
+	}
+	return text
+}
+
+func localTime(t time.Time) string {
+	return t.Local().Format(time.DateTime)
+}
+
+// ReadOutage returns the outage that is recorded in a run directory. ok is false if there is no readable record.
+func ReadOutage(runDir string) (outage Outage, ok bool) {
+	file, err := os.OpenFile(filepath.Join(runDir, outageFile), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return Outage{}, false
+	}
+	defer file.Close()
+	err = json.NewDecoder(io.NewSectionReader(file, 0, maxOutageSize)).Decode(&outage)
+	return outage, err == nil
+}
+
+// EndOutage removes the record from a run directory, if there is one.
+func EndOutage(runDir string) error {
+	err := os.Remove(filepath.Join(runDir, outageFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// An OutageRecord is the front end's handle of the record. It remains writable after the process has dropped its privileges.
+type OutageRecord struct {
+	Outage
+	file *os.File // nil if the record is kept in memory only
+}
+
+// BeginOutage records an outage. It keeps the start of one that is recorded already, because each reload of Postfix starts another
+// front end. Even with an error it returns a usable record, which the caller must close.
+func BeginOutage(runDir string) (*OutageRecord, error) {
+	record := &OutageRecord{Outage: Outage{Since: time.Now()}}
+	if previous, ok := ReadOutage(runDir); ok {
+		record.Since = previous.Since
+	}
+	file, err := os.CreateTemp(runDir, outageFile+".*")
+	if err != nil {
+		return record, err
+	}
+	record.file = file
+	if err := record.publish(filepath.Join(runDir, outageFile)); err != nil {
+		return record, errors.Join(err, os.Remove(file.Name()))
+	}
+	return record, nil
+}
+
+// publish gives the new file its content, its mode and its name.
+func (r *OutageRecord) publish(path string) error {
+	if err := r.Save(); err != nil {
+		return err
+	}
+	if err := r.file.Chmod(0o644); err != nil {
+		return err
+	}
+	return os.Rename(r.file.Name(), path)
+}
+
+// Save writes the fields of the Outage to the file.
+func (r *OutageRecord) Save() error {
+	if r.file == nil {
+		return nil
+	}
+	text, err := json.Marshal(r.Outage)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", outageFile, err)
+	}
+	// The end of a longer record may remain after the object, where ReadOutage does not look.
+	_, err = r.file.WriteAt(text, 0)
+	return err
+}
+
+// Close closes the file. The record remains.
+func (r *OutageRecord) Close() {
+	if r.file != nil {
+		r.file.Close()
+	}
+}
