@@ -40,7 +40,7 @@ import (
 )
 
 // watchdogInterval is how often the agent reports to systemd's watchdog (WatchdogSec=).
-const watchdogInterval = 10 * time.Second
+const watchdogInterval = 2 * time.Second
 
 // Options are the inputs of an agent that are not settings.
 type Options struct {

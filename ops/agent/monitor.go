@@ -32,6 +32,7 @@ func (a *agent) Status() api.Status {
 	status := api.NewStatus(a.node)
 	status.Events = a.pastEvents.plus(status.Events)
 	status.AddProxymap(a.node, a.proxy.Counts())
+	a.addStandbyWarning(&status)
 	for _, text := range a.frontEnds.Warnings() {
 		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text})
 	}

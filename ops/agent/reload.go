@@ -98,6 +98,7 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 
 	aliases, _ := settings.proxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
+	a.saveAliases(aliases)
 	a.postfix.Configure(postfix.Settings{
 		ConfigDir:      settings.postfixConfig,
 		Stock:          a.settings.passthroughRead,

@@ -92,6 +92,7 @@ func (a *agent) open(ctx context.Context) error {
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.staleness.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
+	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
 			Dir:      a.settings.snapshotDir,
@@ -129,6 +130,7 @@ func (a *agent) openAPI() error {
 func (a *agent) openProxymap(ctx context.Context) error {
 	a.frontEnds = &master.FrontEnds{
 		Logger: a.log,
+		Ready:  a.canEndStandby,
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
 			if !frontEnd.Write {

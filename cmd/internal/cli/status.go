@@ -12,6 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/proxy/master"
 )
 
 // statusCommand implements "postraft status".
@@ -82,6 +83,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 	agent := c.client()
 	status, err := agent.Status(ctx)
 	if err != nil {
+		c.reportStandby()
 		return err
 	}
 
@@ -105,6 +107,16 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 	}
 	c.printText(status)
 	return nil
+}
+
+// reportStandby tells whether Postfix on this host is served without the agent.
+func (c *statusCommand) reportStandby() {
+	if c.apiURL != "" {
+		return
+	}
+	if outage, ok := master.ReadOutage(c.runDir); ok {
+		c.warnf("%s", outage)
+	}
 }
 
 func (c *statusCommand) printText(status api.Status) {

@@ -1,0 +1,267 @@
+package postfix
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/fsm/standby"
+	"postraft/proxy/master"
+)
+
+// A standbyRelay is a Postfix whose front ends have --standby, with an agent that runs as another user.
+type standbyRelay struct {
+	*postfix
+	agent   *node
+	sink    *sink
+	dataDir string
+}
+
+// newStandbyRelay returns once the standby copy has all tables.
+func newStandbyRelay(t *testing.T, chroot string) *standbyRelay {
+	t.Helper()
+	needPostfix(t)
+	t.Parallel()
+	r := &standbyRelay{agent: newAgent(t, "--alias", "hash:/old=recipients"), sink: newSink(t)}
+	r.agent.account = lookupAccount(t, "nobody")
+	r.agent.account.own(t, r.agent.dir)
+	r.agent.account.own(t, filepath.Join(r.agent.dir, "secret"))
+	r.dataDir = filepath.Join(r.agent.dir, "data")
+
+	r.postfix = newPostfix(t, r.agent.runDir(), r.sink.port)
+	r.master.Options += " --standby --data-dir " + r.dataDir
+	r.master.Chroot = chroot
+	r.settings["proxy_read_maps"] = "$virtual_alias_maps $relay_recipient_maps $smtpd_sender_restrictions $relocated_maps " +
+		"$local_recipient_maps proxy:hash:/old proxy:raft:extra"
+	r.agent.start()
+	r.agent.ready(1)
+	r.agent.must("alias@alias.test box@relay.test\n", "table", "import", "virtual", "-")
+	r.agent.must("box@relay.test x\n", "table", "import", "recipients", "-")
+	r.agent.must("/^spam@/ REJECT\n/^[^@]*$/ REJECT a partial key\n", "table", "import", "senders", "-", "--type", "regexp")
+	r.agent.must("", "table", "create", "relocated", "--expire-after", "1d")
+	r.agent.must("k v\n", "table", "import", "extra", "-")
+	r.start()
+	r.wantRcpt("a@sender.test", "new@relay.test", "550")
+
+	testkit.Within(t, testkit.LongPatience, "a standby copy for this Postfix", func() error {
+		saved, err := standby.Load(r.dataDir)
+		if err == nil && saved.Rules[r.config()] == nil {
+			return fmt.Errorf("the copy has the rules %v", saved.Rules)
+		}
+		return err
+	})
+	return r
+}
+
+// wantStaleMail checks that known mail is delivered, and that unknown recipients are deferred. marker identifies the message.
+func (r *standbyRelay) wantStaleMail(marker string) {
+	r.t.Helper()
+	if reply, err := r.send("alias@alias.test", marker); err != nil || !strings.HasPrefix(reply, "250") {
+		r.t.Fatalf("%s: the message got %q, %v", marker, reply, err)
+	}
+	testkit.Within(r.t, testkit.Patience, "delivery of "+marker, func() error {
+		_, err := r.sink.received(marker)
+		return err
+	})
+	r.wantRcpt("a@sender.test", "root@local.test", "250")
+	r.wantRcpt("spam@sender.test", "box@relay.test", "554")
+	for _, unknown := range []string{"new@relay.test", "new@alias.test", "new@local.test"} {
+		r.wantRcpt("a@sender.test", unknown, "451")
+	}
+}
+
+// awaitAgent waits until the agent answers again, and nothing reports a standby.
+func (r *standbyRelay) awaitAgent() {
+	r.t.Helper()
+	testkit.Within(r.t, testkit.Patience, "the end of the standby", func() error {
+		if reply, err := r.rcpt("a@sender.test", "new@relay.test"); !strings.HasPrefix(reply, "550") {
+			return fmt.Errorf("an unknown recipient gets %q, %v", reply, err)
+		}
+		if out := r.agent.must("", "status"); strings.Contains(out, "standby") {
+			return fmt.Errorf("status:\n%s", out)
+		}
+		return nil
+	})
+}
+
+// checkLookup returns an error unless a lookup has the wanted status.
+func (r *standbyRelay) checkLookup(table, key, want string) error {
+	c := r.client("proxymap")
+	c.patient = testkit.Patience
+	defer c.close()
+	if status, _, err := c.lookup(table, key); err != nil || status != want {
+		return fmt.Errorf("lookup of %s in %s: status %s, %v; want %s", key, table, status, err, want)
+	}
+	return nil
+}
+
+func (r *standbyRelay) wantLookup(table, key, want string) {
+	r.t.Helper()
+	if err := r.checkLookup(table, key, want); err != nil {
+		r.t.Error(err)
+	}
+}
+
+// wantStatus checks that "postraft status" fails, and says the given text.
+func (r *standbyRelay) wantStatus(text string) {
+	r.t.Helper()
+	if out, code := r.agent.run("", "status"); code == 0 || !strings.Contains(out, text) {
+		r.t.Errorf("status exits %d, and should say %q:\n%s", code, text, out)
+	}
+}
+
+// reload reloads Postfix, and waits until its previous front ends have exited.
+func (r *standbyRelay) reload() {
+	r.t.Helper()
+	previous := frontEnds(r.t, r.postfix)
+	r.control("reload")
+	awaitExit(r.t, previous...)
+}
+
+// TestStandby_Stopped ensures that mail flows after a clean stop, with the last change, and also after a reload of Postfix.
+func TestStandby_Stopped(t *testing.T) {
+	r := newStandbyRelay(t, "y")
+	r.agent.must("", "put", "recipients", "last@relay.test", "x")
+	r.agent.end(syscall.SIGTERM)
+	r.logged("warning: this relay is on standby since")
+	r.wantStatus("on standby since")
+	r.wantStaleMail("mail-stopped")
+	r.wantRcpt("a@sender.test", "Last@relay.test", "250")
+	r.wantLookup("raft:secret", "k", deny)
+	writer := r.client("proxywrite")
+	defer writer.close()
+	if status, err := writer.update("raft:virtual", "k", "v"); status != retry || err != nil {
+		t.Errorf("update on standby: status %s, %v", status, err)
+	}
+
+	before, _ := master.ReadOutage(r.agent.runDir())
+	r.reload()
+	r.wantStaleMail("mail-reloaded")
+	if after, _ := master.ReadOutage(r.agent.runDir()); !after.Since.Equal(before.Since) {
+		t.Errorf("the reload has moved the start of the standby from %v to %v", before.Since, after.Since)
+	}
+	r.agent.start()
+	r.awaitAgent()
+	r.quiet("status=bounced", "status=deferred", "panic:", "fatal:", "throttling")
+}
+
+// TestStandby_Hung ensures that the daemons that are connected to a paused agent continue, and that the agent is not harmed.
+func TestStandby_Hung(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "y")
+	r.wantRcpt("a@sender.test", "box@relay.test", "250")
+	r.agent.signal(syscall.SIGSTOP)
+	r.wantStaleMail("mail-paused")
+	r.agent.signal(syscall.SIGCONT)
+	r.awaitAgent()
+
+	r.agent.signal(syscall.SIGSTOP)
+	r.reload()
+	r.wantStaleMail("mail-paused-and-reloaded")
+	r.quiet("status=bounced", "panic:", "fatal:", "throttling")
+}
+
+// TestStandby_Reboot ensures that the copy alone is enough, and that it is used until the agent has tables again.
+func TestStandby_Reboot(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "n")
+	r.control("stop")
+	r.agent.end(syscall.SIGKILL)
+	for _, dir := range []string{r.agent.runDir(), filepath.Join(r.dataDir, "wal")} {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.control("start")
+	r.ready()
+	r.wantStaleMail("mail-rebooted")
+	r.wantLookup("hash:/old", "box@relay.test", ok)
+	r.wantStatus("on standby since")
+
+	// The node has no cluster to get its tables from, so it never becomes ready.
+	r.agent.args = append(r.agent.args, "--reset")
+	r.agent.start()
+	testkit.Within(t, testkit.Patience, "the agent's warning", func() error {
+		if out, _ := r.agent.run("", "status"); !strings.Contains(out, "WARNING: this relay is on standby since") {
+			return fmt.Errorf("status:\n%s", out)
+		}
+		return nil
+	})
+	r.reload()
+	r.wantStaleMail("mail-not-ready")
+}
+
+// TestStandby_Unusable ensures that raft tables get RETRY without a usable copy or without the option, and that other tables work.
+func TestStandby_Unusable(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "n")
+	wantRetry := func() {
+		t.Helper()
+		for _, table := range []string{"raft:recipients", "hash:/old"} {
+			r.wantLookup(table, "box@relay.test", retry)
+			r.wantLookup(table, "new@relay.test", retry)
+		}
+		r.wantLookup("unix:passwd.byname", "root", ok)
+		r.wantLookup("unix:passwd.byname", "no-such-user", noKey)
+	}
+	r.agent.must("", "table", "set", "recipients", "--max-staleness", "1s")
+	r.agent.end(syscall.SIGTERM)
+	wantRetry()
+	r.wantLookup("raft:extra", "k", ok)
+	r.wantStatus("max_staleness defers lookups")
+
+	options := r.master.Options
+	r.master.Options = strings.Replace(options, " --standby", "", 1)
+	r.configure()
+	r.reload()
+	wantRetry()
+	r.wantLookup("raft:extra", "k", retry)
+
+	r.master.Options = options
+	r.configure()
+	if err := os.Truncate(standby.Path(r.dataDir), 100); err != nil {
+		t.Fatal(err)
+	}
+	r.reload()
+	wantRetry()
+	r.wantStatus("the standby copy is unusable")
+
+	if err := os.Remove(standby.Path(r.dataDir)); err != nil {
+		t.Fatal(err)
+	}
+	r.reload()
+	wantRetry()
+	r.logged("on standby since", "there is no standby copy")
+}
+
+// TestFrontEnd_ApprovalWithdrawn ensures that approvals follow main.cf without a reload, with the agent and on standby.
+func TestFrontEnd_ApprovalWithdrawn(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for _, chroot := range []string{"n", "y"} {
+		t.Run("chroot="+chroot, func(t *testing.T) {
+			r := newStandbyRelay(t, chroot)
+			approve := func(list string) {
+				out, code := command(t, "", installed().command("postconf"), "-c", r.config(), "-e", "proxy_read_maps = "+list)
+				if code != 0 {
+					t.Fatalf("postconf: %s", out)
+				}
+			}
+			withdrawAndRestore := func() {
+				r.wantLookup("raft:extra", "k", ok)
+				approve(strings.TrimSuffix(r.settings["proxy_read_maps"], "proxy:raft:extra"))
+				testkit.Within(t, testkit.Patience, "the withdrawal", func() error { return r.checkLookup("raft:extra", "k", deny) })
+				approve(r.settings["proxy_read_maps"])
+				testkit.Within(t, testkit.Patience, "the approval", func() error { return r.checkLookup("raft:extra", "k", ok) })
+			}
+			withdrawAndRestore()
+			r.agent.end(syscall.SIGTERM)
+			withdrawAndRestore()
+			r.quiet("reload --", "throttling")
+		})
+	}
+}
