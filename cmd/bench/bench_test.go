@@ -24,6 +24,7 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "mail", `(?m)^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "propagation", `(?m)^  \d\S*s \(`},
 		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "standby", `(?m)^  [1-9]\d*/s +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
 		t.Setenv("PATH", test.path)

@@ -34,6 +34,8 @@ var scenarios = []scenario{
 	{"scaling", "CPU time to import ten million lines into one agent, beside one million", scaling},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
+	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},
+	{"takeover", "time until the first answer on standby with a million entries, beside a restart of the agent", standbyStart},
 	{"failover", "time without updates when the leader is killed, for a client of another agent", failover},
 	{"forming", "time until sixty new agents that are started together are ready in one cluster", forming},
 	{"loaded", "elections and failed updates while all processors are busy and a million lines are imported", loaded},
