@@ -71,7 +71,7 @@ var manPages = []manPage{
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"postfix.md"},
+		pages:   []string{"postfix.md", "standby.md"},
 	},
 }
 
