@@ -119,13 +119,16 @@ var layers = map[string]layerRule{
 	"internal/fsutil":    {ops: []string{"api"}},
 	"internal/opstest":   {ops: []string{"tables"}},
 
+	"internal/standbycopy": {ops: []string{"internal/task"}, forbidden: web},
+
 	"keyring": {ops: []string{"api"}},
 	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
 		"adopt/internal/rollout", "internal/adopted", "internal/cfedit"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/staleness",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
-		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board"}},
+		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board",
+		"internal/standbycopy"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
