@@ -41,12 +41,9 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 	}
 	if mapping := values["non_bdb_custom_mapping"]; mapping != "" {
 		for _, key := range []string{table.String(), table.Type} {
-			out, said, err := postfix(ctx, "postmap", nil, "-q", key, mapping)
-			if err == nil {
-				return strings.TrimSpace(string(out)), nil
-			}
-			if !FoundNothing(said, err) {
-				return "", CommandError("postmap", said, err)
+			typ, found, err := postfix.Lookup(ctx, mapping, key)
+			if err != nil || found {
+				return strings.TrimSpace(typ), err
 			}
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -49,42 +47,14 @@ var errNoAnswer = errors.New("lookup timed out; if Postfix reads the table throu
 func lookupPostfix(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout+time.Duration(len(keys))*keyTimeout, errNoAnswer)
 	defer cancel()
-	out, said, err := postfix(ctx, "postmap", strings.NewReader(strings.Join(keys, "\n")+"\n"), "-q", "-", table)
-	if ctx.Err() != nil {
-		return nil, fmt.Errorf("postmap -q - %s: %w", table, context.Cause(ctx))
+	result, err := postfix.Query(ctx, proxy.Query{Table: table, Keys: keys})
+	if err != nil {
+		return nil, fmt.Errorf("postmap -q - %s: %w", table, err)
 	}
-	var exit *exec.ExitError
-	if err != nil && (!errors.As(err, &exit) || len(out) > 0 || strings.Contains(said, "fatal: ") ||
-		strings.Contains(said, "panic: ") || strings.Contains(said, "error: ")) {
-		return nil, fmt.Errorf("postmap -q - %s: %w", table, proxy.CommandError("postmap", said, err))
-	}
-	return parseAnswers(string(out), keys)
-}
-
-// parseAnswers parses the output of postmap -q -: key, TAB, value for each key that was found, in the order of the keys. A line
-// that begins with no later key continues the value before it: a value from a server can have line breaks.
-func parseAnswers(out string, keys []string) ([]Answer, error) {
-	index := make(map[string]int, len(keys))
+	answers := make([]Answer, len(keys))
 	for i, key := range keys {
-		index[key] = i
-	}
-	answers, last := make([]Answer, len(keys)), -1
-lines:
-	for line := range strings.Lines(out) {
-		line = strings.TrimSuffix(line, "\n")
-		for at := range len(line) {
-			if line[at] != '\t' {
-				continue
-			}
-			if i, ok := index[line[:at]]; ok && i > last {
-				answers[i], last = Answer{true, line[at+1:]}, i
-				continue lines
-			}
-		}
-		if last < 0 {
-			return nil, fmt.Errorf("postmap -q -: unexpected line: %q", line)
-		}
-		answers[last].Value += "\n" + line
+		value, found := result.Values[key]
+		answers[i] = Answer{Found: found, Value: value}
 	}
 	return answers, nil
 }

@@ -21,8 +21,8 @@ func loadFixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 
 		return readText(name.Map, opts)
 	}
 	// postalias(1) ends each database with this entry. If postmap fails here, it fails for the listing too.
-	marker, _, _ := postfix(ctx, "postmap", nil, "-q", "@", name.String())
-	opts.Aliases = string(marker) == "@\n"
+	marker, _, _ := postfix.Lookup(ctx, name.String(), "@")
+	opts.Aliases = marker == "@"
 	text, textErr := readText(name.Map, opts)
 	listed, err := listDatabase(ctx, postfix, name, opts)
 	switch {

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"postraft/dict"
@@ -114,16 +113,17 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 	if err != nil {
 		return nil, err
 	}
-	_, said, err := postfix(ctx, "postmap", strings.NewReader("postraft\n"), "-q", "-", name.String())
-	if err != nil && strings.Contains(said, "fatal: ") {
-		return nil, proxy.CommandError("postmap", said, err)
+	// Any lookup makes Postfix read the rules.
+	lookup, err := postfix.Query(ctx, proxy.Query{Table: name.String(), Keys: []string{"postraft"}})
+	if err != nil {
+		return nil, err
 	}
 	var ours []int
 	for _, w := range warnings {
 		ours = append(ours, w.Line)
 	}
 	ours = slices.Compact(ours)
-	if theirs := warnedLines(said); !slices.Equal(theirs, ours) {
+	if theirs := warnedLines(lookup.Warnings); !slices.Equal(theirs, ours) {
 		return nil, fmt.Errorf("this Postfix ignores the lines %v of %s, and postraft %v: see PATTERN TABLES in postraft(1)",
 			theirs, name.Map, ours)
 	}

@@ -266,7 +266,7 @@ func TestLookupPostfix(t *testing.T) {
 	if err != nil || fmt.Sprint(got) != "[{true 1} {true 2} {false } {true } {false }]" {
 		t.Errorf("%v, %v", got, err)
 	}
-	exit := &exec.ExitError{}
+	exit := exec.Command("false").Run()
 	warned := answer("", "postmap: warning: x\n", exit)
 	if got, err := lookupPostfix(t.Context(), warned, "hash:x", keys); err != nil || got[0].Found {
 		t.Errorf("nothing found: %v, %v", got, err)

@@ -3,6 +3,7 @@ package sourcesync
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,25 +34,16 @@ func findKeys(ctx context.Context, postfix proxy.Postfix, table string, keys []s
 
 	// Only Postfix's own user can reach the proxymap service, so the table is opened directly.
 	table = dict.TrimProxy(table)
-	stdin := strings.NewReader(strings.Join(keys, "\n") + "\n")
 
-	// Postfix has folded the domain already and does not fold the table's keys, hence -f.
-	stdout, stderr, err := postfix(ctx, "postmap", stdin, "-fq", "-", table)
+	// Postfix has folded the domain already, and does not fold the table's keys.
+	result, err := postfix.Query(ctx, proxy.Query{Table: table, Keys: keys, KeepCase: true})
 	if err != nil {
-		// postmap also exits with an error if it finds none of the keys.
-		if len(stdout) == 0 && proxy.FoundNothing(stderr, err) {
-			return nil, nil
-		}
 		// The name of an inline table includes its keys.
 		name, _, _ := strings.Cut(table, "{")
-		return nil, fmt.Errorf("postmap -q cannot query %s (%w): try it as the user who reads the source", name, err)
+		return nil, fmt.Errorf("postmap -q cannot query %s: to see why, try it as the user who reads the source", name)
 	}
-
-	var found []string
-	for line := range strings.Lines(string(stdout)) {
-		if key, _, ok := strings.Cut(line, "\t"); ok {
-			found = append(found, key)
-		}
-	}
-	return found, nil
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		_, isFound := result.Values[key]
+		return !isFound
+	}), nil
 }

@@ -2,7 +2,6 @@ package postfix
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -16,9 +15,9 @@ const singleLookups = 12
 
 // A postmapReader looks up keys with postmap(1), and remembers the answers.
 type postmapReader struct {
-	configDir string
-	tables    map[string]*postmapTable
-	batching  bool // see Instance.Batch
+	postfix  proxy.Postfix
+	tables   map[string]*postmapTable
+	batching bool // see Instance.Batch
 }
 
 // A postmapTable is what a postmapReader knows about one table.
@@ -37,8 +36,8 @@ type postmapAnswer struct {
 
 func newPostmapReader(configDir string) *postmapReader {
 	return &postmapReader{
-		configDir: configDir,
-		tables:    make(map[string]*postmapTable),
+		postfix: proxy.Commands(configDir),
+		tables:  make(map[string]*postmapTable),
 	}
 }
 
@@ -68,7 +67,7 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 		return "", false, nil
 	}
 
-	answer.value, answer.found, answer.err = proxy.Postmap(ctx, r.configDir, name, key)
+	answer.value, answer.found, answer.err = r.postfix.Lookup(ctx, name, key)
 	table.answers[key] = answer
 	return answer.value, answer.found, answer.err
 }
@@ -84,13 +83,13 @@ func (r *postmapReader) flush(ctx context.Context) bool {
 
 		keys := slices.Collect(maps.Keys(table.pending))
 		clear(table.pending)
-		values, err := r.query(ctx, name, keys)
+		result, err := r.postfix.Query(ctx, proxy.Query{Table: name, Keys: keys})
 		if err != nil {
 			table.single = true
 			continue
 		}
 		for _, key := range keys {
-			value, found := values[key]
+			value, found := result.Values[key]
 			table.answers[key] = postmapAnswer{
 				value: value,
 				found: found,
@@ -98,26 +97,6 @@ func (r *postmapReader) flush(ctx context.Context) bool {
 		}
 	}
 	return flushed
-}
-
-// query runs postmap(1) once, and returns the values of the keys that it finds.
-func (r *postmapReader) query(ctx context.Context, table string, keys []string) (map[string]string, error) {
-	in := strings.NewReader(strings.Join(keys, "\n") + "\n")
-	var out strings.Builder
-	stderr, err := proxy.RunPostfix(ctx, r.configDir, "postmap", in, &out, "-q", "-", "--", table)
-	if err != nil && !proxy.FoundNothing(stderr, err) {
-		return nil, err
-	}
-
-	values := make(map[string]string)
-	for line := range strings.Lines(out.String()) {
-		key, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		if !ok {
-			return nil, errors.New("a value has several lines")
-		}
-		values[key] = value
-	}
-	return values, nil
 }
 
 // maxRememberedAnswers is how many answers of one table are kept from one Batch to the next.
