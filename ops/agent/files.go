@@ -63,8 +63,8 @@ func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file wat
 		Warnings:  warnings,
 		AfterPoll: func(state filewatch.State) { a.sources.ReportFile(file.table, state) },
 
-		// The migration counts as an import, so a change since then is not mistaken for an outdated copy.
-		ImportedDigest: cmp.Or(string(digest), a.adopted.Digest(file.table, file.path)),
+		AdoptedDigest:  a.adopted.Digest(file.table, file.path),
+		ImportedDigest: string(digest),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/task"
@@ -70,16 +71,17 @@ type Watcher struct {
 	ImportedDigest string
 	SaveDigest     func(digest string) error
 
+	// AdoptedDigest is the digest of the entries that a migration has taken from the file, or empty.
+	AdoptedDigest string
+
 	// Poll is the interval between checks of the file. Zero means one second.
 	Poll time.Duration
 
 	// AfterPoll, if not nil, receives the state after each check of the file. If the calls cease, the Watcher hangs.
 	AfterPoll func(State)
 
-	state State
-
-	firstDigest string // of the first content that was read; see noteContent
-	edited      bool   // the file has had another content since
+	state        State
+	firstEntries *packed.Table // of the file, while its first import is held back; see first.go
 
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
 	sawCreation bool          // the file has been missing or empty since Run was called
@@ -188,7 +190,11 @@ func pollsUntilRetry(err error) int {
 	if err == nil {
 		return 0
 	}
-	switch api.Classify(err).Kind {
+	refusal := api.Classify(err)
+	if refusal.Reason == api.ReasonProblems {
+		return pollsAfterFailure // A change of another table may remove the problems.
+	}
+	switch refusal.Kind {
 	case api.Retry:
 		return pollsAfterRetry
 	case api.BadData, api.Full, api.Changed:

@@ -1,10 +1,10 @@
 package filewatch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -30,7 +30,7 @@ func (w *Watcher) importVersion(ctx context.Context, v *version) error {
 	opts := v.options
 
 	// If the table does not exist, the earlier import went into another cluster.
-	if v.tableExists && v.digest == w.ImportedDigest {
+	if v.tableExists && v.digest == cmp.Or(w.ImportedDigest, w.AdoptedDigest) {
 		// The digest of a table with temporary values says nothing about its permanent ones.
 		mayBeEqual := v.table.Digest == opts.Digest || v.table.Temporary > 0
 		if v.table.Settings.ExpireAfter == 0 || !mayBeEqual {
@@ -75,32 +75,11 @@ func (w *Watcher) findTable(ctx context.Context) (fsm.TableInfo, bool, error) {
 }
 
 // importContent imports the content of the file.
-//
-// A node that has never imported the file may have an outdated copy, for example from a host image.
-// Such a file does not overwrite a table with other entries until it is edited, which shows that
-// somebody maintains it on this host.
-func (w *Watcher) importContent(ctx context.Context, opts tables.ImportOptions, content dict.Content) (tables.ImportResult, error) {
-	mayBeOutdated := w.SaveDigest != nil && w.ImportedDigest == "" && !w.edited
-	if !mayBeOutdated {
-		return w.To.Import(ctx, w.Table, opts, content.All())
+func (w *Watcher) importContent(ctx context.Context, opts tables.ImportOptions, file tablefile.File) (tables.ImportResult, error) {
+	if w.isFirstImport() {
+		return w.importFirst(ctx, opts, file)
 	}
-
-	trialOpts := opts
-	trialOpts.DryRun = true
-	trial, err := w.To.Import(ctx, w.Table, trialOpts, content.All())
-	if err != nil {
-		return tables.ImportResult{}, err
-	}
-	tableIsEmpty := trial.Changed+trial.Removed+trial.Unchanged == 0
-	if tableIsEmpty {
-		return w.To.Import(ctx, w.Table, opts, content.All())
-	}
-	if trial.Modified() > 0 {
-		return tables.ImportResult{}, api.Errorf(api.Changed,
-			"this node has never imported it, and the table has different entries, which may be newer").
-			Advise("if the file is correct, run: %s", w.importCommand())
-	}
-	return trial, nil
+	return w.To.Import(ctx, w.Table, opts, file.All())
 }
 
 // finishImport logs a successful import and remembers its digest.
@@ -118,20 +97,11 @@ func (w *Watcher) finishImport(digest string, result tables.ImportResult, file t
 	}
 
 	w.ImportedDigest = digest
+	w.firstEntries = nil
 	if w.SaveDigest == nil {
 		return
 	}
 	if err := w.SaveDigest(digest); err != nil {
 		logger.Warn("cannot store the digest of the imported file; the next start will not know about this import", "err", err)
-	}
-}
-
-// noteContent records the digest of a content that was read, to detect that the file is edited.
-func (w *Watcher) noteContent(digest string) {
-	if w.firstDigest == "" {
-		w.firstDigest = digest
-	}
-	if digest != w.firstDigest {
-		w.edited = true
 	}
 }

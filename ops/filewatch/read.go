@@ -26,9 +26,6 @@ var (
 	errPartialLine  = api.Errorf(api.Retry, "it keeps changing, and does not end with a newline")
 )
 
-// invalidDigest stands in for the digest of a file that cannot be parsed.
-const invalidDigest = "invalid"
-
 // A version is the parsed content of the file at one moment.
 type version struct {
 	file    tablefile.File
@@ -78,8 +75,6 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		return nil, errBeingWritten
 	}
 	if parseErr != nil {
-		// An invalid file counts as a content, so that correcting it is recognized as an edit.
-		w.noteContent(invalidDigest)
 		return nil, w.explainSyntaxError(parseErr)
 	}
 
@@ -93,7 +88,6 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		Annotations: parsed.Annotations,
 		MayBeEmpty:  !parsed.IsBlank(),
 	}
-	w.noteContent(digest)
 	return &version{
 		file:        parsed,
 		digest:      digest,

@@ -175,20 +175,25 @@ func TestAgent_WatchFileHeldBack(t *testing.T) {
 	}
 }
 
-// TestAgent_WatchFilePutRight ensures that a file is imported that was bad for a moment, though it says the same as before.
-func TestAgent_WatchFilePutRight(t *testing.T) {
+// TestAgent_WatchFileEditedWhileOutdated ensures that no edit lets the rest of an outdated file overwrite the table, and that the file is
+// imported once it has caught up.
+func TestAgent_WatchFileEditedWhileOutdated(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	n := startAgentHeldBack(t, path)
-	for _, text := range []string{"a 1\nlonely\n", "a 1\nb 2\n"} {
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		n.WarnsOfFile(map[bool]string{true: "line 2"}[strings.Contains(text, "lonely")])
+	n.Run("put", "t", "newer", "1") // It warns of the file.
+	for _, edit := range []struct{ text, warning string }{
+		{text: "a 1\nlonely\n", warning: "line 2"},
+		{text: "a 1\nb 2\nhabit 1\n", warning: "would delete 1, overwrite 1"},
+		{text: "a 1\nb 1\nhabit 1\n", warning: "would delete 1, overwrite 0"},
+		{text: "a 1\nb 1\nhabit 1\nnewer 1\n"},
+	} {
+		clitest.WriteFile(t, path, []byte(edit.text))
+		n.WarnsOfFile(edit.warning)
+		n.Finds("t", "newer", "1")
+		n.Finds("t", "b", "1")
 	}
-	if out := n.OK("list", "t"); out != "a\t1\nb\t2\n" {
-		t.Errorf("the file was put right, and the table is still %q", out)
-	}
+	n.Finds("t", "habit", "1")
 }
 
 // TestAgent_WatchFileNewCluster ensures that a node which moves to another cluster imports its file again: there is no such table.

@@ -1,0 +1,87 @@
+package filewatch
+
+import (
+	"bytes"
+	"context"
+
+	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// A file that this node has never imported may be outdated. It may come from a host image, or the table may have been maintained with
+// "put" since it was migrated from that file. An edit does not make the rest of such a file current.
+//
+// Invariant: the first import overwrites no entry that may be newer than the file's. It therefore takes place only if
+//
+//   - the table is missing or empty, or
+//   - the table still has exactly the entries that were migrated from the file, or
+//   - the table differs from the file only in keys that have been edited while this Watcher was running.
+
+// isFirstImport reports whether this node has never imported the file.
+func (w *Watcher) isFirstImport() bool {
+	return w.SaveDigest != nil && w.ImportedDigest == ""
+}
+
+// importFirst imports the file if that is safe. Otherwise the error has the kind api.Changed.
+func (w *Watcher) importFirst(ctx context.Context, opts tables.ImportOptions, file tablefile.File) (tables.ImportResult, error) {
+	if w.AdoptedDigest != "" {
+		ifAsAdopted := opts
+		ifAsAdopted.IfDigest = w.AdoptedDigest
+		result, err := w.To.Import(ctx, w.Table, ifAsAdopted, file.All())
+		if !api.HasKind(err, api.Changed) {
+			return result, err
+		}
+	}
+
+	edited, err := w.editedKeys(opts.Type, file)
+	if err != nil {
+		return tables.ImportResult{}, err
+	}
+	withoutEdits := opts
+	withoutEdits.DryRun = true
+	withoutEdits.Keep = edited
+	trial, err := w.To.Import(ctx, w.Table, withoutEdits, file.All())
+	if err != nil {
+		return tables.ImportResult{}, err
+	}
+	tableIsEmpty := trial.Changed+trial.Removed+trial.Unchanged == 0
+	if !tableIsEmpty && trial.Modified() > 0 {
+		return tables.ImportResult{}, w.outdatedError(trial)
+	}
+	if !tableIsEmpty && len(edited) == 0 {
+		return trial, nil // The table equals the file.
+	}
+	opts.IfVersion = &trial.Was
+	return w.To.Import(ctx, w.Table, opts, file.All())
+}
+
+// editedKeys returns the keys in which the file differs from the version of the first call. A pattern table has none, because its rules
+// depend on each other.
+func (w *Watcher) editedKeys(typ string, file tablefile.File) ([][]byte, error) {
+	if dict.IsPattern(typ) || w.lastTable.Name == "" {
+		return nil, nil
+	}
+	entries, err := packed.Build(file.All())
+	if err != nil {
+		return nil, err
+	}
+	if w.firstEntries == nil {
+		w.firstEntries = entries
+	}
+	var keys [][]byte
+	for change := range fsm.Diff(w.firstEntries, entries) {
+		keys = append(keys, bytes.Clone(change.Key))
+	}
+	return keys, nil
+}
+
+func (w *Watcher) outdatedError(trial tables.ImportResult) error {
+	return api.Errorf(api.Changed, "this node has never imported it, and the table has different entries, which may be newer: "+
+		"an import would delete %d, overwrite %d and add %d", trial.Removed, trial.Changed, trial.Added).
+		Advise("list the differences with: %s --dry-run; copy the entries that you need into the file, and then run that command "+
+			"without --dry-run", w.importCommand())
+}
