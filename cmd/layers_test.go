@@ -93,9 +93,9 @@ var layers = map[string]layerRule{
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
 	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
 
-	"sourcesync": {ops: []string{"api", "client", "tables", "internal/auth", "internal/board", "internal/service", "internal/task"},
-		forbidden: web},
-	"filewatch":         {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
+	"sourcesync": {ops: []string{"api", "client", "tables", "internal/auth", "internal/board", "internal/service", "internal/task",
+		"internal/filestate"}, forbidden: web},
+	"filewatch":         {ops: []string{"internal/filestate", "api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/adopted":  {ops: []string{"api", "internal/board", "internal/cfedit", "internal/postfix"}, forbidden: web},
 	"internal/cfedit":   {forbidden: clusters},
 	"internal/bans":     {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
@@ -120,6 +120,7 @@ var layers = map[string]layerRule{
 	"internal/opstest":   {ops: []string{"tables"}},
 
 	"internal/standbycopy": {ops: []string{"internal/task"}, forbidden: web},
+	"internal/filestate":   {ops: []string{"api"}},
 
 	"keyring": {ops: []string{"api"}},
 	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
@@ -128,7 +129,7 @@ var layers = map[string]layerRule{
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/staleness",
 		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
 		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board",
-		"internal/standbycopy"}},
+		"internal/standbycopy", "internal/filestate"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.

@@ -18,6 +18,7 @@ import (
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/task"
 )
 
@@ -61,7 +62,7 @@ func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file wat
 		Poll:      a.options.WatchPoll,
 		Logger:    a.log,
 		Warnings:  warnings,
-		AfterPoll: func(state filewatch.State) { a.sources.ReportFile(file.table, state) },
+		AfterPoll: func(state filestate.State) { a.sources.ReportFile(file.table, state) },
 
 		AdoptedDigest:  a.adopted.Digest(file.table, file.path),
 		ImportedDigest: string(digest),

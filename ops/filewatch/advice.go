@@ -45,12 +45,12 @@ func (w *Watcher) explainImportError(err error) error {
 		return err
 	}
 	return refusal.Advise("nothing was changed; if the file is correct, run: %s --force, or raise the limit: %s",
-		w.importCommand(), api.RaiseRemovalLimit(refusal.Subject))
+		w.tableCommand("import"), api.RaiseRemovalLimit(refusal.Subject))
 }
 
-// importCommand returns the command that imports the file as the Watcher does.
-func (w *Watcher) importCommand() string {
-	words := []string{"postraft table import", w.Table, tablefile.ShellQuote(w.Path)}
+// tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.
+func (w *Watcher) tableCommand(subcommand string) string {
+	words := []string{"postraft table", subcommand, w.Table, tablefile.ShellQuote(w.Path)}
 	if w.Type == dict.TypeAliases {
 		words = append(words, "--type", w.Type)
 	}

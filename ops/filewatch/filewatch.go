@@ -22,6 +22,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/task"
 )
@@ -78,9 +79,9 @@ type Watcher struct {
 	Poll time.Duration
 
 	// AfterPoll, if not nil, receives the state after each check of the file. If the calls cease, the Watcher hangs.
-	AfterPoll func(State)
+	AfterPoll func(filestate.State)
 
-	state        State
+	state        filestate.State
 	firstEntries *packed.Table // of the file, while its first import is held back; see first.go
 
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
@@ -97,7 +98,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	if w.Warnings == nil {
 		w.Warnings = &task.Warnings{Logger: w.Logger}
 	}
-	w.state = Unread
+	w.state = filestate.Unread
 	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() {
 		w.poll(ctx)
 		if w.AfterPoll != nil {
@@ -114,11 +115,11 @@ func (w *Watcher) poll(ctx context.Context) {
 		w.sawCreation = true
 		w.busy.smallestSize = 0
 		w.report(ctx, unreadableError(err))
-		w.state = Missing
+		w.state = filestate.Missing
 		return
 	}
-	if w.state == Missing {
-		w.state = Unread
+	if w.state == filestate.Missing {
+		w.state = filestate.Unread
 	}
 	w.sawCreation = w.sawCreation || info.Size() == 0
 	w.busy.smallestSize = min(w.busy.smallestSize, info.Size())
@@ -177,7 +178,7 @@ func (w *Watcher) report(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	w.state = stateAfter(err)
+	w.state = filestate.After(err)
 	w.Warnings.Report(task.Failure{
 		Setting: "watch_file",
 		Effect:  fmt.Sprintf("cannot import %s into table %s", w.Path, w.Table),

@@ -82,6 +82,6 @@ func (w *Watcher) editedKeys(typ string, file tablefile.File) ([][]byte, error) 
 func (w *Watcher) outdatedError(trial tables.ImportResult) error {
 	return api.Errorf(api.Changed, "this node has never imported it, and the table has different entries, which may be newer: "+
 		"an import would delete %d, overwrite %d and add %d", trial.Removed, trial.Changed, trial.Added).
-		Advise("list the differences with: %s --dry-run; copy the entries that you need into the file, and then run that command "+
-			"without --dry-run", w.importCommand())
+		Advise("list the differences with: %s; copy the entries that you need into the file, and only then run: %s",
+			w.tableCommand("diff"), w.tableCommand("import"))
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/filewatch"
+	"postraft/ops/internal/filestate"
 )
 
 // A watched file can stall its table just as a source can. Package filewatch knows only its own host, so this file puts the state of each
@@ -16,7 +16,7 @@ import (
 // A fileReport is what a node says about a file that it watches.
 type fileReport struct {
 	Path      string          `json:"path"`
-	State     filewatch.State `json:"state"`
+	State     filestate.State `json:"state"`
 	IsOverdue bool            `json:"overdue,omitempty"` // the watcher hangs, in the file system or in a commit
 }
 
@@ -28,7 +28,7 @@ type ownFiles struct {
 
 type ownFile struct {
 	path     string
-	state    filewatch.State
+	state    filestate.State
 	polledAt time.Time
 }
 
@@ -40,7 +40,7 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 	for _, watched := range files {
 		file := s.files.byTable[watched.Table]
 		if file.path != watched.Path {
-			file = ownFile{path: watched.Path, state: filewatch.Unread}
+			file = ownFile{path: watched.Path, state: filestate.Unread}
 		}
 		byTable[watched.Table] = file
 	}
@@ -48,7 +48,7 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 }
 
 // ReportFile takes the state of a table's watched file after each poll; see filewatch.Watcher.AfterPoll.
-func (s *Syncer) ReportFile(table string, state filewatch.State) {
+func (s *Syncer) ReportFile(table string, state filestate.State) {
 	s.files.mu.Lock()
 	defer s.files.mu.Unlock()
 	if file, isWatched := s.files.byTable[table]; isWatched {
@@ -97,7 +97,7 @@ func symptomOfWatchers(watchers []watcher) symptom {
 }
 
 func (w watcher) hasCopyInUse() bool {
-	return w.IsAlive && w.State != filewatch.Missing && w.State != filewatch.Outdated
+	return w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
 }
 
 func (w watcher) symptom() symptom {
@@ -107,13 +107,13 @@ func (w watcher) symptom() symptom {
 		return symptom{reason: w.Name + ", which watches its file, is unreachable", grace: takeoverGrace}
 	case w.IsOverdue:
 		return symptom{reason: "the import of " + file + " is overdue"}
-	case w.State == filewatch.Imported:
+	case w.State == filestate.Imported:
 		return symptom{}
-	case w.State == filewatch.Unread:
+	case w.State == filestate.Unread:
 		return symptom{reason: file + " has not yet been read", grace: firstFileGrace}
-	case w.State == filewatch.Missing:
+	case w.State == filestate.Missing:
 		return symptom{reason: file + " is missing", grace: takeoverGrace}
-	case w.State == filewatch.Delayed:
+	case w.State == filestate.Delayed:
 		return symptom{reason: "the import of " + file + " is delayed", grace: takeoverGrace}
 	default:
 		return symptom{reason: file + " cannot be imported"}

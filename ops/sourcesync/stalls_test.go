@@ -11,7 +11,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/filewatch"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/task"
 )
 
@@ -155,14 +155,14 @@ func TestStalls_WatchedFiles(t *testing.T) {
 		first.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/first"}})
 		second.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/second"}})
 		for _, test := range []struct {
-			first, second filewatch.State
+			first, second filestate.State
 			want          string
 		}{
-			{first: filewatch.Imported, second: filewatch.Failed, want: "/second"},
-			{first: filewatch.Imported, second: filewatch.Outdated, want: noStalls},
-			{first: filewatch.Missing, second: filewatch.Missing, want: "is missing"},
-			{first: filewatch.Delayed, second: filewatch.Imported, want: "is delayed"},
-			{first: filewatch.Missing, second: filewatch.Imported, want: noStalls},
+			{first: filestate.Imported, second: filestate.Failed, want: "/second"},
+			{first: filestate.Imported, second: filestate.Outdated, want: noStalls},
+			{first: filestate.Missing, second: filestate.Missing, want: "is missing"},
+			{first: filestate.Delayed, second: filestate.Imported, want: "is delayed"},
+			{first: filestate.Missing, second: filestate.Imported, want: noStalls},
 		} {
 			ctx, stop := context.WithCancel(t.Context())
 			go task.Every(ctx, time.Second, func() {

@@ -1,4 +1,5 @@
-package filewatch
+// Package filestate names the states of a watched file. Package filewatch determines them, and package sourcesync tells the other nodes.
+package filestate
 
 import (
 	"postraft/ops/api"
@@ -17,8 +18,8 @@ const (
 	Failed   State = "failed"   // the file is unreadable or invalid, or its import was refused
 )
 
-// stateAfter returns the state after an import that has ended with err.
-func stateAfter(err error) State {
+// After returns the state after an import that has ended with err.
+func After(err error) State {
 	switch {
 	case err == nil:
 		return Imported
