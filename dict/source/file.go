@@ -21,13 +21,17 @@ type file struct {
 	secrets  []string            // must not appear in errors
 	memory   *budget.Reservation // limits the entries; may be nil
 
-	notices messageSet // see Reading
+	login login // has the settings as they were parsed, even if the reading has dropped one
+	pool  *Pool
+
+	host    string // see Reading
+	notices messageSet
 	remarks messageSet
 }
 
 // parseFile parses the text of a file. The path is used only in errors.
 func parseFile(kind, path string, text []byte) (*file, error) {
-	f := &file{kind: kind, settings: map[string]string{}}
+	settings := map[string]string{}
 	for line, err := range dict.LogicalLines(dict.Clean(bytes.NewReader(text))) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
@@ -37,11 +41,21 @@ func parseFile(kind, path string, text []byte) (*file, error) {
 		}
 		name, value, ok := strings.Cut(string(line.Text), "=")
 		if ok && !line.Comment {
-			f.settings[strings.TrimSpace(name)] = strings.TrimSpace(value)
+			settings[strings.TrimSpace(name)] = strings.TrimSpace(value)
 		}
 	}
-	f.secrets = []string{f.settings["password"], f.settings["bind_pw"]}
-	return f, nil
+	return newFile(login{kind: kind, settings: settings}), nil
+}
+
+// newFile returns a file whose pool is not running, and therefore keeps no connections.
+func newFile(l login) *file {
+	return &file{
+		kind:     l.kind,
+		settings: maps.Clone(l.settings),
+		secrets:  []string{l.settings["password"], l.settings["bind_pw"]},
+		login:    l,
+		pool:     new(Pool),
+	}
 }
 
 // words returns the words of a setting, or those of fallback if the setting is empty.

@@ -21,27 +21,38 @@ func (f *file) withLDAP(ctx context.Context, use func(*ldapConn) error) error {
 	if strings.EqualFold(f.settings["bind"], "sasl") {
 		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
 	}
-	var failures error
-	for _, server := range f.words("server_host", "localhost") {
-		conn, err := f.dialLDAP(ctx, server)
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("%s: %w", server, err))
-			continue
-		}
-		stop := context.AfterFunc(ctx, func() { conn.Close() })
-		err = use(&ldapConn{file: f, conn: conn})
-		stop()
-		conn.Close()
-		if err != nil {
-			return fmt.Errorf("%s: %w", server, err)
-		}
+	return f.withSession(ctx, func(s session) (bool, error) {
+		defer context.AfterFunc(ctx, s.close)() // A search has no limit of its own.
+		return false, use(&ldapConn{file: f, conn: s.(ldapSession).conn})
+	})
+}
+
+// An ldapSession is a session with an LDAP server.
+type ldapSession struct {
+	conn *ldap.Conn
+	host string
+}
+
+func (f *file) openLDAP(ctx context.Context, host string) (session, error) {
+	conn, err := f.dialLDAP(ctx, host)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return ldapSession{conn: conn, host: host}, nil
+}
+
+// ping searches for the root entry, without attributes. A refusal also shows that the server answers.
+func (s ldapSession) ping(ctx context.Context) error {
+	defer context.AfterFunc(ctx, s.close)()
+	_, err := s.conn.Search(&ldap.SearchRequest{Scope: ldap.ScopeBaseObject, Filter: anyEntry, Attributes: []string{"1.1"}})
+	if ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights, ldap.LDAPResultUnwillingToPerform) {
 		return nil
 	}
-	if failures == nil {
-		return errors.New("server_host names no server")
-	}
-	return failures
+	return err
 }
+
+func (s ldapSession) address() string { return s.host }
+func (s ldapSession) close()          { s.conn.Close() }
 
 // dialLDAP connects to a server, which is a host or a URL, and binds.
 func (f *file) dialLDAP(ctx context.Context, server string) (conn *ldap.Conn, err error) {

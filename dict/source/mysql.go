@@ -31,17 +31,26 @@ func isMySQLError(err error, numbers ...uint16) bool {
 	return ok && slices.Contains(numbers, serverErr.Number)
 }
 
-// queryMySQL is querySQL for one MySQL or MariaDB server.
-func (f *file) queryMySQL(ctx context.Context, host, query string, add addFunc) error {
+// A mysqlSession is a session with a MySQL or MariaDB server.
+type mysqlSession struct {
+	db   *sql.DB
+	host string
+}
+
+func (f *file) openMySQL(ctx context.Context, host string) (session, error) {
 	db, err := f.connectMySQL(ctx, host)
 	if err != nil {
-		return fmt.Errorf("%s: %w", host, err)
+		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	defer db.Close()
-	if err := f.addRows(ctx, db, query, add); err != nil {
-		return fmt.Errorf("%s: %w", host, err)
-	}
-	return nil
+	return mysqlSession{db: db, host: host}, nil
+}
+
+func (s mysqlSession) ping(ctx context.Context) error { return s.db.PingContext(ctx) }
+func (s mysqlSession) address() string                { return s.host }
+func (s mysqlSession) close()                         { s.db.Close() }
+
+func (s mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
+	return f.addRows(ctx, s.db, query, add)
 }
 
 // connectMySQL logs in to the server that a word of "hosts" names.
@@ -84,6 +93,9 @@ func (f *file) mysqlConfig(host string, options mysqlOptions) (*mysql.Config, er
 	config.DBName = f.settings["dbname"]
 	config.Timeout = connectTimeout
 	config.Logger = log.New(io.Discard, "", 0)
+
+	// On a server with autocommit off, the first query would begin a transaction, and all later ones would see the same old rows.
+	config.Params = map[string]string{"autocommit": "1"}
 
 	// If the file names a user but no option_file, the password in the system's my.cnf belongs to somebody else.
 	if f.settings["user"] == "" || f.settings["option_file"] != "" {

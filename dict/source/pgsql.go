@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"strings"
 
@@ -14,29 +13,58 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// queryPgSQL is querySQL for one PostgreSQL server.
-func (f *file) queryPgSQL(ctx context.Context, host, query string, add addFunc) error {
+// A pgsqlSession is a session with a PostgreSQL server.
+type pgsqlSession struct {
+	conn *pgconn.PgConn
+}
+
+func (f *file) openPgSQL(ctx context.Context, host string) (session, error) {
 	config, err := f.pgsqlConfig(host)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	f.secrets = append(f.secrets, config.Password)
 	conn, err := pgconn.ConnectConfig(ctx, &config.Config)
 	if err != nil {
-		return err // It names the host.
+		return nil, err // It names the host.
 	}
-	defer conn.Close(ctx)
+	return pgsqlSession{conn: conn}, nil
+}
 
-	// Such a server converts nothing. It only validates, and one bad row would abort the whole query.
-	if conn.ParameterStatus("server_encoding") == "SQL_ASCII" {
-		if err := conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close(); err != nil {
-			return fmt.Errorf("%s: %w", config.Host, err)
-		}
+// ping also removes what the last query has left behind, such as settings and temporary tables.
+func (s pgsqlSession) ping(ctx context.Context) error {
+	return s.conn.Exec(ctx, "DISCARD ALL").Close()
+}
+
+// address comes from the connection, because one URI may list several hosts.
+func (s pgsqlSession) address() string {
+	return s.conn.Conn().RemoteAddr().String()
+}
+
+func (s pgsqlSession) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
+	defer cancel()
+	s.conn.Close(ctx)
+}
+
+func (s pgsqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
+	var err error
+	switch {
+	case s.conn.ParameterStatus("server_encoding") == "SQL_ASCII":
+		// Such a server converts nothing. It only validates, and one bad row would abort the whole query.
+		err = s.conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close()
+	case f.settings["encoding"] != f.login.settings["encoding"]:
+		// Read has dropped the setting, because a row does not fit it.
+		err = s.conn.Exec(ctx, "SET client_encoding = UTF8").Close()
 	}
-	if err := f.addResults(conn.Exec(ctx, query), add); err != nil {
-		return fmt.Errorf("%s: %w", config.Host, err)
+	if err != nil {
+		return err
 	}
-	return nil
+	err = f.addResults(s.conn.Exec(ctx, query), add)
+	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' {
+		s.close() // Unread rows or an open transaction would keep their locks until the next reading.
+	}
+	return err
 }
 
 // addResults adds the rows of a query. The query may have further statements that return no entries, such as SET.
@@ -64,6 +92,7 @@ func (f *file) addResults(results *pgconn.MultiResultReader, add addFunc) error 
 			}
 		}
 		if _, err := rows.Close(); err != nil {
+			results.Close() // This keeps the connection usable.
 			return err
 		}
 	}

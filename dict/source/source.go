@@ -50,6 +50,9 @@ type Source struct {
 
 	// Memory limits what Read may take. Nil means no limit.
 	Memory *budget.Reservation
+
+	// Pool keeps the connection to a server between calls of Read. With nil, each call logs in.
+	Pool *Pool
 }
 
 // Parse checks only the syntax of a source; see Check for the rest.
@@ -147,6 +150,9 @@ func (s Source) open() (*file, error) {
 type Reading struct {
 	dict.Content
 
+	// Host is the SQL or LDAP server that has answered. It is empty for a command.
+	Host string
+
 	// Notices describe where the table differs from what Postfix would do with the same file. They call for a correction, and
 	// contain no keys, so they can be logged.
 	Notices []string
@@ -174,6 +180,9 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	}
 
 	f.memory = s.Memory
+	if s.Pool != nil {
+		f.pool = s.Pool
+	}
 	entries, err := f.collect(ctx, rows, find)
 	if isUnconvertible(err) && f.settings["encoding"] != "" {
 		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
@@ -189,6 +198,7 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	}
 	return &Reading{
 		Content: entries,
+		Host:    f.host,
 		Notices: f.notices.sorted(),
 		Remarks: f.remarks.sorted(),
 	}, nil

@@ -5,42 +5,28 @@ import (
 	"errors"
 	"net"
 	"strings"
-	"time"
 )
-
-// connectTimeout is the time that a server has to accept the login. After that, the next server is tried.
-const connectTimeout = 10 * time.Second
 
 var errOneColumn = errors.New("dump_query returns one column: want the key, then the value")
 
 const severalResults = "dump_query returns several result sets, and only the first is read: join them with UNION ALL"
 
-// querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
-//
-// It tries the servers in "hosts" until one succeeds. It gives up if a server fails after its first row, because add cannot take
-// rows back.
-func (f *file) querySQL(ctx context.Context, query string, add addFunc) error {
-	queryHost := f.queryMySQL
-	if f.kind == kindPgSQL {
-		queryHost = f.queryPgSQL
-	}
+// An sqlSession is a session with an SQL server.
+type sqlSession interface {
+	// query does the work of querySQL for a file.
+	query(ctx context.Context, f *file, query string, add addFunc) error
+}
 
-	var failures error
-	for _, host := range f.sqlHosts() {
+// querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
+func (f *file) querySQL(ctx context.Context, query string, add addFunc) error {
+	return f.withSession(ctx, func(s session) (bool, error) {
 		hasRows := false
-		err := queryHost(ctx, host, query, func(key, value []byte) error {
+		err := s.(sqlSession).query(ctx, f, query, func(key, value []byte) error {
 			hasRows = true
 			return add(key, value)
 		})
-		if err == nil || hasRows {
-			return err
-		}
-		failures = errors.Join(failures, err)
-	}
-	if failures == nil {
-		return errors.New("hosts names no server")
-	}
-	return failures
+		return !hasRows, err
+	})
 }
 
 // sqlHosts returns the words of "hosts". Like Postfix, it prefers servers that are reached through a UNIX-domain socket.

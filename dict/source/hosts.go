@@ -1,0 +1,149 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+)
+
+// The file of an SQL or LDAP source lists hosts with the same data. This file finds one that answers, in the same way for all kinds of
+// servers. For what is remembered between readings, see pool.go.
+
+const (
+	// connectTimeout is the time that a host has to accept the login. After that, the next one is tried.
+	connectTimeout = 10 * time.Second
+
+	// pingTimeout is the time that a host has to answer on an idle connection.
+	pingTimeout = 3 * time.Second
+)
+
+// A session is the part of a connection that depends on the kind of server.
+type session interface {
+	// ping returns nil if the session is ready for another reading. It returns when ctx ends.
+	ping(ctx context.Context) error
+
+	// address names the server. It has no password.
+	address() string
+
+	close()
+}
+
+// A login has the settings with which connections are opened. It is never modified.
+type login struct {
+	kind     string
+	settings map[string]string
+}
+
+// A connection is a session with one host. Only one reading uses it at a time.
+type connection struct {
+	session
+	login  login
+	host   string // a word of the file, which may be a URI with a password
+	opened time.Time
+	maxAge time.Duration
+
+	// These come from the login, and apply to each reading that uses the connection; see file.
+	notices []string
+	secrets []string
+}
+
+func (l login) equal(other login) bool {
+	return l.kind == other.kind && maps.Equal(l.settings, other.settings)
+}
+
+// hosts returns the hosts in the order of preference.
+func (l login) hosts() []string {
+	f := newFile(l)
+	if l.kind == kindLDAP {
+		return f.words("server_host", "localhost")
+	}
+	return f.sqlHosts()
+}
+
+// connect logs in to a host. An error names the host.
+func (l login) connect(ctx context.Context, host string) (*connection, error) {
+	f := newFile(l)
+	opened, err := f.openSession(ctx, host)
+	if err != nil {
+		return nil, f.hideSecrets(err)
+	}
+	return &connection{
+		session: opened,
+		login:   l,
+		host:    host,
+		opened:  time.Now(),
+		maxAge:  maxConnectionAge,
+		notices: f.notices.sorted(),
+		secrets: f.secrets,
+	}, nil
+}
+
+func (f *file) openSession(ctx context.Context, host string) (session, error) {
+	switch f.kind {
+	case kindMySQL:
+		return f.openMySQL(ctx, host)
+	case kindPgSQL:
+		return f.openPgSQL(ctx, host)
+	default:
+		return f.openLDAP(ctx, host)
+	}
+}
+
+// A sessionFunc reads from one host. After an error, canRepeat says whether another host may be tried. That is not so once rows have
+// been passed on, because they cannot be taken back.
+type sessionFunc func(session) (canRepeat bool, err error)
+
+// withSession calls use for one host after the other, until it succeeds.
+func (f *file) withSession(ctx context.Context, use sessionFunc) error {
+	hosts := f.pool.begin(f.login)
+	if len(hosts) == 0 {
+		return errors.New("the list of hosts names no server")
+	}
+	var failures error
+	for _, host := range hosts {
+		conn, err := f.connectionTo(ctx, host)
+		if err == nil {
+			var canRepeat bool
+			canRepeat, err = f.useConnection(conn, use)
+			if err == nil || !canRepeat {
+				return err
+			}
+		} else if ctx.Err() == nil {
+			f.pool.markDown(host)
+		}
+		failures = errors.Join(failures, err)
+	}
+	return failures
+}
+
+// connectionTo returns the idle connection to a host if that still works, and otherwise a new one. The server may have restarted, or a
+// firewall may have forgotten the connection.
+func (f *file) connectionTo(ctx context.Context, host string) (*connection, error) {
+	if conn := f.pool.take(host); conn != nil {
+		limited, cancel := context.WithTimeout(ctx, pingTimeout)
+		defer cancel()
+		if conn.ping(limited) == nil {
+			return conn, nil
+		}
+		conn.close()
+	}
+	return f.login.connect(ctx, host)
+}
+
+// useConnection calls use, and then returns the connection to the pool.
+func (f *file) useConnection(conn *connection, use sessionFunc) (canRepeat bool, err error) {
+	defer f.pool.put(conn)
+	f.secrets = append(f.secrets, conn.secrets...)
+	canRepeat, err = use(conn.session)
+	if err != nil {
+		conn.maxAge = maxFailedConnectionAge
+		return canRepeat, fmt.Errorf("%s: %w", conn.address(), err)
+	}
+	f.host = conn.address()
+	for _, notice := range conn.notices {
+		f.notices.add(notice)
+	}
+	return false, nil
+}

@@ -1,0 +1,146 @@
+package source
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A source is read every few seconds. Logging in each time would exhaust an account's hourly limit, and waiting for a dead host each time
+// would delay every new mailbox. A Pool therefore remembers two things about each host between readings: an idle connection, and whether
+// the host is down.
+//
+// Readings try the hosts that are down last (hosts.go). Meanwhile Run reconnects to them in the background, so that the source returns to
+// its first host without any reading having to wait for it.
+
+const (
+	// reconnectInterval is the pause between two attempts to reach the hosts that are down.
+	reconnectInterval = 5 * time.Second
+
+	// maxConnectionAge is how long a connection is used. Only a new one notices that a host name has another address, or that an option
+	// file or a certificate has changed.
+	maxConnectionAge = 15 * time.Minute
+
+	// maxFailedConnectionAge applies once a query has failed. A new privilege may take effect only with the next login.
+	maxFailedConnectionAge = time.Minute
+)
+
+// A Pool keeps the connections of one SQL or LDAP source between its readings, while Run is running. The zero value is ready to use, and
+// it is safe for concurrent use.
+type Pool struct {
+	mu        sync.Mutex // guards the fields below
+	isRunning bool
+	login     login                  // of the latest reading; the maps below are valid only for it
+	idle      map[string]*connection // by host
+	isDown    map[string]bool        // by host
+}
+
+// Run maintains the connections until ctx ends, and then closes them. The Pool still remembers which hosts are down, and may be run again.
+func (p *Pool) Run(ctx context.Context) {
+	p.start()
+	defer p.stop()
+	for {
+		select {
+		case <-time.After(reconnectInterval):
+			p.reconnect(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *Pool) start() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isRunning = true
+}
+
+func (p *Pool) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isRunning = false
+	p.closeIdleLocked()
+}
+
+func (p *Pool) closeIdleLocked() {
+	for _, conn := range p.idle {
+		conn.close()
+	}
+	p.idle = map[string]*connection{}
+}
+
+// reconnect looks for a host that is back, among those that the file lists before the one in use.
+func (p *Pool) reconnect(ctx context.Context) {
+	p.mu.Lock()
+	login := p.login
+	hosts := login.hosts()
+	inUse := slices.IndexFunc(hosts, func(host string) bool { return !p.isDown[host] })
+	p.mu.Unlock()
+	if inUse < 0 {
+		return // Each reading tries all hosts anyway.
+	}
+
+	for _, host := range hosts[:inUse] {
+		if conn, err := login.connect(ctx, host); err == nil {
+			p.put(conn)
+			return
+		}
+	}
+}
+
+// begin starts a reading, and returns its hosts in the order in which to try them. After an edit of the file, the Pool starts afresh.
+func (p *Pool) begin(login login) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !login.equal(p.login) {
+		p.login = login
+		p.isDown = map[string]bool{}
+		p.closeIdleLocked()
+	}
+	maps.DeleteFunc(p.idle, func(_ string, conn *connection) bool {
+		isExpired := time.Since(conn.opened) > conn.maxAge
+		if isExpired {
+			conn.close()
+		}
+		return isExpired
+	})
+
+	var up, down []string
+	for _, host := range login.hosts() {
+		if p.isDown[host] {
+			down = append(down, host)
+		} else {
+			up = append(up, host)
+		}
+	}
+	return append(up, down...)
+}
+
+// take removes the idle connection to a host from the Pool. It returns nil if there is none.
+func (p *Pool) take(host string) *connection {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	conn := p.idle[host]
+	delete(p.idle, host)
+	return conn
+}
+
+// put records that a host answers, and keeps or closes its connection.
+func (p *Pool) put(conn *connection) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.isDown, conn.host)
+	if p.isRunning && conn.login.equal(p.login) && p.idle[conn.host] == nil {
+		p.idle[conn.host] = conn
+	} else {
+		conn.close()
+	}
+}
+
+func (p *Pool) markDown(host string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isDown[host] = true
+}
