@@ -17,7 +17,6 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/auth"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/task"
 )
@@ -56,7 +55,7 @@ func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file wat
 		Options: dict.SourceOptions{Clock: agreedClock{ctx: ctx, node: a.node.Node}},
 		Budget:  a.budget,
 		To: client.ChangeLimit{
-			Importer: a.service.Session(auth.Job()),
+			Importer: a.coordinator.FileImporter(),
 			Percent:  settings.watchMaxChange,
 		},
 		Poll:      a.options.WatchPoll,

@@ -10,6 +10,9 @@ type assignment struct {
 	Reader     string  `json:"reader"`            // server id
 	Digest     string  `json:"digest,omitempty"`  // empty until a sync has succeeded
 	Trouble    trouble `json:"trouble,omitempty"` // why the standbys should try to read
+
+	// Original is the server id of the reader before a failover, or empty. That node gets the source back as soon as it can read.
+	Original string `json:"original,omitempty"`
 }
 
 // A trouble is a lasting reason to look for another reader.
@@ -38,11 +41,11 @@ func (s sharedSource) reassign(current trouble) assignment {
 		if reader.HasRead {
 			next.Digest = reader.Digest
 		}
-		standbys := s.standbys()
-		volunteer := slices.IndexFunc(standbys, func(d definer) bool { return d.CanTakeOver && next.allows(d.Digest) })
-		if current != noTrouble && volunteer >= 0 {
-			next.Reader = standbys[volunteer].ID
-			next.Trouble = noTrouble
+		if _, isDefiner := s.definer(next.Original); !isDefiner {
+			next.Original = ""
+		}
+		if successor, ok := s.successor(next); ok {
+			next = next.handOver(successor)
 		}
 	} else {
 		next = s.assignAfresh()
@@ -52,6 +55,32 @@ func (s sharedSource) reassign(current trouble) assignment {
 		next.Generation = s.assignment.Generation + 1
 	}
 	return next
+}
+
+// successor returns the node that should replace the reader of an assignment now.
+func (s sharedSource) successor(a assignment) (id string, ok bool) {
+	volunteers := slices.DeleteFunc(s.standbys(), func(d definer) bool { return !d.CanTakeOver || !a.allows(d.Digest) })
+	switch {
+	case slices.ContainsFunc(volunteers, func(d definer) bool { return d.ID == a.Original }):
+		return a.Original, true
+	case a.Trouble != noTrouble && len(volunteers) > 0:
+		return volunteers[0].ID, true
+	default:
+		return "", false
+	}
+}
+
+// handOver returns the assignment with another reader.
+func (a assignment) handOver(reader string) assignment {
+	hasSynchronized := a.Digest != ""
+	if reader == a.Original {
+		a.Original = ""
+	} else if a.Original == "" && hasSynchronized {
+		a.Original = a.Reader
+	}
+	a.Reader = reader
+	a.Trouble = noTrouble
+	return a
 }
 
 // assignAfresh chooses a reader for a source without one. If that node cannot read, it is replaced like any other.

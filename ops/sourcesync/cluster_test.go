@@ -35,12 +35,14 @@ type site struct {
 	agents sync.Map // of *agent, by node name
 }
 
-// script fails while its node is blocked. Otherwise it counts the read, and prints the file that its first argument names.
+// script fails while its node is blocked. Otherwise it counts the read, and prints the file that its first argument names,
+// or the node's own replica of it.
 const script = `#!/bin/sh
 cd "${0%/*}"
 node=${2#--password=secret-of-}
 [ ! -e "blocked-$node" ] || { echo "no access with ${2#*=}" >&2; exit 1; }
 printf . >>"reads-$node"
+[ ! -e "$1-$node" ] || exec cat "$1-$node"
 exec cat "$1"
 `
 
@@ -256,7 +258,7 @@ func (s *site) isOwnedOn(node *clustertest.Node) {
 	})
 }
 
-// TestSite_Failover ensures that a source is read by one node that can read it, and that this node is replaced only when it fails.
+// TestSite_Failover ensures that a source is read by one node that can read it, and that this node is replaced only while it fails.
 func TestSite_Failover(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
@@ -282,6 +284,7 @@ func TestSite_Failover(t *testing.T) {
 		s.allReport("")
 
 		s.unblock(third)
+		s.isReadBy(third)
 		s.kill(first)
 		s.isReadBy(third)
 		first.Start()

@@ -3,6 +3,7 @@ package sourcesync
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -144,13 +145,16 @@ func (c *Coordinator) postLocked(known *site) error {
 		Faults:        append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
 		Files:         c.syncer.files.reports(),
 		Registrations: c.revisedRegistrations(known),
+		Provenances:   maps.Clone(known.provenances),
 		Stalls:        c.stallTracker.stalls,
 	}
 	for table, source := range c.syncer.ownSources() {
 		if own.Assignments[table].Reader != c.node.ID() {
 			source.forgetSyncs()
+			c.syncer.proposals.withdraw(table)
 		}
 		own.Sources[table] = source.report()
+		own.Provenances[table] = c.syncer.lineages.newest(table, known.provenances[table]).provenance
 	}
 	if err := board.Post(c.board, subject, own); err != nil {
 		return err

@@ -54,6 +54,8 @@ func (s sharedSource) failure() *api.Error {
 			Advise("the table keeps its entries; start that agent, or define the same source on a node that can read it")
 	case reader.Failure != nil:
 		return onNode(reader.Name, reader.Failure)
+	case s.heldEntries() > 0:
+		return s.heldError(reader.Name)
 	default:
 		return nil
 	}

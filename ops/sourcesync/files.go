@@ -49,6 +49,9 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 
 // ReportFile takes the state of a table's watched file after each poll; see filewatch.Watcher.AfterPoll.
 func (s *Syncer) ReportFile(table string, state filestate.State) {
+	if state == filestate.Imported {
+		s.proposals.withdraw(table) // A refused edit may have been reverted, which needs no import.
+	}
 	s.files.mu.Lock()
 	defer s.files.mu.Unlock()
 	if file, isWatched := s.files.byTable[table]; isWatched {

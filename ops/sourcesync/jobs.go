@@ -2,10 +2,13 @@ package sourcesync
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
@@ -24,7 +27,7 @@ type role int
 
 const (
 	reading role = iota + 1 // the node is the reader
-	trying                  // the node is a standby, and the reader is in trouble
+	trying                  // the node is a standby, and the reader is in trouble or has replaced it
 )
 
 // duties returns what this node should be doing, by table. Without a leader that is nothing, because no sync could commit.
@@ -36,11 +39,12 @@ func (c *Coordinator) duties() map[string]duty {
 	known := c.site.Load()
 	for table, own := range c.syncer.ownSources() {
 		shared := known.sources[table]
+		isWanted := shared.assignment.Trouble != noTrouble || shared.assignment.Original == c.node.ID()
 		switch {
 		case c.syncer.earlier.leaderReads(table), own.report().isPending():
 		case shared.assignment.Reader == c.node.ID():
 			duties[table] = duty{source: own, role: reading}
-		case shared.assignment.Trouble != noTrouble && slices.ContainsFunc(shared.standbys(), c.isSelf):
+		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf):
 			duties[table] = duty{source: own, role: trying}
 		}
 	}
@@ -53,6 +57,10 @@ func (c *Coordinator) isSelf(d definer) bool {
 
 // perform carries out a duty until ctx ends.
 func (c *Coordinator) perform(ctx context.Context, d duty) {
+	var connections sync.WaitGroup
+	defer connections.Wait()
+	connections.Go(func() { d.source.pool.Run(ctx) })
+
 	switch {
 	case d.role == trying:
 		c.tryReading(ctx, d.source)
@@ -68,6 +76,7 @@ func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 	c.waitReady(ctx)
 	for ctx.Err() == nil {
 		began := own.begin()
+		versions := c.importedVersions()
 		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{}, new(atomic.Int64))
 		if ctx.Err() != nil {
 			return
@@ -79,7 +88,37 @@ func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 			interval = own.table.Every // Each sync of such a table is a write.
 		}
 		own.schedule(began.start, interval)
-		task.Sleep(ctx, time.Until(began.start.Add(interval)))
+		next := began.start.Add(interval)
+		if err != nil && api.Classify(err).Reason == api.ReasonProblems {
+			c.waitForImport(ctx, versions, next)
+		} else {
+			task.Sleep(ctx, time.Until(next))
+		}
+	}
+}
+
+// importedVersions returns the version of each table that has a source or a watched file.
+func (c *Coordinator) importedVersions() map[string]uint64 {
+	state := c.node.FSM().State()
+	versions := map[string]uint64{}
+	for _, name := range c.site.Load().importedTables() {
+		if table, exists := state.Table(name); exists {
+			versions[name] = table.Version
+		}
+	}
+	return versions
+}
+
+// waitForImport waits until importedVersions changes, or until a deadline. Another import may remove the problems of a refused sync, or
+// commit it too.
+func (c *Coordinator) waitForImport(ctx context.Context, versions map[string]uint64, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for ctx.Err() == nil {
+		task.Sleep(ctx, minAdaptiveInterval)
+		if !maps.Equal(c.importedVersions(), versions) {
+			return
+		}
 	}
 }
 

@@ -40,9 +40,13 @@ func entriesBefore(result tables.ImportResult) int {
 
 // record remembers the import of a sync if it was a loss.
 func (t *lossTracker) record(result tables.ImportResult) {
-	if result.Removed*100 <= entriesBefore(result)*lossPercent {
-		return
+	if result.Removed*100 > entriesBefore(result)*lossPercent {
+		t.add(result)
 	}
+}
+
+// add remembers the import of a sync as a loss, however little it has removed.
+func (t *lossTracker) add(result tables.ImportResult) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -16,6 +17,7 @@ type ownSource struct {
 	table            Table
 	postfixConfigDir string
 	order            orderTracker
+	pool             source.Pool
 
 	mu        sync.Mutex // guards the fields below
 	state     sourceReport

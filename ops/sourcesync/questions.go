@@ -4,20 +4,29 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"sync"
+	"time"
 
 	"postraft/cluster"
 )
+
+// answerTimeout limits how long a node that does not answer delays a question to several, as for "source list".
+const answerTimeout = 2 * time.Second
 
 // A question is a request of cluster.TopicSources. The zero value asks for the progress.
 type question struct {
 	Start *syncRequest `json:"start,omitempty"` // begins a sync
 	Await string       `json:"await,omitempty"` // the id of a sync that has begun
+
+	Proposals bool `json:"proposals,omitempty"` // asks for the imports that wait for others
 }
 
 // An answer has one of its fields.
 type answer struct {
-	Progress map[string]progress `json:"progress,omitempty"` // by table
-	Sync     syncStatus          `json:"sync,omitzero"`
+	Progress  map[string]progress `json:"progress,omitempty"` // by table
+	Sync      syncStatus          `json:"sync,omitzero"`
+	Proposals []proposal          `json:"proposals,omitempty"`
 }
 
 // Answer is the cluster.Handler for cluster.TopicSources.
@@ -33,6 +42,8 @@ func (c *Coordinator) answer(ctx context.Context, asked question) answer {
 	switch {
 	case asked.Start != nil:
 		return answer{Sync: c.forwarded.await(ctx, c.startForwarded(*asked.Start))}
+	case asked.Proposals:
+		return answer{Proposals: c.syncer.proposals.all()}
 	case asked.Await != "":
 		return answer{Sync: c.forwarded.await(ctx, asked.Await)}
 	}
@@ -61,4 +72,24 @@ func (c *Coordinator) ask(ctx context.Context, id string, asked question) (*answ
 		return nil, fmt.Errorf("decode an answer about sources: %w", err)
 	}
 	return &answered, nil
+}
+
+// askEach asks some servers at once, and returns their answers by id. Any error makes an answer nil, including the refusal of a node that
+// has been downgraded.
+func (c *Coordinator) askEach(ctx context.Context, ids []string, asked question) map[string]*answer {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	answers := make([]*answer, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() { answers[i], _ = c.ask(ctx, id, asked) })
+	}
+	asking.Wait()
+
+	byID := map[string]*answer{}
+	for i, id := range ids {
+		byID[id] = answers[i]
+	}
+	return byID
 }

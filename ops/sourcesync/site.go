@@ -3,6 +3,7 @@ package sourcesync
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ type record struct {
 
 	Files         map[string]fileReport   `json:"files,omitempty"`         // that the node watches, by table
 	Registrations map[string]registration `json:"registrations,omitempty"` // the newest that the node knows, by table
+	Provenances   map[string]provenance   `json:"provenances,omitempty"`   // likewise
 	Stalls        map[string]Stall        `json:"stalls,omitempty"`        // by table
 }
 
@@ -63,7 +65,27 @@ type site struct {
 
 	watchers      map[string][]watcher        // by table, sorted by name
 	registrations map[string]registration     // by table
+	provenances   map[string]provenance       // by table
 	stalls        map[string]map[string]Stall // by server id and table
+}
+
+// importedTables returns the tables that have a source or a watched file.
+func (s *site) importedTables() []string {
+	return slices.AppendSeq(slices.Collect(maps.Keys(s.sources)), maps.Keys(s.watchers))
+}
+
+// importersOf returns the ids of the servers that read a table's source, or that are alive and watch its file.
+func (s *site) importersOf(table string) []string {
+	var ids []string
+	if reader, isAssigned := s.sources[table].reader(); isAssigned {
+		ids = append(ids, reader.ID)
+	}
+	for _, w := range s.watchers[table] {
+		if w.IsAlive {
+			ids = append(ids, w.ID)
+		}
+	}
+	return ids
 }
 
 // A sharedSource is the source of one table, as the cluster knows it.
@@ -71,6 +93,7 @@ type sharedSource struct {
 	table      string
 	definers   []definer // at least one, sorted by name
 	assignment assignment
+	provenance provenance
 }
 
 // A definer is a node that defines a source.
@@ -139,6 +162,7 @@ func (r *siteReader) read() *site {
 		sources:       map[string]sharedSource{},
 		watchers:      map[string][]watcher{},
 		registrations: map[string]registration{},
+		provenances:   map[string]provenance{},
 		stalls:        map[string]map[string]Stall{},
 	}
 	assignments := map[string]assignment{}
@@ -159,6 +183,7 @@ func (r *siteReader) read() *site {
 		}
 		keepNewest(assignments, posted.Assignments, compareAssignments)
 		keepNewest(s.registrations, posted.Registrations, compareRegistrations)
+		keepNewest(s.provenances, posted.Provenances, compareProvenances)
 		s.stalls[entry.ID] = posted.Stalls
 		s.faults = append(s.faults, posted.Faults...)
 	}
@@ -166,6 +191,7 @@ func (r *siteReader) read() *site {
 
 	for table, shared := range s.sources {
 		shared.assignment = assignments[table]
+		shared.provenance = s.provenances[table]
 		s.sources[table] = shared
 	}
 	return s
@@ -197,5 +223,6 @@ func compareAssignments(a, b assignment) int {
 		cmp.Compare(a.Digest, b.Digest),
 		cmp.Compare(a.Reader, b.Reader),
 		cmp.Compare(a.Trouble, b.Trouble),
+		cmp.Compare(a.Original, b.Original), // An earlier release repeats an assignment without it.
 	)
 }

@@ -80,6 +80,8 @@ func (s sharedSource) symptom() symptom {
 		return symptom{reason: "its source fails on " + reader.Name}
 	case reader.Failure != nil:
 		return symptom{reason: "a sync from its source was refused on " + reader.Name}
+	case s.heldEntries() > 0:
+		return symptom{reason: "the copy of its source that " + reader.Name + " reads lacks entries, and may lag"}
 	case !reader.HasRead:
 		return symptom{reason: reader.Name + " has not yet read its source", grace: firstSyncGrace}
 	default:

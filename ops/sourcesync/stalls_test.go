@@ -13,6 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/task"
+	"postraft/ops/tables"
 )
 
 // stallLimit is how soon a table counts as stalled, on the simulated clock.
@@ -91,6 +92,33 @@ func TestStalls_OrdinaryFailover(t *testing.T) {
 		s := newSite(t, 3)
 		s.kill(s.startAll("a"))
 		s.stallsRemain(noStalls)
+	})
+}
+
+// TestStalls_LaggingReplica ensures that a standby with an old copy of the data removes nothing unless it is forced to, and that the
+// original reader gets the source back.
+func TestStalls_LaggingReplica(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		other := s.Followers()[0]
+		s.write("a-"+s.Leader().Name(), "k a\nnewest a\n")
+		reader := s.startAll("a")
+		s.kill(reader)
+		s.allStall("may lag")
+		s.allReport("postraft source sync t --force")
+		other.Want("t", "newest", "a")
+
+		reader.Start()
+		s.start(reader, "a")
+		s.isReadBy(reader)
+		s.allStall(noStalls)
+
+		s.block(reader)
+		s.allReport("may lag")
+		if result, err := s.sync(other, tables.ImportOptions{Force: true}); err != nil || result.Removed != 1 {
+			t.Errorf("a forced sync: %+v, %v", result, err)
+		}
+		s.allStall(noStalls)
 	})
 }
 

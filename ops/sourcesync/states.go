@@ -12,9 +12,6 @@ import (
 	"postraft/ops/api"
 )
 
-// progressTimeout limits how long a reader that does not answer delays "source list".
-const progressTimeout = 2 * time.Second
-
 // readerStates holds the last answers of the readers. The zero value has none, and it is safe for concurrent use.
 type readerStates struct {
 	mu       sync.Mutex           // guards the fields below
@@ -26,32 +23,16 @@ type readerStates struct {
 // askReaders asks each reader for the progress of its sources.
 func (c *Coordinator) askReaders(ctx context.Context) {
 	known := c.site.Load()
-	readers := map[string]bool{}
+	var readers []string
 	for _, shared := range known.sources {
 		if reader, isAssigned := shared.reader(); isAssigned {
-			readers[reader.ID] = true
+			readers = append(readers, reader.ID)
 		}
 	}
-
-	limited, cancel := context.WithTimeout(ctx, progressTimeout)
-	defer cancel()
-	ids := slices.Collect(maps.Keys(readers))
-	answers := make([]*answer, len(ids))
-	var asking sync.WaitGroup
-	for i, id := range ids {
-		// Any error counts as no answer, including the refusal of a node that has been downgraded.
-		asking.Go(func() { answers[i], _ = c.ask(limited, id, question{}) })
+	answers := c.askEach(ctx, readers, question{})
+	if ctx.Err() == nil {
+		c.readers.store(known, answers)
 	}
-	asking.Wait()
-	if ctx.Err() != nil {
-		return
-	}
-
-	byReader := map[string]*answer{}
-	for i, id := range ids {
-		byReader[id] = answers[i]
-	}
-	c.readers.store(known, byReader)
 }
 
 // store takes the answers by server id. That of an unreachable reader is nil.

@@ -1,8 +1,10 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +13,6 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -95,22 +96,81 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, own *ownSou
 	opts.Way = fsm.WayServer
 	opts.MayBeEmpty = !content.IsBlank()
 	opts.UTF8 = true // a source folds its keys as Unicode
-	if !opts.NewVersion {
-		opts.Digest = packed.DigestOf(entries).String()
-		if result, ok := unchangedResult(node, table.Table, opts); ok {
-			return result, nil
-		}
-	}
-
 	request := service.NewImportRequest(table.Table, opts)
 	request.OverrideSource = true
 	request.ReadAt = state
 	request.If = tables.IfNoChangeSince(table.Table, state.Index, isSync)
-	result, err := svc.Session(auth.Job()).ImportEntries(ctx, request, entries)
-	if err == nil && !opts.DryRun && !opts.Force {
+	return s.importDelivery(ctx, svc, request, delivery{
+		origin:     origin{Reader: node.ID(), Host: content.Host},
+		definition: own.report().Digest,
+		entries:    entries,
+	})
+}
+
+// A delivery is what one read of a source has returned.
+type delivery struct {
+	origin     origin
+	definition string // its digest; empty in the first moment after a start
+	entries    iter.Seq2[[]byte, []byte]
+}
+
+// importDelivery imports a delivery, but holds the entries that its origin may not have received; see origin.go. A dry run holds nothing.
+// It thus shows which entries are missing, and a standby with a nearly empty database does not qualify as the reader.
+func (s *Syncer) importDelivery(ctx context.Context, svc *service.Service, request service.ImportRequest,
+	delivered delivery) (service.Result, error) {
+	if request.DryRun {
+		return s.importEntries(ctx, svc, request, delivered.entries)
+	}
+	before := s.lineageOf(request.Table)
+	table, exists := request.ReadAt.Table(request.Table)
+	isForced := request.Options.Force
+	mayLag := exists && !isForced && before.covers(delivered.definition) && !before.isSettledAt(delivered.origin)
+
+	entries := delivered.entries
+	after := before.restartAt(delivered.origin, cmp.Or(delivered.definition, before.Definition))
+	if mayLag && !dict.IsPattern(table.Type) {
+		completed, revised, err := before.hold(delivered.origin, table.Permanent(), entries)
+		if err != nil {
+			return service.Result{}, err
+		}
+		entries = completed.All()
+		after = revised
+	}
+	result, err := s.importEntries(ctx, svc, request, entries)
+	if err != nil {
+		return result, err
+	}
+
+	s.lineages.store(request.Table, after)
+	if mayLag && dict.IsPattern(table.Type) && result.Import.Removed > 0 {
+		s.losses.add(result.Import) // Rules depend on their order, so single ones cannot be held.
+	} else if !isForced {
 		s.losses.record(result.Import)
 	}
-	return result, explainImportError(table.Table, err)
+	return result, nil
+}
+
+func (s *Syncer) lineageOf(table string) lineage {
+	var posted provenance
+	if c := s.coordinator.Load(); c != nil {
+		posted = c.site.Load().provenances[table]
+	}
+	return s.lineages.newest(table, posted)
+}
+
+// importEntries makes a table equal to the entries, and logs the outcome.
+func (s *Syncer) importEntries(ctx context.Context, svc *service.Service, request service.ImportRequest,
+	entries iter.Seq2[[]byte, []byte]) (service.Result, error) {
+	if !request.Options.NewVersion {
+		request.Options.Digest = packed.DigestOf(entries).String()
+		if result, ok := unchangedResult(svc.Node(), request.Table, request.Options); ok {
+			s.proposals.withdraw(request.Table)
+			return result, nil
+		}
+	}
+	result, err := s.submit(ctx, svc, request, entries)
+	svc.LogImport(request, result.Import, err)
+	return result, explainImportError(request.Table, err)
 }
 
 // isSync reports whether a change has come from a source.
@@ -125,6 +185,7 @@ func (s *Syncer) read(ctx context.Context, own *ownSource, typ string, rows *ato
 	memory := s.config.Budget.NewReservation("")
 	defer memory.Release()
 	table.Source.Memory = memory
+	table.Source.Pool = &own.pool
 
 	reading, err := runAbandonable(ctx, &s.reads, table.Table, func() (*source.Reading, error) {
 		return table.Source.Read(ctx, typ, rows, finder)

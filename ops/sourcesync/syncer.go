@@ -12,8 +12,12 @@
 //     previous one did changes no record.
 //  2. The board's hub, which is usually the leader, assigns a reader (assign.go). Every node repeats the assignments in its own record, so
 //     they outlast the hub.
-//  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader.
+//  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader,
+//     until the original one can read again. Meanwhile, a copy of the data that lags removes no entries (origin.go).
 //  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).
+//
+// The records also tell every node which tables may lack changes (stalls.go), including those of watched files (files.go) and of sources
+// that nobody defines any more (vanished.go). Imports that are refused alone may be committed together (together.go).
 //
 // A Syncer does the work of one node, and its Coordinator talks to the others. For nodes of earlier releases, see earlier.go.
 package sourcesync
@@ -69,6 +73,8 @@ type Syncer struct {
 	config      Config // Tables and PostfixConfigDir are only the initial values
 	reads       readTracker
 	losses      lossTracker
+	lineages    lineageStore
+	proposals   proposalStore
 	files       ownFiles
 	earlier     earlierNodes
 	coordinator atomic.Pointer[Coordinator] // nil without one

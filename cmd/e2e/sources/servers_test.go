@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -235,10 +236,20 @@ func startOpenLDAP(t *testing.T, ldif string) *server {
 	return s
 }
 
-// A cutter passes connections on to a server. Once after is set, it ends each after so many bytes of the server.
+// A cutter passes connections on to a server.
 type cutter struct {
-	address string
-	after   atomic.Int64
+	address  string
+	after    atomic.Int64
+	accepted atomic.Int64
+	clients  sync.Map // has each net.Conn as a key
+}
+
+// cutAfter closes all connections, and makes each new one end after so many bytes of the server. Zero means no limit.
+func (c *cutter) cutAfter(bytes int) {
+	c.after.Store(int64(bytes))
+	for client := range c.clients.Range {
+		client.(net.Conn).Close()
+	}
 }
 
 func startCutter(t *testing.T, to string) *cutter {
@@ -255,6 +266,8 @@ func startCutter(t *testing.T, to string) *cutter {
 			if err != nil {
 				return
 			}
+			c.accepted.Add(1)
+			c.clients.Store(client, nil)
 			server, err := net.Dial("tcp", to)
 			if err != nil {
 				client.Close()

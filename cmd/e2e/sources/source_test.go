@@ -91,10 +91,10 @@ func TestSource_MariaDB(t *testing.T) {
 			t.Errorf("it has %d entries, not %d", now.Entries, entries)
 		}
 	}
-	link.after.Store(int64(10 * rows)) // a row has about 40 bytes
+	link.cutAfter(10 * rows) // a row has about 40 bytes
 	n.Warns("table virtual is not synchronized from mysql:" + file + ", since 2")
 	n.Finds("virtual", lastKey, lastValue)
-	link.after.Store(0)
+	link.cutAfter(0)
 	unharmed(rows + 1)
 
 	server.exec("CREATE TABLE few LIKE alias", "RENAME TABLE alias TO full, few TO alias")

@@ -47,14 +47,19 @@ func writeOldFile(t *testing.T, path, text string) {
 	}
 }
 
-// startMailSite starts an agent for mailSiteMainCF with the recipients ann and bob. dir takes the files of Postfix.
-func startMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
+// startEmptyMailSite starts an agent for mailSiteMainCF. dir takes the files of Postfix.
+func startEmptyMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
 	if _, err := os.Stat("/usr/sbin/postconf"); err != nil {
 		t.Skip("needs Postfix")
 	}
 	writeOldFile(t, filepath.Join(dir, "main.cf"), mailSiteMainCF)
 	writeOldFile(t, filepath.Join(dir, "master.cf"), mailSiteMasterCF)
-	n := clitest.StartAgent(t, append(args, "--postfix-config", dir)...)
+	return clitest.StartAgent(t, append(args, "--postfix-config", dir)...)
+}
+
+// startMailSite is startEmptyMailSite with the recipients ann and bob.
+func startMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
+	n := startEmptyMailSite(t, dir, args...)
 	if r := n.RunIn("ann@example.com OK\nbob@example.com OK\n", "table", "import", "recipients", "-"); r.Code != 0 || r.Err != "" {
 		t.Fatalf("import: %+v", r)
 	}

@@ -158,6 +158,7 @@ func TestClient_EveryRequest(t *testing.T) {
 	refused("sources of a node without an agent", err, api.Retry)
 	_, err = c.SyncSource(ctx, "t", tables.ImportOptions{}, func(int64) {})
 	refused("a table without a source", err, api.NotFound)
+	refused("forget a source that never was", c.ForgetSource(ctx, "t"), api.NotFound)
 
 	_, err = c.RecordAdoptedFiles(ctx, []api.AdoptedFile{{Table: "t", Path: "relative"}})
 	refused("an adopted file with a relative path", err, api.BadData)

@@ -128,6 +128,7 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/leader":             {"/v1/leader", "", apiOperator},
 	"POST /v1/keyring":            {"/v1/keyring?do=list", "", apiOperator},
 	"GET /v1/sources":             {"/v1/sources", "", apiOperator},
+	"DELETE /v1/sources/{table}":  {"/v1/sources/m", "", apiOperator},
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
 	"GET /v1/configuration":       {"/v1/configuration", "", apiOperator},

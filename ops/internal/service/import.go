@@ -49,7 +49,7 @@ func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries 
 		return Result{}, err
 	}
 	result, err := s.Submit(ctx, op, req.WriteOptions)
-	s.logImport(req, result.Import, err)
+	s.service.LogImport(req, result.Import, err)
 	return result, err
 }
 
@@ -143,15 +143,15 @@ func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.
 	result, err := s.Submit(ctx, &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step}, req.WriteOptions)
 	// Other steps arrive several times per second.
 	if err == nil && step.Whole {
-		s.logImport(req, result.Import, nil)
+		s.service.LogImport(req, result.Import, nil)
 	}
 	return result, err
 }
 
-// logImport logs an import that has changed its table or has been refused.
-func (s *Session) logImport(req ImportRequest, result tables.ImportResult, err error) {
+// LogImport logs an import that has changed its table or has been refused.
+func (s *Service) LogImport(req ImportRequest, result tables.ImportResult, err error) {
 	way := cmp.Or(req.Options.Way, fsm.WayImport)
-	logger := s.service.logger.With("table", req.Table, "way", way.String())
+	logger := s.logger.With("table", req.Table, "way", way.String())
 	switch {
 	case req.DryRun:
 		// A preview changes nothing, and its caller sees any refusal at once.

@@ -1,0 +1,23 @@
+package sourcesync
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestOwnSource_Overdue ensures that a sync which hangs counts as failed within 15 seconds, and that a source which is always slow does not.
+func TestOwnSource_Overdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for usual, isOverdue := range map[time.Duration]bool{time.Second: true, 20 * time.Second: false} {
+			var own ownSource
+			start := time.Now()
+			time.Sleep(usual)
+			own.schedule(start, time.Minute)
+			time.Sleep(time.Until(start.Add(time.Minute + 15*time.Second)))
+			if report := own.report(); report.IsOverdue != isOverdue || report.cannotRead() != isOverdue {
+				t.Errorf("a sync that usually takes %v: %+v", usual, report)
+			}
+		}
+	})
+}
