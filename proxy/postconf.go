@@ -180,17 +180,9 @@ func FoundNothing(said string, err error) bool {
 	return ok && exit.ExitCode() == 1 && !failure.MatchString(said)
 }
 
-// Postmap looks up a key with postmap(1). The key goes to standard input, so it cannot be taken for an option.
+// Postmap looks up a key with postmap(1).
+//
+// Deprecated: Use Postfix.Lookup.
 func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
-	if strings.ContainsAny(key, "\n\x00") {
-		return "", false, errors.New("postmap cannot look up a key with a line break or NUL")
-	}
-	var out strings.Builder
-	said, err := RunPostfix(ctx, configDir, "postmap", strings.NewReader(key+"\n"), &out, "-q", "-", "--", table)
-	if FoundNothing(said, err) {
-		return "", false, nil
-	} else if err != nil {
-		return "", false, CommandError("postmap", said, err)
-	}
-	return strings.TrimSuffix(strings.TrimPrefix(out.String(), key+"\t"), "\n"), true, nil
+	return Commands(configDir).Lookup(ctx, table, key)
 }

@@ -239,12 +239,15 @@ func TestSource_Relays(t *testing.T) {
 	pg.exec("UPDATE alias SET goto = '1' WHERE address = '" + last + "'")
 	shows("1")
 
+	// The settings of a role take effect with the next login.
+	const disconnect = "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity " +
+		"WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()"
 	// The server has sent half of the rows when it begins to sort the others.
-	pg.exec("ALTER ROLE mail SET work_mem = '64kB'", "ALTER ROLE mail SET temp_file_limit = '64kB'",
+	pg.exec("ALTER ROLE mail SET work_mem = '64kB'", "ALTER ROLE mail SET temp_file_limit = '64kB'", disconnect,
 		"UPDATE alias SET goto = 'later'")
 	state("temporary file size exceeds")
 	shows("1")
-	pg.exec("ALTER ROLE mail RESET ALL")
+	pg.exec("ALTER ROLE mail RESET ALL", disconnect)
 	shows("later")
 	state("  follows\n")
 
