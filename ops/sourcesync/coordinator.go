@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// stepInterval is how soon a node acts on a new hub or the outcome of a sync.
+	// stepInterval is how soon a node acts on a new leader or the outcome of a sync.
 	stepInterval = 200 * time.Millisecond
 
 	// observerInterval is how soon a node that only shows the sources of others notices that a server or a warning is gone.
@@ -29,11 +29,11 @@ const (
 
 // A Coordinator agrees with the other nodes on who reads each source, and runs this node's share.
 type Coordinator struct {
-	syncer  *Syncer
-	service *service.Service
-	node    *cluster.Node
-	board   *board.Board
-	hub     func() (cluster.Server, bool) // see board.Board.Hub
+	syncer       *Syncer
+	service      *service.Service
+	node         *cluster.Node
+	board        *board.Board
+	actingLeader func() (cluster.Server, bool) // see board.Board.ActingLeader
 
 	site      atomic.Pointer[site]    // never nil
 	stalls    atomic.Pointer[[]Stall] // never nil
@@ -43,23 +43,23 @@ type Coordinator struct {
 	mu           sync.Mutex // serializes update, and guards the fields below
 	records      siteReader
 	stallTracker stallTracker
-	troubleSince map[string]time.Time // by table and reader; only on the hub
+	troubleSince map[string]time.Time // by table and reader; only on the leader
 	shown        map[task.Failure]bool
 }
 
 // Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
 func (s *Syncer) Join(svc *service.Service, b *board.Board) *Coordinator {
-	return s.join(svc, b, b.Hub)
+	return s.join(svc, b, b.ActingLeader)
 }
 
-func (s *Syncer) join(svc *service.Service, b *board.Board, hub func() (cluster.Server, bool)) *Coordinator {
+func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() (cluster.Server, bool)) *Coordinator {
 	c := &Coordinator{
-		syncer:  s,
-		service: svc,
-		node:    svc.Node().Node,
-		board:   b,
-		hub:     hub,
-		records: siteReader{board: b},
+		syncer:       s,
+		service:      svc,
+		node:         svc.Node().Node,
+		board:        b,
+		actingLeader: actingLeader,
+		records:      siteReader{board: b},
 	}
 	known := c.records.read()
 	c.site.Store(known)
@@ -98,9 +98,9 @@ func (c *Coordinator) Run(ctx context.Context) {
 
 // pause returns how long Run waits for an event. Most nodes neither read nor assign a source, and learn all they need from the board.
 func (c *Coordinator) pause() time.Duration {
-	hub, isKnown := c.hub()
-	followsHub := isKnown && hub.IsLeader && hub.ID != c.node.ID()
-	if followsHub && len(c.syncer.ownSources()) == 0 && len(c.syncer.files.reports()) == 0 {
+	actingLeader, isKnown := c.actingLeader()
+	isFollower := isKnown && actingLeader.IsLeader && actingLeader.ID != c.node.ID()
+	if isFollower && len(c.syncer.ownSources()) == 0 && len(c.syncer.files.reports()) == 0 {
 		return observerInterval
 	}
 	return stepInterval
@@ -112,16 +112,16 @@ func (s *Syncer) compareInterval() time.Duration {
 
 // askOthers fetches what is not on the board. After a failure, the previous answers remain.
 func (c *Coordinator) askOthers(ctx context.Context) {
-	hub, isKnown := c.hub()
+	actingLeader, isKnown := c.actingLeader()
 	switch {
 	case !isKnown:
 		return
-	case hub.IsLeader:
+	case actingLeader.IsLeader:
 		c.syncer.earlier.forgetLeader()
 	default:
 		c.syncer.askEarlierLeader(ctx, c.node)
 	}
-	if hub.ID == c.node.ID() {
+	if actingLeader.ID == c.node.ID() {
 		c.askReaders(ctx)
 	} else {
 		c.readers.forgetAnswers()
@@ -178,15 +178,15 @@ func (c *Coordinator) updateStallsLocked(known *site) {
 	c.stalls.Store(new(c.stallTracker.sorted()))
 }
 
-// assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the hub.
+// assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the leader.
 func (c *Coordinator) assignmentsLocked(known *site) map[string]assignment {
-	hub, isSettled := c.settledHub()
-	isHub := isSettled && hub.ID == c.node.ID()
+	actingLeader, isSettled := c.settledLeader()
+	isLeader := isSettled && actingLeader.ID == c.node.ID()
 	assignments := map[string]assignment{}
 	troubleSince := map[string]time.Time{}
 	for table, shared := range known.sources {
 		assignments[table] = shared.assignment
-		if !isHub || c.syncer.earlier.leaderReads(table) {
+		if !isLeader || c.syncer.earlier.leaderReads(table) {
 			continue
 		}
 
@@ -222,18 +222,18 @@ func (c *Coordinator) troubleOf(shared sharedSource) trouble {
 	}
 }
 
-// settledHub returns the hub, if this node knows all that it needs to act: the current assignments, and what a leader of an earlier
+// settledLeader returns the leader, if this node knows all that it needs to act: the current assignments, and what a leader of an earlier
 // release reads itself.
-func (c *Coordinator) settledHub() (hub cluster.Server, isSettled bool) {
-	hub, isKnown := c.hub()
+func (c *Coordinator) settledLeader() (actingLeader cluster.Server, isSettled bool) {
+	actingLeader, isKnown := c.actingLeader()
 	if !isKnown {
 		return cluster.Server{}, false
 	}
-	if hub.IsLeader {
+	if actingLeader.IsLeader {
 		c.syncer.earlier.forgetLeader()
-		return hub, true
+		return actingLeader, true
 	}
-	return hub, c.syncer.earlier.hasAsked(c.node.LeaderID())
+	return actingLeader, c.syncer.earlier.hasAsked(c.node.LeaderID())
 }
 
 // leaderOf returns the leader that a node knows, or the zero value.

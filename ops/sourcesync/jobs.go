@@ -33,7 +33,7 @@ const (
 // duties returns what this node should be doing, by table. Without a leader that is nothing, because no sync could commit.
 func (c *Coordinator) duties() map[string]duty {
 	duties := map[string]duty{}
-	if _, isSettled := c.settledHub(); !isSettled {
+	if _, isSettled := c.settledLeader(); !isSettled {
 		return duties
 	}
 	known := c.site.Load()

@@ -216,7 +216,7 @@ func (r *siteReader) decode(entry board.Entry) decodedRecord {
 	return decoded
 }
 
-// compareAssignments orders assignments by age. Two hubs may have used the same generation, and all nodes must then choose alike.
+// compareAssignments orders assignments by age. Two leaders may have used the same generation, and all nodes must then choose alike.
 func compareAssignments(a, b assignment) int {
 	return cmp.Or(
 		cmp.Compare(a.Generation, b.Generation),

@@ -62,7 +62,7 @@ func (r *readerStates) store(known *site, answers map[string]*answer) {
 	r.since = since
 }
 
-// forgetAnswers is called while the node does not ask regularly, so that it will not judge by old answers when it becomes the hub.
+// forgetAnswers is called while the node does not ask regularly, so that it will not judge by old answers when it becomes the leader.
 func (r *readerStates) forgetAnswers() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

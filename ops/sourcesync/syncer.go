@@ -10,8 +10,8 @@
 //
 //  1. Each node posts a record on the board (site.go): a digest of each definition, and how reading goes. A sync that goes as the
 //     previous one did changes no record.
-//  2. The board's hub, which is usually the leader, assigns a reader (assign.go). Every node repeats the assignments in its own record, so
-//     they outlast the hub.
+//  2. The leader (see board.Board.ActingLeader) assigns a reader (assign.go). Every node repeats the assignments in its own record, so
+//     they outlast an election.
 //  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader,
 //     until the original one can read again. Meanwhile, a copy of the data that lags removes no entries (origin.go).
 //  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).

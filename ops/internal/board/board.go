@@ -6,13 +6,7 @@
 // The records are not in the raft log. They describe hosts, so they do not belong in a snapshot file or in the history, and nodes of
 // earlier releases can share a cluster without knowing of them. The price is that a new record takes a moment to arrive.
 //
-// # Protocol
-//
-// Two nodes make their boards equal in an exchange (exchange.go). A node exchanges with the hub when it starts, when it has posted, and
-// when the leader changes. The hub exchanges with every server when its own board has changed, and otherwise now and then. Of two
-// versions of a record, the higher serial number wins.
-//
-// The hub is the leader. If that runs an earlier release, the hub is the first node by name that has a board.
+// Two nodes make their boards equal in an exchange (exchange.go), and all exchanges go through the leader (rounds.go).
 package board
 
 import (
@@ -63,7 +57,7 @@ type Board struct {
 	currentCh   chan struct{} // see WaitCurrent
 	markCurrent func()        // closes currentCh; it may be called repeatedly
 
-	lastRound atomic.Pointer[round] // see Hub; nil while there is no leader
+	lastRound atomic.Pointer[round] // see ActingLeader; nil while there is no leader
 
 	mu        sync.Mutex // guards the fields below
 	records   map[key]record

@@ -138,7 +138,7 @@ func TestBoard_AuthorLosesItsFile(t *testing.T) {
 	})
 }
 
-// TestBoard_FollowsTheLeader ensures that the hub moves with the leadership although nobody posts anything.
+// TestBoard_FollowsTheLeader ensures that the acting leader moves with the leadership although nobody posts anything.
 func TestBoard_FollowsTheLeader(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
@@ -153,8 +153,8 @@ func TestBoard_FollowsTheLeader(t *testing.T) {
 			if node == previous {
 				continue
 			}
-			if hub, ok := s.board(node).Hub(); !ok || hub.ID != leader.ID() {
-				t.Errorf("the hub of %s is %q (known: %t), want %s", node.Name(), hub.Name, ok, leader.Name())
+			if actingLeader, ok := s.board(node).ActingLeader(); !ok || actingLeader.ID != leader.ID() {
+				t.Errorf("the acting leader of %s is %q (known: %t), want %s", node.Name(), actingLeader.Name, ok, leader.Name())
 			}
 		}
 	})

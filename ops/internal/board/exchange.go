@@ -4,45 +4,49 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/task"
 )
 
+// An exchange gives two boards the newest records of both. Boards are usually equal already, so the nodes compare digests first, and send
+// records only if they must:
+//
+//	A -> B  digest
+//	B -> A  digest, serial numbers                          only the digest, if it equals A's
+//	A -> B  digest, serial numbers, records that B lacks
+//	B -> A  digest, serial numbers, records that A lacks
+//
+// Both sides answer a message in the same way (reply), and A stops as soon as the digests are equal.
+//
+// Invariant: a record is replaced only by one with a higher serial number. So an exchange needs no state, and may be repeated, broken off
+// or run beside others. rounds.go decides who exchanges with whom, and when.
+
 const (
-	// idleInterval is how often the leader compares its board with the others although nothing has changed. That repairs the boards of
-	// nodes that were cut off.
-	idleInterval = 10 * time.Second
-
-	// roundPause lets the changes of many nodes share one round.
-	roundPause = 100 * time.Millisecond
-
 	// exchangeTimeout limits how long a node that does not answer delays the next round.
 	exchangeTimeout = 3 * time.Second
 
-	// maxMessageBytes limits the records in one message. The rest follows in the next, up to maxMessages in one exchange.
+	// maxMessageBytes limits the records in one message. The rest follows in the next.
 	maxMessageBytes = 2 << 20
-	maxMessages     = 8
+
+	// maxRoundTrips ends an exchange whose digests keep differing. They do while only one of the nodes knows of a new or removed server.
+	maxRoundTrips = 8
 )
 
-// A message is a question or an answer in an exchange. The first one has only the digest, which usually settles the matter.
+// A message is a question or an answer in an exchange.
 type message struct {
 	Digest  string         `json:"digest"`            // of the sender's board
-	Has     map[key]uint64 `json:"has,omitzero"`      // the serial number of each of its records
+	Serials map[key]uint64 `json:"has,omitzero"`      // of all records of the sender; nil in the first message
 	Records []record       `json:"records,omitempty"` // that the receiver lacks
 }
 
 // summary returns the message that describes this board.
 func (b *Board) summary() message {
-	summary := message{Has: map[key]uint64{}}
+	summary := message{Serials: map[key]uint64{}}
 	hash := sha256.New()
 	for _, r := range b.current() {
-		summary.Has[r.key()] = r.Serial
+		summary.Serials[r.key()] = r.Serial
 		fmt.Fprintln(hash, r.key(), r.Serial)
 	}
 	summary.Digest = fmt.Sprintf("%x", hash.Sum(nil)[:8])
@@ -56,17 +60,23 @@ func (b *Board) reply(received message) message {
 	if reply.Digest == received.Digest {
 		return message{Digest: reply.Digest}
 	}
-	if received.Has == nil {
-		return reply
+	if received.Serials != nil {
+		reply.Records = b.recordsNewerThan(received.Serials)
 	}
+	return reply
+}
+
+// recordsNewerThan returns the records that a board with the given serial numbers lacks, as far as they fit into a message.
+func (b *Board) recordsNewerThan(serials map[key]uint64) []record {
+	var newer []record
 	size := 0
 	for _, r := range b.current() {
-		if r.Serial > received.Has[r.key()] && size < maxMessageBytes {
-			reply.Records = append(reply.Records, r)
+		if r.Serial > serials[r.key()] && size < maxMessageBytes {
+			newer = append(newer, r)
 			size += len(r.Content)
 		}
 	}
-	return reply
+	return newer
 }
 
 // Answer is the cluster.Handler for cluster.TopicBoard.
@@ -82,133 +92,33 @@ func (b *Board) Answer(_ context.Context, _ string, question []byte) ([]byte, er
 func (b *Board) exchange(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	sent := message{Digest: b.summary().Digest}
-	// The digests keep differing while the two nodes know different servers.
-	for range maxMessages {
-		question, err := json.Marshal(sent)
+	question := message{Digest: b.summary().Digest}
+	for range maxRoundTrips {
+		answer, err := b.ask(ctx, id, question)
 		if err != nil {
 			return err
 		}
-		answer, err := b.node.Ask(ctx, id, cluster.TopicBoard, question)
-		if err != nil {
-			return err
-		}
-		var received message
-		if err := json.Unmarshal(answer, &received); err != nil {
-			return err
-		}
-		sent = b.reply(received)
-		if sent.Digest == received.Digest {
+		question = b.reply(answer)
+		if question.Digest == answer.Digest {
 			break
 		}
 	}
 	return nil
 }
 
-// Run keeps the board equal to those of the other nodes until ctx ends.
-func (b *Board) Run(ctx context.Context) {
-	var last round
-	changedCh := b.Changed()
-	for ctx.Err() == nil {
-		select {
-		case <-changedCh:
-			changedCh = b.Changed()
-			b.save()
-			last = round{}
-		default:
-		}
-		leaderChangedCh := b.node.LeaderChanged()
-		last = b.nextRound(ctx, last)
-		task.Sleep(ctx, roundPause)
-		if b.isPassive(last) {
-			select {
-			case <-changedCh:
-			case <-leaderChangedCh:
-			case <-ctx.Done():
-			}
-		}
-	}
-}
-
-// isPassive reports whether this node has nothing to do after a round, until its board or the leader changes. A leader tells its followers
-// of changes. Another hub may be replaced without an election, so its followers look for themselves.
-func (b *Board) isPassive(last round) bool {
-	return last.hub.IsLeader && !b.isSelf(last.hub)
-}
-
-// A round records a successful exchange. The zero value makes the next one due.
-type round struct {
-	leader  string // server id
-	hub     cluster.Server
-	servers int // how many were alive
-	at      time.Time
-}
-
-// nextRound makes the exchanges that are due, and returns the newest successful round.
-func (b *Board) nextRound(ctx context.Context, last round) round {
-	servers := slices.DeleteFunc(b.node.Servers(), func(server cluster.Server) bool { return !server.IsAlive })
-	position := slices.IndexFunc(servers, isLeader)
-	if position < 0 || !slices.ContainsFunc(servers, b.isSelf) {
-		b.lastRound.Store(nil)
-		return round{}
-	}
-	leader := servers[position]
-	this := round{leader: leader.ID, servers: len(servers), at: time.Now()}
-
-	if last.leader == this.leader && (b.isPassive(last) || last.servers == this.servers && time.Since(last.at) < idleInterval) {
-		return last
-	}
-	hub, err := b.exchangeThroughHub(ctx, leader, servers)
+// ask sends a message to a server, and returns its answer.
+func (b *Board) ask(ctx context.Context, id string, question message) (message, error) {
+	encoded, err := json.Marshal(question)
 	if err != nil {
-		return round{}
+		return message{}, err
 	}
-	this.hub = hub
-	b.lastRound.Store(&this)
-	b.markCurrent()
-	return this
-}
-
-func isLeader(server cluster.Server) bool {
-	return server.IsLeader
-}
-
-// exchangeThroughHub exchanges with the hub, or as the hub with all servers. Nodes of earlier releases refuse an exchange.
-func (b *Board) exchangeThroughHub(ctx context.Context, leader cluster.Server, servers []cluster.Server) (cluster.Server, error) {
-	for _, hub := range append([]cluster.Server{leader}, slices.DeleteFunc(slices.Clone(servers), isLeader)...) {
-		if b.isSelf(hub) {
-			b.exchangeWithAll(ctx, servers)
-			return hub, nil
-		}
-		if err := b.exchange(ctx, hub.ID); !errors.Is(err, cluster.ErrRefused) {
-			return hub, err
-		}
+	encoded, err = b.node.Ask(ctx, id, cluster.TopicBoard, encoded)
+	if err != nil {
+		return message{}, err
 	}
-	return cluster.Server{}, errors.New("this node is not a server")
-}
-
-// Hub returns the server through which the records pass. ok is false unless this board has been compared with the hub's, or as the hub
-// with all others, since the present leader was elected.
-func (b *Board) Hub() (hub cluster.Server, ok bool) {
-	last := b.lastRound.Load()
-	if last == nil {
-		return cluster.Server{}, false
+	var answer message
+	if err := json.Unmarshal(encoded, &answer); err != nil {
+		return message{}, fmt.Errorf("decode the records of %s: %w", id, err)
 	}
-	return last.hub, last.leader == b.node.LeaderID()
-}
-
-// exchangeWithAll ignores failures, because the next round tries again.
-func (b *Board) exchangeWithAll(ctx context.Context, servers []cluster.Server) {
-	var exchanges sync.WaitGroup
-	for _, server := range slices.DeleteFunc(servers, b.isSelf) {
-		exchanges.Go(func() { b.exchange(ctx, server.ID) })
-	}
-	exchanges.Wait()
-}
-
-// WaitCurrent returns once the board has been compared with the hub's since it was opened, or when ctx ends.
-func (b *Board) WaitCurrent(ctx context.Context) {
-	select {
-	case <-b.currentCh:
-	case <-ctx.Done():
-	}
+	return answer, nil
 }
