@@ -68,7 +68,7 @@ func TestStalls_Source(t *testing.T) {
 
 		s.block(owner)
 		s.allStall("its source fails on " + owner.Name())
-		since := s.agent(other).Stalls()[0].Since.String()
+		since := s.agent(other).Stalls()[0].Since.Local().Format(time.DateTime)
 		s.elect(other)
 		s.stallsRemain(since)
 		s.kill(owner)
