@@ -30,16 +30,16 @@ const settingsHeader = "# Written by postraft adopt for this relay. The agent ad
 
 // An Outcome is the result of Relay.Apply.
 type Outcome struct {
-	Changed  bool     `json:"changed"`  // a configuration file was replaced
+	Changed  bool     `json:"changed"`  // a configuration file was replaced, or an edit was carried over
 	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected
 	Backups  []string `json:"backups"`  // files with the previous configuration
 
 	Notes []string `json:"-"`
 }
 
-// IsEmpty reports whether the steps change no configuration.
+// IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
 func (s *Steps) IsEmpty() bool {
-	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedSettings)+len(s.change.removedSettings) == 0
+	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedSettings)+len(s.change.removedSettings)+len(s.fileEdits) == 0
 }
 
 // IsUnfinished reports whether an earlier Relay.Apply has stopped halfway.
@@ -54,7 +54,38 @@ func (s *Settings) IsUnfinished() bool {
 //  2. Postfix gets the front end, and approves both the previous and the new tables. The new ones are verified before any use.
 //  3. Postfix switches to the new tables, and its processes with the previous ones exit.
 //  4. What only those processes needed is removed: approvals, and on the way back the front end and the mirrors.
+//
+// Before that it carries over the edits of original files, on which mail may depend. If one is refused, it still repairs the
+// configuration, and then returns that error.
 func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, error) {
+	editErr := r.carryOver(ctx, steps.fileEdits)
+	outcome, err := r.reconfigure(ctx, plan, steps)
+	if err != nil {
+		return nil, err
+	}
+	r.askForCheck(ctx)
+	if editErr != nil {
+		return nil, editErr
+	}
+	outcome.Changed = outcome.Changed || len(steps.fileEdits) > 0
+	if plan.isLeave() {
+		outcome.Notes = append(outcome.Notes, r.finishLeave(ctx, plan)...)
+	}
+	return outcome, nil
+}
+
+// finishLeave deletes the files that the way back has made obsolete, and returns notes for the operator.
+func (r *Relay) finishLeave(ctx context.Context, plan *Plan) []string {
+	notes := slices.Concat(r.deleteMirrors(ctx, plan), plan.deleteCopies())
+	if r.Status.Leader == "" || plan.last.warning != "" {
+		return notes
+	}
+	r.forgetSources(ctx, plan)
+	return append(notes, plan.lateChanges(ctx, r.config.Agent)...)
+}
+
+// reconfigure runs the stages of Apply.
+func (r *Relay) reconfigure(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, error) {
 	if err := r.disk.CheckUnchanged(); err != nil {
 		return nil, api.Errorf(api.Retry, "%v", err).Advise("the configuration was not changed; run the command again")
 	}
@@ -88,9 +119,6 @@ func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, 
 	}
 	if !isRunning {
 		outcome.Notes = append(outcome.Notes, "Postfix is not running; to verify its lookups, start it and run this command again")
-	}
-	if plan.isLeave() {
-		outcome.Notes = slices.Concat(outcome.Notes, r.deleteMirrors(ctx, plan), plan.lateChanges(ctx, r.config.Agent))
 	}
 	return outcome, nil
 }
@@ -151,7 +179,7 @@ func (r *Relay) removingStages(plan *Plan, c change) []rollout.Stage {
 	for _, path := range r.agent.files() {
 		settings := cfedit.ParseMain(r.disk.Original(path))
 		for _, s := range c.removedSettings {
-			settings.RemoveMember(s.name, s.value)
+			s.removeFrom(settings)
 		}
 		switch text := settings.Bytes(); {
 		case string(text) == settingsHeader && path == r.agent.AdoptFile:

@@ -2,25 +2,16 @@ package adopt
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/fsm"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/client"
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/mirror"
-	"postraft/proxy"
 )
 
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft
@@ -211,174 +202,10 @@ func (p *Plan) addFormer(old, raft string, place *Place, m *maincf.Mention) erro
 	t.aliases = t.aliases || added.isAliasTable && dict.DatabaseSuffix(name.Type) != ""
 	t.Cache = p.policy(place.Param).cache || isServerTable(name)
 	if t.Cache {
+		t.State = Equal
 		return nil
 	}
 	return mirror.CheckTarget(name)
-}
-
-// CompareFiles compares the former tables, as they are now, with the raft tables.
-func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
-	list, err := agent.Tables(ctx)
-	if err != nil {
-		return err
-	}
-	if err := p.checkNoTemporary(list); err != nil {
-		return err
-	}
-	for _, info := range list {
-		for _, t := range p.Tables {
-			if t.Raft == info.Name {
-				t.digest = info.Digest
-			}
-		}
-	}
-	for _, t := range p.Tables {
-		if t.Cache {
-			continue
-		}
-		t.Source = nil
-		source, err := load(ctx, postfix, t.Name, p.Settings.UTF8())
-		if err != nil {
-			continue
-		}
-		t.aliases = t.aliases || source.Aliases
-		if source.Kind == SourceText || p.Settings.isAliasFile(t.Name) {
-			t.Source = source // without a text file that agrees with the database, Export writes both
-		}
-	}
-	if err := p.setStates(ctx, agent); err != nil {
-		return err
-	}
-	for _, t := range p.Tables {
-		if !t.Cache && (t.State == Absent || t.State == OtherType) {
-			return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is %s", t.Raft, t.Name,
-				map[State]string{Absent: "missing", OtherType: "of a different type"}[t.State])
-		}
-	}
-	for _, t := range p.Tables {
-		if t.State == Differs && t.Source != nil && t.Source.Aliases {
-			t.State = Equal
-			if err := agent.Diff(ctx, t.Raft, t.Source.all, func(d fsm.Change) error {
-				if !isStoredAs(string(d.Old), string(d.New)) {
-					t.State = Differs
-				}
-				return nil
-			}); err != nil {
-				return err
-			}
-		}
-		if t.Cache {
-			continue
-		}
-		if t.State == Differs && p.isAliasFileInUse(t) {
-			p.spareAliasFile(t)
-			return p.CompareFiles(ctx, postfix, agent)
-		}
-		if !p.isAliasFileInUse(t) {
-			if err := t.compareNotes(ctx, agent); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// checkNoTemporary refuses tables with temporary entries. A file can neither let them expire, nor give the same answers without them.
-func (p *Plan) checkNoTemporary(list []fsm.TableInfo) error {
-	for _, info := range list {
-		isExported := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.Raft == info.Name && !t.Cache })
-		if isExported && info.Temporary > 0 {
-			return api.Errorf(api.BadData, "the raft table %s has temporary entries (%d), which would never expire in a file",
-				info.Name, info.Temporary).
-				Advise("wait for them to expire, or end each with delete --temporary; list them with: postraft list %s --temporary", info.Name)
-		}
-	}
-	return nil
-}
-
-// isAliasFile reports whether local(8) or newaliases(1) uses the table.
-func (s *Settings) isAliasFile(table dict.Name) bool {
-	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
-}
-
-// isAliasFileInUse reports whether a former table is an alias file that no mirror has replaced.
-func (p *Plan) isAliasFileInUse(t *Table) bool {
-	if t.isAliasTable() {
-		return maincf.Names(p.Settings.Value("alias_maps"))[t.Name.String()]
-	}
-	return p.Settings.isAliasFile(t.Name)
-}
-
-// spareAliasFile sends the entries of a raft table to a new file beside its former table. local(8) has gone on with the alias
-// file, which may have got other changes than the raft table. With two files, each parameter keeps its answers.
-func (p *Plan) spareAliasFile(t *Table) {
-	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s differs from the raft table, and is left unchanged", t.Name.Map))
-	t.Name.Map += ".raft"
-	for _, u := range t.Uses {
-		edits := slices.DeleteFunc(p.leave[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
-		edits = append(edits, maincf.Replacement{From: u.mention.From, To: u.mention.To, Text: t.Name.String()})
-		slices.SortFunc(edits, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })
-		p.leave[u.Place] = edits
-	}
-}
-
-// Export writes the entries of the raft tables to the files of the former tables. It keeps the old files under other names.
-// Postfix does not use the former tables yet, so an Export that fails can be repeated.
-func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
-	for _, t := range p.Tables {
-		if t.Cache || t.State == Equal && t.missingNotes == 0 {
-			continue
-		}
-		if err := t.keepFiles(ctx, postfix); err != nil {
-			return err
-		}
-		m := mirror.Mirror{Table: t.Raft, Target: t.Name, Node: agent, Logger: slog.New(slog.DiscardHandler), ConfigDir: configDir,
-			Aliases: t.aliases, Notes: &mirror.Notes{ByKey: t.entryNotes}}
-		if err := m.Write(ctx); err != nil {
-			return api.Errorf(api.Config, "write %s: %v", t.Name, err).
-				Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)
-		}
-	}
-	if err := p.CompareFiles(ctx, postfix, agent); err != nil {
-		return err
-	}
-	for _, t := range p.Tables {
-		if !t.Cache && t.State != Equal {
-			return p.exportError(ctx, postfix, agent, t)
-		}
-	}
-	return nil
-}
-
-// exportError returns the error for a table that was written and still differs. It names the entries.
-func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, agent *client.Client, t *Table) (err error) {
-	if t.Source, err = load(ctx, postfix, t.Name, p.Settings.UTF8()); err != nil {
-		return api.Errorf(api.Retry, "%s was written, but cannot be read: %v", t.Name, err)
-	}
-	if t.Conflict, err = findConflict(ctx, agent, t); err != nil {
-		return err
-	}
-	return api.Errorf(api.Retry, "%s was written, but does not have the same entries as the raft table %s: %s", t.Name, t.Raft,
-		strings.Join(t.describeDifferences(3), "; ")).
-		Advise("try again if the raft table was modified in the meantime; otherwise change these entries, which the file format cannot represent")
-}
-
-// keepFiles gives the files of a table a second name. Postfix can look up keys in them under that name.
-func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
-	typ, err := postfix.DatabaseType(ctx, t.Name)
-	if err != nil {
-		return err
-	}
-	second := t.Name.Map + rollout.BackupSuffix()
-	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
-		switch err := os.Link(t.Name.Map+suffix, second+suffix); {
-		case err == nil:
-			t.Notes = append(t.Notes, fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, second+suffix))
-		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist): // two types of databases can have the same text
-			return err
-		}
-	}
-	return nil
 }
 
 // LeaveSteps returns the changes that make Postfix use the former tables, without postraft. Postfix works after each of
@@ -403,6 +230,11 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 	}
 	s.Change = append(s.Change, c.commands(slices.Concat(s.change.tables, s.change.disconnect))...)
 
+	if p.last.warning != "" {
+		s.Warnings = append(s.Warnings, p.last.warning)
+	}
+	p.addTemplate(s)
+	p.removeSources(s)
 	for _, alias := range p.aliases {
 		s.change.removedSettings = append(s.change.removedSettings, aliasSetting(alias))
 	}
@@ -415,19 +247,4 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 		}
 	}
 	return s
-}
-
-// lateChanges returns a note for each raft table that has changed since its files were written.
-func (p *Plan) lateChanges(ctx context.Context, agent *client.Client) (notes []string) {
-	for _, t := range p.Tables {
-		if t.Cache {
-			continue
-		}
-		info, err := agent.Table(ctx, t.Raft)
-		if err != nil || info.Digest != t.digest {
-			notes = append(notes, fmt.Sprintf("the raft table %s may have changed during the switch; see: postraft table diff %[1]s %s",
-				t.Raft, Quote(t.Name.Map)))
-		}
-	}
-	return notes
 }

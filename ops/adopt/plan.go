@@ -52,6 +52,8 @@ type Plan struct {
 	leave       renames         // bring the former tables back
 	aliases     []api.Alias     // those of the agent that Postfix uses
 	keptMirrors map[string]bool // the mirrors that Postfix continues to use, by type:path
+	agentErr    error           // why the agent is known to be unreachable
+	last        lastState       // set by CompareFiles
 }
 
 // A State compares a Postfix table with the raft table of its name.
@@ -86,10 +88,9 @@ type Table struct {
 	chosenByName bool // the operator chose it by name, not by its parameter
 	aliases      bool // Export writes an alias file
 
-	serves       string            // the raft table, if this table already is that or its mirror
-	entryNotes   map[string]string // set by CompareFiles to the notes of the raft table, by key
-	missingNotes int               // set by CompareFiles to the number of those that the file lacks
-	digest       string            // set by CompareFiles to that of the raft table
+	serves       string    // the raft table, if this table already is that or its mirror
+	contents     *contents // set by CompareFiles to what its files get
+	missingNotes int       // set by CompareFiles to the number of notes that the file lacks
 
 	otherSource string // set by Compare if the raft table is synchronized with another definition; describes that source
 }

@@ -74,6 +74,11 @@ func (r *Relay) Close() {
 	r.lock.Close()
 }
 
+// AgentError returns why the agent was not reached, or nil.
+func (r *Relay) AgentError() error {
+	return r.agent.unreachable
+}
+
 // lockDirectory opens a directory with an exclusive lock, which ends when it is closed.
 func lockDirectory(path string) (*os.File, error) {
 	dir, err := os.Open(path)
@@ -177,6 +182,7 @@ func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 		return nil, err
 	}
 	r.completeRecord(plan.record)
+	plan.agentErr = r.agent.unreachable
 	if err := plan.chooseOriginals(r.Status.Aliases); err != nil {
 		return nil, err
 	}
@@ -202,6 +208,9 @@ func (r *Relay) Steps(ctx context.Context, plan *Plan) (*Steps, error) {
 		return nil, err
 	}
 	if err := r.restoreAgentSettings(ctx, plan, steps); err != nil {
+		return nil, err
+	}
+	if err := r.addFileEdits(ctx, plan, steps); err != nil {
 		return nil, err
 	}
 	return steps, r.agent.checkWritable(steps.change.addedSettings)

@@ -23,8 +23,15 @@ type Steps struct {
 	Back       []string `json:"back"`        // undo FrontEnd and Change
 	Notes      []string `json:"notes"`
 
-	change change
-	back   []edit
+	Warnings  []string `json:"warnings,omitempty"`   // what the operator should know before the change
+	Template  []string `json:"template,omitempty"`   // see Plan.TemplateLines; only if a file is marked as managed
+	ListFiles []string `json:"list_files,omitempty"` // describes the plain list files, which stay local
+	FileEdits []string `json:"file_edits,omitempty"` // describes the edits of original files that Relay.Apply carries over
+	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only by Plan.Steps
+
+	fileEdits []fileEdit
+	change    change
+	back      []edit
 }
 
 func newSteps() *Steps {
@@ -67,7 +74,9 @@ func Quote(s string) string {
 // Steps returns the changes for these tables of the plan.
 func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Steps, error) {
 	if len(tables) == 0 {
-		return newSteps(), nil
+		s := newSteps()
+		p.addRemarks(s, c)
+		return s, nil
 	}
 	return p.steps(ctx, tables, c)
 }
@@ -105,6 +114,8 @@ func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 	e.recordReplacements(s)
 	p.recordExplicitDefaults(s.change)
 	s.Verify = e.checkCommand(c)
+	p.addTemplate(s)
+	p.addRemarks(s, c)
 	return s, nil
 }
 

@@ -33,6 +33,9 @@ func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, agent *client.
 				return t.Source.lookupOriginal(ctx, postfix, t.Name.String(), keys)
 			},
 			func(keys []string) (answers []Answer, _ error) {
+				if t.contents != nil {
+					return t.contents.lookup(keys, p.Settings.UTF8())
+				}
 				if t.IsKept() {
 					return t.Source.lookup(keys, p.Settings.UTF8())
 				}

@@ -79,7 +79,7 @@ type agent struct {
 	formatAtStart int // of the data directory
 	node          tables.Node
 	address       nodeAddress
-	adopted       *adopted.Tracker
+	adopted       *adopted.Monitor
 	board         *board.Board
 	staleness     *staleness.Guard
 	service       *service.Service

@@ -13,6 +13,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/private"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
@@ -23,7 +24,7 @@ import (
 
 // This file wires the jobs that look at the files of tables.
 
-// adoptedCheckInterval is how often the agent looks for changes in adopted files.
+// adoptedCheckInterval is how often the agent compares this relay with its migration.
 const adoptedCheckInterval = 2 * time.Second
 
 // An agreedClock tells the time on which the voters agree. After a start, it waits until the node knows that time or ctx has ended.
@@ -78,30 +79,41 @@ func (s *Settings) clusterWatchedFiles(node string) []cluster.WatchedFile {
 	return files
 }
 
-func (a *agent) openAdoptedFiles() *adopted.Tracker {
+func (a *agent) openMigrationMonitor() *adopted.Monitor {
+	runDir, _ := filepath.Abs(a.settings.runDir) // The agent has just created it, so the working directory exists.
 	return adopted.Open(adopted.Config{
-		StateFile:   filepath.Join(a.settings.Node.DataDir, "adopted.json"),
-		Logger:      a.log,
-		TableDigest: a.tableDigest,
-		IsManaged:   func(file api.AdoptedFile) bool { return a.tableJobs.currentSettings().managesFile(file) },
+		Store:    adopted.Store(a.settings.Node.DataDir),
+		RunDir:   runDir,
+		Postfix:  &a.postfix,
+		Board:    a.board,
+		Logger:   a.log,
+		Table:    a.currentTable,
+		Settings: a.migrationSettings,
 	})
+}
+
+func (a *agent) migrationSettings() adopted.Settings {
+	settings := a.tableJobs.currentSettings()
+	return adopted.Settings{
+		ConfigDir: settings.postfixConfig,
+		Mirrors:   settings.mirroredTables(),
+		Aliases:   a.proxy.Aliases(),
+		Manages:   settings.managesFile,
+	}
 }
 
 func (a *agent) checkAdoptedFiles(ctx context.Context) {
 	task.Every(ctx, cmp.Or(a.options.WatchPoll, adoptedCheckInterval), func() { a.adopted.Check(ctx) })
 }
 
-// tableDigest returns the digest of a table, or "" if it is missing or the node is still catching up.
-func (a *agent) tableDigest(name string) string {
+// currentTable returns a table, or nil if it is missing or the node is still catching up.
+func (a *agent) currentTable(name string) *fsm.Table {
 	state, err := a.node.State()
 	if err != nil {
-		return ""
+		return nil
 	}
-	table, exists := state.Table(name)
-	if !exists {
-		return ""
-	}
-	return table.Permanent().Digest().String()
+	table, _ := state.Table(name)
+	return table
 }
 
 // managesFile reports whether the agent imports an adopted file, or writes it as a mirror.

@@ -55,10 +55,10 @@ func (a *agent) open(ctx context.Context) error {
 	if err := a.openNode(ctx); err != nil {
 		return err
 	}
-	a.adopted = a.openAdoptedFiles()
 	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
 	a.staleness = a.newStalenessGuard()
+	a.adopted = a.openMigrationMonitor()
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
 		Sources: a.sources,

@@ -31,6 +31,7 @@ const (
 	DomainNotHosted ProblemKind = "domain-not-hosted" // no relay accepts mail for the domain of an entry
 	ShadowedRule    ProblemKind = "shadowed-rule"     // an earlier rule matches everything that this one does
 	FailingSource   ProblemKind = "failing-source"    // a table is not synchronized, or nodes disagree about its source
+	MigrationDrift  ProblemKind = "migration-drift"   // a relay is no longer as "postraft adopt" has left it
 	Unchecked       ProblemKind = "unchecked"         // something could not be checked; no policy refuses a change for that
 )
 
@@ -39,7 +40,7 @@ func ProblemKinds() []ProblemKind {
 	return []ProblemKind{
 		UnknownRecipient, AliasLoop, InvalidAddress, InvalidAction, IneffectiveKey, UnknownTransport, DomainClassConflict, MissingTable,
 		UnapprovedTable, UnusableTable, InvalidConfig, MailLost, MailDiverted, InvalidNextHop, InvalidValue, DomainNotHosted, ShadowedRule,
-		FailingSource, Unchecked,
+		FailingSource, MigrationDrift, Unchecked,
 	}
 }
 

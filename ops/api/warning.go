@@ -31,7 +31,7 @@ const (
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
 	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
-	WarnAdoptedFile  // the file from which Table was adopted has changed; the advice is in Cause
+	WarnAdoptedFile  // the configuration of Nodes, or the original file of Table, differs from its migration; the advice is in Cause
 	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
 	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause

@@ -39,6 +39,7 @@ func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOpt
 		query:     importQuery(opts),
 		upload:    upload,
 		mediaType: api.EntriesMediaType,
+		ifMatch:   opts.IfDigest,
 		isDryRun:  opts.DryRun,
 	}
 	if !opts.DryRun {

@@ -46,7 +46,8 @@ type request struct {
 	// mediaType is the type of both the upload and the reply, if that is not JSON.
 	mediaType string
 
-	isDryRun bool // the reply has a review, although nothing changes
+	ifMatch  string // the digest that the table must have; empty means any
+	isDryRun bool   // the reply has a review, although nothing changes
 
 	// onHeader, if not nil, is called with the header of a successful reply.
 	onHeader func(header http.Header)

@@ -116,6 +116,9 @@ func (c *Client) newHTTPRequest(ctx context.Context, req request, body io.ReadCl
 		timeout = 0
 	}
 	httpReq.Header.Set(api.TimeoutHeader, timeout.String())
+	if req.ifMatch != "" {
+		httpReq.Header.Set("If-Match", req.ifMatch)
+	}
 	if req.mediaType != "" {
 		httpReq.Header.Set("Accept", req.mediaType)
 		httpReq.Header.Set("Content-Type", req.mediaType)

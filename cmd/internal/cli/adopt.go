@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,8 +20,9 @@ import (
 
 // The values of --lines.
 const (
-	linesChange = "change"
-	linesBack   = "back"
+	linesChange   = "change"
+	linesBack     = "back"
+	linesTemplate = "template"
 )
 
 // adoptCommand implements "postraft adopt".
@@ -36,7 +38,7 @@ type adoptCommand struct {
 	apply     bool
 	wait      time.Duration
 	verify    bool
-	lines     string // linesChange, linesBack, or empty to print the whole plan
+	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
 
 	// These are derived from the flags by prepare.
 	postfix     proxy.Postfix
@@ -53,6 +55,16 @@ type migration struct {
 
 	// copied is true if the tables were imported, or with --leave written to files.
 	copied bool
+
+	otherInstances []string // those that still use the agent after --leave
+}
+
+// setAgent records the result of asking the agent for its status.
+func (m *migration) setAgent(status api.Status, err error) {
+	m.agentErr = err
+	if err == nil {
+		m.status = &status
+	}
 }
 
 func newAdoptCommand(a *app) *cobra.Command {
@@ -64,9 +76,13 @@ func newAdoptCommand(a *app) *cobra.Command {
 
 --apply shows that plan, asks, and migrates this relay while mail flows. It imports and verifies the tables, sets up mirrors
 where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
-fails, it restores them. It is safe to repeat. On a relay without tables to migrate, it only connects Postfix to the agent.
+fails, it restores them. On a relay without tables to migrate, it only connects Postfix to the agent.
+
+Repeating --apply repairs the relay. It puts back what a template has undone in main.cf, master.cf or the agent's settings. If
+an original file was edited, it carries only that edit over to the raft table. --lines template prints what the templates need.
 
 --leave migrates back, with the current entries and their notes. The previous content of each file is kept under another name.
+Temporary entries are left out. Without quorum or without an agent, it uses the last copy on this host, and says how old that is.
 
 Without --apply, it edits no configuration and prints shell commands instead. --yes then only imports the tables, or with --leave
 writes the files, and exits 1 if an answer differs. After the switch, --verify compares the original tables with what Postfix
@@ -102,7 +118,8 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.yes, "yes", false, "with --apply, do not ask; otherwise only import the tables, or with --leave write the files")
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
-	flags.StringVar(&c.lines, "lines", "", "print only the shell `commands`: \"change\" for the switch, or \"back\" to revert it")
+	flags.StringVar(&c.lines, "lines", "",
+		"print only these `lines`: the commands for the \"change\", those for the way \"back\", or the settings for a \"template\"")
 
 	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
 	cmd.MarkFlagsMutuallyExclusive("apply", "lines")
@@ -139,6 +156,8 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 	switch {
 	case c.verify:
 		return c.runVerify(ctx, args)
+	case c.lines == linesTemplate:
+		return c.printTemplate(ctx)
 	case c.apply:
 		return c.runApply(ctx)
 	case c.leave:
@@ -149,8 +168,11 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 }
 
 func (c *adoptCommand) checkLines() error {
-	if c.lines != "" && c.lines != linesChange && c.lines != linesBack {
-		return api.Errorf(api.Usage, "--lines %s: want change or back", c.lines)
+	if !slices.Contains([]string{"", linesChange, linesBack, linesTemplate}, c.lines) {
+		return api.Errorf(api.Usage, "--lines %s: want change, back or template", c.lines)
+	}
+	if c.lines == linesTemplate && (c.leave || c.yes) {
+		return api.Errorf(api.Usage, "--lines template cannot be used with --leave or --yes")
 	}
 	if c.leave && c.lines == linesBack {
 		return api.Errorf(api.Usage, "--lines back cannot be used with --leave").Advise("to return to the raft tables, run: postraft adopt")
@@ -282,10 +304,9 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 			return nil, err
 		}
 	}
-	if agentErr != nil {
-		return &migration{plan: plan, agentErr: agentErr}, nil
-	}
-	return &migration{plan: plan, status: &status}, nil
+	m := &migration{plan: plan}
+	m.setAgent(status, agentErr)
+	return m, nil
 }
 
 // compareWithAgent records in the plan how each table compares with its raft table.

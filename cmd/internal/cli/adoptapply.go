@@ -8,14 +8,47 @@ import (
 	"postraft/ops/api"
 )
 
-// runApply implements "postraft adopt --apply", in both directions.
-func (c *adoptCommand) runApply(ctx context.Context) error {
-	relay, err := adopt.OpenRelay(ctx, adopt.RelayConfig{
+func (c *adoptCommand) openRelay(ctx context.Context) (*adopt.Relay, error) {
+	return adopt.OpenRelay(ctx, adopt.RelayConfig{
 		Steps:   c.stepsConfig,
 		Agent:   c.client(),
 		Wait:    c.wait,
 		OnStage: func(name string) { c.printText("Next: %s", name) },
 	})
+}
+
+// printTemplate implements --lines template. The lines are those of a repair, so they are right even after a template has undone the
+// migration, and name no raft table that has yet to be imported.
+func (c *adoptCommand) printTemplate(ctx context.Context) error {
+	relay, err := c.openRelay(ctx)
+	if err != nil {
+		return err
+	}
+	defer relay.Close()
+	plan, err := relay.NewPlan(adopt.Options{Repair: true, Keep: true})
+	if err != nil {
+		return err
+	}
+	if err := checkAlreadyImported(plan); err != nil {
+		return err
+	}
+	steps, err := relay.Steps(ctx, plan)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(plan.TemplateLines(steps))
+	}
+	c.printLines(plan.TemplateLines(steps))
+	if !steps.IsEmpty() {
+		c.warnf("this relay does not have all these lines yet; run postraft adopt --apply before you deploy them")
+	}
+	return nil
+}
+
+// runApply implements "postraft adopt --apply", in both directions.
+func (c *adoptCommand) runApply(ctx context.Context) error {
+	relay, err := c.openRelay(ctx)
 	if err != nil {
 		return err
 	}
@@ -43,6 +76,7 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 
 	m.steps.Notes = append(m.steps.Notes, outcome.Notes...)
 	if c.leave {
+		c.findOtherInstances(ctx, m)
 		m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
 	}
 	return c.printApplied(m, outcome)
@@ -57,7 +91,8 @@ func (c *adoptCommand) printText(format string, args ...any) {
 
 // planApply reads the tables, and compares them with the raft tables. It changes nothing.
 func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migration, error) {
-	m := &migration{status: &relay.Status}
+	m := &migration{}
+	m.setAgent(relay.Status, relay.AgentError())
 	var err error
 	if c.leave {
 		m.plan, err = relay.NewLeave(c.options.Names)
@@ -109,8 +144,10 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 		c.printf("\nUnless a reason is given above, a table is looked up only a few times per message. " +
 			"As proxy:raft: it then costs little, and its changes take effect at once.")
 	}
-	c.printSection("This is added to postraft.cf:", steps.PostraftCF)
+	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
 	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
+	c.printSection("These edits of original files are carried over:", steps.FileEdits)
+	c.printRemarks(steps)
 	c.printBlankLine()
 	if m.plan.Settings.IsUnfinished() {
 		c.printf("An earlier run has not finished. This one continues from there.")
@@ -143,7 +180,7 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 	for _, table := range m.plan.Shared() {
 		if !table.Check.Equal() {
 			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
-				Advise("the configuration was not changed; correct the table, or leave it out with --only")
+				Advise("the configuration was not changed; correct the table, or leave it out with --except")
 		}
 	}
 	return nil
@@ -162,6 +199,8 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		c.printf("There was nothing to change.")
 	case c.leave:
 		c.printf("Postfix uses its original tables again.")
+	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
+		c.printf("The migration of this relay is up to date.")
 	case len(m.plan.Shared()) == 0:
 		c.printf("Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.")
 	default:

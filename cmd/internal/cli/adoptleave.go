@@ -3,6 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"postraft/ops/adopt"
 	"postraft/ops/api"
@@ -15,16 +18,15 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	status, err := c.client().Status(ctx)
-	if err != nil {
-		return err
-	}
+	status, agentErr := c.client().Status(ctx)
 	plan, err := adopt.NewLeaveWithOptions(settings, adopt.Options{Names: c.options.Names, Mirrors: status.Mirrors}, status.Aliases)
 	if err != nil {
 		return err
 	}
 
-	m := &migration{plan: plan, status: &status, copied: c.yes}
+	m := &migration{plan: plan, copied: c.yes}
+	m.setAgent(status, agentErr)
+	c.findOtherInstances(ctx, m)
 	if err := c.exportAndVerify(ctx, m); err != nil {
 		return err
 	}
@@ -43,6 +45,35 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 		return api.Errorf(api.NotFound, "some answers differ").Advise("review them before you change main.cf")
 	}
 	return nil
+}
+
+// findOtherInstances notes the Postfix instances besides this one that use the agent. If that fails, "postraft leave" still asks.
+func (c *adoptCommand) findOtherInstances(ctx context.Context, m *migration) {
+	if m.status == nil {
+		return
+	}
+	instances, _ := c.dependentInstances(ctx)
+	own := c.postfixInfo(m).ConfigDirectory
+	m.otherInstances = slices.DeleteFunc(instances, func(name string) bool { return name == own || !filepath.IsAbs(name) })
+}
+
+// leaveNotes says what remains to be done after the way back.
+func (c *adoptCommand) leaveNotes(m *migration) []string {
+	var notes []string
+	if !c.apply {
+		notes = append(notes, "later changes of the raft tables are not written to the files; to see them, run: postraft table diff NAME FILE")
+	}
+	switch {
+	case len(m.otherInstances) > 0:
+		return append(notes, "keep the agent running, because other Postfix instances use it: "+strings.Join(m.otherInstances, ", "))
+	case m.status == nil:
+		return notes
+	case c.apply:
+		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: postraft leave")
+	default:
+		return append(notes,
+			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: postraft leave")
+	}
 }
 
 // exportAndVerify compares the files with the raft tables, and rewrites them if --yes was given.
@@ -64,6 +95,9 @@ func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error 
 
 // exportClient returns a client that has time for all tables.
 func (c *adoptCommand) exportClient(m *migration) *client.Client {
+	if m.status == nil {
+		return c.client()
+	}
 	var totalBytes int64
 	for _, table := range m.status.Tables {
 		totalBytes += table.Bytes

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,10 +32,10 @@ type postfixInfo struct {
 	ConfigDirectory string `json:"config_directory"`
 }
 
-func (m *migration) postfixInfo() postfixInfo {
+func (c *adoptCommand) postfixInfo(m *migration) postfixInfo {
 	return postfixInfo{
 		MailVersion:     m.plan.Settings.Value("mail_version"),
-		ConfigDirectory: m.plan.Settings.Value("config_directory"),
+		ConfigDirectory: cmp.Or(c.configDir, m.plan.Settings.Value("config_directory")),
 	}
 }
 
@@ -52,6 +53,7 @@ func (c *adoptCommand) printMigration(m *migration) error {
 		c.printTableNotes(m)
 		c.printOutcomes(m)
 		c.printSteps(m)
+		c.printRemarks(m.steps)
 	}
 	return nil
 }
@@ -60,7 +62,7 @@ func (c *adoptCommand) jsonResult(m *migration) adoptResult {
 	steps := *m.steps
 	steps.Notes = c.generalNotes(m)
 	result := adoptResult{
-		Postfix:  m.postfixInfo(),
+		Postfix:  c.postfixInfo(m),
 		Imported: m.copied,
 		Tables:   m.plan.Tables,
 		Steps:    &steps,
@@ -114,6 +116,7 @@ func (c *adoptCommand) printChangeScript(m *migration) {
 			c.warnf("%s", note)
 		}
 	}
+	c.printWarnings(m.steps)
 	for _, line := range m.steps.PostraftCF {
 		c.printf("# postraft.cf: %s", line)
 	}
@@ -125,10 +128,12 @@ func (c *adoptCommand) printOverview(m *migration) {
 	var agent string
 	if m.status != nil {
 		agent = fmt.Sprintf("agent %s with %d raft tables", m.status.Name, len(m.status.Tables))
+	} else if c.leave {
+		agent = "the agent is down"
 	} else {
 		agent = "the raft tables were not checked: " + api.Classify(m.agentErr).Text
 	}
-	postfix := m.postfixInfo()
+	postfix := c.postfixInfo(m)
 	c.printf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent)
 	c.printBlankLine()
 	if c.leave {
@@ -317,6 +322,19 @@ func (c *adoptCommand) printSteps(m *migration) {
 	}
 }
 
+// printRemarks prints what the steps do not cover, and what may undo them.
+func (c *adoptCommand) printRemarks(steps *adopt.Steps) {
+	c.printSection("These plain list files stay local. To share one, turn it into a table, with a value after each name:", steps.ListFiles)
+	c.printSection("Put these lines into the templates of your configuration management:", steps.Template)
+	c.printWarnings(steps)
+}
+
+func (c *adoptCommand) printWarnings(steps *adopt.Steps) {
+	for _, warning := range steps.Warnings {
+		c.warnf("%s", warning)
+	}
+}
+
 // printSection prints lines under a heading, or nothing if there are no lines.
 func (c *adoptCommand) printSection(heading string, lines []string) {
 	if len(lines) == 0 {
@@ -335,13 +353,8 @@ func (c *adoptCommand) printNotes(notes []string) {
 // generalNotes returns the notes that do not concern a single table.
 func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
-	if c.leave && c.apply {
-		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: postraft leave")
-	}
 	if c.leave {
-		return append(notes,
-			"later changes of the raft tables are not written to the files; to see them, run: postraft table diff NAME FILE",
-			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: postraft leave")
+		return append(notes, c.leaveNotes(m)...)
 	}
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
 	for _, table := range m.plan.Verified() {
@@ -358,7 +371,8 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 		}
 	}
 	if len(watchFiles) > 0 {
-		notes = append(notes, "to keep maintaining the tables as files, add this to postraft.cf on one relay: watch_file = "+
+		notes = append(notes, "to maintain the tables only as files, which then replace all other changes, "+
+			"add this to postraft.cf on one relay: watch_file = "+
 			strings.Join(watchFiles, ", "))
 	}
 	return notes

@@ -33,7 +33,8 @@ type Original struct {
 	api.AdoptedFile
 	stamp
 
-	IsEdited bool `json:"edited,omitempty"` // the file has an edit that the table lacks
+	IsEdited  bool `json:"edited,omitempty"`  // the file has an edit that the table lacks
+	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
 }
 
 // A stamp identifies a version of a file without reading it.

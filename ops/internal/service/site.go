@@ -37,6 +37,7 @@ func (s *Session) Check(ctx context.Context, names []string) (api.Review, error)
 		return api.Review{}, err
 	}
 	found.Problems = append(found.Problems, s.sourceProblems(names)...)
+	found.Problems = append(found.Problems, s.migrationProblems(names)...)
 	return found, nil
 }
 

@@ -247,5 +247,5 @@ func recordAdoptedFiles(r *gate.Request) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.Session.RecordAdoptedFiles(files)
+	return r.Session.RecordAdoptedFiles(r.Context(), files)
 }

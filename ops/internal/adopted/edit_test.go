@@ -1,0 +1,63 @@
+package adopted
+
+import (
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// pairs returns the entries of a text such as "a=1 b=2".
+func pairs(text string) *packed.Table {
+	entries := new(packed.Table).Edit()
+	for _, pair := range strings.Fields(text) {
+		key, value, _ := strings.Cut(pair, "=")
+		entries.Put([]byte(key), []byte(value))
+	}
+	return entries.Table()
+}
+
+// rules returns the entries of a pattern table with one line for each word.
+func rules(text string) *packed.Table {
+	entries := new(packed.Table).Edit()
+	for key, line := range pattern.Entries([]byte(strings.ReplaceAll(text, " ", "\n") + "\n")) {
+		entries.Put(key, line)
+	}
+	return entries.Table()
+}
+
+// TestEdit ensures that a table gets the changes of its file, keeps its own, and does not get an edit twice.
+func TestEdit(t *testing.T) {
+	const unknown = "?"
+	for _, test := range []struct{ name, typ, base, file, table, want, conflicts string }{
+		{"both add", "hash", "a=1", "a=1 b=1", "a=1 c=1", "a=1 b=1 c=1", ""},
+		{"file changes and deletes", "hash", "a=1 b=1", "a=2", "a=1 b=1 c=1", "a=2 c=1", ""},
+		{"table changes and deletes", "hash", "a=1 b=1", "a=1 b=1 c=1", "a=2", "a=2 c=1", ""},
+		{"conflicts", "hash", "a=1 b=1 c=1", "a=2 c=2 d=2", "a=3 b=3 d=3", "a=3 b=3 d=3", "a b c d"},
+		{"entries without a base", "hash", unknown, "a=1 b=1", "a=2 c=1", "a=2 b=1 c=1", "a"},
+		{"order", "regexp", "a b c", "a new b", "first a b c last", "first a new b last", ""},
+		{"deleted neighbor", "regexp", "a b c", "a b new c", "a c", "a new c", ""},
+		{"two blocks", "regexp", "a", "a if1 x endif", "a if2 y endif", "a if2 y endif if1 x endif", ""},
+		{"rules without a base", "regexp", unknown, "a new c", "a b c", "a b new c", ""},
+	} {
+		parse := pairs
+		if test.typ != dict.TypeHash {
+			parse = rules
+		}
+		edit := Edit{File: parse(test.file)}
+		if test.base != unknown {
+			edit.Base = parse(test.base)
+		}
+		entries := parse(test.table)
+		for round := range 2 {
+			m := edit.ApplyTo(fsm.DraftTable(entries, test.typ, dict.Settings{}))
+			entries = m.Entries
+			if entries.Digest() != parse(test.want).Digest() || strings.Join(m.Conflicts, " ") != test.conflicts {
+				t.Errorf("%s, round %d: values %q after %+v", test.name, round, linesOf(entries), m)
+			}
+		}
+	}
+}

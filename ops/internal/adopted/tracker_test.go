@@ -1,0 +1,112 @@
+package adopted
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// A trackedSite is one original file, its table, and their tracker.
+type trackedSite struct {
+	t         *testing.T
+	tracker   *tracker
+	path      string
+	table     *fsm.Table
+	version   uint64
+	isManaged bool
+}
+
+func newTrackedSite(t *testing.T) *trackedSite {
+	s := &trackedSite{t: t, path: filepath.Join(t.TempDir(), "mailing lists")}
+	s.restart()
+	s.write("a: 1\n")
+	s.setTable("a=1")
+	return s
+}
+
+func (s *trackedSite) restart() {
+	var err error
+	s.tracker, err = openTracker(Store(filepath.Dir(s.path)), func(string) *fsm.Table { return s.table })
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *trackedSite) write(text string) {
+	if err := os.WriteFile(s.path, []byte(text), 0o644); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *trackedSite) setTable(entries string) {
+	s.version++
+	s.table = fsm.DraftTable(pairs(entries), dict.TypeHash, dict.Settings{})
+	s.table.Version = s.version
+}
+
+// expect fails unless the finding about the file contains a text, or there is none and the text is empty. It returns the finding.
+func (s *trackedSite) expect(when, want string) string {
+	s.t.Helper()
+	if err := s.tracker.check(func(api.AdoptedFile) bool { return s.isManaged }); err != nil {
+		s.t.Fatal(err)
+	}
+	got := ""
+	if f := s.tracker.files["t"]; f.IsEdited {
+		found := new(Monitor).editFinding(f, "")
+		got = found.Details + found.Advice
+	}
+	if (got == "") != (want == "") || !strings.Contains(got, want) {
+		s.t.Errorf("%s: %q, want %q", when, got, want)
+	}
+	return got
+}
+
+// TestTracker ensures that a warning lasts exactly as long as a file has an edit that its table lacks, even across a restart, and that
+// it suggests watch_file only if that deletes nothing.
+func TestTracker(t *testing.T) {
+	s := newTrackedSite(t)
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.expect("at first", "")
+	s.write("# generated again\na: 1\n")
+	s.expect("after a new comment", "")
+
+	s.write("a: 1\nb: 2\n")
+	s.expect("after a new entry", "watch_file = {aliases:t="+s.path+"}")
+	s.setTable("a=3 put=1")
+	s.restart()
+	if got := s.expect("after a put and a restart", "(1 added, 0 changed, 0 deleted)"); strings.Contains(got, "watch_file") {
+		t.Errorf("the advice would delete an entry: %s", got)
+	}
+	s.isManaged = true
+	s.expect("with watch_file", "")
+	s.isManaged = false
+
+	s.setTable("a=1 b=2 put=1")
+	s.expect("after the same change of the table", "")
+	s.setTable("a=1 put=1")
+	s.expect("after the next change of the table", "")
+	s.write("b: 2\n")
+	s.expect("after the next edit", "(0 added, 0 changed, 1 deleted)")
+	if err := os.Remove(s.path); err != nil {
+		t.Fatal(err)
+	}
+	s.expect("without the file", "")
+}
+
+// TestTracker_Database ensures that a changed database is reported until its table changes.
+func TestTracker_Database(t *testing.T) {
+	s := newTrackedSite(t)
+	if err := s.tracker.track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists"}); err != nil {
+		t.Fatal(err)
+	}
+	s.expect("at first", "")
+	s.write("\x00larger database")
+	s.expect("after a change of the database", "--repair")
+	s.setTable("d=4")
+	s.expect("after an import", "")
+}
