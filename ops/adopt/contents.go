@@ -45,13 +45,13 @@ func newContents(raft string, table *fsm.Table, entries *packed.Table) *contents
 // Tables implements mirror.Source.
 func (c *contents) Tables(context.Context) ([]fsm.TableInfo, error) {
 	info := fsm.TableInfo{
-		Name:     c.raft,
-		Type:     c.table.Type,
-		Entries:  c.entries.Len(),
-		Version:  c.table.Version,
-		Digest:   c.entries.Digest().String(),
-		Settings: c.table.Settings,
+		Name:    c.raft,
+		Type:    c.table.Type,
+		Entries: c.entries.Len(),
+		Version: c.table.Version,
+		Digest:  c.entries.Digest().String(),
 	}
+	info.Settings.NoUTF8 = c.table.Settings.NoUTF8
 	return []fsm.TableInfo{info}, nil
 }
 

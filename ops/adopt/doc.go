@@ -1,6 +1,6 @@
 // Package adopt moves the tables of a Postfix instance to raft tables, and verifies that the answers stay the same.
 //
-//   - Read gets main.cf and master.cf from postconf(1).
+//   - ReadInstance gets main.cf and master.cf from postconf(1).
 //   - NewPlan finds every table that Postfix uses. It decides which ones can become raft tables, and gives the reason for
 //     the others.
 //   - Plan.Load reads the content of the tables: from the source text if the database agrees with it, otherwise from the
@@ -11,6 +11,8 @@
 //   - Plan.RecordFiles lets the agent warn when a migrated file changes later.
 //   - Plan.Steps lists the commands that change the configuration of Postfix, and those that change it back.
 //   - Relay.Apply makes these changes itself, while Postfix is running. It also sets up mirrors.
+//
+// A repeated migration is a repair: it plans from the record that the earlier ones have left beside main.cf; see baseline.go.
 //
 // The way back is NewLeave, Plan.CompareFiles, Plan.Export, Plan.Verify and Plan.LeaveSteps.
 //

@@ -59,8 +59,6 @@ func (p *Plan) readLastState(ctx context.Context, agent *client.Client) (lastSta
 
 // askAgent returns the state of the cluster, or else that of the agent's node.
 func askAgent(ctx context.Context, agent *client.Client) (lastState, error) {
-	local := agent.WithTimeout(transferTimeout)
-	local.Local = true
 	status, err := agent.Status(ctx)
 	if err != nil {
 		return lastState{}, err
@@ -68,15 +66,14 @@ func askAgent(ctx context.Context, agent *client.Client) (lastState, error) {
 	if !status.Ready {
 		return lastState{}, api.Errorf(api.Retry, "the node is not ready: %s", status.NotReady)
 	}
-	if status.Leader != "" {
-		// A quorum that was lost just now shows only here.
-		if state, err := fetchState(ctx, agent); err == nil {
-			return lastState{State: state}, nil
-		}
-	}
-	state, err := fetchState(ctx, local)
-	if err != nil {
-		return lastState{}, err
+
+	isStale := status.Leader == ""
+	reader := agent.WithTimeout(transferTimeout)
+	reader.Local = isStale
+	reader.Warn = func(string) { isStale = true } // A quorum that was lost just now shows only in the reply.
+	state, err := fetchState(ctx, reader)
+	if err != nil || !isStale {
+		return lastState{State: state}, err
 	}
 	age := formatAge(time.Duration(status.LastContactMS) * time.Millisecond)
 	return lastState{

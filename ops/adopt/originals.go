@@ -104,6 +104,10 @@ func (r *Relay) addFileEdits(ctx context.Context, plan *Plan, steps *Steps) erro
 			steps.Warnings = append(steps.Warnings, fmt.Sprintf("the edit of %s cannot be carried over: %v", o.Path, err))
 			continue
 		}
+		if entries.Len() == 0 {
+			steps.Warnings = append(steps.Warnings, o.Path+" has no entries, which is not carried over; if it is no longer in use, rename it")
+			continue
+		}
 		e := fileEdit{Edit: adopted.Edit{Base: store.Base(o), File: entries}, file: o.AdoptedFile}
 		table, err := r.fetchTable(ctx, o.Table)
 		if err != nil {
@@ -179,8 +183,7 @@ func abridge(keys []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// carryOver commits the edits, and returns the first failure. The guards of an ordinary import apply, so a file that somebody has
-// emptied does not empty its table.
+// carryOver commits the edits, and returns the first failure. The guards of an ordinary import apply, such as the removal limit.
 func (r *Relay) carryOver(ctx context.Context, edits []fileEdit) error {
 	var failure error
 	for _, e := range edits {

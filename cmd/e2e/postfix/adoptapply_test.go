@@ -390,7 +390,7 @@ func testApplyKilled(t *testing.T) {
 	r.quiet("panic:", "fatal:", "throttling", "status=deferred", "to approve this table")
 }
 
-// testApplySource ensures that the agent gets the source of an SQL table and its alias, and keeps the source on the way back.
+// testApplySource ensures that the agent gets the source of an SQL table and its alias, and that the way back leaves no password.
 func testApplySource(t *testing.T) {
 	server := newSQLServer(t, needSQL(t))
 	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('box@relay.test', 'x')")
@@ -407,9 +407,17 @@ func testApplySource(t *testing.T) {
 	r.wantRcpt("a@sender.test", "new@relay.test", "250")
 	r.apply("", "--yes --alias", 0, "nothing to change")
 
+	r.remove(r.adoptFile())
+	r.agent.signal(syscall.SIGHUP)
+	r.followWarning("lost the alias")
+	wantAll(t, r.read(r.adoptFile()), "source =\n    people=pgsql:", "alias =\n    pgsql:")
+
 	r.apply("", "--yes --leave", 0)
-	if text := r.read(r.adoptFile()); strings.Contains(text, "alias") || !strings.Contains(text, "source") {
-		t.Errorf("postraft.cf is:\n%s", text)
+	if left, _ := filepath.Glob(r.path("people.*")); len(left) > 0 || strings.Contains(r.files(), "people=") {
+		t.Errorf("the copies %q are left, or the source in:\n%s", left, r.files())
+	}
+	if sources := r.agent.must("", "source", "list"); strings.Contains(sources, "people") {
+		t.Errorf("the cluster misses the source:\n%s", sources)
 	}
 }
 

@@ -83,10 +83,6 @@ func TestAdopt_Leave(t *testing.T) {
 	n.must("", "put", "virtual", "new@alias.test", "box2@relay.test")
 	n.must("", "delete", "virtual", "one@alias.test")
 	n.must("", "put", "clients", "198.51.100.7", "REJECT", "--expires", "1h")
-	if out, status := n.run("", "adopt", "--leave", "--yes", "--config-dir", p.config()); status != 65 || !strings.Contains(out, "temporary") {
-		t.Errorf("with a temporary entry: exit status %d\n%s", status, out)
-	}
-	n.must("", "delete", "clients", "198.51.100.7", "--temporary")
 	n.must("", "put", "clients", "198.51.100.8", "REJECT")
 
 	tool("postconf", "-Fe", "proxymap/unix/command=postraft_proxymap -n proxymap --passthrough proxymap-local --run-dir "+

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"postraft/ops/adopt/internal/rollout"
 )
@@ -95,4 +97,24 @@ func TestRun_ForeignChange(t *testing.T) {
 	if text, _ := os.ReadFile(s.path); string(text) != "foreign" {
 		t.Errorf("the file has %q", text)
 	}
+}
+
+// TestRun_HungServer ensures that all files are restored although the server no longer answers.
+func TestRun_HungServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		hanging := s.stage("2")
+		hanging.Reload = func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		err := rollout.Run(ctx, s.disk, []rollout.Stage{s.stage("1"), hanging}, func(string) {})
+		if err == nil || !strings.Contains(err.Error(), "reloading them failed too") {
+			t.Errorf("error: %v", err)
+		}
+		s.wantEvents("1 0")
+	})
 }

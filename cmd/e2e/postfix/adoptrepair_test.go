@@ -1,0 +1,179 @@
+package postfix
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+)
+
+// quotedCommand matches the command that a warning names, and captures its arguments.
+var quotedCommand = regexp.MustCompile(`"postraft (adopt [^"]*)"`)
+
+// followWarning waits until status and check report a text, runs the command that they name, and expects them to be quiet.
+func (r *relay) followWarning(text string) {
+	r.t.Helper()
+	var command []string
+	within(r.t, time.Minute, "the warning", func() error {
+		out, _ := r.agent.run("", "status")
+		command = quotedCommand.FindStringSubmatch(out)
+		if command == nil || !strings.Contains(out, text) {
+			return fmt.Errorf("status says: %s", out)
+		}
+		return nil
+	})
+	problems, _ := r.agent.run("", "check")
+	wantAll(r.t, problems, text, command[0])
+	r.t.Log(r.agent.must("", strings.Fields(command[1])...))
+	r.wantNoRepair()
+}
+
+func (r *relay) wantNoRepair() {
+	r.t.Helper()
+	if out, _ := r.agent.run("", "status"); quotedCommand.MatchString(out) {
+		r.t.Fatalf("status says: %s", out)
+	}
+}
+
+// saveTemplates returns a function that puts the present version of main.cf or master.cf back, as configuration management does.
+func (r *relay) saveTemplates() (deploy func(names ...string)) {
+	templates := map[string]string{"main.cf": r.read(r.path("main.cf")), "master.cf": r.read(r.path("master.cf"))}
+	return func(names ...string) {
+		for _, name := range names {
+			r.write(r.path(name), templates[name])
+		}
+	}
+}
+
+func (r *relay) wantFiles(want string) {
+	r.t.Helper()
+	if got := r.files(); got != want {
+		r.t.Fatalf("the configuration is\n%s\nwant\n%s", got, want)
+	}
+}
+
+func (r *relay) remove(path string) {
+	r.t.Helper()
+	if err := os.Remove(path); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// newManagedRelay returns a stopped relay whose files are written by hand, and deployed from templates.
+func newManagedRelay(t *testing.T) *relay {
+	r := newRelay(t, map[string]string{
+		"virtual_alias_maps":   "proxy:lmdb:$config_directory/virtual",
+		"alias_maps":           "lmdb:$config_directory/aliases",
+		"local_recipient_maps": "$alias_maps",
+		"relocated_maps":       "lmdb:$config_directory/own",
+		"debug_peer_list":      "$config_directory/peers",
+	}, map[string]string{
+		"lmdb:virtual": "info@alias.test box@relay.test\ngone@alias.test box@relay.test\n",
+		"lmdb:aliases": "ops: box@relay.test\n",
+		"lmdb:own":     "moved@relay.test elsewhere\n",
+		"cidr:clients": "192.0.2.0/24 REJECT\n",
+		"list:peers":   "192.0.2.1\n",
+	})
+	explicitDefault, _ := command(t, "", installed().command("postconf"), "-d", "proxy_read_maps")
+	r.write(r.path("main.cf"), "# This file is managed by Puppet.\n"+r.read(r.path("main.cf"))+explicitDefault+
+		"smtpd_data_restrictions =\n  # spammers\n  check_client_access cidr:$config_directory/clients,\n  permit")
+	r.write(r.path("master.cf"), strings.TrimSpace(r.read(r.path("master.cf"))))
+	return r
+}
+
+// TestAdoptRepair ensures that the command in a warning undoes what templates and old habits have done, without losing an entry, and
+// that the way back needs no agent and restores every byte.
+func TestAdoptRepair(t *testing.T) {
+	t.Parallel()
+	r := newManagedRelay(t)
+	before := r.files()
+	deploy := r.saveTemplates()
+	r.apply("", "--yes --prefix mx_ --except relocated_maps", 0, "managed by Puppet", "peers in debug_peer_list",
+		"\n  # spammers\n  check_client_access proxy:raft:mx_clients,\n  permit\n")
+	migrated := r.files()
+	r.agent.must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
+	r.agent.must("", "delete", "mx_virtual", "gone@alias.test")
+	r.agent.must("", "put", "mx_clients", "198.51.100.7", "REJECT", "--expires", "1h")
+	r.agent.must("", "put", "mx_clients", "198.51.100.8", "REJECT")
+
+	deploy("main.cf", "master.cf")
+	r.remove(r.path("aliases"))
+	r.write(r.path("virtual"), r.read(r.path("virtual"))+"habit@alias.test box@relay.test\n")
+	r.write(r.path("clients"), r.read(r.path("clients"))+"203.0.113.0/24 REJECT\n")
+	wantAll(t, r.agent.must("", "adopt", "--lines", "template", "--config-dir", r.config()),
+		"\nvirtual_alias_maps = proxy:raft:mx_virtual\n", "\nproxymap-local ")
+	r.followWarning("lost the front end")
+	r.wantFiles(migrated)
+	r.apply("", "", 0, "kept local by --except", "nothing to change")
+
+	r.agent.end(syscall.SIGTERM)
+	r.apply("", "--leave --yes", 0, "its last copy", "1 temporary entries")
+	r.wantFiles(before)
+	if got, want := r.read(r.path("clients")), "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n203.0.113.0/24 REJECT\n"; got != want {
+		t.Errorf("the rules are %q, want %q", got, want)
+	}
+	r.startAsConfigured()
+	for recipient, want := range map[string]string{
+		"new@alias.test": "250", "habit@alias.test": "250", "ops@local.test": "250", "gone@alias.test": "550",
+	} {
+		r.wantRcpt("a@sender.test", recipient, want)
+	}
+}
+
+// TestAdoptRepair_EachFile ensures that the loss of any one file is repaired on a running relay, and that a relay which then leaves on
+// purpose keeps the entries of both sides, and is quiet.
+func TestAdoptRepair_EachFile(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.startAsConfigured()
+	before := r.files()
+	deploy := r.saveTemplates()
+	r.apply("", "--yes --only virtual --only aliases", 0)
+	migrated := r.files()
+	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test")
+
+	for file, warning := range map[string]string{"main.cf": "virtual again", "master.cf": "lost the front end"} {
+		deploy(file)
+		r.shell("postfix -c " + r.config() + " reload")
+		r.followWarning(warning)
+		r.wantFiles(migrated)
+		r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	}
+	r.remove(r.adoptFile())
+	r.agent.signal(syscall.SIGHUP)
+	r.followWarning("frozen")
+	r.wantFiles(migrated)
+
+	original := r.read(r.path("virtual"))
+	r.write(r.path("virtual"), "# no longer in use\n")
+	r.apply("", "--yes --repair", 0, "has no entries")
+	r.wantRcpt("a@sender.test", "info@alias.test", "250")
+
+	deploy("main.cf")
+	r.write(r.path("virtual"), original+"habit@alias.test box@relay.test\n")
+	r.shell("postmap -c " + r.config() + " lmdb:" + r.path("virtual"))
+	r.apply("", "--leave --yes", 0)
+	r.wantFiles(before)
+	r.wantNoRepair()
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	r.wantRcpt("a@sender.test", "habit@alias.test", "250")
+}
+
+// TestAdoptApply_CopiedConfiguration ensures that --config-dir decides which instance is edited, whatever its main.cf says.
+func TestAdoptApply_CopiedConfiguration(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, nil, map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})
+	other := t.TempDir()
+	r.write(r.path("main.cf"), r.read(r.path("main.cf"))+"config_directory = "+other+"\nvirtual_alias_maps = lmdb:"+r.path("virtual")+"\n")
+	r.apply("", "--yes", 0)
+	wantAll(t, r.files()+r.read(r.path("postraft.adopted")), "proxy:raft:virtual", "=virtual\n")
+	if written, _ := os.ReadDir(other); len(written) > 0 {
+		t.Errorf("the other instance has got %v", written)
+	}
+}
