@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -106,6 +107,15 @@ func (c StepsConfig) commands(edits []edit) []string {
 		lines = append(lines, c.command("postconf")+" "+quoteAll(e.postconf))
 	}
 	return lines
+}
+
+// afterFinalNewline returns commands that edit a file, preceded by one that ends its last line if necessary. postconf(1) would join
+// a new line to an unterminated one.
+func afterFinalNewline(path string, text []byte, commands []string) []string {
+	if len(commands) == 0 || len(text) == 0 || bytes.HasSuffix(text, []byte("\n")) {
+		return commands
+	}
+	return slices.Insert(commands, 0, "echo >>"+Quote(path))
 }
 
 // appendToRecord returns the shell command that adds lines to the record.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -95,8 +94,7 @@ func (r *Relay) addFileEdits(ctx context.Context, plan *Plan, steps *Steps) erro
 		steps.Warnings = append(steps.Warnings, fmt.Sprintf("the original files were not checked for edits: %v", err))
 	}
 	for _, o := range originals {
-		isOwn := slices.ContainsFunc(steps.change.record.Active(), func(x adopted.Replacement) bool { return x.Raft == o.Table })
-		if !o.IsEdited || !isOwn && !plan.Options.Repair {
+		if !o.IsEdited || !plan.Options.Repair && !steps.change.record.Uses(o.Table) {
 			continue
 		}
 		entries, err := r.readOriginal(ctx, o.AdoptedFile)

@@ -137,6 +137,7 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 	if err := plan.chooseTables(); err != nil {
 		return nil, err
 	}
+	plan.noteRepairs()
 	plan.ExcludeAliased(plan.recordedAliases())
 	r.excludeUnsyncable(plan)
 	return plan, nil

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -48,6 +49,15 @@ func (r *Relay) reversionsToRepair(plan *Plan) []reversion {
 	})
 }
 
+// noteRepairs says which tables are put back. The plan lists them as if they were still in place.
+func (p *Plan) noteRepairs() {
+	for _, r := range p.repaired {
+		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.serves == r.raft }); i >= 0 {
+			p.Tables[i].addNote(fmt.Sprintf("is put back into %s, which names %s again", r.use.Place, r.table.Name))
+		}
+	}
+}
+
 // updateReplacements makes a record agree with the tables that a plan leaves as they are.
 func (p *Plan) updateReplacements(record *adopted.Record) {
 	for _, t := range p.Tables {
@@ -56,8 +66,10 @@ func (p *Plan) updateReplacements(record *adopted.Record) {
 			if slices.Contains(record.Excepted, t.Name.String()) {
 				record.Undo(place, p.recordedName(t))
 			}
-			// A template may have brought the raft table back after the relay had left.
-			record.Resume(place, t.serves)
+			isOwnMirror := t.Mirror == t.Name.String() || record.HasMirror(t.Name.String(), t.serves)
+			if t.Name.Type == dict.RaftType || isOwnMirror {
+				record.Expect(place, t.serves)
+			}
 		}
 	}
 }

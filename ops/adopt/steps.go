@@ -111,6 +111,10 @@ func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 	s.FrontEnd = c.commands(s.change.connect)
 	s.Change = c.commands(s.change.tables)
 	s.Back = c.commands(s.back)
+	if !p.Options.Apply {
+		s.FrontEnd = afterFinalNewline(p.actual.file("master.cf"), p.actual.masterCF, s.FrontEnd)
+		s.Change = afterFinalNewline(p.actual.file("main.cf"), p.actual.mainCF, s.Change)
+	}
 	e.recordReplacements(s)
 	p.recordExplicitDefaults(s.change)
 	s.Verify = e.checkCommand(c)

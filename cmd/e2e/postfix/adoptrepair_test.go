@@ -177,3 +177,34 @@ func TestAdoptApply_CopiedConfiguration(t *testing.T) {
 		t.Errorf("the other instance has got %v", written)
 	}
 }
+
+// TestAdoptRepair_Cluster ensures that another node reports a relay that was migrated by hand and then reverted, and that the relay can
+// leave without quorum.
+func TestAdoptRepair_Cluster(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.agent.end(syscall.SIGTERM)
+	nodes := newCluster(t)
+	r.agent = nodes[0]
+	deploy := r.saveTemplates()
+	r.startAsConfigured()
+	r.shell(fmt.Sprintf("%s adopt --run-dir %s --config-dir %s --yes --only virtual --lines change | sh -e",
+		program(t, "postraft"), r.agent.runDir(), r.config()))
+	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+
+	deploy("main.cf")
+	within(t, time.Minute, "the warning on another node", func() error {
+		if out, _ := nodes[1].run("", "status"); !strings.Contains(out, "on n1, the Postfix in") {
+			return fmt.Errorf("status says: %s", out)
+		}
+		return nil
+	})
+	r.followWarning("virtual again")
+
+	nodes[1].end(syscall.SIGKILL)
+	nodes[2].end(syscall.SIGKILL)
+	r.apply("", "--leave --yes", 0, "later changes are missing")
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+}

@@ -92,7 +92,7 @@ func TestAdopt_Plan(t *testing.T) {
 	c.Fails(cli.ExitUsage, []string{"[leave only]"}, "adopt", "--config-dir", site, "--leave", "--only", "x")
 	c.Fails(cli.ExitNotFound, []string{"nothing to revert"}, "adopt", "--config-dir", site, "--lines", "back", "--only", "alias_maps")
 	c.Fails(cli.ExitUsage, []string{"main.cf"}, "adopt", "--config-dir", "/nowhere")
-	c.Fails(cli.ExitUsage, []string{"want change or back"}, "adopt", "--config-dir", site, "--lines", "x")
+	c.Fails(cli.ExitUsage, []string{"want change, back or template"}, "adopt", "--config-dir", site, "--lines", "x")
 	c.Fails(cli.ExitUsage, []string{"has this name"}, "adopt", "--config-dir", site, "--only", "nothing")
 	c.Fails(cli.ExitUsage, []string{"TYPE:NAME=TABLE"}, "adopt", "--config-dir", site, "--name", "x")
 	c.Fails(cli.ExitUsage, []string{"usage: postraft adopt"}, "adopt", "x")

@@ -37,6 +37,9 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 	}
 
 	m.steps = plan.LeaveSteps(c.stepsConfig)
+	if agentErr != nil && m.steps.IsEmpty() {
+		return agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
+	}
 	m.steps.Notes = append(m.steps.Notes, plan.Leftovers(ctx, c.postfix, c.stepsConfig, status.Mirrors)...)
 	if err := c.printMigration(m); err != nil {
 		return err

@@ -80,7 +80,7 @@ func compareAssignments(record *Record, live Live) []Difference {
 func compareAgent(record *Record, live Live) []Difference {
 	var differences []Difference
 	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
-		if live.Mirrors[target] == "" && live.mayRead(record, target) {
+		if live.Mirrors[target] == "" && live.reads(record, target) {
 			text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file is frozen", target)
 			differences = append(differences, Difference{Table: record.Mirrors[target], Text: text})
 		}
@@ -122,11 +122,19 @@ func (l Live) RevertedTo(record *Record, x Replacement) string {
 	for _, mention := range maincf.Mentions(l.value(x.Place)) {
 		_, path, _ := strings.Cut(mention.Text, ":")
 		isServed := l.Mirrors[mention.Text] != "" || mention.Proxied && l.Aliases[mention.Text] != ""
-		if path == l.OriginalOf(x).Map && !isServed {
+		if l.isOriginal(x, path) && !isServed {
 			return mention.Text
 		}
 	}
 	return ""
+}
+
+// isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.
+func (l Live) isOriginal(x Replacement, path string) bool {
+	if x.Original == unknownOriginal {
+		return filepath.IsAbs(path) && strings.TrimSuffix(filepath.Base(path), ".cf") == x.Raft
+	}
+	return path == l.OriginalOf(x).Map
 }
 
 // isInEffect reports whether the place of a replacement names its raft table, or a mirror of it.
@@ -139,11 +147,10 @@ func (l Live) isInEffect(record *Record, x Replacement) bool {
 	return false
 }
 
-// mayRead reports whether a recorded place names a mirror. If main.cf came with the mirror, no place is recorded, and any may.
-func (l Live) mayRead(record *Record, mirror string) bool {
+// reads reports whether a recorded place names a mirror.
+func (l Live) reads(record *Record, mirror string) bool {
 	names := func(place string) bool { return maincf.Names(l.value(place))[mirror] }
-	return record.AnyOriginal("", record.Mirrors[mirror]) == "" ||
-		slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Place) }) ||
+	return slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Place) }) ||
 		slices.ContainsFunc(record.Assignments, func(a Assignment) bool { return names(a.Place) })
 }
 

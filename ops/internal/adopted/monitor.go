@@ -116,12 +116,12 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		saveErr = m.config.Store.saveInstances(migrated)
 	}
 
-	owners := m.assignFilesLocked(instances)
+	users := m.assignFilesLocked(instances)
 	trackErr := m.originals.check(settings.Manages)
 	findings := m.compareLocked(instances)
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
-			findings = append(findings, m.editFinding(f, cmp.Or(owners[f.Path], settings.ConfigDir)))
+			findings = append(findings, m.editFinding(f, cmp.Or(users[f.Table], settings.ConfigDir)))
 		}
 	}
 	return errors.Join(saveErr, trackErr, m.postLocked(findings))
@@ -192,27 +192,30 @@ func isSameFile(pathA, pathB string) bool {
 	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
-// assignFilesLocked returns the directory of a migrated instance for each path of an original file. It retires the files whose
-// replacements have all been undone.
+// assignFilesLocked returns the directory of a migrated instance for each raft table that one uses. Once an instance was migrated
+// back, it retires the original files of the other tables.
 func (m *Monitor) assignFilesLocked(instances []instance) map[string]string {
-	owners := map[string]string{}
+	users := map[string]string{}
+	undone := map[string]bool{}
+	hasLeft := false
 	for _, in := range instances {
+		hasLeft = hasLeft || in.record.State == Left
+		for _, raft := range in.record.Aliases {
+			users[raft] = in.dir
+		}
 		for _, x := range in.record.Replacements {
-			isActive := !x.IsUndone && slices.Contains(m.migrated, in.dir)
-			if isActive {
-				m.originals.discover(x.Raft, in.live.OriginalOf(x))
-			}
-			f := m.originals.files[x.Raft]
-			if f == nil {
+			if x.IsUndone || !slices.Contains(m.migrated, in.dir) {
+				undone[x.Raft] = true
 				continue
 			}
-			if isActive {
-				owners[f.Path] = in.dir
-			}
-			f.IsRetired = owners[f.Path] == ""
+			users[x.Raft] = in.dir
+			m.originals.discover(x.Raft, in.live.OriginalOf(x))
 		}
 	}
-	return owners
+	for raft, f := range m.originals.files {
+		f.IsRetired = users[raft] == "" && (f.IsRetired || undone[raft] || hasLeft)
+	}
+	return users
 }
 
 // compareLocked returns a finding for each migrated instance that has differed in two checks in a row. A single check may fall between

@@ -2,6 +2,7 @@ package adopted
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -45,6 +46,9 @@ type Replacement struct {
 	IsUndone bool // the place has the original again, on purpose
 }
 
+// unknownOriginal is the original of a raft table that a place already had, as on a new relay with a migrated template.
+const unknownOriginal = "unknown"
+
 // An Assignment is a value that the migration has set besides replacing tables, such as an override that gives one daemon a mirror.
 type Assignment struct {
 	Place  string
@@ -66,6 +70,12 @@ func (r *Record) Active() []Replacement {
 	return slices.DeleteFunc(slices.Clone(r.Replacements), func(x Replacement) bool { return x.IsUndone })
 }
 
+// Uses reports whether the instance should use a raft table.
+func (r *Record) Uses(raft string) bool {
+	return slices.ContainsFunc(r.Active(), func(x Replacement) bool { return x.Raft == raft }) ||
+		slices.Contains(slices.Collect(maps.Values(r.Aliases)), raft)
+}
+
 // Original returns the table that a raft table has last replaced in a place, or "".
 func (r *Record) Original(place, raft string) string {
 	return r.latest(func(x Replacement) bool { return x.Place == place && x.Raft == raft })
@@ -78,7 +88,7 @@ func (r *Record) AnyOriginal(place, raft string) string {
 
 func (r *Record) latest(matches func(Replacement) bool) string {
 	for _, x := range slices.Backward(r.Replacements) {
-		if matches(x) {
+		if x.Original != unknownOriginal && matches(x) {
 			return x.Original
 		}
 	}
@@ -98,7 +108,9 @@ func (r *Record) Replace(added Replacement) {
 	if added.Original == "" {
 		return
 	}
-	r.Replacements = slices.DeleteFunc(r.Replacements, func(x Replacement) bool { return x.Line() == added.Line() })
+	r.Replacements = slices.DeleteFunc(r.Replacements, func(x Replacement) bool {
+		return x.Place == added.Place && x.Raft == added.Raft && (x.Original == added.Original || x.Original == unknownOriginal)
+	})
 	r.Replacements = append(r.Replacements, added)
 }
 
@@ -111,12 +123,17 @@ func (r *Record) Undo(place, raft string) {
 	}
 }
 
-// Resume is the opposite of Undo.
-func (r *Record) Resume(place, raft string) {
+// Expect records that a place has a raft table, and should keep it.
+func (r *Record) Expect(place, raft string) {
+	isKnown := false
 	for i, x := range r.Replacements {
 		if x.Place == place && x.Raft == raft {
 			r.Replacements[i].IsUndone = false
+			isKnown = true
 		}
+	}
+	if !isKnown {
+		r.Replace(Replacement{Place: place, Original: unknownOriginal, Raft: raft})
 	}
 }
 

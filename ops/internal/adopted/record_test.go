@@ -12,6 +12,7 @@ const migratedRecord = `mirror hash:/m/aliases=aliases
 alias_maps hash:/aliases=aliases
 virtual_alias_maps proxy:hash:$config_directory/virtual=virtual
 smtp/inet/relocated_maps hash:/a=b=moved
+uses "relay_domains" "domains"
 transport_maps hash:/own=own
 undone "transport_maps" "own"
 alias "mysql:/people" "people"
@@ -91,8 +92,9 @@ func TestCompare(t *testing.T) {
 		"proxywrite unix - - n - 1 proxymap":                          "lost the front end",
 		"local unix - n n - - local":                                  "local/unix/alias_maps",
 		"fast_flush_domains = proxy:raft:domains":                     "fast_flush_domains",
-		"mirror =": "frozen",
-		"alias =":  "lost the alias",
+		"relay_domains = hash:/etc/domains":                           "names hash:/etc/domains again",
+		"mirror =":                                                    "frozen",
+		"alias =":                                                     "lost the alias",
 	} {
 		got := Compare(ParseRecord([]byte(migratedRecord)), liveOf(migratedSite+line))
 		if want == "" && len(got) > 0 || want != "" && (len(got) != 1 || !strings.Contains(got[0].Text, want)) {

@@ -76,6 +76,8 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 	switch {
 	case keyword == "undone" && len(args) == 2:
 		r.Undo(args[0], args[1])
+	case keyword == "uses" && len(args) == 2:
+		r.Expect(args[0], args[1])
 	case keyword == "alias" && len(args) == 2:
 		r.Aliases[args[0]] = args[1]
 	case keyword == "set" && len(args) == 2:
@@ -131,6 +133,9 @@ func quotedLine(keyword string, args ...string) string {
 
 // Line returns the line that records a replacement.
 func (x Replacement) Line() string {
+	if x.Original == unknownOriginal {
+		return quotedLine("uses", x.Place, x.Raft)
+	}
 	return fmt.Sprintf("%s %s=%s", x.Place, x.Original, x.Raft)
 }
 
