@@ -25,17 +25,22 @@ const (
 // ErrStale says that lookups are deferred because of max-staleness.
 var ErrStale = fmt.Errorf("node has had no contact with a leader for longer than max-staleness: %w", dict.ErrRetry)
 
+// ErrCannotCatchUp says that other nodes have newer tables, but that no leader reaches this node. That can last as long as a fault of
+// the network. A caller that copes with stale tables may ignore this error of CheckServing, which then has no other objection.
+var ErrCannotCatchUp = freshness.ErrCannotCatchUp
+
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
 // max-staleness of their own.
 func (n *Node) CheckServing(table string) error {
-	if err := n.lookups.view.Load().Check(n.lookups.now()); err != nil {
+	err := n.lookups.view.Load().Check(n.lookups.now())
+	if err != nil && !errors.Is(err, ErrCannotCatchUp) {
 		return err
 	}
 	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
 	if t, ok := n.fsm.State().Table(table); isStale(n.cfg.MaxStaleness) || ok && isStale(t.Settings.MaxStaleness) {
 		return ErrStale
 	}
-	return nil
+	return err
 }
 
 // CheckComplete returns an error if a key that this node's tables lack may well exist. Callers of CheckServing must call it before

@@ -129,6 +129,10 @@ func TestLink_InboundBlocked(t *testing.T) {
 				if answersNotFound(victim.node, key) {
 					w.t.Errorf("%s answers from outdated tables", victim)
 				}
+				if err := victim.node.CheckServing(table); !errors.Is(err, cluster.ErrCannotCatchUp) {
+					w.t.Errorf("%s does not allow the rule for stale tables: %v", victim, err)
+				}
+				w.requireOutage(victim, "no contact with a leader")
 				if !gossipToo {
 					w.awaitWarning(leader, tick, victim.name, "7950", "firewall")
 					w.awaitWarning(victim, tick, victim.name, "7950", "firewall")
@@ -220,8 +224,39 @@ func TestLookups_FullDisk(t *testing.T) {
 		if err := full.node.CheckServing(table); err != nil {
 			w.t.Errorf("%s does not return the entries that it has: %v", full, err)
 		}
+		w.requireOutage(full, "disk")
 		disks[full.name].Heal()
 		w.checker.awaitConvergence()
+	})
+}
+
+// requireOutage fails unless a node reports an outage whose reason has some words.
+func (w *world) requireOutage(a *agent, words string) {
+	w.t.Helper()
+	if outage, _ := a.node.Outage(); !strings.Contains(outage.Reason, words) {
+		w.t.Errorf("%s reports the outage %+v, want %q", a, outage, words)
+	}
+}
+
+// TestOutage_Election ensures that the tables do not become stale when the leader falls silent, except on that node.
+func TestOutage_Election(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 3, voters: 3}, func(w *world) {
+		w.found()
+		w.checker.awaitConvergence()
+		leader := w.leader()
+		followers := w.followers()
+		w.drop("all packets of the leader", func(p simnet.Packet) bool {
+			return p.From.Addr() == leader.ip || p.To.Addr() == leader.ip
+		})
+		for end := time.Now().Add(8 * time.Second); time.Now().Before(end); w.run(tick) {
+			for _, follower := range followers {
+				if outage, isCutOff := follower.node.Outage(); isCutOff {
+					w.t.Fatalf("%s reports the outage %+v", follower, outage)
+				}
+			}
+		}
+		w.requireOutage(leader, "no contact with a leader")
 	})
 }
 

@@ -44,6 +44,7 @@ func (w *world) requireLockedOut(a *agent, duration time.Duration) {
 			w.t.Fatalf("%s is ready, or answers \"not found\"", a)
 		}
 	}
+	w.requireOutage(a, "secret")
 	status := a.node.Status()
 	if status.Refusal == nil || !status.Refusal.LockedOut || !strings.Contains(status.NotReady, "secret") {
 		w.t.Fatalf("%s reports the refusal %+v, and is not ready because: %s", a, status.Refusal, status.NotReady)

@@ -15,7 +15,6 @@ import (
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/staleness"
 	"postraft/ops/internal/task"
-	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -47,7 +46,7 @@ func (a *agent) open(ctx context.Context) error {
 
 	// The node asks the proxymap server for its counts, so the server must exist first.
 	a.proxy = proxy.New(proxy.Config{
-		Tables:       proxyTables{node: &a.node},
+		Tables:       proxyTables{agent: a},
 		Misses:       a,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
@@ -215,10 +214,10 @@ func (a *agent) startEssential(run func() error) {
 // proxyTables gives the proxymap server access to the tables of a node. The node must be open
 // before the server accepts its first connection.
 type proxyTables struct {
-	node *tables.Node
+	agent *agent
 }
 
 // Table implements proxy.Tables.
 func (t proxyTables) Table(name string) proxy.Table {
-	return t.node.PostfixTable(name)
+	return t.agent.node.PostfixTable(name, t.agent.staleness.Covers)
 }

@@ -3,9 +3,11 @@ package tables
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
@@ -20,7 +22,7 @@ type Table struct {
 	name string
 	way  fsm.Way
 
-	callerChecksMisses bool // see Node.PostfixTable
+	isCovered func(table string) bool // see Node.PostfixTable; nil for other handles
 }
 
 var _ dict.FlagReader = (*Table)(nil)
@@ -31,10 +33,25 @@ func (n Node) Table(name string, way fsm.Way) *Table {
 	return &Table{node: n, name: name, way: way}
 }
 
-// PostfixTable returns the handle for the proxymap server. Its lookups do not call CheckComplete after a miss: the server's
-// proxy.MissChecker must do that, unless it knows that the miss is harmless.
-func (n Node) PostfixTable(name string) *Table {
-	return &Table{node: n, name: name, way: fsm.WayProxywrite, callerChecksMisses: true}
+// PostfixTable returns the handle for the proxymap server, which applies the rule for stale tables. So its lookups differ in two ways:
+//
+//   - They do not call CheckComplete after a miss. The server's proxy.MissChecker does that, unless it knows that the miss is harmless.
+//   - They continue on a node that cannot catch up, if isCovered reports that the rule protects the recipients in the table.
+func (n Node) PostfixTable(name string, isCovered func(table string) bool) *Table {
+	return &Table{node: n, name: name, way: fsm.WayProxywrite, isCovered: isCovered}
+}
+
+func (t *Table) isForPostfix() bool {
+	return t.isCovered != nil
+}
+
+// checkServing returns an error while lookups in the table must not be answered.
+func (t *Table) checkServing() error {
+	err := t.node.CheckServing(t.name)
+	if errors.Is(err, cluster.ErrCannotCatchUp) && t.isForPostfix() && t.isCovered(t.name) {
+		return nil
+	}
+	return err
 }
 
 // Lookup implements dict.Reader. It takes no lock, and allocates only if it fails.
@@ -44,11 +61,11 @@ func (t *Table) Lookup(key []byte) (value []byte, found bool, err error) {
 
 // LookupFlags implements dict.FlagReader.
 func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	if err := t.node.CheckServing(t.name); err != nil {
+	if err := t.checkServing(); err != nil {
 		return nil, false, err
 	}
 	value, found, err = t.node.FSM().State().LookupFlags(t.name, key, flags)
-	if err == nil && !found && !t.callerChecksMisses {
+	if err == nil && !found && !t.isForPostfix() {
 		err = t.node.CheckComplete()
 	}
 	return value, found, err
@@ -56,11 +73,11 @@ func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found b
 
 // LookupQuickly implements dict.QuickReader.
 func (t *Table) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	if err := t.node.CheckServing(t.name); err != nil {
+	if err := t.checkServing(); err != nil {
 		return nil, false, err
 	}
 	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, pattern.InlineBudget)
-	if err == nil && !found && !t.callerChecksMisses {
+	if err == nil && !found && !t.isForPostfix() {
 		err = t.node.CheckComplete()
 	}
 	return value, found, err

@@ -27,6 +27,9 @@ var (
 	ErrNeverReady = fmt.Errorf("node has not received the cluster's tables yet: %w", dict.ErrRetry)
 	ErrBehind     = fmt.Errorf("node is behind the cluster and has not caught up yet: %w", dict.ErrRetry)
 	ErrDiverged   = fmt.Errorf("this node's tables have diverged and are being replaced: %w", dict.ErrRetry)
+
+	// ErrCannotCatchUp is the ErrBehind that may last: other nodes have newer tables, but no leader delivers them.
+	ErrCannotCatchUp = fmt.Errorf("no leader reaches this node: %w", ErrBehind)
 )
 
 // A TablesState says whether the tables of a node are usable.
@@ -88,12 +91,12 @@ func (v View) Check(now Moment) error {
 		return ErrBehind
 	case v.IsCurrent(now):
 		return nil
-	case v.IsKnownBehind(now) && !now.DiskFails:
+	case now.HasLeader || now.Clock < v.waitForLeaderUntil:
 		return ErrBehind
-	case !now.HasLeader && now.Clock >= v.waitForLeaderUntil: // This is the deliberate risk of the package comment.
-		return nil
+	case v.IsKnownBehind(now) && !now.DiskFails:
+		return ErrCannotCatchUp
 	}
-	return ErrBehind
+	return nil // This is the deliberate risk of the package comment.
 }
 
 // IsCurrent reports whether the tables have every entry that was committed maxProofAge ago.

@@ -8,9 +8,6 @@ import (
 
 // TestView_Check ensures that lookups are answered from current tables, or while no better ones will come.
 func TestView_Check(t *testing.T) {
-	// A story has a letter for each event. L: a second with a leader. a: a second alone. z: the process is stopped for three
-	// seconds. s: the node learns that it was suspended. p: a proof whose entries the tables have. o: such a proof, two seconds
-	// old. b: a proof for an entry that the tables lack. A: the tables get that entry.
 	for _, c := range []struct {
 		name   string
 		tables TablesState
@@ -39,30 +36,55 @@ func TestView_Check(t *testing.T) {
 		{"a new node that has caught up", Incomplete, "LpL", nil},
 		{"wrong tables", Diverged, "LpL", ErrDiverged},
 	} {
-		v, now := NewView(c.tables, 4*time.Second), Moment{}
-		for _, event := range c.story {
-			switch event {
-			case 'L', 'a':
-				for range time.Second / TickInterval {
-					now.Clock, now.HasLeader = now.Clock+TickInterval, event == 'L'
-					v = v.AfterTick(now)
-				}
-			case 'z':
-				now.Clock += 3 * time.Second
-			case 's':
-				v = v.AfterPause(now)
-			case 'p':
-				v = v.AfterProof(Proof{now.Clock, now.Applied})
-			case 'o':
-				v = v.AfterProof(Proof{now.Clock - 2*time.Second, now.Applied})
-			case 'b':
-				v = v.AfterProof(Proof{now.Clock, now.Applied + 1})
-			case 'A':
-				now.Applied++
-			}
-		}
+		v, now := play(c.tables, c.story)
 		if err := v.Check(now); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}
+}
+
+// TestView_IsStale ensures that an election does not make the tables stale, and that they are stale before a node answers alone.
+func TestView_IsStale(t *testing.T) {
+	for story, want := range map[string]bool{
+		"LpLaaL":      false, // an election
+		"LpLaaaaa":    true,
+		"LpLaaaaaLpL": false,
+		"aaaaa":       true, // since a start
+		"Lpasaaaaa":   true,
+	} {
+		if v, now := play(Received, story); v.IsStale(now.Clock) != want {
+			t.Errorf("%s: got %v, want %v", story, !want, want)
+		}
+	}
+}
+
+// play returns the view and the moment at the end of a story.
+//
+// A story has a letter for each event. L: a second with a leader. a: a second alone. z: the process is stopped for three
+// seconds. s: the node learns that it was suspended. p: a proof whose entries the tables have. o: such a proof, two seconds
+// old. b: a proof for an entry that the tables lack. A: the tables get that entry.
+func play(tables TablesState, story string) (View, Moment) {
+	v, now := NewView(tables, 4*time.Second), Moment{}
+	for _, event := range story {
+		switch event {
+		case 'L', 'a':
+			for range time.Second / TickInterval {
+				now.Clock, now.HasLeader = now.Clock+TickInterval, event == 'L'
+				v = v.AfterTick(now)
+			}
+		case 'z':
+			now.Clock += 3 * time.Second
+		case 's':
+			v = v.AfterPause(now)
+		case 'p':
+			v = v.AfterProof(Proof{now.Clock, now.Applied})
+		case 'o':
+			v = v.AfterProof(Proof{now.Clock - 2*time.Second, now.Applied})
+		case 'b':
+			v = v.AfterProof(Proof{now.Clock, now.Applied + 1})
+		case 'A':
+			now.Applied++
+		}
+	}
+	return v, now
 }

@@ -69,5 +69,5 @@ func TestTenant_MainCF(t *testing.T) {
 	r.wants(200, "", "PUT", entryPath("senders", "john.li"), `{"value":"REJECT"}`)
 	r.wants(403, "none of the transports", "PUT", entryPath("transport", "john.li"), `{"value":"local"}`)
 	r.wants(403, "OK for a sender", "PUT", entryPath("senders", "john.li"), `{"value":"OK"}`)
-	r.wants(403, "grant privileges", "PUT", entryPath("clients", "john.li"), `{"value":"OK"}`)
+	r.wants(403, "only an operator may decide", "PUT", entryPath("clients", "john.li"), `{"value":"OK"}`)
 }

@@ -68,6 +68,16 @@ func (g *Guard) Rules() map[string]*stale.Rule {
 	return rules
 }
 
+// Covers reports whether the rule of some instance protects all recipients that depend on a raft table.
+func (g *Guard) Covers(table string) bool {
+	for _, plan := range g.plans.Load().byDir {
+		if plan.Covered[table] {
+			return true
+		}
+	}
+	return false
+}
+
 // IsLookedUp reports whether an instance is known to use a raft table for more than a cache.
 func (g *Guard) IsLookedUp(table string) bool {
 	for _, plan := range g.plans.Load().byDir {
