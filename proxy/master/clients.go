@@ -24,9 +24,13 @@ func (f *FrontEnd) ShareClient(conn net.Conn) (release func()) {
 		return func() {}
 	}
 	number := f.lastClient.Add(1)
+	err := f.link.sendConn(&message{Accepted: number}, conn)
 
-	// A failure to send needs no handling. The client is served all the same, and a front end that has exited holds nothing.
-	f.link.sendConn(&message{Accepted: number}, conn)
+	// Sending fails if the front end has exited. Usually the client is served all the same. But an agent that resumes after a hang
+	// would defer the mail of a client that was waiting for the standby. Closing the connection sends the client there.
+	if err != nil && f.Standby && !f.isAgentReady() {
+		conn.Close()
+	}
 	return func() { f.link.send(&message{Closed: number}) }
 }
 

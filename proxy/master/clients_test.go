@@ -89,3 +89,22 @@ func TestClients_LinkEnds(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestClients_AgentResumes ensures that an agent which is behind after a hang leaves new clients to the standby.
+func TestClients_AgentResumes(t *testing.T) {
+	atAgent, atFrontEnd := socketPair(t)
+	atFrontEnd.Close()
+	for _, ready := range []bool{true, false} {
+		front := &FrontEnd{
+			Hello:        Hello{Standby: true},
+			link:         link{conn: atAgent},
+			holdsClients: true,
+			isAgentReady: func() bool { return ready },
+		}
+		_, accepted := socketPair(t)
+		front.ShareClient(accepted)
+		if _, err := accepted.Write([]byte("reply")); (err == nil) != ready {
+			t.Errorf("ready: %v, but the reply has the result %v", ready, err)
+		}
+	}
+}

@@ -45,6 +45,7 @@ type FrontEnd struct {
 
 	deferred atomic.Pointer[time.Time] // see NoteDeferral
 
+	isAgentReady func() bool
 	holdsClients bool          // false for the front end of an earlier release; see ShareClient
 	lastClient   atomic.Uint64 // number of the last connection that was shared
 
@@ -71,7 +72,7 @@ func (f *FrontEnds) Run(ctx context.Context, ln net.Listener) error {
 	defer serving.Wait()
 	return throttle.Accept(ctx, ln, func(conn net.Conn) {
 		front := &FrontEnd{link: link{conn: conn.(*net.UnixConn)}, connected: time.Now(), gone: make(chan struct{}),
-			stockConns: make(chan stockConn, 1)}
+			stockConns: make(chan stockConn, 1), isAgentReady: f.isReady}
 		if err := front.checkRoot(); err != nil { // checked before the next Accept, so that other users hold one descriptor at most
 			f.refuse(front, err)
 			return

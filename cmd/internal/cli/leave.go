@@ -28,7 +28,7 @@ func newLeaveCommand(a *app) *cobra.Command {
 		Use:   "leave",
 		Short: "Permanently remove this node from the cluster",
 		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
-and only starts again with --reset. Postfix on this host then gets no more changes and defers mail, so first switch it to local
+and only starts again with --reset. Postfix on this host then gets no more changes, so first switch it to local
 tables with "postraft adopt --leave --apply". If a Postfix instance still uses the agent, the command names it, and on a terminal
 asks for confirmation.
 
