@@ -230,7 +230,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, plan *Plan, c change) ([
 	var stages []rollout.Stage
 
 	if len(c.connect)+len(c.tables) > 0 {
-		prepared, err := r.draftFiles(ctx, c, edits, extra)
+		prepared, err := r.draftFiles(ctx, c, slices.Concat(edits, c.trial), extra)
 		if err != nil {
 			return nil, err
 		}

@@ -66,7 +66,7 @@ func (p *Plan) addFrontEnd(s *Steps, c StepsConfig) error {
 		present, _ := p.Settings.service(name + "/unix")
 		switch {
 		case !present.isFrontEnd():
-			p.replaceStockService(s, name, slices.Concat(p.frontEndCommand(name, c.RunDir), standby))
+			p.replaceStockService(s, name, p.frontEndCommand(name, c.RunDir))
 		case len(standby) > 0 && !slices.Contains(present.fields, "--standby"):
 			s.change.connect = append(s.change.connect, deriveService(name, present, appending(standby...)))
 		}
@@ -91,7 +91,9 @@ func (p *Plan) replaceStockService(s *Steps, name string, command []string) {
 		s.back = append(s.back, removeService(local+"/unix"))
 	}
 	const processLimit = "1"
-	s.change.connect = append(s.change.connect, setService(slices.Concat(stock.fields[:commandColumn-1], []string{processLimit}, command)))
+	front := slices.Concat(stock.fields[:commandColumn-1], []string{processLimit}, command)
+	s.change.connect = append(s.change.connect, setService(slices.Concat(front, p.standbyArguments())))
+	s.change.trial = append(s.change.trial, setService(front))
 }
 
 // withMember returns a sorted list that has a member exactly if isMember is true.

@@ -16,6 +16,9 @@ type change struct {
 	tables     []edit // replace the tables
 	disconnect []edit // remove the front end
 
+	// trial takes --standby from a new front end while it is tested. With it, one that cannot reach the agent would pass.
+	trial []edit
+
 	record *adopted.Record // as it is after the change
 
 	addedSettings   []agentSetting

@@ -28,7 +28,7 @@ func (r *relay) followWarning(text string) {
 		return nil
 	})
 	problems, _ := r.agent.run("", "check")
-	wantAll(r.t, problems, text, command[0])
+	wantAll(r.t, problems, "on n1, ", text, command[0])
 	r.t.Log(r.agent.must("", strings.Fields(command[1])...))
 	r.wantNoRepair()
 }

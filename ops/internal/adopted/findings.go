@@ -146,7 +146,7 @@ func (m *Monitor) Problems() api.Problems {
 		problem := api.Problem{
 			Kind:    api.MigrationDrift,
 			Table:   f.Table,
-			Message: f.Summary + ": " + f.Details,
+			Message: fmt.Sprintf("on %s, %s: %s", relay, f.Summary, f.Details),
 			Hint:    f.Advice,
 		}
 		problems = append(problems, problem.OnNodes(relay))
