@@ -112,7 +112,7 @@ func (e *encoder) version(r *Record) {
 	var body snapshot.Body
 	head := body.AddTable("", r.Before)
 	e.write(wire.AppendBytes(e.buf, wire.JSON(head)))
-	if r.isRename() {
+	if r.kind() == tableRenamedHere {
 		return
 	}
 	for block := range body.Blocks() {

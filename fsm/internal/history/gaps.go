@@ -66,7 +66,7 @@ func (t *tableHistory) remove(evicted []bool) {
 		markNotRebuildable(kept, affected, evicted)
 	}
 	// A snapshot does not hold the previous version of a rename, so the record can only stay while that can be rebuilt.
-	kept = slices.DeleteFunc(kept, func(r Record) bool { return r.isRename() && !r.rebuildable })
+	kept = slices.DeleteFunc(kept, func(r Record) bool { return r.kind() == tableRenamedHere && !r.rebuildable })
 	t.records = append(kept, rest...)
 }
 
@@ -146,7 +146,7 @@ func markNotRebuildable(kept, all []Record, evicted []bool) {
 		switch {
 		case !r.Whole:
 			delete(wrongKeys, string(r.Key))
-		case !r.isRename(): // A rename is not relied on, because it is removed if it cannot be rebuilt itself.
+		case r.kind() != tableRenamedHere: // A rename is not relied on, because it is removed if it cannot be rebuilt itself.
 			wrongTable = false
 			clear(wrongKeys)
 		}

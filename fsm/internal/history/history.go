@@ -151,7 +151,7 @@ func (h *History) RenamedTo(s *state.State, name string) string {
 
 func hasRenameAt(records []Record, index uint64) bool {
 	found := recordsAt(records, index)
-	return len(found) > 0 && found[0].isRename()
+	return len(found) > 0 && found[0].kind() == tableRenamedHere
 }
 
 // At returns a table as it was after the log entry at index, nil if it did not exist. It starts from the table in s and

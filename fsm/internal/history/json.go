@@ -149,16 +149,18 @@ type TableRecord struct {
 
 // In returns r as a change of a table.
 func (r *Record) In(name string) TableRecord {
-	op := "replace"
-	switch {
-	case !r.Whole:
-		op = r.Op()
-	case r.Way == WayRename:
-		op = "rename"
-	case r.Dropped:
-		op = "drop"
-	case r.Before == nil:
+	var op string
+	switch r.kind() {
+	case tableCreated:
 		op = "create"
+	case tableReplaced:
+		op = "replace"
+	case tableDropped:
+		op = "drop"
+	case tableRenamedAway, tableRenamedHere:
+		op = "rename"
+	default:
+		op = r.Op()
 	}
 	return TableRecord{Table: name, Op: op, Record: r}
 }

@@ -177,7 +177,7 @@ func (h *History) limitProtectedLocked(index uint64, now time.Time) {
 func (h *History) addUnprotectedVersionsLocked(v victims, t *tableHistory) {
 	evicted := v.of(t)
 	for i := range t.records {
-		if r := &t.records[i]; r.isVersion() && h.protected[r.Index] == nil {
+		if r := &t.records[i]; r.holdsOldTable() && h.protected[r.Index] == nil {
 			evicted[i] = true
 		}
 	}

@@ -41,7 +41,7 @@ func (h Recorder) Add(name string, version uint64, r Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.tables[name]
-	if r.isRefresh() {
+	if r.kind() == entryRefreshed {
 		h.lastRefresh[name] = Record{Index: r.Index, Time: r.Time, Origin: r.Origin}
 		return
 	}

@@ -57,7 +57,7 @@ func (h Recorder) Restore(decoded Decoded, s *state.State) {
 func (t *decodedTable) rebuildRenames(now *table.Table) error {
 	for i := len(t.records) - 1; i >= 0; i-- {
 		r := &t.records[i]
-		if !r.isRename() {
+		if r.kind() != tableRenamedHere {
 			continue
 		}
 		after := Undo(t.records[i+1:], now)
@@ -75,7 +75,7 @@ func (t *decodedTable) rebuildRenames(now *table.Table) error {
 // distrust treats the records as having unknown gaps up to index. They can still be listed, and the stored versions restored.
 func (t *tableHistory) distrust(index uint64) {
 	t.completeSince = index
-	t.records = slices.DeleteFunc(t.records, func(r Record) bool { return r.isRename() })
+	t.records = slices.DeleteFunc(t.records, func(r Record) bool { return r.kind() == tableRenamedHere })
 	for i := range t.records {
 		t.records[i].rebuildable = false
 		t.records[i].superseded = true

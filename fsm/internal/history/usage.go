@@ -39,7 +39,7 @@ func (h *History) classOfLocked(t *tableHistory, r *Record) class {
 		return classCache
 	case h.protected[r.Index] != nil:
 		return classProtected
-	case !r.isVersion():
+	case !r.holdsOldTable():
 		return classChange
 	case r.Index == t.lastVersion:
 		return classLastVersion
@@ -65,7 +65,7 @@ func (h *History) countEntryLocked(index uint64) {
 	newestOf := 0
 	for _, t := range h.uncounted {
 		added := recordsAt(t.records, index)
-		if slices.ContainsFunc(added, func(r Record) bool { return r.isVersion() }) {
+		if slices.ContainsFunc(added, func(r Record) bool { return r.holdsOldTable() }) {
 			previous := t.lastVersion
 			h.countLocked(previous, -1, t)
 			t.lastVersion = index
@@ -106,7 +106,7 @@ func (h *History) recountLocked() {
 	h.protected = map[uint64]*protectedChange{}
 	for _, t := range h.tables {
 		t.newestChange = lastIndex(t.records, (*Record).isUndoable)
-		t.lastVersion = lastIndex(t.records, (*Record).isVersion)
+		t.lastVersion = lastIndex(t.records, (*Record).holdsOldTable)
 		if t.newestChange == 0 {
 			continue
 		}
