@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/task"
@@ -167,7 +167,7 @@ func TestAutoSnapshots_Names(t *testing.T) {
 
 // TestAutoSnapshots_EmptyCluster ensures that a new cluster leaves the last backup of its predecessor the newest, until it has entries.
 func TestAutoSnapshots_EmptyCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		dir := t.TempDir()
 		backup := filepath.Join(dir, "postraft-19990101T000000Z-7.snapshot")
 		if err := os.WriteFile(backup, []byte("whole"), 0o600); err != nil {

@@ -8,7 +8,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/route/conf"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -46,11 +45,15 @@ func dependsOnAgent(setup postfix.Setup) bool {
 	if len(setup.RaftTableUses()) > 0 {
 		return true
 	}
-	return setup.Config.HasMasterCF() && slices.ContainsFunc(setup.Config.Services(), isFrontEnd)
-}
-
-func isFrontEnd(service *conf.Service) bool {
-	return service.Command() == master.Program || service.Command() == master.FormerProgram
+	if !setup.Config.HasMasterCF() {
+		return false
+	}
+	for _, service := range setup.Config.Services() {
+		if service.Command() == master.Program || service.Command() == master.FormerProgram {
+			return true
+		}
+	}
+	return false
 }
 
 func wasUsedRecently(table proxy.TableCounts) bool {
