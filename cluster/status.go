@@ -104,6 +104,24 @@ func (n *Node) Status() Status {
 	return s
 }
 
+// A Contact is the part of a Status that says whether the node keeps up with a leader.
+type Contact struct {
+	Leader    string
+	IsLeader  bool
+	Staleness time.Duration
+	Disk      error
+}
+
+// Contact is cheap enough for every request, unlike Status, which describes all tables.
+func (n *Node) Contact() Contact {
+	return Contact{
+		Leader:    nameOf(n.lookups.reportedLeader()),
+		IsLeader:  n.raft.State() == raft.Leader && !n.raft.isStalled(),
+		Staleness: min(n.raft.sinceContact(), n.uptime()),
+		Disk:      n.disk.Err(),
+	}
+}
+
 // reportedState returns the value of Status.State.
 func (r *raftNode) reportedState() string {
 	state := r.State()

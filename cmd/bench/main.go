@@ -32,6 +32,7 @@ var scenarios = []scenario{
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
 	{"csv", "time to import a million rows of CSV into one agent, beside the same list as postmap source text", importCSV},
 	{"scaling", "CPU time to import ten million lines into one agent, beside one million", scaling},
+	{"export", "CPU time to export 2,000 tables into a directory, beside 200", exportAll},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},

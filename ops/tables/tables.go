@@ -270,10 +270,10 @@ func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanati
 	if explanation.Table == "" {
 		return Explanation{}, err
 	}
-	status := n.Node.Status()
-	explanation.Node = status.Name
-	explanation.Leader = status.Leader
-	explanation.AgeMS = status.Staleness.Milliseconds()
+	contact := n.Contact()
+	explanation.Node = n.Name()
+	explanation.Leader = contact.Leader
+	explanation.AgeMS = contact.Staleness.Milliseconds()
 	return explanation, err
 }
 

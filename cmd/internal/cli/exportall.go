@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -33,6 +32,9 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
 	if err := c.checkOtherFiles(dir, files); err != nil {
 		return err
 	}
+
+	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
+	c.local = true
 
 	result := exportAllResult{Files: []string{}, LeftOut: leftOut}
 	for _, file := range files {
@@ -62,13 +64,17 @@ func (c *exportCommand) filesToExport(ctx context.Context) (files []tablefile.Di
 	// Only an operator may list the sources, and only with a leader. An apply refuses to change their tables in any case.
 	sources, _ := c.client().SourceStates(ctx)
 
+	hasSource := map[string]bool{}
+	for _, source := range sources {
+		hasSource[source.Table] = true
+	}
+
 	leftOut = []string{}
 	for _, info := range infos {
-		hasSource := slices.ContainsFunc(sources, func(source api.SourceState) bool { return source.Table == info.Name })
 		isCache := info.Settings.IsCache() || info.Settings.WriteDeadline == dict.CacheWriteDeadline
 		switch {
 		case dict.IsReserved(info.Name):
-		case hasSource || isCache:
+		case hasSource[info.Name] || isCache:
 			leftOut = append(leftOut, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)
@@ -90,13 +96,17 @@ func (c *exportCommand) checkOtherFiles(dir string, files []tablefile.DirFile) e
 	if err != nil {
 		return err
 	}
+	fileOfTable := map[string]string{}
+	for _, file := range files {
+		fileOfTable[file.Table] = file.Name
+	}
 	for _, old := range existing {
-		i := slices.IndexFunc(files, func(file tablefile.DirFile) bool { return file.Table == old.Table })
-		if i < 0 {
+		name, isExported := fileOfTable[old.Table]
+		if !isExported {
 			c.warnf("%s is not from this export, and an apply would import it", filepath.Join(dir, old.Name))
-		} else if files[i].Name != old.Name {
-			return api.Errorf(api.Exists, "table %s already has the file %s, and would get %s too", old.Table, old.Name, files[i].Name).
-				Advise("nothing was written; remove that file, or export into another directory")
+		} else if name != old.Name {
+			return api.Errorf(api.Exists, "table %s already has the file %s, and would get %s too", old.Table, old.Name, name).
+				Advise("nothing was written; move that file away, or export into another directory")
 		}
 	}
 	return nil

@@ -48,6 +48,15 @@ func (s *State) Tables() []table.Info {
 	return infos
 }
 
+// TableInfo describes one table, and reports whether it exists.
+func (s *State) TableInfo(name string) (table.Info, bool) {
+	t, exists := s.Table(name)
+	if !exists {
+		return table.Info{}, false
+	}
+	return table.Describe(name, t), true
+}
+
 // Lookup returns the value of key in a table. The error is dict.ErrNoTable if the table does not exist. It is a
 // dict.ErrRetry if an entry of the uncommitted tail may change the key. In a table of fixed keys Lookup allocates no
 // memory unless it fails.

@@ -117,21 +117,21 @@ func (s *Session) StaleTable(table string) (state api.StaleTable, isStale bool) 
 // Staleness reports whether a request should stop waiting for a leader, and returns the warning for its reply. A person waits here,
 // so this happens a few seconds before the tables count as stale.
 func (s *Session) Staleness() (warning api.Warning, stale bool) {
-	status := s.node.Node.Status()
+	contact := s.node.Contact()
 	var cause string
 	switch {
-	case status.Disk != nil:
-		cause = status.Disk.Error()
-	case status.Leader != "" || status.Staleness < electionGrace:
+	case contact.Disk != nil:
+		cause = contact.Disk.Error()
+	case contact.Leader != "" || contact.Staleness < electionGrace:
 		return api.Warning{}, false
-	case status.Staleness >= time.Since(s.service.started):
+	case contact.Staleness >= time.Since(s.service.started):
 		cause = "it has had no leader since it was started"
 	default:
-		cause = fmt.Sprintf("it has had no leader for %v", status.Staleness.Round(100*time.Millisecond))
+		cause = fmt.Sprintf("it has had no leader for %v", contact.Staleness.Round(100*time.Millisecond))
 	}
 	return api.Warning{
 		Kind: api.WarnStale,
-		Text: fmt.Sprintf("%s is answering from its local copy, which may lack recent changes: %s", status.Name, cause),
+		Text: fmt.Sprintf("%s is answering from its local copy, which may lack recent changes: %s", s.node.Name(), cause),
 	}, true
 }
 

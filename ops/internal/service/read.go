@@ -104,13 +104,12 @@ func (s *Session) Table(name string) (TableView, error) {
 	if err != nil {
 		return TableView{}, err
 	}
-	for _, info := range state.Tables() {
-		if info.Name == name {
-			table, _ := state.Table(name)
-			return TableView{Info: s.node.PartInfo(state, info), session: s, table: table}, nil
-		}
+	info, exists := state.TableInfo(name)
+	if !exists {
+		return TableView{}, tableNotFound(name)
 	}
-	return TableView{}, tableNotFound(name)
+	table, _ := state.Table(name)
+	return TableView{Info: s.node.PartInfo(state, info), session: s, table: table}, nil
 }
 
 // DigestAt returns the digest that a table had at a raft index. ok is false if the caller may not read
