@@ -17,11 +17,11 @@ import (
 const maxPreviewEntries = 20
 
 // Preview returns what the caller is told about a dry run with the given changes. refusal is nil unless a guard would refuse them.
-func (s *Search) Preview(changes iter.Seq2[string, fsm.Change], refusal error) api.Review {
+func (c *Change) Preview(changes iter.Seq2[string, fsm.Change], refusal error) api.Review {
 	preview := &api.Preview{
 		Entries:     []api.PreviewEntry{},
-		Routes:      append([]api.PreviewRoute{}, s.routes...),
-		AffectsMail: s.affectsMail,
+		Routes:      append([]api.PreviewRoute{}, c.findings.routes...),
+		AffectsMail: c.findings.affectsMail,
 	}
 	if refusal != nil {
 		preview.Refused = api.ForOperator(refusal).Error()
@@ -36,28 +36,28 @@ func (s *Search) Preview(changes iter.Seq2[string, fsm.Change], refusal error) a
 		}
 	}
 
-	review := s.review()
+	review := c.summary()
 	review.Preview = preview
-	if s.report.Sampled > 0 {
-		notice := fmt.Sprintf("a sample of the affected addresses was traced, which left out %d", s.report.Sampled)
+	if c.findings.report.Sampled > 0 {
+		notice := fmt.Sprintf("a sample of the affected addresses was traced, which left out %d", c.findings.report.Sampled)
 		review.Notices = append(review.Notices, notice)
 	}
 	return review
 }
 
 // previewRoutes traces mail for the affected addresses before and after a change, as far as the caller may.
-func (s *Search) previewRoutes(ctx context.Context, change check.Change) []api.PreviewRoute {
-	if len(s.report.Affected) == 0 {
+func (c *Change) previewRoutes(ctx context.Context, found findings, change check.Change) []api.PreviewRoute {
+	if len(found.report.Affected) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, editBudget))
 	defer cancel()
-	opened := s.viewer.open(ctx, s.view)
+	opened := c.viewer.open(ctx, found.view)
 	defer opened.close()
 
 	var routes []api.PreviewRoute
-	for _, address := range s.report.Affected {
-		if s.viewer.IsForeignAddress(address) {
+	for _, address := range found.report.Affected {
+		if c.viewer.IsForeignAddress(address) {
 			continue
 		}
 		preview, ok := opened.previewRoute(change, address)

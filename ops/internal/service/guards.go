@@ -29,7 +29,7 @@ type inspection struct {
 	options WriteOptions
 	plan    *tables.Plan
 
-	problems *review.Search // outlives the inspection
+	problems *review.Change // outlives the inspection
 }
 
 // standardGuards returns the guards in the order in which they run.

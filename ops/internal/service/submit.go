@@ -81,7 +81,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
-	problems := s.service.reviewer.NewSearch(s.viewer(), review.Request{DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
+	problems := s.service.reviewer.NewChange(s.viewer(), review.Request{DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err

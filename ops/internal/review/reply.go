@@ -1,0 +1,76 @@
+package review
+
+import (
+	"strings"
+
+	"postraft/ops/api"
+)
+
+// This file puts the findings of a Change into words. Every fault must reach somebody: the caller if possible, and otherwise the log.
+// A job, such as the sync of a source, has no caller, and a token may not see the entries of other domains.
+
+// refusal returns the error for a change whose problems the policy does not allow.
+func (c *Change) refusal() error {
+	table := c.policy.refusingTable
+	problems := c.findings.report.Problems
+	cause := "problems in entries that the token may not see"
+	if faults := problems.Faults(); len(faults) > 0 {
+		cause = faults.Summary()
+	}
+	refusal := api.Errorf(api.BadData, "the change of table %s is refused, because it would cause %s", table, cause).
+		Because(api.ReasonProblems).About(api.Subject{Table: table})
+	refusal.Review = &api.Review{Problems: problems}
+	if c.viewer.IsJob() {
+		return refusal.Advise("nothing was changed; to see the problems, repeat the sync or the import with --dry-run; --force accepts them")
+	}
+	return refusal
+}
+
+// Committed returns what the caller is told after the named tables have been changed, and logs what no caller gets to see.
+func (c *Change) Committed(changed []string) api.Review {
+	c.logUnseen(changed)
+	review := c.summary()
+	if !c.findings.lacksPostfix() {
+		return review
+	}
+
+	// A cluster may have no Postfix on purpose. So the log and the first caller are told once, and scripts are not warned every time.
+	c.reviewer.noPostfixLogged.Do(func() {
+		c.reviewer.config.Logger.Info("changes are not checked for problems, because " + noPostfix)
+	})
+	if c.policy.expectsCompleteness() || c.viewer.IsJob() {
+		return review
+	}
+	if c.reviewer.noPostfixReported.CompareAndSwap(false, true) {
+		review.Notices = append(review.Notices, noPostfixNotice)
+	}
+	return review
+}
+
+func (c *Change) logUnseen(changed []string) {
+	logger := c.reviewer.config.Logger
+	report := c.findings.report
+	faults := len(report.Problems.Faults()) + report.Hidden
+	if report.Hidden > 0 || (c.viewer.IsJob() && faults > 0) {
+		logger.Warn("a change has introduced problems; list them with: postraft check", "tables", changed, "problems", faults)
+	}
+	unchecked := report.Unchecked + report.Undecided
+	if c.viewer.IsJob() && unchecked > 0 {
+		logger.Info("a change could not be checked completely", "tables", changed, "unchecked", unchecked)
+	}
+}
+
+// summary returns what the replies to a dry run and to a committed change have in common.
+func (c *Change) summary() api.Review {
+	review := api.Review{Problems: c.findings.report.Problems, Unchecked: c.findings.report.Unchecked}
+	if c.findings.view == nil || !c.policy.expectsCompleteness() {
+		return review
+	}
+	for _, unknown := range c.viewer.unknownRelays(c.findings.view) {
+		review.Notices = append(review.Notices, "on "+strings.Join(unknown.NodeNames(), ", ")+", "+unknown.Message)
+	}
+	if c.findings.lacksPostfix() {
+		review.Notices = append(review.Notices, noPostfixNotice)
+	}
+	return review
+}
