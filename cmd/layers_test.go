@@ -35,9 +35,11 @@ var layers = map[string]layerRule{
 	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/loginuser"}, forbidden: flags},
 
 	"tables": {
-		ops:       []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway"},
+		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway",
+			"internal/bans/hold"},
 		forbidden: slices.Concat(web, flags),
 	},
+	"internal/bans/hold":        {forbidden: clusters},
 	"tables/internal/changeset": {forbidden: []string{"postraft/cluster"}},
 	"tables/internal/commit":    {ops: []string{"tables/internal/changeset"}},
 	"tables/internal/replica":   {ops: []string{"tables/internal/changeset"}},
@@ -98,7 +100,7 @@ var layers = map[string]layerRule{
 	"filewatch":         {ops: []string{"internal/filestate", "api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/adopted":  {ops: []string{"api", "internal/board", "internal/cfedit", "internal/postfix"}, forbidden: web},
 	"internal/cfedit":   {forbidden: clusters},
-	"internal/bans":     {ops: []string{"api", "tables", "internal/task"}, forbidden: web},
+	"internal/bans":     {ops: []string{"internal/bans/hold", "api", "tables", "internal/task"}, forbidden: web},
 	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
 	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 

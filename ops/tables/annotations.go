@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
+	"postraft/ops/internal/bans/hold"
 )
 
 // This file applies the notes and the dated rows of an import. A file can have one for every entry, so they are sorted once, and each pass
@@ -96,6 +97,7 @@ func (op *ImportTable) annotate(table *fsm.Table, now time.Time, memory *budget.
 				size += len(key) + len(annotation.Note) + len(annotation.Value)
 			}
 		}
+		annotated = hold.KeepHolders(item, annotated)
 		if annotated.Equal(item) {
 			continue
 		}

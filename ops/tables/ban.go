@@ -4,39 +4,17 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/internal/bans/hold"
 	"postraft/ops/tables/internal/changeset"
 )
 
-// A Jail identifies who holds a ban.
-type Jail struct {
-	Name string
-	Host string // on which the jail runs
-
-	// Node is the node on that host. It tells apart hosts that have the same name, and is empty if it is unknown.
-	Node string
-}
-
-// normalized returns the jail with names that are single words, as a note needs them.
-func (j Jail) normalized() Jail {
-	word := func(name string) string { return strings.Join(strings.Fields(name), "_") }
-	return Jail{Name: word(j.Name), Host: word(j.Host), Node: word(j.Node)}
-}
-
-// selects reports whether j means the holder of a ban. Without a Name, it means all jails of the host or node that Host names.
-func (j Jail) selects(holder Jail) bool {
-	isSameHost := strings.EqualFold(j.Host, holder.Host)
-	if j.Name == "" {
-		return isSameHost || j.Host == holder.Node
-	}
-	isSameNode := j.Node == holder.Node || j.Node == "" || holder.Node == ""
-	return j.Name == holder.Name && isSameHost && isSameNode
-}
+// A Jail identifies who holds a ban, by its Name, its Host, and the Node on that host.
+type Jail = hold.Jail
 
 // Ban is the Operation that gives a key or a network a temporary value on behalf of a jail. The value lasts until the last of its
 // holders has let go, so a ban never shortens another one, nor a temporary value that a person has written. Lookups get the value of
@@ -60,7 +38,7 @@ func (op *Ban) request() Request {
 }
 
 func (op *Ban) validate() error {
-	op.Jail = op.Jail.normalized()
+	op.Jail = hold.Normalize(op.Jail)
 	if op.Jail.Name == "" || op.Jail.Host == "" {
 		return fmt.Errorf("%w: a ban needs the names of its jail and its host", dict.ErrBadSource)
 	}
@@ -71,12 +49,12 @@ func (op *Ban) validate() error {
 		return err
 	}
 	// The note is not shortened here, so a ban is refused if its names alone do not fit.
-	alone := dict.Item{}.PutTemporary(op.Value, op.Expires).WithNote(formatHolds([]hold{op.hold()}))
+	alone := dict.Item{}.PutTemporary(op.Value, op.Expires).WithNote(hold.Format(op.hold()))
 	return op.write(alone).validate()
 }
 
-func (op *Ban) hold() hold {
-	return hold{jail: op.Jail, until: op.Expires.Truncate(time.Second), value: op.Value, note: op.Note}
+func (op *Ban) hold() hold.Hold {
+	return hold.Hold{Jail: op.Jail, Until: op.Expires.Truncate(time.Second), Value: op.Value, Remark: op.Note}
 }
 
 // write returns the write that gives the key the temporary value of an item.
@@ -85,7 +63,7 @@ func (op *Ban) write(item dict.Item) *WriteEntry {
 		Table:   op.Table,
 		Key:     op.Key,
 		Value:   item.Temporary.Value,
-		Details: Details{Note: &item.Temporary.Note, Expires: item.Expires},
+		Details: Details{Note: &item.Temporary.Note, Expires: item.Expires, setsHolders: true},
 	}
 }
 
@@ -95,21 +73,13 @@ func (op *Ban) plan(p *Plan) error {
 		return err
 	}
 	added := op.hold()
-	if !added.until.After(p.now) {
+	if !added.Until.After(p.now) {
 		p.addEdit(op.Table, changeset.None)
 		return nil
 	}
 
 	item := table.Item(itemKey(table, op.Key))
-	holds := holdsOf(item, p.now)
-	own := slices.IndexFunc(holds, func(h hold) bool { return op.Jail.selects(h.jail) })
-	switch {
-	case own < 0:
-		holds = append(holds, added)
-	case !holds[own].until.After(added.until):
-		holds[own] = added
-	}
-	return op.write(withHolds(item, holds)).plan(p)
+	return op.write(hold.Add(item, added, p.now)).plan(p)
 }
 
 // Unban is the Operation that lifts the bans of a jail, or without Jail.Name those of all jails of a host. The bans of other holders
@@ -130,7 +100,7 @@ func (op *Unban) request() Request {
 }
 
 func (op *Unban) validate() error {
-	op.Jail = op.Jail.normalized()
+	op.Jail = hold.Normalize(op.Jail)
 	if op.Jail.Host == "" {
 		return fmt.Errorf("%w: name the host whose bans are to be lifted", dict.ErrBadSource)
 	}
@@ -154,10 +124,9 @@ func (op *Unban) plan(p *Plan) error {
 	var changes []fsm.Change
 	owns := p.node.Owner(op.Table)
 	for key, item := range items {
-		holds := holdsOf(item, p.now)
-		others := slices.DeleteFunc(slices.Clone(holds), func(h hold) bool { return op.Jail.selects(h.jail) })
-		if len(others) < len(holds) && owns(key) {
-			changes = append(changes, fsm.NewChange(bytes.Clone(key), item, withHolds(item, others)))
+		remaining, wasHeld := hold.Lift(item, op.Jail, p.now)
+		if wasHeld && owns(key) {
+			changes = append(changes, fsm.NewChange(bytes.Clone(key), item, remaining))
 		}
 	}
 	if err := checkRestoredHolds(table.Type, changes); err != nil {
@@ -168,7 +137,7 @@ func (op *Unban) plan(p *Plan) error {
 	return nil
 }
 
-// checkRestoredHolds validates the values and notes that an Unban has taken from notes, which anybody may have written.
+// checkRestoredHolds validates the values and notes that an Unban has taken from notes, which may come from an imported file.
 func checkRestoredHolds(typ string, changes []fsm.Change) error {
 	for _, change := range changes {
 		if item := change.NewItem(); item.IsTemporary() {

@@ -130,6 +130,34 @@ func TestBan_ValueOfAPerson(t *testing.T) {
 	})
 }
 
+// TestBan_EditedNote ensures that a jail can lift its ban whatever a person has made of the note, with a put or an import.
+func TestBan_EditedNote(t *testing.T) {
+	forEachBanTable(t, func(s banSite) {
+		edits := []func(note string){
+			func(note string) { s.put("REJECT", dict.Day, new(note+" - ticket 4711")) },
+			func(string) { s.put("REJECT", dict.Day, new("ticket 4711")) },
+		}
+		if s.node.TypeOf("banned", "") == dict.TypeHash {
+			edits = append(edits, func(string) {
+				row := dict.Annotation{Key: []byte(client), Value: []byte("REJECT"), Expires: s.start.Add(dict.Day), Note: "ticket 4711"}
+				options := tables.ImportOptions{Annotations: []dict.Annotation{row}}
+				opstest.Execute(s.t, s.node, &tables.ImportTable{Table: "banned", Options: options, Entries: opstest.Pairs("other", "OK")})
+			})
+		}
+		for _, edit := range edits {
+			s.ban(client, "day@a", "REJECT", dict.Day)
+			s.ban(client, "hour@b", "DEFER", time.Hour)
+			edit(s.want("REJECT", dict.Day))
+			s.unban([]byte(client), jail("day@a"), 1)
+			if note := s.want("DEFER", time.Hour); !strings.Contains(note, "ticket 4711") {
+				s.t.Errorf("the person's text is lost: %s", note)
+			}
+			s.unban([]byte(client), jail("hour@b"), 1)
+			s.want("", 0)
+		}
+	})
+}
+
 // TestBan_EarlierAction ensures that the ban of an earlier release's action belongs to its jail.
 func TestBan_EarlierAction(t *testing.T) {
 	forEachBanTable(t, func(s banSite) {

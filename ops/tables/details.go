@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/internal/bans/hold"
 )
 
 // Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value
@@ -31,6 +32,9 @@ type Details struct {
 
 	// KeepTemporary makes a write set the permanent value and its note underneath a temporary value, instead of ending that.
 	KeepTemporary bool
+
+	// setsHolders marks the write of a Ban, whose Note lists the jails that hold it. No other note can change that list.
+	setsHolders bool
 }
 
 // IsZero reports whether the write is an ordinary one.
@@ -71,6 +75,7 @@ func (d Details) check(key, value []byte) error {
 
 // apply returns an item after the write. value is nil for a deletion.
 func (d Details) apply(item dict.Item, value []byte) dict.Item {
+	stored := item
 	switch {
 	case d.OnlyTemporary:
 		return item.WithoutTemporary()
@@ -95,5 +100,8 @@ func (d Details) apply(item dict.Item, value []byte) dict.Item {
 	if d.Note != nil {
 		item = item.WithNote(*d.Note)
 	}
-	return item
+	if d.setsHolders {
+		return item
+	}
+	return hold.KeepHolders(stored, item)
 }

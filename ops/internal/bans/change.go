@@ -16,6 +16,9 @@ type Change struct {
 	Key   []byte // already folded; see tables.Unban for nil
 	Jail  tables.Jail
 	Terms *Terms // nil lifts the ban
+
+	// MayBeRepeated says that an earlier attempt may have committed the change; see WasLifted.
+	MayBeRepeated bool `json:"-"`
 }
 
 // Terms are the details of a ban.
@@ -28,17 +31,22 @@ type Terms struct {
 	Duration time.Duration
 }
 
+// agreedStart converts Start to the clock on which the voters agree, and which shows now.
+func (t *Terms) agreedStart(now time.Time) time.Time {
+	return now.Add(-max(0, time.Since(t.Start)))
+}
+
 // Operation returns the operation that makes the change. now is the time on which the voters agree.
 func (c Change) Operation(now time.Time) tables.Operation {
 	if c.Terms == nil {
 		return &tables.Unban{Table: c.Table, Key: c.Key, Jail: c.Jail}
 	}
-	remaining := c.Terms.Duration - max(0, time.Since(c.Terms.Start))
+	end := c.Terms.agreedStart(now).Add(c.Terms.Duration)
 	return &tables.Ban{
 		Table:   c.Table,
 		Key:     c.Key,
 		Value:   []byte(c.Terms.Value),
-		Expires: now.Add(remaining).Add(time.Second - time.Nanosecond), // The operation rounds down.
+		Expires: end.Add(time.Second - time.Nanosecond), // The operation rounds down.
 		Jail:    c.Jail,
 		Note:    c.Terms.Note,
 	}

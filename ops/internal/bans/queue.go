@@ -2,15 +2,9 @@ package bans
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"sync"
 	"time"
 
-	"postraft/dict/private"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
@@ -39,7 +33,7 @@ type CommitFunc func(ctx context.Context, change Change) (api.BanReply, error)
 // Usually a caller waits for its change, and nothing is saved. Once a caller has stopped waiting, the queue has a backlog: it is kept
 // in a file, further callers do not wait, and failures become warnings. The backlog ends when the queue is empty.
 type Queue struct {
-	path     string
+	file     backlogFile
 	warnings *task.Warnings
 
 	wakeCh    chan struct{} // tells Run that a change was added
@@ -66,15 +60,16 @@ type outcome struct {
 // OpenQueue returns a Queue with the backlog that an earlier one has left in the file at path. It commits nothing until Run is called.
 func OpenQueue(path string, warnings *task.Warnings) *Queue {
 	q := &Queue{
-		path:      path,
+		file:      backlogFile(path),
 		warnings:  warnings,
 		wakeCh:    make(chan struct{}, 1),
 		stoppedCh: make(chan struct{}),
 	}
-	changes, err := readBacklog(path)
+	changes, err := q.file.read()
 	if err != nil {
 		q.report(effectLost, api.Errorf(api.BadData, "%v", err).Advise("remove that file"))
 	}
+	markRepetitions(changes)
 	for _, change := range changes {
 		q.requests = append(q.requests, &request{change: change})
 	}
@@ -82,21 +77,6 @@ func OpenQueue(path string, warnings *task.Warnings) *Queue {
 		q.keepBacklogLocked()
 	}
 	return q
-}
-
-func readBacklog(path string) ([]Change, error) {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var changes []Change
-	if err := json.Unmarshal(text, &changes); err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	return changes, nil
 }
 
 // Submit adds a change, and waits for its outcome until ctx ends. If the change has not been made by then, or if the queue has a
@@ -160,6 +140,9 @@ func (q *Queue) Run(ctx context.Context, commit CommitFunc) {
 		reply, err := commit(attemptCtx, change)
 		isInterrupted := err != nil && attemptCtx.Err() != nil
 		cancel()
+		if api.HasKind(err, api.UnknownOutcome) {
+			q.markFirstRepeated()
+		}
 		if isInterrupted || api.HasKind(err, api.Retry) || api.HasKind(err, api.UnknownOutcome) {
 			task.Sleep(ctx, retryPause)
 			continue
@@ -177,8 +160,13 @@ func (q *Queue) first() (change Change, ok bool) {
 	return q.requests[0].change, true
 }
 
-// finishFirst removes the oldest request, and delivers its outcome. The file is not written for each request. After a crash, some are
-// therefore made again, in the same order.
+func (q *Queue) markFirstRepeated() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.requests[0].change.MayBeRepeated = true
+}
+
+// finishFirst removes the oldest request, and delivers its outcome.
 func (q *Queue) finishFirst(done outcome) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -198,7 +186,9 @@ func (q *Queue) finishFirst(done outcome) {
 	if q.hasBacklog && len(q.requests) == 0 {
 		q.hasBacklog = false
 		q.report(effectWaiting, nil)
-		q.report(effectUnsaved, removeIfExists(q.path))
+		q.report(effectUnsaved, q.file.remove())
+	} else if q.hasBacklog && q.file.markOldestDone() != nil {
+		q.keepBacklogLocked() // This rewrites the file, or reports why that fails.
 	}
 
 	// The outcome comes last, so that its receiver finds the warnings up to date.
@@ -226,21 +216,9 @@ func (q *Queue) keepBacklogLocked() {
 	for i, r := range q.requests {
 		changes[i] = r.change
 	}
-	text, err := json.Marshal(changes)
-	if err == nil {
-		err = private.WriteFile(q.path, text)
-	}
-	q.report(effectUnsaved, err)
+	q.report(effectUnsaved, q.file.write(changes))
 }
 
 func (q *Queue) report(effect string, err error) {
 	q.warnings.Report(task.Failure{Effect: effect}, err)
-}
-
-func removeIfExists(path string) error {
-	err := os.Remove(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

@@ -27,7 +27,26 @@ func (s *Session) ChangeBan(ctx context.Context, change bans.Change, opts WriteO
 
 // CommitBan is the bans.CommitFunc for the queue in Config.Bans.
 func (s *Service) CommitBan(ctx context.Context, change bans.Change) (api.BanReply, error) {
-	return s.Session(auth.Operator()).submitBan(ctx, change, WriteOptions{})
+	session := s.Session(auth.Operator())
+	if change.MayBeRepeated && change.Terms != nil {
+		wasLifted, err := session.wasLifted(ctx, change)
+		if err != nil || wasLifted {
+			return api.BanReply{}, err
+		}
+	}
+	return session.submitBan(ctx, change, WriteOptions{})
+}
+
+// wasLifted reports whether a ban has been committed and ended, even if that happened while this node was down.
+func (s *Session) wasLifted(ctx context.Context, ban bans.Change) (bool, error) {
+	if err := s.Barrier(ctx); err != nil {
+		return false, err
+	}
+	history, err := s.node.History(ban.Table, ban.Key)
+	if err != nil {
+		return false, err
+	}
+	return ban.WasLifted(history.Events, s.Now()), nil
 }
 
 func (s *Session) submitBan(ctx context.Context, change bans.Change, opts WriteOptions) (api.BanReply, error) {

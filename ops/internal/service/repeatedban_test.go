@@ -1,0 +1,43 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/internal/bans"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/tables"
+)
+
+// TestCommitBan_Repeated ensures that a ban with an unknown outcome is made if it is missing, but not after an operator has ended it.
+func TestCommitBan_Repeated(t *testing.T) {
+	t.Parallel()
+	node := opstest.NewNode(t, nil)
+	service := New(Config{Node: node.Node, Sources: noSources{}})
+	client := []byte("192.0.2.7")
+	for _, table := range []string{dict.TypeHash, dict.TypeCIDR} {
+		opstest.Alter(t, node, &fsm.Create{Table: table, Type: fsm.TableType(table)})
+		isBannedAfter := func(terms bans.Terms) bool {
+			t.Helper()
+			change := bans.Change{Table: table, Key: client, Jail: tables.Jail{Name: "sasl", Host: "mx1"}, Terms: &terms, MayBeRepeated: true}
+			if _, err := service.CommitBan(t.Context(), change); err != nil {
+				t.Fatal(err)
+			}
+			return node.Item(table, client).IsTemporary()
+		}
+
+		first := bans.Terms{Value: "REJECT", Start: time.Now().Add(-time.Minute), Duration: time.Hour}
+		if !isBannedAfter(first) {
+			t.Errorf("%s: a ban that was never committed is lost", table)
+		}
+		opstest.Execute(t, node, &tables.WriteEntry{Table: table, Key: client})
+		if isBannedAfter(first) {
+			t.Errorf("%s: the freed client is banned again", table)
+		}
+		if !isBannedAfter(bans.Terms{Value: "REJECT", Start: time.Now(), Duration: time.Hour}) {
+			t.Errorf("%s: the ban for a new offence is lost", table)
+		}
+	}
+}
