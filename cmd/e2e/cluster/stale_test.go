@@ -61,4 +61,5 @@ func TestStale_WithoutLeader(t *testing.T) {
 	clitest.WriteFile(t, relay.Secret, []byte(trust.NewSecret()))
 	relay.Start()
 	expectRule("secret")
+	clitest.Has(t, fmt.Sprint(relay.Object("status")["not_ready"]), "Postfix still gets answers")
 }

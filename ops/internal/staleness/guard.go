@@ -30,6 +30,7 @@ const stallLinger = 500 * time.Millisecond
 type Node interface {
 	FSM() *fsm.FSM
 	Outage() (cluster.Outage, bool)
+	CheckServing(table string) error
 	CheckComplete() error
 }
 

@@ -1,11 +1,13 @@
 package staleness
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/ops/api"
 )
@@ -33,22 +35,11 @@ func (g *Guard) Tables() []api.StaleTable {
 func (g *Guard) AddTo(status *api.Status) {
 	current := g.plans.Load()
 	status.StaleTables = g.Tables()
-	if outage, isCutOff := g.config.Node.Outage(); isCutOff && len(status.StaleTables) > 0 {
-		var names []string
-		for _, state := range status.StaleTables {
-			names = append(names, state.Table)
-		}
-		status.AddWarning(api.Warning{
-			Kind:  api.WarnStaleTable,
-			Text:  "all tables may be stale, because " + outage.Reason + current.effectOf(names),
-			Since: outage.Since,
-			Cause: strings.Join(names, ", "),
-		})
-	} else {
-		for _, state := range status.StaleTables {
-			text := state.String() + current.effectOf([]string{state.Table})
-			status.AddWarning(api.Warning{Kind: api.WarnStaleTable, Text: text, Table: state.Table})
-		}
+	for _, warning := range g.tableWarnings(current, status.StaleTables) {
+		status.AddWarning(warning)
+	}
+	if status.NotReady != "" && slices.ContainsFunc(status.StaleTables, g.answersPostfix) {
+		status.NotReady += " (Postfix still gets answers, from stale tables)"
 	}
 
 	for _, limit := range g.limits(current) {
@@ -58,6 +49,33 @@ func (g *Guard) AddTo(status *api.Status) {
 			status.Notes = append(status.Notes, limit.text)
 		}
 	}
+}
+
+// tableWarnings returns a warning for each stale table, or a single one if an outage affects them all.
+func (g *Guard) tableWarnings(current *plans, states []api.StaleTable) []api.Warning {
+	var names []string
+	var warnings []api.Warning
+	for _, state := range states {
+		names = append(names, state.Table)
+		text := state.String() + current.effectOf([]string{state.Table})
+		warnings = append(warnings, api.Warning{Kind: api.WarnStaleTable, Text: text, Table: state.Table})
+	}
+	outage, isCutOff := g.config.Node.Outage()
+	if !isCutOff || len(states) == 0 {
+		return warnings
+	}
+	return []api.Warning{{
+		Kind:  api.WarnStaleTable,
+		Text:  "all tables may be stale, because " + outage.Reason,
+		Since: outage.Since,
+		Cause: "this affects " + strings.Join(names, ", ") + current.effectOf(names),
+	}}
+}
+
+// answersPostfix reports whether known mail that needs a table flows, even if the node is not ready for other readers.
+func (g *Guard) answersPostfix(state api.StaleTable) bool {
+	err := g.config.Node.CheckServing(state.Table)
+	return g.Covers(state.Table) && (err == nil || errors.Is(err, cluster.ErrCannotCatchUp))
 }
 
 // effectOf returns a clause on what it means for this relay's mail that some tables are stale, or "" if nothing changes.

@@ -99,6 +99,7 @@ func TestDerive(t *testing.T) {
 		{settings: "virtual_alias_domains = mysql:/q alias.test", deferred: alias, gaps: "virtual_alias_maps"},
 		{settings: "virtual_alias_domains = !mysql:/q alias.test", harmless: alias, gaps: "virtual_alias_maps"},
 		{settings: "virtual_alias_domains = /loop alias.test", harmless: alias, gaps: "virtual_alias_maps"},
+		{settings: "mydestination = hash:/mirror.stamp; virtual_alias_domains = indexed.test", deferred: "raft:aliases/@indexed.test"},
 		{settings: "mydestination = /private", harmless: alias, gaps: "virtual_alias_maps"},
 	} {
 		plan := derive(t, tt.settings)

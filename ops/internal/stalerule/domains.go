@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/route/conf"
 )
 
@@ -124,6 +125,9 @@ func (p *planner) readTable(table string) element {
 
 // keysOf returns the keys of a table outside postraft.
 func (p *planner) keysOf(table string) ([]string, error) {
+	if stamp.Is(table) {
+		return nil, nil // The stamp of a mirror is always empty, and has no source file.
+	}
 	var keys []string
 	typ, name, _ := strings.Cut(table, ":")
 	if typ == "inline" {
