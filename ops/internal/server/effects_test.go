@@ -158,6 +158,20 @@ func TestEffects_EqualVerdicts(t *testing.T) {
 	}
 }
 
+// TestConsole_ForwardInSynchronizedTable ensures that the console offers to make, undo and end what a sync leaves in place.
+func TestConsole_ForwardInSynchronizedTable(t *testing.T) {
+	t.Parallel()
+	const table, path = "synchronized", "/tables/synchronized"
+	_, r := serveEffects(t, table)
+	r.deploy(table, alias{value: "ann@example.org"})
+	r.shows(true, path+"/forward", path)
+	r.shows(false, "/undo?", "/changes?table="+table)
+	page := r.send(303, "End it now", path+"/forward", "address", effectKey, "to", "bob@example.org", "until", effectDay)
+	r.shows(true, "/undo?", "/changes?table="+table)
+	r.send(303, "Saved.", path+"/entry?exact&key="+effectKey, hidden(page, "do", "end")...)
+	r.hasValue(table, effectKey, "ann@example.org")
+}
+
 // serveEffects returns a relay whose aliases are in a table that refuses problems.
 func serveEffects(t *testing.T, table string) (tables.Node, *remote) {
 	node, configure, writeMainCF := newRelay(t)
