@@ -29,9 +29,7 @@ type commentBlock struct {
 // observe must be called with each line, after noteAbove.
 func (t *commentTracker) observe(line LogicalLine) {
 	if !line.Comment {
-		for len(t.blocks) > 0 && t.blocks[0].lastLine < line.Line {
-			t.blocks = t.blocks[1:]
-		}
+		t.blocks = slices.DeleteFunc(t.blocks, func(block commentBlock) bool { return block.lastLine < line.Line })
 		return
 	}
 	last := len(t.blocks) - 1
@@ -63,7 +61,7 @@ func (t *commentTracker) observe(line LogicalLine) {
 		// An empty comment or a ruler ends a paragraph, such as the heading of a section.
 		block.text = nil
 	case len(block.text) <= MaxNoteLen:
-		block.text = append(append(block.text, ' '), text...)
+		block.text = append(append(slices.Grow(block.text, 1+len(text)), ' '), text...)
 	}
 }
 
@@ -84,6 +82,9 @@ func (t *commentTracker) noteAbove(line int) string {
 
 // noteFromComment makes a valid note of any comment. Postfix accepts any bytes in a comment, so it is no reason to refuse a file.
 func noteFromComment(comment []byte) string {
+	if text := bytes.Trim(comment, " "); len(text) <= MaxNoteLen && isCleanASCII(text) {
+		return string(text)
+	}
 	const ellipsis = "…"
 	spaceForControl := func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -97,6 +98,13 @@ func noteFromComment(comment []byte) string {
 		note = strings.ToValidUTF8(note[:MaxNoteLen-len(ellipsis)], "") + ellipsis
 	}
 	return note
+}
+
+// isCleanASCII reports whether a text is printable ASCII with single spaces. Most comments are, and cleaning them would take longer than
+// reading their entries.
+func isCleanASCII(text []byte) bool {
+	isSpecial := func(b byte) bool { return b < ' ' || b > '~' }
+	return !slices.ContainsFunc(text, isSpecial) && !bytes.Contains(text, []byte("  "))
 }
 
 // parseNoteDirective returns the note in a comment that noteComment has quoted.

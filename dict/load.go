@@ -150,6 +150,9 @@ func (b *SourceBuilder) Add(line int, key, value []byte) {
 	b.count++
 }
 
+// maxAnnotationGrowth limits the room that is made for annotations in advance, which no memory budget has granted.
+const maxAnnotationGrowth = 1 << 16
+
 // Annotate copies an annotation, subject to the memory budget like an entry.
 func (b *SourceBuilder) Annotate(a Annotation) {
 	if b.err == nil {
@@ -157,6 +160,10 @@ func (b *SourceBuilder) Annotate(a Annotation) {
 	}
 	if b.err != nil {
 		return
+	}
+	// append grows a long slice by only a quarter, and would copy each annotation five times.
+	if count := len(b.source.annotations); count == cap(b.source.annotations) {
+		b.source.annotations = slices.Grow(b.source.annotations, min(count, maxAnnotationGrowth))
 	}
 	b.source.annotations = append(b.source.annotations, a.Clone())
 }

@@ -77,6 +77,12 @@ func (e KeyEdit) Changes(itemOf func(key []byte) dict.Item) iter.Seq[diff.Change
 
 // AppliedTo returns a table after the edit.
 func (e KeyEdit) AppliedTo(t *Table) *Table {
+	// New permanent values leave all notes in place, so those need not even be read.
+	if t.Type == dict.TypeHash && t.TemporaryLen() == 0 && e.Removed.Len() == 0 {
+		next := *t
+		next.Table = diff.Merge(t.Table, e.Written)
+		return ReplaceItems(&next, e.Items)
+	}
 	editor := t.EditSorted()
 	for write := range diff.Join(e.Removed, e.Written) {
 		editor.Set(write.Key, e.Scope.write(editor.Item(write.Key), write.New))

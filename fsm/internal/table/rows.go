@@ -24,6 +24,15 @@ func (r row) item() dict.Item {
 	return decodeStored(r.metadata).WithValue(r.value)
 }
 
+// changeTo returns the change to another row of the same key. Usually the note stays, and is then decoded only once.
+func (r row) changeTo(next row) diff.Change {
+	item := r.item()
+	if r.metadata != nil && bytes.Equal(r.metadata, next.metadata) {
+		return diff.NewChange(r.key, item, item.WithValue(next.value))
+	}
+	return diff.NewChange(r.key, item, next.item())
+}
+
 // A rowCursor reads the entries and the metadata of a hash table side by side, in key order. Where most keys are of interest, that is
 // several times faster than looking each one up in both.
 type rowCursor struct {
@@ -103,7 +112,7 @@ func diffRows(from, to *Table) iter.Seq[diff.Change] {
 				before = row{key: after.key}
 			}
 			isSame := order == 0 && bytes.Equal(before.value, after.value) && bytes.Equal(before.metadata, after.metadata)
-			if !isSame && !yield(diff.NewChange(before.key, before.item(), after.item())) {
+			if !isSame && !yield(before.changeTo(after)) {
 				return
 			}
 			if order <= 0 {
