@@ -187,7 +187,7 @@ func TestApplyDirectory_BesideTemporaryValues(t *testing.T) {
 				execute(t, n, &tables.UndoChange{Index: index, Guard: allowAll()})
 			}
 			if table := currentTable(n); table.Permanent().Len() != 0 || table.TemporaryLen() != 2 {
-				t.Errorf("%s: the undo of the creation has left %d permanent and %d temporary entries", name, table.Permanent().Len(), table.TemporaryLen())
+				t.Errorf("%s: the undo has left %d permanent and %d temporary entries", name, table.Permanent().Len(), table.TemporaryLen())
 			}
 		})
 	}

@@ -114,7 +114,12 @@ func (t *TableChange) KeepsPermanentValues() bool {
 	if after := t.payload.After; after != nil && after.TemporaryLen()+t.payload.Before.TemporaryLen() == 0 {
 		return after.Digest() == t.payload.Before.Digest()
 	}
-	return !changeset.HasAny(changeset.Filter(t.changes, changesPermanentValue)) && !changeset.HasAny(changeset.Filter(t.changes, replica.AltersCopiedValue))
+	for change := range t.changes {
+		if changesPermanentValue(change) || replica.AltersCopiedValue(change) {
+			return false
+		}
+	}
+	return true
 }
 
 func changesPermanentValue(change fsm.Change) bool {

@@ -10,8 +10,8 @@ import (
 	"postraft/fsm/internal/writeorder"
 )
 
-// An Editor is the ItemEditor of the state machine. It also keeps the base and the order of a cache, and returns each change for the history. The
-// changes share memory with the arguments and the table.
+// An Editor is the ItemEditor of the state machine. It also keeps the base and the order of a cache, and returns each change for the
+// history. The changes share memory with the arguments and the table.
 type Editor struct {
 	items ItemEditor
 	order *writeorder.Editor
