@@ -19,6 +19,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/tables"
 )
 
@@ -230,7 +231,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, plan *Plan, c change) ([
 	var stages []rollout.Stage
 
 	if len(c.connect)+len(c.tables) > 0 {
-		prepared, err := r.draftFiles(ctx, c, slices.Concat(edits, c.trial), extra)
+		prepared, err := r.draftFiles(ctx, c, slices.Concat(edits, c.trial, plan.ownListEdits(c)), extra)
 		if err != nil {
 			return nil, err
 		}
@@ -278,9 +279,9 @@ func (p *Plan) removesTablesInUse(c change) bool {
 	if p.isLeave() {
 		return len(c.tables)+len(c.disconnect) > 0
 	}
-	return slices.ContainsFunc(p.Shared(), func(t *Table) bool {
+	return slices.ContainsFunc(p.Tables, func(t *Table) bool {
 		_, isProxied := t.Proxied()
-		return isProxied
+		return isProxied && (t.Raft != "" || t.isRevised())
 	})
 }
 
@@ -290,7 +291,7 @@ func (p *Plan) approvalsDuringChange() approvals {
 	extra.add("proxy_read_maps", probeTable)
 	for _, t := range p.Tables {
 		for _, u := range t.Uses {
-			if t.Raft != "" || t.Name.Type == dict.RaftType {
+			if t.raftTable() != "" {
 				extra.add(u.approvalParam(), raftPrefix+t.raftTable())
 			}
 			if t.Raft != "" && u.Proxied {
@@ -320,7 +321,7 @@ func (r *Relay) verifyAgent(ctx context.Context, plan *Plan) error {
 			}
 		}
 	}
-	return nil
+	return r.verifyStamps(ctx, plan)
 }
 
 func (r *Relay) awaitMirror(ctx context.Context, target string) error {
@@ -336,7 +337,7 @@ func (r *Relay) awaitMirror(ctx context.Context, target string) error {
 			return nil
 		}
 		state = status.Mirrors[i]
-		if !state.Current && state.Error == "" {
+		if !state.Current && !state.Stale && state.Error == "" {
 			return fmt.Errorf("it was not written within %v", mirrorTimeout)
 		}
 		return nil
@@ -351,7 +352,7 @@ func (r *Relay) awaitMirror(ctx context.Context, target string) error {
 func (r *Relay) createMirrorDir(plan *Plan) error {
 	dir := plan.Options.MirrorDir
 	_, err := os.Stat(dir)
-	if err == nil || !slices.ContainsFunc(plan.Tables, func(t *Table) bool { return t.Mirror != "" }) {
+	if err == nil || dir == "" || !slices.ContainsFunc(plan.Tables, func(t *Table) bool { return t.Mirror != "" }) {
 		return nil
 	}
 	socket, err := os.Stat(filepath.Join(r.agent.RunDir, "admin.sock"))
@@ -373,7 +374,11 @@ func (r *Relay) deleteMirrors(ctx context.Context, plan *Plan) (notes []string) 
 	for _, m := range plan.obsoleteMirrors() {
 		target, _ := dict.ParseName(m.Target)         // The agent has accepted it.
 		typ, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
-		for _, path := range []string{target.Map, target.Map + dict.DatabaseSuffix(typ)} {
+		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(typ)}
+		for _, suffix := range stamp.FileSuffixes() {
+			paths = append(paths, stamp.Path(target.Map)+suffix)
+		}
+		for _, path := range paths {
 			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 				notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
 			}

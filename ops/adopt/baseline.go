@@ -117,7 +117,7 @@ func (p *Plan) putBack(reversions []reversion) {
 // recordedForm returns the name that a place had before its reversion: the mirror if it had a reason for one, or else proxy:raft:.
 func (p *Plan) recordedForm(r reversion) string {
 	for _, target := range slices.Sorted(maps.Keys(p.record.Mirrors)) {
-		if p.record.HasMirror(target, r.raft) && (r.use.requiresMirror || r.use.lookups > 0) {
+		if p.record.HasMirror(target, r.raft) && (r.use.requiresMirror && !r.use.HasOwnList || r.use.lookups > 0) {
 			return target
 		}
 	}

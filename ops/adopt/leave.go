@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/stamp"
 )
 
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft
@@ -77,7 +78,10 @@ func (p *Plan) revertMentions(aliases []api.Alias) error {
 				return api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, text).
 					Advise("write the name of the table without the expression")
 			}
-			p.keptMirrors[text] = true
+			// proxy_read_maps also expands to the assignments that were taken out, and reads none of its tables.
+			if place.Param != "proxy_read_maps" {
+				p.keptMirrors[text] = true
+			}
 		}
 	}
 	return nil
@@ -85,9 +89,8 @@ func (p *Plan) revertMentions(aliases []api.Alias) error {
 
 // isStamp reports whether a table is the empty database that precedes a recorded mirror, and that goes with it.
 func (p *Plan) isStamp(table string) bool {
-	_, path, _ := strings.Cut(table, ":")
 	for target := range p.record.Mirrors {
-		if strings.HasSuffix(target+".stamp", ":"+path) {
+		if stamp.IsFor(table, target) {
 			return true
 		}
 	}

@@ -61,13 +61,17 @@ func (p *Plan) liveNames(t *Table) []string {
 			if u.Proxied {
 				names = append(names, "proxy:"+t.Name.String())
 			}
-		case t.Name.Type == dict.RaftType:
+		case t.Name.Type == dict.RaftType && u.revised != "": // It becomes a mirror.
+		case t.Name.Type == dict.RaftType || u.revised == raftPrefix+t.serves:
 			names = append(names, raftPrefix+t.serves)
 		case t.serves != "":
 			names = append(names, t.Name.String())
 		case t.Raft != "" && u.StaysBecause == "":
 			names = append(names, p.replacement(t, u))
 		}
+	}
+	if t.Mirror != "" {
+		names = append(names, t.Mirror)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

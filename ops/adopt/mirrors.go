@@ -14,6 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/cost"
 	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/stamp"
 )
 
 // This file decides which uses of a table get a mirror instead of proxy:raft:. A mirror is either required, because Postfix
@@ -58,7 +59,7 @@ func (p *Plan) excludeMirror(t *Table) bool {
 
 	// The main.cf of a new relay may be a copy from one that has been migrated.
 	raft := strings.TrimSuffix(filepath.Base(t.Name.Map), p.Settings.instanceSuffix())
-	if !p.canMirror(t.Name) || p.mirrorPath(raft) != t.Name.Map || dict.CheckTableName(raft) != nil {
+	if stamp.Is(t.Name.String()) || !p.canMirror(t.Name) || p.mirrorPath(raft) != t.Name.Map || dict.CheckTableName(raft) != nil {
 		return false
 	}
 	if _, err := os.Stat(t.Name.Map); !errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +86,11 @@ func (p *Plan) chooseForm(t *Table) {
 		}
 		if u.isMirrored() {
 			t.Mirror = dict.Name{Type: p.Settings.usable(t.Name).Type, Map: p.mirrorPath(t.Raft)}.String()
-			t.addNote(fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause))
+			note := fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause)
+			if u.HasOwnList {
+				note += "; smtpd(8) gets proxy:raft:"
+			}
+			t.addNote(note)
 		}
 		if u.isMirrored() && u.isAliasTable {
 			t.addNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.Raft)
@@ -153,6 +158,12 @@ func (t *Table) dropRequiredMirror(why string) {
 	t.exclude(t.Uses[0].StaysBecause, "")
 }
 
+// namesMirror reports whether the place itself gets the mirror instead of proxy:raft:.
+func (u *Use) namesMirror() bool {
+	return u.isMirrored() && !u.HasOwnList
+}
+
+// isMirrored reports whether some program reads a mirror for this use.
 func (u *Use) isMirrored() bool {
 	return u.MirrorBecause != ""
 }
@@ -173,7 +184,8 @@ func (p *Plan) keepDifferingAliases() {
 // mirrorWord returns the word for postraft.cf that sets up the mirror of a table.
 func (t *Table) mirrorWord() agentSetting {
 	text := t.raftTable() + "=" + t.Mirror
-	isAliasFile := dict.DatabaseSuffix(t.Name.Type) != "" && t.isAliasTable()
+	mirrorType, _, _ := strings.Cut(t.Mirror, ":")
+	isAliasFile := dict.DatabaseSuffix(mirrorType) != "" && t.isAliasTable()
 	if t.Source != nil {
 		isAliasFile = t.Source.Aliases
 	}
@@ -186,12 +198,14 @@ func (t *Table) mirrorWord() agentSetting {
 // addMirrors adds the mirrors that the agent does not have yet.
 func (p *Plan) addMirrors(s *Steps, tables []*Table) {
 	var lines []string
+	isAdded := map[string]bool{} // Postfix may already name both a raft table and its mirror.
 	for _, t := range p.Tables {
 		raft := t.raftTable()
 		isPresent := slices.ContainsFunc(p.Options.Mirrors, func(m api.MirrorState) bool { return m.Target == t.Mirror && m.Table == raft })
-		if t.Mirror == "" || isPresent || t.serves == "" && !slices.Contains(tables, t) {
+		if t.Mirror == "" || isPresent || isAdded[t.Mirror] || t.serves == "" && !slices.Contains(tables, t) {
 			continue
 		}
+		isAdded[t.Mirror] = true
 		word := t.mirrorWord()
 		lines = append(lines, "    "+word.value)
 		s.change.addedSettings = append(s.change.addedSettings, word)

@@ -12,6 +12,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/cost"
+	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/tables"
 )
 
@@ -127,11 +129,16 @@ type Use struct {
 	Proxied       bool   `json:"proxied"`
 	Inside        string `json:"inside,omitempty"`         // the pipemap or unionmap that contains it
 	StaysBecause  string `json:"stays_because,omitempty"`  // why the table has to stay in this place; empty if it can be replaced
-	MirrorBecause string `json:"mirror_because,omitempty"` // why a mirror replaces it here; empty if proxy:raft: does
+	MirrorBecause string `json:"mirror_because,omitempty"` // why some program reads a mirror here; empty if all use proxy:raft:
 
-	requiresMirror bool // Postfix cannot use proxy:raft: here
+	// HasOwnList is true if each program that needs the mirror can get its own copy of the list, and the place itself proxy:raft:.
+	HasOwnList bool `json:"-"`
+
+	requiresMirror bool // some program cannot use proxy:raft: here
 	isAliasTable   bool // alias_maps has it
 	lookups        int  // per message; see cost.Lookups
+
+	revised string // the new name of a table that was migrated earlier, or ""; see revise.go
 
 	help         string          // see policy
 	cache        bool            // see policy
@@ -242,14 +249,24 @@ func (p *Plan) addUse(text string, place *Place, referrers []*Place, m *maincf.M
 	p.applyPolicies(u, name, referrers)
 }
 
+// readers returns the place of a use, and those of its referrers that get the table from it.
+func (u *Use) readers(table dict.Name, referrers []*Place) []*Place {
+	readers := []*Place{u.Place}
+	for _, referrer := range referrers {
+		// A condition may leave the reference out, as with $mydestination in the default of relay_domains.
+		if u.Place.Service != "" || strings.Contains(referrer.expanded, table.String()) {
+			readers = append(readers, referrer)
+		}
+	}
+	return readers
+}
+
 // applyPolicies completes a use from the policies of its parameter, and of the parameters that refer to it.
 func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*Place) {
 	isMirrorEnough := u.StaysBecause == ""
-	for _, user := range append([]*Place{u.Place}, referrers...) {
-		if user != u.Place && u.Place.Service == "" && !strings.Contains(user.expanded, name.String()) {
-			continue // a condition leaves the reference out, as $mydestination in the default of relay_domains
-		}
-		policy := p.policy(user.Param)
+	isOwnListEnough := true
+	for _, user := range u.readers(name, referrers) {
+		policy := p.policyIn(cmp.Or(user.Service, u.Place.Service), user.Param)
 		u.noRegSub = u.noRegSub || refusesSubstitution(user.Param)
 		u.cache = u.cache || policy.cache
 		u.hasPasswords = u.hasPasswords || policy.hasPasswords
@@ -260,6 +277,7 @@ func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*Place) {
 			continue
 		}
 		isMirrorEnough = isMirrorEnough && policy.mirror
+		isOwnListEnough = isOwnListEnough && canGetOwnList(user, u.Place)
 		if u.StaysBecause != "" {
 			continue
 		}
@@ -271,6 +289,7 @@ func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*Place) {
 	}
 
 	u.requiresMirror = u.StaysBecause != "" && isMirrorEnough
+	u.HasOwnList = u.requiresMirror && isOwnListEnough
 	switch {
 	case u.requiresMirror && p.canMirror(name):
 		u.MirrorBecause = u.StaysBecause
@@ -286,6 +305,10 @@ func (p *Plan) decide() {
 		if p.excludeMirror(t) {
 			continue
 		}
+		if stamp.Is(t.Name.String()) || lagfilter.IsFile(t.Name.String()) {
+			t.exclude("postraft maintains it for a mirror", "")
+			continue
+		}
 		if t.Name.Type == dict.RaftType {
 			t.serves = t.Name.Map
 		}
@@ -295,6 +318,9 @@ func (p *Plan) decide() {
 		case stays != "" && (share < 0 || !isServerTable(t.Name)):
 			t.exclude(stays, help)
 			for _, u := range t.Uses {
+				if u.requiresMirror && p.Options.Apply || u.HasOwnList && p.presentMirror(t.serves) != "" {
+					continue // The programs that cannot use it have a mirror, or reviseMigrated says why not.
+				}
 				if t.Name.Type == dict.RaftType && u.StaysBecause != "" && u.mention != nil && u.Place.Service == "" {
 					t.Notes = append(t.Notes, fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
 				}

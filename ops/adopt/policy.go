@@ -52,7 +52,6 @@ const (
 	helpMirror   = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
 	helpCommands = "with a mirror, anyone who can change the raft table could run commands on this host"
 	hostCache    = "a per-host cache"
-	runByUsers   = "read by commands that run as the calling user, who cannot connect to proxymap(8)"
 	endsList     = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
@@ -78,7 +77,7 @@ func catalogPolicy(param string) policy {
 
 	for _, reader := range entry.Readers {
 		switch {
-		case reader.Proxy == catalog.AcceptsProxy || reader.Program == catalog.StandaloneSMTP:
+		case reader.Proxy == catalog.AcceptsProxy:
 			continue
 		case reader.Proxy == catalog.OpensTooEarly:
 			return policy{staysBecause: whyNoProxy(reader)}
@@ -95,7 +94,7 @@ func catalogPolicy(param string) policy {
 func whyNoProxy(reader catalog.Reader) string {
 	switch reader.Proxy {
 	case catalog.RunsAsCaller:
-		return runByUsers
+		return "read by commands that run as the calling user (" + reader.Program + "), who cannot connect to proxymap(8)"
 	case catalog.OpensTooEarly:
 		return "Postfix opens it before proxy: is available"
 	case catalog.AdmitsOnFailure:
@@ -109,6 +108,23 @@ func whyNoProxy(reader catalog.Reader) string {
 
 // approvalLists has the parameters that list tables but do not use them.
 var approvalLists = map[string]bool{"proxy_read_maps": true, "proxy_write_maps": true, "alias_database": true}
+
+// policyIn returns the policy for a parameter of the service name/type, or of main.cf if service is empty. Commands and other daemons
+// never see the options of a service, so only its own daemon can need a mirror there.
+func (p *Plan) policyIn(service, param string) policy {
+	general := p.policy(param)
+	s, isService := p.Settings.service(service)
+	if !isService || !general.mirror {
+		return general
+	}
+	needsFile := slices.ContainsFunc(catalog.Named(param).Readers, func(reader catalog.Reader) bool {
+		return reader.Program == s.command() && reader.Proxy != catalog.AcceptsProxy
+	})
+	if needsFile || param == "mynetworks" && s.command() == "postscreen" {
+		return general
+	}
+	return policy{}
+}
 
 // policy returns the policy for a parameter, which may depend on other settings.
 func (p *Plan) policy(param string) policy {
@@ -147,5 +163,5 @@ func refusesSubstitution(param string) bool {
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
 func (p *Plan) gainsRules(t *Table) bool {
 	return t.rules != nil && t.rules.Substitutes() && !proxy.AtLeast(p.Settings.Value("mail_version"), 3, 11) &&
-		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" && !u.isMirrored() })
+		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" && !u.namesMirror() })
 }

@@ -14,14 +14,17 @@ func TestPlan_Policies(t *testing.T) {
 	t.Parallel()
 	const table = "regexp:$config_directory/t"
 	for lines, want := range map[string]string{ // why it stays
-		"relay_domains = TABLE":                                                 "fast_flush_domains uses it",
-		"relay_domains = proxy:raft:t":                                          "should not be in relay_domains",
-		"relay_domains = TABLE\nfast_flush_domains =":                           "",
-		"mydestination = TABLE\nmynetworks = TABLE":                             "",
-		"postscreen_access_list = TABLE":                                        "lets denied clients in",
+		"relay_domains = TABLE":                       "fast_flush_domains uses it",
+		"relay_domains = proxy:raft:t":                "should not be in relay_domains",
+		"relay_domains = TABLE\nfast_flush_domains =": "",
+		"mynetworks = TABLE":                          "sendmail -bs",
+		"smtpd_milter_maps = TABLE":                   "sendmail -bs",
+		"mydestination = TABLE":                       "sendmail -bs",
+		"virtual_alias_domains = TABLE":               "",
+		"postscreen_access_list = TABLE":              "lets denied clients in",
 		"postscreen_access_list = permit_mynetworks reject\nmynetworks = TABLE": "lets denied clients in",
-		"transport_maps = TABLE":                                                "$number",
-		"transport_maps = proxy:TABLE":                                          "",
+		"transport_maps = TABLE":       "$number",
+		"transport_maps = proxy:TABLE": "",
 	} {
 		g := newGenuine(t, strings.ReplaceAll(lines, "TABLE", table))
 		g.write("t", "/(.*)/ smtp:$1\n")

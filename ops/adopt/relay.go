@@ -138,6 +138,7 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 		return nil, err
 	}
 	plan.noteRepairs()
+	plan.reviseMigrated(r.Status.Tables)
 	plan.ExcludeAliased(plan.recordedAliases())
 	r.excludeUnsyncable(plan)
 	return plan, nil

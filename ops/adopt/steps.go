@@ -96,6 +96,7 @@ func (p *Plan) steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 		}
 	}
 	if p.Options.Apply {
+		e.renameRevised()
 		e.approveRaftTables()
 	}
 	if err := e.addEdits(ctx, s, c); err != nil {
@@ -201,7 +202,7 @@ func (p *Plan) usesAlias(t *Table, u *Use) bool {
 // replacement returns the name by which Postfix finds the raft table in one place.
 func (p *Plan) replacement(t *Table, u *Use) string {
 	switch {
-	case u.isMirrored():
+	case u.namesMirror():
 		return t.Mirror
 	case p.usesAlias(t, u):
 		return "proxy:" + t.Name.String()
@@ -225,6 +226,9 @@ func (e *editor) replaceUse(t *Table, u *Use) {
 		e.aliased[t.Name.String()] = t.Raft
 		return
 	}
+	if u.namesMirror() {
+		replacement = e.plan.mirrorIn(t, u)
+	}
 	e.rename(u, replacement)
 	e.replaced = append(e.replaced, u.replacedBy(t.Raft))
 }
@@ -244,7 +248,9 @@ func (e *editor) approveRaftTables() {
 			continue
 		}
 		for _, u := range t.Uses {
-			e.proxied.add(u.approvalParam(), raftPrefix+t.serves)
+			if u.revised == "" {
+				e.proxied.add(u.approvalParam(), raftPrefix+t.serves)
+			}
 		}
 	}
 }
@@ -253,7 +259,7 @@ func (e *editor) approveRaftTables() {
 func (e *editor) addEdits(ctx context.Context, s *Steps, c StepsConfig) error {
 	values := e.renames.values()
 	if e.plan.Options.Apply {
-		s.change.record.Assignments = e.assign(values, e.plan.mirrorSettings(values))
+		s.change.record.Assignments = e.assign(values, e.mirrorSettings(values))
 	}
 	s.change.tables = e.plan.editsFor(values)
 	for _, done := range s.change.tables {

@@ -51,7 +51,7 @@ func (a *agent) Status() api.Status {
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {
 		status.Aliases = append(status.Aliases, api.Alias{Name: name, Table: aliases[name]})
 	}
-	status.Mirrors = a.tableJobs.mirrorStates()
+	status.Mirrors = a.mirrorStates()
 	status.Sources = a.sources.States()
 	if a.autosave != nil {
 		state := a.autosave.State()

@@ -188,6 +188,19 @@ func (j *tableJobs) awaitMirrors(ctx context.Context, applied *fsm.State, index 
 	return behind
 }
 
+// mirrorStates returns the states for the status. An exact copy of a stale table does not count as current.
+func (a *agent) mirrorStates() []api.MirrorState {
+	states := a.tableJobs.mirrorStates()
+	for i, state := range states {
+		_, isStale := a.staleness.Of(state.Table)
+		if state.Current && (isStale || a.node.CheckServing(state.Table) != nil) {
+			states[i].Current = false
+			states[i].Stale = true
+		}
+	}
+	return states
+}
+
 // mirrorStates returns the state of each configured mirror, including those that have yet to start.
 func (j *tableJobs) mirrorStates() []api.MirrorState {
 	j.mu.Lock()

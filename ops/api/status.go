@@ -86,6 +86,7 @@ type MirrorState struct {
 	Current bool   `json:"current"`         // the files had the newest version at the last check
 	Version uint64 `json:"version"`         // version of the table in the files; 0 if unknown
 	Error   string `json:"error,omitempty"` // why the last update failed
+	Stale   bool   `json:"stale,omitempty"` // the table itself may lack recent changes, so Current is false
 }
 
 // SourceState describes, from the leader's point of view, a table that is synchronized from a source.

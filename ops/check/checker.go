@@ -298,7 +298,7 @@ func (c *checker) auditTable(table string) {
 // auditConfiguration reports the raft tables that a daemon cannot use, and the serious problems of the configuration.
 // isWanted is called with "" for the latter.
 func (c *checker) auditConfiguration(isWanted func(table string) bool) {
-	for _, problem := range append(c.config.Check(c.tracer.Exists), c.outdatedOverrides()...) {
+	for _, problem := range c.config.Check(c.tracer.Exists) {
 		table := c.RaftTable(problem.Table)
 		if (table != "" || problem.IsSerious()) && isWanted(table) {
 			c.addConfigProblem(table, problem)

@@ -12,7 +12,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/stamp"
-	"postraft/ops/route/conf"
 )
 
 // MirrorAdvice returns a notice for each of the named tables, or of all, that some program reads in an unsuitable form.
@@ -51,8 +50,10 @@ func (i *instance) misplacedMirrors() []mirrorFinding {
 				continue
 			}
 			decidesAcceptance := u.role == catalog.Recipients || u.role == catalog.Domains
+			// mydestination cannot do without its mirror, and other lists may refer to it.
+			isRequired := u.service.OpensDirectly(u.Parameter) || maincf.Names(i.config.Value("mydestination"))[u.Table]
 			switch {
-			case decidesAcceptance && !u.service.OpensDirectly(u.Parameter):
+			case decidesAcceptance && !isRequired:
 				effect := fmt.Sprintf("%s has the mirror %s, so new recipients are rejected while it is out of date", u.Parameter, u.Table)
 				findings = append(findings, mirrorFinding{table: name, effect: effect})
 			case couldHaveStamp(u):
@@ -100,48 +101,4 @@ func commandOf(entry catalog.Entry) string {
 // isMirror reports whether a table, as main.cf names it, is a local file with the content of a raft table.
 func (i *instance) isMirror(table string) bool {
 	return i.RaftTable(table) != "" && table == dict.TrimProxy(table) && !strings.HasPrefix(table, dict.RaftType+":")
-}
-
-// outdatedOverrides finds the tables that were added to main.cf after a delivery agent got its own list, with mirrors, in master.cf.
-// smtpd(8) accepts their recipients, whom the delivery agent does not know.
-func (i *instance) outdatedOverrides() []conf.Problem {
-	var problems []conf.Problem
-	for _, service := range i.config.UsedServices() {
-		for _, parameter := range catalog.OpenedBy(service.Command()) {
-			if !service.OpensDirectly(parameter) {
-				continue
-			}
-			for _, table := range i.tablesLackedBy(service, parameter) {
-				problems = append(problems, conf.Problem{
-					Kind:    conf.InvalidConfig,
-					Message: fmt.Sprintf("%s in %s does not reach the service %s, which has its own list in master.cf", table, parameter, service),
-					Hint:    `run "postraft adopt --apply --repair", or add the table to that list`,
-				})
-			}
-		}
-	}
-	return problems
-}
-
-// tablesLackedBy returns the tables of a parameter in main.cf that a service reads neither directly nor as a mirror. It returns nil
-// if the service reads none of them as a mirror, because its list then has another purpose.
-func (i *instance) tablesLackedBy(service *conf.Service, parameter string) []string {
-	own := dict.Words(service.Value(parameter))
-	var lacked []string
-	readsMirror := false
-	for _, table := range dict.Words(i.config.Value(parameter)) {
-		isItsMirror := func(other string) bool { return i.isMirror(other) && i.RaftTable(other) == i.RaftTable(table) }
-		switch {
-		case slices.Contains(own, table) || conf.Members(table) != nil:
-			continue
-		case slices.ContainsFunc(own, isItsMirror):
-			readsMirror = true
-		default:
-			lacked = append(lacked, table)
-		}
-	}
-	if !readsMirror {
-		return nil
-	}
-	return lacked
 }

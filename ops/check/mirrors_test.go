@@ -14,6 +14,7 @@ func TestSite_MirrorAdvice(t *testing.T) {
 	}{
 		{params: params{"alias_maps": "hash:/etc/aliases", "local_recipient_maps": "proxy:raft:local"}},
 		{params: params{"local_recipient_maps": "hash:/etc/aliases"}, want: "new recipients are rejected"},
+		{params: params{"mydestination": "hash:/etc/aliases"}},
 		{params: params{"relay_domains": "hash:/etc/aliases"}, want: "relay_domains has the mirror"},
 		{params: params{"header_checks": "pcre:" + headers}, want: "needs a reload"},
 		{params: params{"header_checks": "hash:" + headers + ".stamp,pcre:" + headers}},

@@ -202,7 +202,7 @@ func TestAdoptApply(t *testing.T) {
 	mirrors := filepath.Join(r.agent.dir, "data-mirrors")
 	migrated := r.files()
 	wantAll(t, migrated, "virtual_alias_maps = proxy:raft:virtual", "relay_recipient_maps = proxy:raft:recipients",
-		"alias_maps = lmdb:"+mirrors, "body_checks = regexp:"+mirrors, "postscreen_access_list = cidr:"+mirrors, agentSettings+"# Written")
+		"alias_maps = proxy:raft:aliases", "-o alias_maps=lmdb:"+mirrors, ".stamp,regexp:"+mirrors, ".stamp,cidr:"+mirrors, agentSettings+"# Written")
 	if strings.Contains(migrated, "proxy_read_maps") {
 		t.Errorf("an approval is left:\n%s", migrated)
 	}
@@ -435,7 +435,7 @@ func testApplyNoMirrors(t *testing.T) {
 		"pcre:body":    "/^lottery/ REJECT\n",
 	})
 	r.apply("", "", 64, "it delivers to commands or files", "proxy:raft: in header_checks, because about 30 lookups")
-	r.apply("", "--only lmdb:"+r.path("aliases"), 64, "mirror of raft:aliases")
+	r.apply("", "--only lmdb:"+r.path("aliases"), 64, "raft:aliases and its mirror")
 
 	r.agent.end(syscall.SIGTERM)
 	r.agent.args = append(r.agent.args, "--mirror", "")

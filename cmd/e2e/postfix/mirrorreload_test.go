@@ -5,8 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestMirror_NeedsReload ensures that without the packaged service, a change on any node names the relay that needs a reload, and
@@ -62,4 +65,43 @@ func TestMirror_NeedsReload(t *testing.T) {
 		t.Errorf("a change without effect says: %s", out)
 	}
 	asksForReload()
+}
+
+// TestMirror_ReloadScript ensures that the packaged script reloads the instance that the agent names, and that it refuses a
+// configuration which another user than root could have written.
+func TestMirror_ReloadScript(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newRelay(t, nil, nil)
+	request := filepath.Join(r.agent.runDir(), "reload-postfix")
+	mirror := "cidr:" + filepath.Join(r.agent.dir, "clients")
+	r.settings["postscreen_access_list"] = mirror
+	r.start()
+	r.agent.end(syscall.SIGTERM)
+	r.agent.args = append(r.agent.args, "--reload-file", request, "--mirror", "clients="+mirror)
+	r.agent.start()
+	r.agent.ready(1)
+	r.agent.must("192.0.2.1 reject\n", "table", "import", "clients", "-", "--type", "cidr", "--wait-all", "--timeout", "1m")
+	if got := r.read(request); got != r.config()+"\n" {
+		t.Fatalf("the request is %q", got)
+	}
+
+	runScript := func() (string, int) {
+		path := "PATH=" + filepath.Dir(installed().command("postfix")) + ":" + os.Getenv("PATH")
+		return command(t, "", "env", path, "sh", "../../../ops/dist/reload-postfix", request)
+	}
+	r.shell("chown nobody " + r.dir)
+	if out, status := runScript(); status != 1 || !strings.Contains(out, "other users than root") {
+		t.Errorf("in another user's directory, the script exits %d: %s", status, out)
+	}
+	r.quiet("reload -- version")
+
+	r.shell("chown root " + r.dir)
+	if out, status := runScript(); status != 0 {
+		t.Errorf("the script exits %d: %s", status, out)
+	}
+	r.logged("reload -- version")
+	if left, _ := filepath.Glob(request + "*"); len(left) > 0 {
+		t.Errorf("the request is left: %q", left)
+	}
 }

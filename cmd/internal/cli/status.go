@@ -230,6 +230,8 @@ func (c *statusCommand) printMirrors(status api.Status) {
 		state := "current"
 		if mirror.Error != "" {
 			state = "failed" // the warnings give the reason
+		} else if mirror.Stale {
+			state = "stale"
 		} else if !mirror.Current {
 			state = "being written"
 		}

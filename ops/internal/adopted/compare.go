@@ -38,6 +38,7 @@ func Compare(record *Record, live Live) []Difference {
 		compareFrontEnds(live),
 		compareReplacements(record, live),
 		compareAssignments(record, live),
+		compareOwnLists(record, live),
 		compareAgent(record, live))
 }
 

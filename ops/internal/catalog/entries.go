@@ -68,7 +68,18 @@ var commonRows = []row{
 
 	// The domains of the address classes, in the order in which Postfix tries them.
 	{
-		names: []string{"mydestination", "virtual_alias_domains", "virtual_mailbox_domains"},
+		names: []string{"mydestination"}, // Every daemon opens it when it starts (resolve_local_init).
+		entry: Entry{
+			Role:    Domains,
+			Keys:    DomainKeys,
+			Values:  Ignored,
+			Tenant:  OwnEntries,
+			IsList:  true,
+			Readers: []Reader{rewrite, standaloneSMTP},
+		},
+	},
+	{
+		names: []string{"virtual_alias_domains", "virtual_mailbox_domains"},
 		entry: Entry{Role: Domains, Keys: DomainKeys, Values: Ignored, Tenant: OwnEntries, IsList: true, Readers: []Reader{rewrite}},
 	},
 	{

@@ -22,8 +22,7 @@ import (
 // stampSuffixes returns the suffixes, such as ".db", of the files that the stamp has on disk.
 func (m *Mirror) stampSuffixes() []string {
 	var suffixes []string
-	for _, databaseType := range []string{"hash", "lmdb", "cdb"} {
-		suffix := dict.DatabaseSuffix(databaseType)
+	for _, suffix := range stamp.FileSuffixes() {
 		if _, err := os.Stat(stamp.Path(m.Target.Map) + suffix); err == nil {
 			suffixes = append(suffixes, suffix)
 		}

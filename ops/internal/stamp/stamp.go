@@ -26,6 +26,11 @@ func Path(mirrorPath string) string {
 	return mirrorPath + suffix
 }
 
+// FileSuffixes returns what can follow the Path in the name of a stamp's file, depending on the type of the database.
+func FileSuffixes() []string {
+	return []string{".db", ".lmdb", ".cdb"}
+}
+
 // Is reports whether a table, given as type:path, is a stamp.
 func Is(table string) bool {
 	tableType, path, _ := strings.Cut(table, ":")
