@@ -173,7 +173,7 @@ func TestCheckConfig_Unit(t *testing.T) {
 		}
 	}
 	if os.Geteuid() != 0 {
-		return // only root can become the user
+		t.Skip("needs root for its second half, to become the user")
 	}
 	unit("nobody")
 	secret, data := filepath.Join(dir, "secret"), filepath.Join(dir, "data")
