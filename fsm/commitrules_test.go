@@ -71,6 +71,8 @@ func TestCommit_Conditions(t *testing.T) {
 		"text of a dropped table":    {update: ifText("missing", nets.TextSignature()), want: ErrConflict},
 		"same entries":               {update: testUpdate{name: "t", TableCommit: TableCommit{IfPermanent: hash.PermanentSignature()}}},
 		"other entries":              {update: testUpdate{name: "t", TableCommit: TableCommit{IfPermanent: nets.PermanentSignature()}}, want: ErrConflict},
+		"other base":                 {update: testUpdate{name: "t", TableCommit: TableCommit{IfBase: "other"}}, want: ErrConflict},
+		"same base":                  {update: testUpdate{name: "t", TableCommit: TableCommit{IfBase: hash.Base().Signature()}}},
 		"same value":                 {update: ifKey("a", IfValue([]byte("1")))},
 		"other value":                {update: ifKey("b", IfValue([]byte("1"))), want: ErrConflict},
 		"edit of a missing table":    {update: act("missing", ActionEdit), want: dict.ErrNoTable},
@@ -86,8 +88,8 @@ func TestCommit_Conditions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newCommitMachine(t)
 			result := m.commitUpdates(testUpdate{name: "witness", entries: map[string]string{"k": "v"}}, test.update)
-			if !errors.Is(result.Err(), test.want) {
-				t.Fatalf("%v, want %v", result.Err(), test.want)
+			if !errors.Is(result.Err(), test.want) || test.want != nil && !strings.Contains(result.Err().Error(), test.update.name) {
+				t.Fatalf("%v, want %v with the name of the table", result.Err(), test.want)
 			}
 			if test.want == nil {
 				m.want("witness", "k", "v")
@@ -129,6 +131,31 @@ func TestCommit_Actions(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestCommit_Networks ensures that single items can be edited in a cidr table, if their keys are networks, and in no other rules.
+func TestCommit_Networks(t *testing.T) {
+	m := newCommitMachine(t)
+	m.loadRules(ID{1}, "rules", dict.TypePCRE, map[string]string{"00000001": "/x/ OK"})
+	for i, test := range []struct {
+		table, key string
+		entries    map[string]string
+		want       Status
+	}{
+		{table: "rules", key: "10.1.0.0/16", want: Refused},
+		{table: "nets", key: "no-network", want: Refused},
+		{table: "nets", key: "10.1.0.0/16", entries: numbered(0, 1), want: Refused},
+		{table: "nets", key: "10.1.0.0/16", want: Applied},
+	} {
+		id, empty := ID{8, byte(i)}, hashPart(test.table, nil)
+		network := dict.Item{Permanent: dict.Layer{Value: []byte("REJECT"), Rank: 1}}
+		items := StagePart{Table: test.table, Type: TypeItems, Blocks: packedtest.Blocks(map[string]string{test.key: string(network.Encode())})}
+		m.chunk(id, 1, empty, empty, hashPart(test.table, test.entries), items)
+		if result := m.do(Command{Body: &Commit{ID: id}}); result.Status != test.want {
+			t.Errorf("%s in %s: %+v", test.key, test.table, result)
+		}
+	}
+	m.want("nets", "10.1.2.3", "REJECT")
 }
 
 // TestCommand_Refusals ensures that a command whose stage or table does not suit it says why, and changes nothing.

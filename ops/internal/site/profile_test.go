@@ -2,6 +2,7 @@ package site
 
 import (
 	"encoding/json"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -93,5 +94,19 @@ func TestView_Groups(t *testing.T) {
 	}
 	if uses := view.Uses("bcc"); len(uses) != 1 || uses[0].Parameter != "sender_bcc_maps" {
 		t.Errorf("a table that only the master.cf of one relay names has the uses %v", uses)
+	}
+}
+
+// TestProfile_WithoutHost ensures that exactly what belongs to one host is replaced. Relays must not pass for equal otherwise.
+func TestProfile_WithoutHost(t *testing.T) {
+	var profile instanceProfile
+	profile.Dir = "/etc/postfix"
+	profile.Parameters = map[string]string{"myhostname": "mx1.example.com"}
+	for _, address := range []string{"127.0.0.1", "192.0.2.1", "2001:db8::1"} {
+		profile.Interfaces = append(profile.Interfaces, netip.MustParseAddr(address))
+	}
+	const common = "127.0.0.1 192.0.2.2 192.0.2.1/24 hash:/etc/postfix/virtual"
+	if got := profile.withoutHost(common + ", 192.0.2.1/32 [2001:db8::1]/128 mx1.example.com"); got != common+" $address $myhostname" {
+		t.Errorf("got %s", got)
 	}
 }

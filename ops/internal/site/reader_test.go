@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -37,9 +39,10 @@ func TestReader_Failover(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		relays := startRelays(t, localTables, localTables, noPostfix)
 		first, second, witness := relays[0], relays[1], relays[2]
+		domains := fmt.Sprintf("%-32768s", "a.test") // the largest file that a profile includes
 		for _, r := range relays[:2] {
 			r.write("public", "k "+r.node.Name()+"\n"+r.node.Name()+"@a.test x\n")
-			r.write("domains", "a.test")
+			r.write("domains", domains)
 		}
 		settle()
 		query := route.Query{Table: "texthash:" + first.path("public"), Key: "k"}
@@ -76,8 +79,8 @@ func TestReader_Failover(t *testing.T) {
 				t.Errorf("request %d without any relay: %v", i, err)
 			}
 		}
-		if text, err := tracer.ReadFile(first.path("domains")); err != nil || string(text) != "a.test" {
-			t.Errorf("a file of the profile without any relay: %q, %v", text, err)
+		if text, err := tracer.ReadFile(first.path("domains")); err != nil || string(text) != domains {
+			t.Errorf("a file of the profile without any relay: %.20q, %v", text, err)
 		}
 		if !tracer.Exists(query.Table) {
 			t.Error("a table counts as missing because no relay answers")
@@ -116,6 +119,29 @@ func TestReader_Batch(t *testing.T) {
 			if got := owner.questions.Swap(0); got != wantQuestions {
 				t.Errorf("the relay was asked %d times, want %d", got, wantQuestions)
 			}
+		}
+	})
+}
+
+// TestReader_LargeBatch ensures that a relay gets more time for many lookups, and looks them up in its own data directory.
+func TestReader_LargeBatch(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const mainCF = "canonical_maps = texthash:$data_directory/table\ndata_directory = "
+		firstDir, secondDir := t.TempDir(), t.TempDir()
+		opstest.WriteOldFile(t, filepath.Join(secondDir, "table"), "199 last\n", 0o644)
+		relays := startRelays(t, mainCF+firstDir, mainCF+secondDir, noPostfix)
+		relays[0].hangs.Store(true)
+		relays[1].delay.Store(int64(4 * time.Second))
+		reader := relays[2].openGroup()
+		var answer route.Answer
+		var err error
+		reader.Batch(func() {
+			for i := range 200 {
+				answer, err = reader.Tracer().Lookup(route.Query{Table: "texthash:" + firstDir + "/table", Key: strconv.Itoa(i)})
+			}
+		})
+		if err != nil || answer.Value != "last" {
+			t.Errorf("%+v, %v", answer, err)
 		}
 	})
 }

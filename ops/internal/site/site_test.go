@@ -34,6 +34,7 @@ type relay struct {
 	dir  string
 
 	questions atomic.Int64 // that other nodes have asked
+	delay     atomic.Int64 // of each answer, as a time.Duration
 	hangs     atomic.Bool  // it does not answer them
 }
 
@@ -52,7 +53,9 @@ func startRelays(t *testing.T, mainCFs ...string) []*relay {
 		host := &postfix.Host{}
 		host.Configure(postfix.Settings{ConfigDir: r.dir})
 		posts := board.Open(node.Node, filepath.Join(c.TempDir(), "board"), slog.New(slog.DiscardHandler))
-		mirrors := func() map[string]string { return map[string]string{"hash:" + r.path("mirror"): "local"} }
+		mirrors := func() map[string]string {
+			return map[string]string{"hash:" + r.path("mirror"): "local", "hash:" + r.path("copy"): "aliases"}
+		}
 		r.Site = site.New(site.Config{Node: node.Node, Board: posts, Postfix: host, Mirrors: mirrors})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.answer)
@@ -68,6 +71,7 @@ func settle() { time.Sleep(3500 * time.Millisecond) }
 
 func (r *relay) answer(ctx context.Context, from string, question []byte) ([]byte, error) {
 	r.questions.Add(1)
+	time.Sleep(time.Duration(r.delay.Load()))
 	if r.hangs.Load() {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -200,7 +204,7 @@ func TestView_Roles(t *testing.T) {
 			t.Errorf("the restriction classes are %q", roles.RestrictionClasses)
 		}
 		if !view.HasLocalAliasesIn("local") || view.HasLocalAliasesIn("aliases") {
-			t.Error("want local aliases in the mirrored table only")
+			t.Error("want local aliases only in the table whose mirror is in alias_maps")
 		}
 	})
 }
