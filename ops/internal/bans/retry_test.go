@@ -2,6 +2,7 @@ package bans_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -113,6 +114,28 @@ func TestQueue_Full(t *testing.T) {
 		}
 		if _, err := queue.submit(t, "t", "surplus"); !api.HasKind(err, api.Retry) {
 			t.Errorf("one more: %v", err)
+		}
+	})
+}
+
+// TestQueue_Timeout ensures that an attempt which runs out of time is repeated, unless it succeeds at the last moment.
+func TestQueue_Timeout(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		attempts := 0
+		queue := runQueue(t, filepath.Join(t.TempDir(), "bans.json"), func(ctx context.Context, _ bans.Change) (api.BanReply, error) {
+			<-ctx.Done()
+			attempts++
+			if attempts == 1 {
+				return api.BanReply{}, errors.New("interrupted")
+			}
+			return api.BanReply{Changed: true}, nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		began := time.Now()
+		reply, err := queue.Submit(ctx, bans.Change{Table: "t", Key: []byte("a")})
+		if took := time.Since(began); err != nil || !reply.Changed || took.Truncate(time.Second) != time.Minute {
+			t.Errorf("%+v, %v after %v, want success after two attempts of 30 s", reply, err, took)
 		}
 	})
 }

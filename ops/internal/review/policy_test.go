@@ -2,6 +2,7 @@ package review_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,9 @@ func TestChange_Policies(t *testing.T) {
 		broken := alias("refused@example.com", "y@example.com")
 		refusal := r.refusal(broken)
 		wantProblems(t, *refusal.Review, "unknown-recipient refused@example.com n1")
+		if !strings.Contains(refusal.Error(), "1 ") {
+			t.Errorf("the refusal does not count the problems: %v", refusal)
+		}
 		r.node.Want("aliases", "refused@example.com", "")
 		if preview := r.dryRun(broken).Preview; preview.Refused == "" {
 			t.Errorf("a dry run does not foresee the refusal: %+v", preview)
@@ -135,8 +139,12 @@ func TestChange_SlowRelay(t *testing.T) {
 
 		began := time.Now()
 		review := r.submit(alias("first@example.com", "a@example.com"))
-		if took := time.Since(began); took > 2200*time.Millisecond || review.Unchecked == 0 && len(review.Problems) == 0 {
+		if took := time.Since(began); took.Round(time.Second) != 2*time.Second || review.Unchecked == 0 && len(review.Problems) == 0 {
 			t.Errorf("after %v: %+v", took, review)
+		}
+		r.as(auth.Job()).submit(alias("synced@example.com", "a@example.com"))
+		if log := r.log.String(); !strings.Contains(log, "unchecked=") {
+			t.Errorf("a job does not log what was left out: %s", log)
 		}
 		wantProblems(t, r.dryRun(alias("second@example.com", "a@example.com")), "unknown-recipient second@example.com n1")
 		r.setPolicy("aliases", dict.RefuseProblems)
@@ -198,5 +206,28 @@ func TestChange_Preview(t *testing.T) {
 		if preview.AffectsMail || len(preview.Entries) != 20 || preview.MoreEntries != 3 {
 			t.Errorf("%+v", preview)
 		}
+	})
+}
+
+// TestChange_LaggingNode ensures that a follower reports no problem with a recipient that the leader has just accepted.
+func TestChange_LaggingNode(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := startRelays(t, "", "")
+		leader := relays[0].cluster.Leader()
+		follower := relays[slices.IndexFunc(relays, func(r relay) bool { return r.node != leader })]
+		for i, policy := range []dict.ProblemPolicy{dict.WarnOfProblems, dict.RefuseProblems} {
+			follower.setPolicy("aliases", policy)
+			address := fmt.Sprintf("new%d@example.com", i)
+			leader.Put("recipients", address, "OK")
+			wantProblems(t, follower.submit(alias("sales@example.com", address)))
+		}
+	})
+}
+
+// TestChange_DropOfPasswords ensures that the drop of a table is a problem even if its entries are not checked.
+func TestChange_DropOfPasswords(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "smtp_sasl_password_maps = proxy:raft:unused\n")[0]
+		wantProblems(t, r.submit(&tables.AlterTable{Command: &fsm.Drop{Table: "unused"}}), "missing-table n1")
 	})
 }

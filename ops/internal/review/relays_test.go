@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
@@ -36,6 +38,8 @@ type relay struct {
 	node    *clustertest.Node
 	dir     string
 	log     *opstest.Log
+
+	sourceFails *atomic.Bool // makes the table "recipients" stale
 }
 
 // These stand for the main.cf of a node that has none, and of one whose configuration cannot be read.
@@ -49,7 +53,7 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 	c := opstest.NewRelayCluster(t, len(mainCFs))
 	var relays []relay
 	for i, node := range c.Nodes {
-		r := relay{t: t, cluster: c, node: node, dir: t.TempDir(), log: &opstest.Log{}}
+		r := relay{t: t, cluster: c, node: node, dir: t.TempDir(), log: &opstest.Log{}, sourceFails: &atomic.Bool{}}
 		switch mainCFs[i] {
 		case noPostfix:
 		case unreadable:
@@ -64,10 +68,17 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 		logger := slog.New(slog.NewTextHandler(r.log, nil))
 		posts := board.Open(node.Node, filepath.Join(c.TempDir(), "board"), logger)
 		sources := sourcesync.New(sourcesync.Config{Logger: logger, Warnings: &task.Warnings{Logger: logger}})
-		r.service = service.New(service.Config{Node: node.Node, Sources: sources, Logger: logger, Postfix: host, Board: posts})
+		guard := staleness.New(staleness.Config{
+			Node:    node.Node,
+			Postfix: host,
+			Stalls:  r.stalls,
+			Mirrors: func() map[string]string { return nil },
+			Policy:  func() staleness.Policy { return staleness.Defer },
+		})
+		r.service = service.New(service.Config{Node: node.Node, Sources: sources, Logger: logger, Postfix: host, Board: posts, Staleness: guard})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.service.RelayHandler())
-		opstest.RunJobs(t, posts.Run, r.service.PublishProfile)
+		opstest.RunJobs(t, posts.Run, guard.Run, r.service.PublishProfile)
 		relays = append(relays, r.as(auth.Operator()))
 	}
 
@@ -76,11 +87,19 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 	opstest.Import(t, node, "recipients", opstest.Pairs("ann@example.com", "OK", "bob@example.com", "OK", "eve@other.example", "OK"))
 	opstest.Import(t, node, "aliases", opstest.Pairs("partner@other.example", "bob@example.com", "sales@example.com", "ann@example.com"))
 	opstest.Import(t, node, "transport", opstest.Pairs("example.com", "smtp:[inside]", "other.example", "smtp:[inside]"))
-	for name, typ := range map[string]fsm.TableType{"access": dict.TypeHash, "unused": dict.TypeHash, "clients": dict.TypeCIDR, "headers": dict.TypePCRE} {
+	empty := map[string]fsm.TableType{"access": dict.TypeHash, "unused": dict.TypeHash, "clients": dict.TypeCIDR, "headers": dict.TypePCRE}
+	for name, typ := range empty {
 		opstest.Alter(t, node, &fsm.Create{Table: name, Type: typ})
 	}
 	time.Sleep(2500 * time.Millisecond) // All nodes get the tables and the configurations.
 	return relays
+}
+
+func (r relay) stalls() []api.StaleTable {
+	if !r.sourceFails.Load() {
+		return nil
+	}
+	return []api.StaleTable{{Table: "recipients", Reason: "its source fails", Since: time.Now()}}
 }
 
 func (r relay) as(caller auth.Caller) relay {

@@ -3,15 +3,19 @@ package review_test
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"postraft/dict/testkit"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/route"
+	"postraft/ops/tables"
 )
 
 func (r relay) trace(mail route.Mail) route.Result {
@@ -44,7 +48,8 @@ func TestRoute_ChoosesRelay(t *testing.T) {
 		} {
 			result := test.asked.trace(test.mail)
 			namesRelay := strings.Contains(fmt.Sprint(result.Remarks), "relay "+test.want+".")
-			if result.Node != test.want || (result.Result == route.Accepted) != (test.want != "n1") || namesRelay != (test.want != test.asked.node.Name()) {
+			isAccepted, isElsewhere := result.Result == route.Accepted, test.want != test.asked.node.Name()
+			if result.Node != test.want || isAccepted != (test.want != "n1") || namesRelay != isElsewhere {
 				t.Errorf("%+v is traced on %s: %s %q", test.mail, result.Node, result.Verdict, result.Remarks)
 			}
 		}
@@ -117,6 +122,75 @@ func TestRoute_LastChange(t *testing.T) {
 		}
 		if !maps.Equal(authors, map[string]string{"team@example.com": "desk on n1", "sales@example.com": "kim on n1"}) {
 			t.Errorf("the authors are %q", authors)
+		}
+	})
+}
+
+// TestRoute_PrefersRaftTables ensures that a relay without raft tables answers for a node without Postfix only if there is no other.
+func TestRoute_PrefersRaftTables(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := startRelays(t, "", "", noPostfix)
+		relays[0].write("main.cf", "compatibility_level = 3.6\nmyhostname = out.test\nrelay_domains = example.com\nalias_maps =\n"+
+			"local_recipient_maps =\n", 0o644)
+		time.Sleep(3500 * time.Millisecond)
+		mail := route.Mail{To: "nobody@example.com"}
+		if stock, chosen := relays[0].trace(mail), relays[2].trace(mail); stock.Result != route.Accepted || chosen.Node != "n2" {
+			t.Errorf("n1 says %q, and %s is chosen", stock.Verdict, chosen.Node)
+		}
+	})
+}
+
+// TestRoute_Lookups ensures that a pattern table is asked for whole keys, and any other table also for parts of an address.
+func TestRoute_Lookups(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "")[0]
+		r.node.Put("access", "spam.test", "REJECT")
+		r.submit(&tables.WriteEntry{Table: "clients", Key: []byte("198.51.100.0/24"), Value: []byte("REJECT")})
+		for _, mail := range []route.Mail{{To: "ann@example.com", From: "sam@sub.spam.test"}, {To: "ann@example.com", Client: "198.51.100.7"}} {
+			if result := r.trace(mail); result.Result != route.Rejected || strings.Contains(fmt.Sprint(result.Remarks), "master.cf") {
+				t.Errorf("%+v: %s %q", mail, result.Verdict, result.Remarks)
+			}
+		}
+		if err := os.Remove(filepath.Join(r.dir, "master.cf")); err != nil {
+			t.Fatal(err)
+		}
+		if remarks := r.trace(route.Mail{To: "ann@example.com"}).Remarks; !strings.Contains(fmt.Sprint(remarks), "master.cf") {
+			t.Errorf("without a master.cf, the remarks are %q", remarks)
+		}
+	})
+}
+
+// TestRoute_Stale ensures that a trace defers what Postfix would defer while a table is stale or missing, and says why to those who
+// may see the table.
+func TestRoute_Stale(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := startRelays(t, "", "")
+		r := relays[0]
+		known, unknown := route.Mail{To: "ann@example.com"}, route.Mail{To: "new@example.com"}
+		elsewhere := route.Mail{To: unknown.To, Node: "n2"}
+		usualRemarks := len(r.trace(known).Remarks)
+		if remarks := r.trace(elsewhere).Remarks; len(remarks) != 1 {
+			t.Errorf("without a stale table, the remarks for another relay are %q", remarks)
+		}
+
+		r.sourceFails.Store(true)
+		if result := r.trace(known); result.Result != route.Accepted || len(result.Remarks) != usualRemarks+1 {
+			t.Errorf("a known recipient: %s %q", result.Verdict, result.Remarks)
+		}
+		if result := r.trace(unknown); result.Result != route.Deferred || !strings.Contains(fmt.Sprint(result.Steps), "source fails") {
+			t.Errorf("an unknown recipient: %+v", result)
+		}
+		if remarks := r.trace(elsewhere).Remarks; len(remarks) != 3 {
+			t.Errorf("the remarks for another relay are %q", remarks)
+		}
+		limited := r.as(auth.Holder(api.Token{Tables: []string{"aliases"}}))
+		if result := limited.trace(unknown); strings.Contains(fmt.Sprint(result), "source fails") {
+			t.Errorf("a token learns of another table: %+v", result)
+		}
+
+		r.submit(&tables.AlterTable{Command: &fsm.Drop{Table: "aliases"}})
+		if result := r.trace(known); result.Result != route.Deferred {
+			t.Errorf("without the aliases: %s", result.Verdict)
 		}
 	})
 }
