@@ -144,7 +144,12 @@ func (c *Coordinator) waitReady(ctx context.Context) {
 // tryReading makes dry runs, to find out whether this node could take over. All standbys together read as often as one reader.
 func (c *Coordinator) tryReading(ctx context.Context, own *ownSource) {
 	defer own.forgetTrial()
-	standbys := c.site.Load().sources[own.table.Table].standbys()
+	shared := c.site.Load().sources[own.table.Table]
+	standbys := shared.standbys()
+	if shared.assignment.Original == c.node.ID() {
+		// The original reader does not take turns, so that it gets its source back soon.
+		standbys = slices.DeleteFunc(standbys, func(d definer) bool { return !c.isSelf(d) })
+	}
 	task.Sleep(ctx, time.Duration(slices.IndexFunc(standbys, c.isSelf))*trialSpacing)
 	for ctx.Err() == nil {
 		began := own.begin()
