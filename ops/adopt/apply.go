@@ -40,7 +40,7 @@ type Outcome struct {
 
 // IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
 func (s *Steps) IsEmpty() bool {
-	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedSettings)+len(s.change.removedSettings)+len(s.fileEdits) == 0
+	return len(s.FrontEnd)+len(s.Change)+len(s.change.addedSettings)+len(s.change.removedSettings)+len(s.FileEdits) == 0
 }
 
 // IsUnfinished reports whether an earlier Relay.Apply has stopped halfway.
@@ -59,16 +59,20 @@ func (s *Settings) IsUnfinished() bool {
 // Before that it carries over the edits of original files, on which mail may depend. If one is refused, it still repairs the
 // configuration, and then returns that error.
 func (r *Relay) Apply(ctx context.Context, plan *Plan, steps *Steps) (*Outcome, error) {
+	copyErr := r.updateCopies(ctx, steps.copyUpdates)
 	editErr := r.carryOver(ctx, steps.fileEdits)
 	outcome, err := r.reconfigure(ctx, plan, steps)
 	if err != nil {
 		return nil, err
 	}
 	r.askForCheck(ctx)
+	if copyErr != nil {
+		return nil, copyErr
+	}
 	if editErr != nil {
 		return nil, editErr
 	}
-	outcome.Changed = outcome.Changed || len(steps.fileEdits) > 0
+	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
 	if plan.isLeave() {
 		outcome.Notes = append(outcome.Notes, r.finishLeave(ctx, plan)...)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict/source"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/internal/adopted"
@@ -29,7 +30,9 @@ func (p *Plan) obsoleteCopies() []sourceCopy {
 			continue
 		}
 		for _, x := range record.Active() {
-			copies = slices.DeleteFunc(copies, func(c sourceCopy) bool { return strings.HasSuffix(x.Original+copySuffix, c.name.String()) })
+			copies = slices.DeleteFunc(copies, func(c sourceCopy) bool {
+				return strings.HasSuffix(x.Original+source.CopySuffix, c.name.String())
+			})
 		}
 	}
 	return copies

@@ -212,6 +212,7 @@ func (r *Relay) Steps(ctx context.Context, plan *Plan) (*Steps, error) {
 	if err := r.restoreAgentSettings(ctx, plan, steps); err != nil {
 		return nil, err
 	}
+	plan.addCopyUpdates(steps)
 	if err := r.addFileEdits(ctx, plan, steps); err != nil {
 		return nil, err
 	}

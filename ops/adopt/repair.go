@@ -111,7 +111,7 @@ func (p *Plan) sourceCopies(replacements []adopted.Replacement, aliases []api.Al
 	}
 	var copies []sourceCopy
 	for _, original := range originals {
-		name, err := dict.ParseName(original.Name + copySuffix)
+		name, err := dict.ParseName(original.Name + source.CopySuffix)
 		if err != nil || !isServerTable(name) {
 			continue
 		}

@@ -2,9 +2,7 @@ package adopt
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -19,10 +17,6 @@ import (
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
-
-// copySuffix is appended to the name of Postfix's file for an SQL or LDAP server, to name the copy that the agent reads. The copy
-// also says how to select all entries.
-const copySuffix = ".postraft"
 
 // isServerTable reports whether a raft table can be synchronized from the server of a Postfix table.
 func isServerTable(name dict.Name) bool {
@@ -43,13 +37,10 @@ func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*So
 	return readServer(ctx, postfix, from, original)
 }
 
-// sourceOfCopy returns the source for the copy of a table's file. If there is no copy yet, the source has the text for it.
+// sourceOfCopy returns the source for the copy of a table's file. If the copy is missing or outdated, the source has the text for it.
 func sourceOfCopy(name dict.Name) (source.Source, error) {
-	path := name.Map + copySuffix
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return source.FromQuery(name.Type, name.Map, path)
-	}
-	return source.Parse(name.Type + ":" + path)
+	from, _, err := source.Copy{Kind: name.Type, Original: name.Map}.Update()
+	return from, err
 }
 
 // readServer reads the entries of a source, and derives further test keys from the original file, which Postfix uses.
@@ -83,7 +74,7 @@ func readServer(ctx context.Context, postfix proxy.Postfix, from, original sourc
 	}, nil
 }
 
-// WriteCopies writes the missing copies of files for SQL and LDAP servers. The group of the agent's runDir can read them.
+// WriteCopies writes the missing or outdated copies of files for SQL and LDAP servers. The group of the agent's runDir can read them.
 func (p *Plan) WriteCopies(runDir string) error {
 	info, err := os.Stat(runDir)
 	if err != nil {
@@ -95,22 +86,11 @@ func (p *Plan) WriteCopies(runDir string) error {
 		if t.Source == nil || t.Source.copy == "" {
 			continue
 		}
-		if err := writeForGroup(t.Source.File, t.Source.copy, group); err != nil {
+		if err := writeCopy(t.Source.File, t.Source.copy, os.Geteuid(), group); err != nil {
 			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
 	}
 	return nil
-}
-
-// writeForGroup creates a file with a password. No other group can read it at any moment.
-func writeForGroup(path, text string, group int) error {
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		return err
-	}
-	if err := os.Chown(path, -1, group); err != nil {
-		return err
-	}
-	return os.Chmod(path, 0o640)
 }
 
 func (t *Table) isOnServer() bool {

@@ -37,7 +37,7 @@ type Source struct {
 	Aliases  bool           `json:"aliases,omitempty"` // postalias(1) has made the database
 
 	note string // for the operator
-	copy string // text of File, which does not exist yet; only for SourceServer
+	copy string // text of File, which is missing or outdated; only for SourceServer
 
 	server   source.Source // as the agent will read it; only for SourceServer
 	readTime time.Duration // of the server

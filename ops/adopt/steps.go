@@ -29,9 +29,10 @@ type Steps struct {
 	FileEdits []string `json:"file_edits,omitempty"` // describes the edits of original files that Relay.Apply carries over
 	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only by Plan.Steps
 
-	fileEdits []fileEdit
-	change    change
-	back      []edit
+	copyUpdates []copyUpdate
+	fileEdits   []fileEdit
+	change      change
+	back        []edit
 }
 
 func newSteps() *Steps {

@@ -67,7 +67,7 @@ func TestReload_TableJobs(t *testing.T) {
 	mirrors("2")
 
 	reload("source = s=command:/bin/false\nwatch_file = w=DIR/none\nmirror = none=texthash:DIR/mirror\n")
-	hasWarnings(3)
+	hasWarnings(5) // three jobs fail, and two tables are stale
 
 	reload("")
 	testkit.Eventually(t, "the source is remembered", func() error {

@@ -118,7 +118,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 
 	users := m.assignFilesLocked(instances)
 	trackErr := m.originals.check(settings.Manages)
-	findings := m.compareLocked(instances)
+	findings := slices.Concat(m.compareLocked(instances), m.copyFindingsLocked(instances))
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
 			findings = append(findings, m.editFinding(f, cmp.Or(users[f.Table], settings.ConfigDir)))
