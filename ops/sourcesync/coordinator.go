@@ -3,7 +3,6 @@ package sourcesync
 import (
 	"cmp"
 	"context"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -145,7 +144,7 @@ func (c *Coordinator) postLocked(known *site) error {
 		Faults:        append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
 		Files:         c.syncer.files.reports(),
 		Registrations: c.revisedRegistrations(known),
-		Provenances:   maps.Clone(known.provenances),
+		Provenances:   known.provenancesWithEarlierReaders(),
 		Stalls:        c.stallTracker.stalls,
 	}
 	for table, source := range c.syncer.ownSources() {
@@ -154,7 +153,7 @@ func (c *Coordinator) postLocked(known *site) error {
 			c.syncer.proposals.withdraw(table)
 		}
 		own.Sources[table] = source.report()
-		own.Provenances[table] = c.syncer.lineages.newest(table, known.provenances[table]).provenance
+		own.Provenances[table] = c.syncer.lineages.newest(table, own.Provenances[table]).provenance
 	}
 	if err := board.Post(c.board, subject, own); err != nil {
 		return err

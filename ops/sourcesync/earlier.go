@@ -184,3 +184,26 @@ func (c *Coordinator) hasLine(known *site, table, setting string) bool {
 	}
 	return slices.ContainsFunc(known.sources[table].definers, func(d definer) bool { return d.Source == theirs.String() })
 }
+
+// provenancesWithEarlierReaders returns the provenances to post. A reader of version 1.2 has a board, but writes no provenance. The others
+// supply one, because the upgrade of that reader is itself a failover.
+func (s *site) provenancesWithEarlierReaders() map[string]provenance {
+	provenances := maps.Clone(s.provenances)
+	for table, shared := range s.sources {
+		if reader, _ := shared.reader(); reader.HasRead && shared.provenance.Generation == 0 {
+			provenances[table] = provenance{Generation: 1, Definition: reader.Digest, Current: origin{Reader: reader.ID}}
+		}
+	}
+	return provenances
+}
+
+// withHostOf completes such a provenance once its reader has been upgraded. It assumes that the reader still uses the same host.
+func (l lineage) withHostOf(from origin) lineage {
+	for _, known := range []*origin{&l.Current, &l.Previous} {
+		if from.Host != "" && *known == (origin{Reader: from.Reader}) {
+			*known = from
+			l.Generation++
+		}
+	}
+	return l
+}

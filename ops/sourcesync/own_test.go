@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestOwnSource_Overdue ensures that a sync which hangs counts as failed within 15 seconds, and that a source which is always slow does not.
+// TestOwnSource_Overdue ensures that a sync which hangs counts as failed within 15 seconds, and that a slow source does not.
 func TestOwnSource_Overdue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for usual, isOverdue := range map[time.Duration]bool{time.Second: true, 20 * time.Second: false} {

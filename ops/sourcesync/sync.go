@@ -121,7 +121,7 @@ func (s *Syncer) importDelivery(ctx context.Context, svc *service.Service, reque
 	if request.DryRun {
 		return s.importEntries(ctx, svc, request, delivered.entries)
 	}
-	before := s.lineageOf(request.Table)
+	before := s.lineageOf(request.Table).withHostOf(delivered.origin)
 	table, exists := request.ReadAt.Table(request.Table)
 	isForced := request.Options.Force
 	mayLag := exists && !isForced && before.covers(delivered.definition) && !before.isSettledAt(delivered.origin)
