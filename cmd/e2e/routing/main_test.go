@@ -7,8 +7,9 @@ package routing
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"testing"
+
+	"postraft/cmd/e2e/internal/build"
 )
 
 // programs is the directory with postraft and postraft-proxymap. TestMain sets it.
@@ -34,12 +35,8 @@ func runWithPrograms(m *testing.M) (int, error) {
 		return 0, err
 	}
 
-	// These are the settings of the Makefile, so most packages are compiled already.
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", dir, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	out, err := build.CombinedOutput()
-	if err != nil {
-		return 0, fmt.Errorf("build the programs: %w\n%s", err, out)
+	if err := build.Programs(dir); err != nil {
+		return 0, err
 	}
 	programs = dir
 	return m.Run(), nil

@@ -1,0 +1,134 @@
+package site
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+var (
+	// deliveryLine captures the queue ID, the final recipient and the status of a delivery attempt.
+	deliveryLine = regexp.MustCompile(`: (\w+): to=<([^>]*)>.* status=(\w+)`)
+
+	// forwardedAs captures the queue ID of the new message that local(8) submits for an alias.
+	forwardedAs = regexp.MustCompile(`\(forwarded as (\w+)\)`)
+)
+
+// A mailLog is the syslog daemon of a relay. It follows each accepted message to its destination, and fails the test at a bounce.
+type mailLog struct {
+	t     *testing.T
+	relay string
+
+	mu        sync.Mutex // guards all fields below
+	lines     []string
+	expected  map[string]recipient // by queue ID, until the delivery is verified
+	forwarded map[string]string    // the next queue ID, by queue ID
+	delivered map[string]string    // the final recipient, by queue ID
+}
+
+// collectMailLog listens on the host's /dev/log until the test ends.
+func collectMailLog(h *host) *mailLog {
+	l := &mailLog{
+		t:         h.t,
+		relay:     h.name,
+		expected:  map[string]recipient{},
+		forwarded: map[string]string{},
+		delivered: map[string]string{},
+	}
+	socket, err := net.ListenPacket("unixgram", h.path("/dev/log"))
+	must(h.t, err)
+	must(h.t, os.Chmod(h.path("/dev/log"), 0o666))
+
+	var collector sync.WaitGroup
+	collector.Go(func() {
+		line := make([]byte, 64<<10)
+		for {
+			n, _, err := socket.ReadFrom(line)
+			if err != nil {
+				return
+			}
+			l.add(strings.TrimSpace(string(line[:n])))
+		}
+	})
+	h.t.Cleanup(func() {
+		socket.Close()
+		collector.Wait()
+	})
+	return l
+}
+
+func (l *mailLog) add(line string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines, line)
+	delivery := deliveryLine.FindStringSubmatch(line)
+	if delivery == nil {
+		return
+	}
+	queueID, to, status := delivery[1], delivery[2], delivery[3]
+	forward := forwardedAs.FindStringSubmatch(line)
+	switch {
+	case status == "bounced":
+		l.t.Errorf("%s bounced a message: %s", l.relay, line)
+	case forward != nil:
+		l.forwarded[queueID] = forward[1]
+	case status == "sent":
+		l.delivered[queueID] = to
+	}
+}
+
+// expect records that the relay has accepted a message.
+func (l *mailLog) expect(queueID string, to recipient) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expected[queueID] = to
+}
+
+// pending returns the queue IDs of the accepted messages that verify has not seen arrive.
+func (l *mailLog) pending() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Collect(maps.Keys(l.expected))
+}
+
+// verify returns an error unless a message has reached its destination.
+func (l *mailLog) verify(queueID string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	want := l.expected[queueID]
+	got := l.delivered[cmp.Or(l.forwarded[queueID], queueID)]
+	if got != want.destination {
+		return fmt.Errorf("%s for %s has reached %q, want %s", queueID, want.address, got, want.destination)
+	}
+	delete(l.expected, queueID)
+	return nil
+}
+
+// awaitDelivery waits until the messages have reached their destinations.
+func (l *mailLog) awaitDelivery(queueIDs []string) {
+	l.t.Helper()
+	for _, queueID := range queueIDs {
+		await(l.t, l.relay+" delivers", func() error { return l.verify(queueID) })
+	}
+}
+
+// trouble returns the last lines that help to explain a failure.
+func (l *mailLog) trouble() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	interesting := regexp.MustCompile(`postraft|fatal:|warning:|reject:|reload|status=(deferred|bounced)`)
+	var lines []string
+	for _, line := range l.lines {
+		if interesting.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-15):], "\n")
+}
