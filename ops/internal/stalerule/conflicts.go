@@ -23,7 +23,7 @@ func (p *planner) checkUses(s search, table string) (alternatives []string, err 
 		}
 		affected, isSafe := p.affectedSearches(s, use)
 		if !isSafe {
-			return nil, fmt.Errorf("%s is also used in %s, where a temporary error would defer valid mail", describe(table), use.Parameter)
+			return nil, useConflict{table: table, parameter: use.Parameter}
 		}
 		for _, other := range affected {
 			more, err := p.alternativesTo(table, other)
@@ -41,6 +41,9 @@ func (p *planner) checkUses(s search, table string) (alternatives []string, err 
 func (p *planner) affectedSearches(s search, use catalog.Use) (affected []search, isSafe bool) {
 	entry := catalog.Of(use)
 	switch {
+	case use.Parameter == "local_delivery_status_filter":
+		// A migration puts the local aliases here (package lagfilter). Postfix consults the filter only after a delivery has failed.
+		return nil, true
 	case entry.Miss == catalog.RejectsLogin:
 		return p.loginSearches(use)
 	case entry.Miss != catalog.RejectsRecipient:

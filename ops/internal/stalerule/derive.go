@@ -101,7 +101,7 @@ func (p *planner) addDecider(s search) error {
 	}
 	table, alternatives, err := p.chooseDecider(s)
 	if err != nil {
-		return fmt.Errorf("%w; to defer them, append an empty raft table that has no other use to %s", err, s.parameter)
+		return fmt.Errorf("%w; to defer them, %s", err, p.remedy(s, err))
 	}
 
 	// One table can decide for several address classes.

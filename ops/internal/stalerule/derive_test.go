@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict/stale"
+	"postraft/ops/internal/lagfilter"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/stalerule"
 	"postraft/ops/route/conf"
@@ -42,7 +43,7 @@ func derive(t *testing.T, settings string) *stalerule.Plan {
 	}
 	files := map[string]string{"/list": "# ours\n!no.test\nListed.test", "/loop": "/loop"}
 	return stalerule.Derive(stalerule.Instance{
-		Setup:         postfix.Setup{Config: config},
+		Setup:         postfix.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},
 		PatternTables: []string{"patterns"},
 		ReadFile: func(path string) ([]byte, error) {
 			if files[path] == "" {
@@ -58,6 +59,7 @@ func derive(t *testing.T, settings string) *stalerule.Plan {
 func TestDerive(t *testing.T) {
 	const relay = "raft:users/@relay.test"
 	const alias = "raft:aliases/@alias.test"
+	lagFilter := strings.ReplaceAll(lagfilter.ForAliases("hash:/local", "proxy:raft:local"), ";", "")
 	for _, tt := range []struct {
 		settings string
 		deferred string // lookups, as TABLE/KEY
@@ -81,6 +83,11 @@ func TestDerive(t *testing.T) {
 		{settings: "relay_recipient_maps = proxy:raft:users proxy:raft:aliases", deferred: relay + " " + alias, harmless: "raft:aliases/@relay.test"},
 		{settings: "transport_maps = proxy:raft:users; smtpd_recipient_restrictions = proxy:raft:users", deferred: relay},
 		{settings: "recipient_bcc_maps = proxy:raft:users", harmless: relay, gaps: "relay_recipient_maps"},
+		{
+			settings: "alias_maps = proxy:raft:local; local_recipient_maps = proxy:raft:local; local_delivery_status_filter = " + lagFilter,
+			deferred: "raft:local/@local.test",
+			harmless: "raft:local/bob",
+		},
 		{settings: "future_maps = proxy:raft:users hash:/a", harmless: relay, gaps: "relay_recipient_maps"},
 		{settings: sharedLogins + "reject_authenticated_sender_login_mismatch", deferred: relay},
 		{settings: sharedLogins + "reject_sender_login_mismatch permit_sasl_authenticated reject", deferred: relay},
@@ -134,6 +141,34 @@ func TestDerive_Covered(t *testing.T) {
 	for table, want := range map[string]bool{"users": true, "transport": true, "aliases": false, "future": false, "unused": false} {
 		if plan.Covered[table] != want {
 			t.Errorf("%s: got %v, want %v", table, !want, want)
+		}
+	}
+}
+
+// TestDerive_Remedy ensures that the advice for a gap has all steps that close it and keep mail flowing.
+func TestDerive_Remedy(t *testing.T) {
+	const (
+		mailboxes = "virtual_mailbox_domains = boxes.test; virtual_mailbox_maps = "
+
+		appendTable = "append an empty raft table"
+		repair      = "postraft adopt --apply --repair"
+		unshare     = "replace any $relay_recipient_maps in recipient_bcc_maps"
+	)
+	for settings, want := range map[string][]string{
+		"relay_recipient_maps = hash:/a":        {appendTable},
+		"recipient_bcc_maps = proxy:raft:users": {unshare, appendTable},
+		mailboxes + "hash:/a":                   {appendTable, repair},
+		mailboxes + "hash:/mirror":              {repair},
+		mailboxes + "hash:/mirror hash:/a":      {appendTable, repair},
+	} {
+		gaps := derive(t, settings).Gaps
+		if len(gaps) != 1 {
+			t.Fatalf("%s: got the gaps %v, want one", settings, gaps)
+		}
+		for _, step := range []string{appendTable, repair, unshare} {
+			if strings.Contains(gaps[0].Reason, step) != slices.Contains(want, step) {
+				t.Errorf("%s: got %q, want the steps %q", settings, gaps[0].Reason, want)
+			}
 		}
 	}
 }
