@@ -20,7 +20,12 @@ import (
 //  2. Where a template has restored an original table, the raft table is put back. The plan then does not depend on the original,
 //     which may be outdated or deleted.
 //
-// The plan says which values the baseline should get. The edits are the difference between those and the actual settings.
+// The plan says which values the baseline should get. The edits are the difference between those and the actual settings. For example,
+// this leads to one edit although the plan changes nothing:
+//
+//	actual     virtual_alias_maps = hash:/etc/postfix/virtual
+//	record     the raft table "virtual" has replaced that file
+//	baseline   virtual_alias_maps = proxy:raft:virtual
 
 // newBaseline returns a plan without tables, whose Settings are still equal to the actual ones.
 func newBaseline(actual *Settings, o Options) (*Plan, error) {
@@ -57,16 +62,17 @@ func (p *Plan) live(aliases []api.Alias) adopted.Live {
 	return live
 }
 
-// takeOutAssignments makes the first correction. A value that the operator has changed since is theirs, and stays.
+// takeOutAssignments gives the places that earlier runs have assigned their previous values, in the baseline only.
 func (p *Plan) takeOutAssignments() {
-	for _, a := range p.record.Assignments {
-		place := p.Settings.params[a.Place]
-		switch {
-		case place == nil || withCommas(place.raw) != withCommas(a.Value):
-		case a.IsNew:
+	for _, assigned := range p.record.Assignments {
+		place := p.Settings.params[assigned.Place]
+		if place == nil || withCommas(place.raw) != withCommas(assigned.Value) {
+			continue // The operator has changed the value since, so it stays.
+		}
+		if assigned.IsNew {
 			p.Settings.remove(place)
-		default:
-			p.Settings.assume(place, a.Before)
+		} else {
+			p.Settings.assume(place, assigned.Before)
 		}
 	}
 	p.record.Assignments = nil
@@ -79,32 +85,39 @@ type reversion struct {
 	raft  string
 }
 
-// findReversions returns the reversions of the baseline.
+// findReversions returns the reversions of the baseline. If several raft tables have replaced one use over time, the latest counts.
 func (p *Plan) findReversions(live adopted.Live) []reversion {
-	probe := &Plan{Settings: p.Settings, Options: p.Options, actual: p.actual, record: p.record, byName: map[string]*Table{}}
-	probe.findAllTables()
-
+	tablesByName := p.scanTables()
 	var found []reversion
-	for _, x := range slices.Backward(p.record.Active()) {
-		t := probe.byName[live.RevertedTo(p.record, x)]
-		if t == nil {
+	isFound := map[*Use]bool{}
+	for _, replacement := range slices.Backward(p.record.Active()) {
+		original := tablesByName[live.RevertedTo(p.record, replacement)]
+		if original == nil {
 			continue
 		}
-		for _, u := range t.Uses {
-			isKnown := slices.ContainsFunc(found, func(r reversion) bool { return r.use == u })
-			if u.Place.String() == x.Place && u.mention != nil && !isKnown {
-				found = append(found, reversion{table: t, use: u, raft: x.Raft})
+		for _, use := range original.Uses {
+			isInPlace := use.Place.String() == replacement.Place && use.mention != nil
+			if isInPlace && !isFound[use] {
+				isFound[use] = true
+				found = append(found, reversion{table: original, use: use, raft: replacement.Raft})
 			}
 		}
 	}
 	return found
 }
 
-// putBack makes the second correction.
+// scanTables returns the tables that the baseline names so far, by type:name, without adding them to the plan.
+func (p *Plan) scanTables() map[string]*Table {
+	scratch := &Plan{Settings: p.Settings, Options: p.Options, actual: p.actual, record: p.record, byName: map[string]*Table{}}
+	scratch.findAllTables()
+	return scratch.byName
+}
+
+// putBack replaces the reverted originals by their raft tables, in the baseline only.
 func (p *Plan) putBack(reversions []reversion) {
 	renames := renames{}
 	for _, r := range reversions {
-		renames.add(r.use.Place, r.use.mention, p.recordedForm(r))
+		renames.add(r.use.Place, r.use.mention, p.migratedName(r))
 		// The template may spell the original differently by now, and the way back should agree with it.
 		p.record.Replace(r.use.replacedBy(r.raft))
 	}
@@ -114,14 +127,25 @@ func (p *Plan) putBack(reversions []reversion) {
 	p.repaired = reversions
 }
 
-// recordedForm returns the name that a place had before its reversion: the mirror if it had a reason for one, or else proxy:raft:.
-func (p *Plan) recordedForm(r reversion) string {
+// migratedName returns the table that a place had before its reversion. The record does not say whether that was proxy:raft: or a mirror,
+// so the migration's choice is repeated.
+func (p *Plan) migratedName(r reversion) string {
+	cannotUseProxy := r.use.requiresMirror && !r.use.HasOwnList
+	isCostly := r.use.lookups > 0
+	if target := p.recordedMirror(r.raft); target != "" && (cannotUseProxy || isCostly) {
+		return target
+	}
+	return raftPrefix + r.raft
+}
+
+// recordedMirror returns the type:path of the mirror that an earlier run has given a raft table, or "".
+func (p *Plan) recordedMirror(raft string) string {
 	for _, target := range slices.Sorted(maps.Keys(p.record.Mirrors)) {
-		if p.record.HasMirror(target, r.raft) && (r.use.requiresMirror && !r.use.HasOwnList || r.use.lookups > 0) {
+		if p.record.HasMirror(target, raft) {
 			return target
 		}
 	}
-	return raftPrefix + r.raft
+	return ""
 }
 
 // replacedBy returns the record of a raft table that takes the place of this use.
@@ -156,7 +180,8 @@ func (p *Plan) editsFor(values map[*Place]string) []edit {
 		wanted[place.String()] = value
 	}
 
-	// A daemon that refuses proxy: must have its override whenever main.cf has the raft table, so these come first and go last.
+	// A daemon that refuses proxy: must have its override whenever main.cf has the raft table, so overrides are added first
+	// and removed last.
 	var added, changed, removed []edit
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if p.actual.params[name] == nil {

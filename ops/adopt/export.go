@@ -21,10 +21,15 @@ import (
 	"postraft/proxy"
 )
 
-// This file writes the entries of the raft tables to the former tables, on the way back. Whatever it writes, it reads again
-// through Postfix and compares.
+// After "adopt --leave", Postfix reads its original files again, which lack all changes since the migration. This file updates them:
+//
+//  1. CompareFiles decides what each file must contain, and whether it already does. It changes nothing.
+//  2. Export backs up the files that differ, and writes them.
+//  3. Export reads all files again through Postfix, and fails unless they have exactly those contents.
+//
+// Only then does the caller change main.cf.
 
-// CompareFiles reads the raft tables, and compares the former tables with them. It needs neither quorum nor a running agent.
+// CompareFiles reads the raft tables, and compares the original tables with them. It needs neither quorum nor a running agent.
 func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
 	exported := p.exported()
 	if len(exported) == 0 {
@@ -46,12 +51,12 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 	return nil
 }
 
-// exported returns the former tables that get entries.
+// exported returns the original tables that get entries.
 func (p *Plan) exported() []*Table {
 	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return t.Cache })
 }
 
-// chooseContents decides what the files of a former table get.
+// chooseContents decides what the files of an original table get.
 func (p *Plan) chooseContents(ctx context.Context, postfix proxy.Postfix, t *Table) error {
 	table, exists := p.last.Table(t.Raft)
 	if !exists {
@@ -101,32 +106,43 @@ func (p *Plan) withEditsInUse(ctx context.Context, postfix proxy.Postfix, t *Tab
 	return edit.ApplyTo(table).Entries
 }
 
-// compareFile reads a former table, and compares it with the contents that it should get.
+// compareFile compares an original table with the contents that it should get. An alias file that local(8) still reads is never
+// overwritten: if it differs, t becomes a new file beside it.
 func (p *Plan) compareFile(ctx context.Context, postfix proxy.Postfix, t *Table) error {
+	if err := p.compareEntries(ctx, postfix, t); err != nil {
+		return err
+	}
+	if !p.isAliasFileInUse(t) {
+		t.missingNotes = t.contents.countMissingNotes(t.Source)
+		return nil
+	}
+	if t.State == Equal {
+		return nil
+	}
+	p.spareAliasFile(t)
+	return p.compareFile(ctx, postfix, t)
+}
+
+// compareEntries reads an original table, and sets its Source, State and Counts.
+func (p *Plan) compareEntries(ctx context.Context, postfix proxy.Postfix, t *Table) error {
 	t.Source = nil
 	t.State = Differs
 	source, err := load(ctx, postfix, t.Name, p.Settings.UTF8())
-	t.aliases = t.aliases || err == nil && source.Aliases
-
-	// Without a text file that agrees with the database, Export writes both.
-	if err == nil && (source.Kind == SourceText || p.Settings.isAliasFile(t.Name)) {
-		differences, err := t.contents.differences(source)
-		if err != nil {
-			return err
-		}
-		t.Source = source
-		t.Counts = t.contents.countImport(differences)
-		if len(differences) == 0 {
-			t.State = Equal
-		}
+	if err != nil {
+		return nil // Export replaces a file that is missing or unreadable.
 	}
-
-	switch {
-	case !p.isAliasFileInUse(t):
-		t.missingNotes = t.contents.countMissingNotes(t.Source)
-	case t.State == Differs:
-		p.spareAliasFile(t)
-		return p.compareFile(ctx, postfix, t)
+	t.aliases = t.aliases || source.Aliases
+	if source.Kind != SourceText && !p.Settings.isAliasFile(t.Name) {
+		return nil // No text file agrees with the database, so Export writes both.
+	}
+	differences, err := t.contents.differences(source)
+	if err != nil {
+		return err
+	}
+	t.Source = source
+	t.Counts = t.contents.countImport(differences)
+	if len(differences) == 0 {
+		t.State = Equal
 	}
 	return nil
 }
@@ -136,7 +152,7 @@ func (s *Settings) isAliasFile(table dict.Name) bool {
 	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
 }
 
-// isAliasFileInUse reports whether a former table is an alias file that no mirror has replaced.
+// isAliasFileInUse reports whether an original table is an alias file that no mirror has replaced.
 func (p *Plan) isAliasFileInUse(t *Table) bool {
 	if t.isAliasTable() {
 		return maincf.Names(p.Settings.Value("alias_maps"))[t.Name.String()]
@@ -144,7 +160,7 @@ func (p *Plan) isAliasFileInUse(t *Table) bool {
 	return p.Settings.isAliasFile(t.Name)
 }
 
-// spareAliasFile sends the entries of a raft table to a new file beside its former table. local(8) has gone on with the alias
+// spareAliasFile sends the entries of a raft table to a new file beside its original table. local(8) has continued to read the alias
 // file, which may have got other changes than the raft table. With two files, each parameter keeps its answers.
 func (p *Plan) spareAliasFile(t *Table) {
 	t.Notes = append(t.Notes, fmt.Sprintf("the alias file %s differs from the raft table, and is left unchanged", t.Name.Map))
@@ -156,8 +172,8 @@ func (p *Plan) spareAliasFile(t *Table) {
 	}
 }
 
-// Export writes the entries of the raft tables to the files of the former tables. It keeps the old files under other names.
-// Postfix does not use the former tables yet, so an Export that fails can be repeated.
+// Export writes the entries of the raft tables to the files of the original tables. It keeps the old files under other names.
+// Postfix does not use the original tables yet, so an Export that fails can be repeated.
 func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
 	if p.last.State == nil {
 		if err := p.CompareFiles(ctx, postfix, agent); err != nil {
@@ -168,23 +184,36 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.
 		if t.State == Equal && t.missingNotes == 0 {
 			continue
 		}
-		if err := t.keepFiles(ctx, postfix); err != nil {
+		if err := t.backUpFiles(ctx, postfix); err != nil {
 			return err
 		}
-		m := mirror.Mirror{
-			Table:     t.Raft,
-			Target:    t.Name,
-			Node:      t.contents,
-			Logger:    slog.New(slog.DiscardHandler),
-			ConfigDir: configDir,
-			Aliases:   t.aliases,
-			Notes:     &mirror.Notes{ByKey: t.contents.notes},
-		}
-		if err := m.Write(ctx); err != nil {
-			return api.Errorf(api.Config, "write %s: %v", t.Name, err).
-				Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)
+		if err := t.writeFiles(ctx, configDir); err != nil {
+			return err
 		}
 	}
+	return p.verifyFiles(ctx, postfix)
+}
+
+// writeFiles writes the text and the database of an original table, in the same way as those of a mirror.
+func (t *Table) writeFiles(ctx context.Context, configDir string) error {
+	m := mirror.Mirror{
+		Table:     t.Raft,
+		Target:    t.Name,
+		Node:      t.contents,
+		Logger:    slog.New(slog.DiscardHandler),
+		ConfigDir: configDir,
+		Aliases:   t.aliases,
+		Notes:     &mirror.Notes{ByKey: t.contents.notes},
+	}
+	if err := m.Write(ctx); err != nil {
+		return api.Errorf(api.Config, "write %s: %v", t.Name, err).
+			Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.Raft)
+	}
+	return nil
+}
+
+// verifyFiles returns an error unless all original tables have their contents.
+func (p *Plan) verifyFiles(ctx context.Context, postfix proxy.Postfix) error {
 	for _, t := range p.exported() {
 		if err := p.compareFile(ctx, postfix, t); err != nil {
 			return err
@@ -214,20 +243,22 @@ func (p *Plan) exportError(ctx context.Context, postfix proxy.Postfix, t *Table)
 		Advise("change these entries, which the file format cannot represent, or choose another type with --name")
 }
 
-// keepFiles gives the files of a table a second name. Postfix can look up keys in them under that name.
-func (t *Table) keepFiles(ctx context.Context, postfix proxy.Postfix) error {
+// backUpFiles hard-links the files of a table to a backup name, under which Postfix can still look up keys in them.
+func (t *Table) backUpFiles(ctx context.Context, postfix proxy.Postfix) error {
 	typ, err := postfix.DatabaseType(ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	second := t.Name.Map + rollout.BackupSuffix()
+	backup := t.Name.Map + rollout.BackupSuffix()
 	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
-		switch err := os.Link(t.Name.Map+suffix, second+suffix); {
-		case err == nil:
-			t.Notes = append(t.Notes, fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, second+suffix))
-		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist): // two types of databases can have the same text
+		err := os.Link(t.Name.Map+suffix, backup+suffix)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
+			continue // There is nothing to save, or a database of another type shares the text and has saved it.
+		}
+		if err != nil {
 			return err
 		}
+		t.Notes = append(t.Notes, fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
 	}
 	return nil
 }

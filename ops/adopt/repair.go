@@ -18,10 +18,14 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// This file decides what a repeated migration restores from its record: the raft tables in main.cf and master.cf, and the settings
-// of the agent.
+// A template or a package upgrade can undo a part of a migration. A repeated migration then restores two things from its record:
+//
+//   - the raft tables in main.cf and master.cf (reversionsToRepair);
+//   - the agent's sources, aliases and mirrors (restoreAgentSettings).
+//
+// Invariant: a raft table that is put back is not imported again, because its original lacks all changes since the migration.
 
-// completeRecord adds to a record what only the agent knows.
+// completeRecord adds the paths of the agent to a record. One of version 1.2 also lacks its state, which the agent may have observed.
 func (r *Relay) completeRecord(record *adopted.Record) {
 	record.Agent = r.agent.AgentPaths
 	if record.State == adopted.Unstated && slices.Contains(adopted.Store(r.agent.DataDir).Instances(), r.Settings.dir()) {
@@ -41,11 +45,17 @@ func (r *Relay) reversionsToRepair(plan *Plan) []reversion {
 	}
 	referrers := plan.Settings.referrers()
 	return slices.DeleteFunc(plan.findReversions(live), func(reverted reversion) bool {
-		name, isNamed := plan.Options.Names[reverted.table.Name.String()]
-		isExcepted := slices.ContainsFunc(plan.Options.Except, func(word string) bool {
-			return word == reverted.raft || reverted.table.matches(word, referrers)
-		})
-		return isExcepted || isNamed && name != reverted.raft || !r.hasTable(reverted.raft)
+		return !r.hasTable(reverted.raft) || reverted.isOverruledBy(plan.Options, referrers)
+	})
+}
+
+// isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
+func (r reversion) isOverruledBy(options Options, referrers map[string][]*Place) bool {
+	if name, isNamed := options.Names[r.table.Name.String()]; isNamed && name != r.raft {
+		return true
+	}
+	return slices.ContainsFunc(options.Except, func(word string) bool {
+		return word == r.raft || r.table.matches(word, referrers)
 	})
 }
 
@@ -58,7 +68,8 @@ func (p *Plan) noteRepairs() {
 	}
 }
 
-// updateReplacements makes a record agree with the tables that a plan leaves as they are.
+// updateReplacements makes a record agree with the tables that a plan leaves as they are. The agent then accepts an excepted
+// original, and warns if a place loses a raft table that it already had.
 func (p *Plan) updateReplacements(record *adopted.Record) {
 	for _, t := range p.Tables {
 		for _, u := range t.Uses {
@@ -131,41 +142,49 @@ func mirrorSpellings(raft, target string) []agentSetting {
 	}
 }
 
-// restoreAgentSettings adds the settings of earlier runs that the migration's own file lacks. That includes those which version 1.2
-// wrote into postraft.cf, so that a template may then replace that file. A mirror that the agent has lost is already part of the plan.
+// restoreAgentSettings adds the settings of earlier runs that postraft-adopt.cf lacks. A mirror that the agent has lost is not among them,
+// because the plan sets it up like a new one.
 func (r *Relay) restoreAgentSettings(ctx context.Context, plan *Plan, steps *Steps) error {
-	wanted, err := r.currentSources(ctx, plan)
+	wanted, err := r.lostSources(ctx, plan)
 	if err != nil {
 		return err
 	}
 	for _, alias := range plan.recordedAliases() {
 		wanted = append(wanted, aliasSetting(alias))
 	}
+	wanted = append(wanted, r.mirrorsInConfigFile(plan.record)...)
+
+	for _, s := range wanted {
+		isPresent := r.fileHas(r.agent.settingsFile(), s) || slices.Contains(steps.change.addedSettings, s)
+		isWritable := r.agent.whyReadOnly(s.name) == ""
+		if !isPresent && isWritable {
+			steps.change.addedSettings = append(steps.change.addedSettings, s)
+			steps.PostraftCF = append(steps.PostraftCF, s.name+" =", "    "+s.value)
+		}
+	}
+	return nil
+}
+
+// mirrorsInConfigFile returns the mirrors that version 1.2 has written into postraft.cf, where a template could remove them.
+func (r *Relay) mirrorsInConfigFile(record *adopted.Record) []agentSetting {
+	var settings []agentSetting
 	for _, m := range r.Status.Mirrors {
 		for _, s := range mirrorSpellings(m.Table, m.Target) {
-			if plan.record.HasMirror(m.Target, m.Table) && r.fileHas(r.agent.ConfigFile, s) {
-				wanted = append(wanted, s)
+			if record.HasMirror(m.Target, m.Table) && r.fileHas(r.agent.ConfigFile, s) {
+				settings = append(settings, s)
 			}
 		}
 	}
-
-	for _, s := range wanted {
-		if r.fileHas(r.agent.settingsFile(), s) || slices.Contains(steps.change.addedSettings, s) || r.agent.whyReadOnly(s.name) != "" {
-			continue
-		}
-		steps.change.addedSettings = append(steps.change.addedSettings, s)
-		steps.PostraftCF = append(steps.PostraftCF, s.name+" =", "    "+s.value)
-	}
-	return nil
+	return settings
 }
 
 func (r *Relay) fileHas(path string, s agentSetting) bool {
 	return slices.Contains(cfedit.ParseMain(r.disk.Original(path)).Members(s.name), s.value)
 }
 
-// currentSources returns the sources of earlier runs that the cluster still has, or misses. One that was ended or replaced on purpose
-// must not return, because its next sync would delete entries.
-func (r *Relay) currentSources(ctx context.Context, plan *Plan) ([]agentSetting, error) {
+// lostSources returns the sources of earlier runs that the agent's file lacks, although the cluster still lists them. One that was ended
+// or replaced on purpose must not return, because its next sync would delete entries.
+func (r *Relay) lostSources(ctx context.Context, plan *Plan) ([]agentSetting, error) {
 	copies := slices.DeleteFunc(plan.sourceCopies(plan.record.Active(), plan.recordedAliases()), func(c sourceCopy) bool {
 		return r.fileHas(r.agent.settingsFile(), c.setting())
 	})

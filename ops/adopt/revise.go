@@ -12,7 +12,6 @@ package adopt
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 
@@ -76,10 +75,8 @@ func (p *Plan) reviseRaftTable(t *Table, raftType string) {
 
 // presentMirror returns the mirror of a raft table that the record or the configuration names, or "".
 func (p *Plan) presentMirror(raft string) string {
-	for _, target := range slices.Sorted(maps.Keys(p.record.Mirrors)) {
-		if p.record.HasMirror(target, raft) {
-			return target
-		}
+	if target := p.recordedMirror(raft); target != "" {
+		return target
 	}
 	for _, t := range p.Tables {
 		if t.serves == raft && t.Name.Type != dict.RaftType {

@@ -104,6 +104,8 @@ func (m *Monitor) Check(ctx context.Context) {
 	}
 }
 
+// checkLocked finds the migrated instances, decides which original files to track, and posts what differs in either. A failure to store
+// its state does not keep it from posting.
 func (m *Monitor) checkLocked(ctx context.Context) error {
 	settings := m.config.Settings()
 	instances, migrated := m.readInstancesLocked(ctx, settings)
@@ -116,12 +118,14 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		saveErr = m.config.Store.saveInstances(migrated)
 	}
 
-	users := m.assignFilesLocked(instances)
+	dirByTable := m.dirsByTableLocked(instances)
+	m.discoverOriginalsLocked(instances)
+	m.retireOriginalsLocked(instances, dirByTable)
 	trackErr := m.originals.check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances), m.copyFindingsLocked(instances))
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
-			findings = append(findings, m.editFinding(f, cmp.Or(users[f.Table], settings.ConfigDir)))
+			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
 		}
 	}
 	return errors.Join(saveErr, trackErr, m.postLocked(findings))
@@ -135,15 +139,16 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 	dirs := slices.Concat(m.migrated, m.config.Postfix.Directories(ctx))
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
-		isMigrated := slices.Contains(m.migrated, dir)
 		in, err := m.readInstance(ctx, dir, settings)
-		switch {
-		case errors.Is(err, errNotAdopted):
-			isMigrated = false
-		case err != nil: // "postraft check" reports a configuration that cannot be read.
-		default:
-			isMigrated = in.live.IsMigrated(in.record) || isMigrated && in.record.State == Unstated
+		if errors.Is(err, errNotAdopted) {
+			continue
+		}
+		// An instance that cannot be read keeps its state. "postraft check" reports the error.
+		isMigrated := slices.Contains(m.migrated, dir)
+		if err == nil {
 			instances = append(instances, in)
+			staysMigrated := isMigrated && in.record.State == Unstated
+			isMigrated = staysMigrated || in.live.IsMigrated(in.record)
 		}
 		if isMigrated {
 			migrated = append(migrated, dir)
@@ -192,30 +197,55 @@ func isSameFile(pathA, pathB string) bool {
 	return errA == nil && errB == nil && os.SameFile(a, b)
 }
 
-// assignFilesLocked returns the directory of a migrated instance for each raft table that one uses. Once an instance was migrated
-// back, it retires the original files of the other tables.
-func (m *Monitor) assignFilesLocked(instances []instance) map[string]string {
-	users := map[string]string{}
-	undone := map[string]bool{}
-	hasLeft := false
+// replacementsLocked returns the replacements that should be in effect in an instance. There are none unless it is migrated.
+func (m *Monitor) replacementsLocked(in instance) []Replacement {
+	if !slices.Contains(m.migrated, in.dir) {
+		return nil
+	}
+	return in.record.Active()
+}
+
+// dirsByTableLocked returns, for each raft table in use, the configuration directory of one instance that uses it.
+func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
+	dirByTable := map[string]string{}
 	for _, in := range instances {
-		hasLeft = hasLeft || in.record.State == Left
 		for _, raft := range in.record.Aliases {
-			users[raft] = in.dir
+			dirByTable[raft] = in.dir
 		}
-		for _, x := range in.record.Replacements {
-			if x.IsUndone || !slices.Contains(m.migrated, in.dir) {
-				undone[x.Raft] = true
-				continue
-			}
-			users[x.Raft] = in.dir
-			m.originals.discover(x.Raft, in.live.OriginalOf(x))
+		for _, replacement := range m.replacementsLocked(in) {
+			dirByTable[replacement.Raft] = in.dir
+		}
+	}
+	return dirByTable
+}
+
+// discoverOriginalsLocked starts tracking the original files that only the records know.
+func (m *Monitor) discoverOriginalsLocked(instances []instance) {
+	for _, in := range instances {
+		for _, replacement := range m.replacementsLocked(in) {
+			m.originals.discover(replacement.Raft, in.live.OriginalOf(replacement))
+		}
+	}
+}
+
+// retireOriginalsLocked ends the warnings about files that Postfix reads again on purpose. That a table is not in dirByTable does not
+// prove that, because a migration by hand may leave no record. A record must also name the table, or say that it was migrated back.
+func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[string]string) {
+	hasLeft := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == Left })
+	isRecorded := map[string]bool{}
+	for _, in := range instances {
+		for _, replacement := range in.record.Replacements {
+			isRecorded[replacement.Raft] = true
 		}
 	}
 	for raft, f := range m.originals.files {
-		f.IsRetired = users[raft] == "" && (f.IsRetired || undone[raft] || hasLeft)
+		switch {
+		case dirByTable[raft] != "":
+			f.IsRetired = false
+		case isRecorded[raft], hasLeft:
+			f.IsRetired = true
+		}
 	}
-	return users
 }
 
 // compareLocked returns a finding for each migrated instance that has differed in two checks in a row. A single check may fall between

@@ -16,8 +16,14 @@ import (
 
 // A tracker notices the edits of original files that their tables lack.
 //
-// It keeps the base of each file. Once the table has an edit, by whatever means, the edited file becomes the base. So an edit is
-// reported and carried over only once, and later changes of the table are never undone. A tracker is not safe for concurrent use.
+// The base of a file is the last version whose edits the table has. Each check takes these steps:
+//
+//  1. If the file has the size and modification time of its base, it is unchanged.
+//  2. Otherwise the difference from the base is merged into the table, as a trial. If that has an effect, the table lacks the edit.
+//  3. If it has none, the table has got the edit by some means, and the file becomes the new base.
+//
+// So an edit is reported and carried over only once, and later changes of the table are never undone. A tracker is not safe for
+// concurrent use.
 type tracker struct {
 	store Store
 	table func(name string) *fsm.Table // see Config.Table
@@ -25,15 +31,21 @@ type tracker struct {
 	saved []Original                   // as the store has them
 }
 
+// A trackedFile is an Original with what the tracker keeps in memory only.
 type trackedFile struct {
 	Original
-	hasSoughtBase bool
+	pendingEdit
 
-	// The other fields describe the latest version that differs from the base.
-	edited       stamp
-	edit         Edit   // its File is nil if the agent cannot read it
-	merge        Merge  // of edit and the table
-	tableVersion uint64 // that merge is for; for an unreadable file, that which the table had when the edit was seen
+	isBaseUnsaved bool // the base is new, and saveBase has yet to store its entries
+}
+
+// A pendingEdit caches the comparison of an edited file, so that a check reads and merges only after a change. It is zero until the file
+// differs from its base.
+type pendingEdit struct {
+	editStamp    stamp  // of the version that was read
+	edit         Edit   // its File is nil if the agent cannot read the entries
+	merge        Merge  // of edit and the table; zero without a File
+	tableVersion uint64 // when the two were last compared
 }
 
 // openTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
@@ -41,7 +53,7 @@ func openTracker(store Store, table func(string) *fsm.Table) (*tracker, error) {
 	saved, err := store.Originals()
 	t := &tracker{store: store, table: table, files: map[string]*trackedFile{}, saved: saved}
 	for _, o := range saved {
-		t.files[o.Table] = &trackedFile{Original: o, hasSoughtBase: store.hasBase(o.Table)}
+		t.files[o.Table] = &trackedFile{Original: o, isBaseUnsaved: !store.hasBase(o.Table)}
 	}
 	return t, err
 }
@@ -52,7 +64,7 @@ func (t *tracker) track(file api.AdoptedFile) error {
 	if err != nil {
 		return err
 	}
-	t.files[file.Table] = &trackedFile{Original: Original{AdoptedFile: file, stamp: current}}
+	t.files[file.Table] = &trackedFile{Original: Original{AdoptedFile: file, stamp: current}, isBaseUnsaved: true}
 	return nil
 }
 
@@ -94,9 +106,7 @@ func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
 	for _, f := range t.sorted() {
 		f.IsEdited = false
 		if table := t.table(f.Table); table != nil && !f.IsRetired && !isManaged(f.AdoptedFile) {
-			errs = append(errs, t.seekBase(f, table))
-			f.IsEdited = t.lacksEdit(table, f)
-			errs = append(errs, t.seekBase(f, table))
+			errs = append(errs, t.checkFile(f, table))
 		}
 		originals = append(originals, f.Original)
 	}
@@ -107,61 +117,78 @@ func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
 	return errors.Join(errs...)
 }
 
-// seekBase stores the entries of a new base. It takes them from the table or from the file, whichever has the recorded digest.
-func (t *tracker) seekBase(f *trackedFile, table *fsm.Table) error {
-	if f.hasSoughtBase {
+// checkFile sets IsEdited of a file that has an edit which its table lacks.
+func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
+	saveErr := t.saveBase(f, table)
+	current, err := stampOf(f.Path)
+	if err != nil || current == f.stamp {
+		return saveErr // Removing the file is how an operator says that it is no longer in use.
+	}
+	if current != f.editStamp {
+		t.readEdit(f, current)
+		f.compareWith(table)
+	}
+	hasTableChanged := table.Version != f.tableVersion
+	if hasTableChanged {
+		f.compareWith(table)
+	}
+
+	switch {
+	case f.Database != "" && hasTableChanged:
+		// The agent cannot read a database, so sites import it from a job. The next change of the table must count as that import.
+		f.rebase("")
+	case f.edit.File != nil && f.merge.IsEmpty():
+		f.rebase(f.edit.File.Digest().String())
+	default:
+		f.IsEdited = true
+		return saveErr
+	}
+	return errors.Join(saveErr, t.saveBase(f, table))
+}
+
+// saveBase stores the entries of a new base. It takes them from the table or from the file, whichever has the recorded digest. If neither
+// has, the base remains unknown.
+func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
+	if !f.isBaseUnsaved {
 		return nil
 	}
-	f.hasSoughtBase = true
-	if entries := table.Permanent(); entries.Digest().String() == f.Digest {
+	f.isBaseUnsaved = false
+	if entries := table.Permanent(); f.isBase(entries) {
 		return t.store.saveBase(f.Table, entries)
 	}
-	if entries, err := ReadEntries(f.AdoptedFile); err == nil && entries.Digest().String() == f.Digest {
+	if entries, err := ReadEntries(f.AdoptedFile); err == nil && f.isBase(entries) {
 		return t.store.saveBase(f.Table, entries)
 	}
 	return nil
 }
 
-// lacksEdit reports whether a table lacks an edit of its file. If it has the edit, the file becomes the base.
-func (t *tracker) lacksEdit(table *fsm.Table, f *trackedFile) bool {
-	current, err := stampOf(f.Path)
-	if err != nil || current == f.stamp {
-		return false // Removing the file is how an operator says that it is no longer in use.
-	}
-	isNew := current != f.edited
-	if isNew {
-		entries, _ := ReadEntries(f.AdoptedFile) // Root may be able to read it, so the edit is reported all the same.
-		f.edited = current
-		f.edit = Edit{Base: t.store.Base(f.Original), File: entries}
-		f.tableVersion = table.Version
-	}
+func (f *trackedFile) isBase(entries *packed.Table) bool {
+	return entries.Digest().String() == f.Digest
+}
 
-	switch {
-	case f.Database != "" && table.Version != f.tableVersion:
-		// A database cannot be watched, so sites import it from a job. The next change of the table must count as that.
-		f.rebase("")
-		return false
-	case f.edit.File == nil:
-		return true
-	case f.edit.File.Digest().String() == f.Digest:
-		f.rebase(f.Digest)
-		return false
-	case isNew || table.Version != f.tableVersion:
+// readEdit reads a new version of a file. One that the agent cannot read counts as an edit too, because root may be able to carry it over.
+func (t *tracker) readEdit(f *trackedFile, current stamp) {
+	entries, _ := ReadEntries(f.AdoptedFile)
+	f.pendingEdit = pendingEdit{
+		editStamp: current,
+		edit:      Edit{Base: t.store.Base(f.Original), File: entries},
+	}
+}
+
+// compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
+func (f *trackedFile) compareWith(table *fsm.Table) {
+	f.tableVersion = table.Version
+	if f.edit.File != nil && !f.isBase(f.edit.File) {
 		f.merge = f.edit.ApplyTo(table)
-		f.tableVersion = table.Version
 	}
-	if !f.merge.IsEmpty() {
-		return true
-	}
-	f.rebase(f.edit.File.Digest().String())
-	return false
 }
 
 // rebase makes the edited version the base. digest is that of its entries, or empty if they are unknown.
 func (f *trackedFile) rebase(digest string) {
-	f.stamp = f.edited
+	f.stamp = f.editStamp
 	f.Digest = digest
-	*f = trackedFile{Original: f.Original}
+	f.pendingEdit = pendingEdit{}
+	f.isBaseUnsaved = true
 }
 
 func stampOf(path string) (stamp, error) {

@@ -56,7 +56,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	k.updateAndReport()
 }
 
-// readPrevious takes over what the previous run of the agent knew, and this one may not know yet. An unreadable copy needs no
+// readPrevious loads what the previous run of the agent knew, and this one may not know yet. An unreadable copy needs no
 // report, because the first update replaces it.
 func (k *Keeper) readPrevious() {
 	k.confirmed = time.Unix(0, 0)
