@@ -27,6 +27,9 @@ import (
 //	primary  b d        b d           it has caught up
 //
 // "source sync --force" removes held entries.
+//
+// Listing the keys of each origin would take too much space on the board. So a provenance describes only two origins, each by the keys of
+// the table that it has not delivered. Any other origin counts as having delivered nothing, so forgetting one never loses an entry.
 
 // maxAddedKeys limits provenance.Added, which every node posts.
 const maxAddedKeys = 500
@@ -62,7 +65,8 @@ func hashKey(key []byte) uint32 {
 	return hash.Sum32()
 }
 
-// A lineage is a provenance with what only its author knows. It is not modified once it is in use.
+// A lineage is a provenance together with the held keys themselves. Keys are never posted, so only the reader has them, in its memory.
+// A lineage is not modified once it is in use.
 type lineage struct {
 	provenance
 	heldKeys map[string]bool // nil if they are unknown, as after a restart
@@ -83,13 +87,14 @@ func (l lineage) covers(definition string) bool {
 
 // isSettledAt reports whether no other origin matters, which is the usual case.
 func (l lineage) isSettledAt(from origin) bool {
-	return l.Current == from && l.Held == 0 && l.Previous == origin{}
+	return l.Current == from && l.Held == 0 && !l.hasPrevious()
 }
 
 // hasDelivered reports whether an origin is known to have delivered a key of the table.
 func (l lineage) hasDelivered(from origin, key []byte) bool {
+	knowsHeldKeys := l.Held == 0 || l.heldKeys != nil
 	switch {
-	case from == l.Current && (l.Held == 0 || l.heldKeys != nil):
+	case from == l.Current && knowsHeldKeys:
 		return !l.heldKeys[string(key)]
 	case from == l.Previous:
 		return !slices.Contains(l.Added, hashKey(key))
@@ -116,34 +121,62 @@ func (l lineage) hold(from origin, table *packed.Table, delivered iter.Seq2[[]by
 			editor.Put(change.Key, change.Old)
 		}
 	}
-	return editor.Table(), lineage{provenance: l.after(from, len(held), added), heldKeys: held}, nil
+	return editor.Table(), lineage{provenance: l.afterSync(from, len(held), added), heldKeys: held}, nil
 }
 
-// after returns the provenance after a sync that has held some entries, and has added the keys with the given hashes.
-func (p provenance) after(from origin, held int, added []uint32) provenance {
-	isSwitch := from != p.Current
-	if !isSwitch && held == p.Held && len(added) == 0 {
+// afterSync returns the provenance after a sync that has held some entries, and has added the keys with the given hashes.
+func (p provenance) afterSync(from origin, held int, added []uint32) provenance {
+	if from == p.Current && held == p.Held && len(added) == 0 {
 		return p
 	}
 	next := p
+	switch from {
+	case p.Previous:
+		// The source has failed back. The failover is over once that origin has caught up.
+		if held == 0 {
+			next = p.withoutPrevious()
+		}
+	case p.Current:
+		next = p.withAdded(added)
+	default:
+		next = p.afterFailover(held, added)
+	}
 	next.Generation++
 	next.Current = from
 	next.Held = held
-
-	isReturn := from == p.Previous
-	if isSwitch && !isReturn && p.Previous == (origin{}) && p.Held == 0 {
-		next.Previous = p.Current
-	}
-	// A replica that lacks new entries also still has deleted ones. These must not outlast the return.
-	startsBehind := isSwitch && held > 0
-	if next.Previous != (origin{}) && !isReturn && !startsBehind {
-		next.Added = slices.Concat(p.Added, added)
-	}
-	if isReturn && held == 0 || len(next.Added) > maxAddedKeys {
-		next.Previous = origin{}
-		next.Added = nil
-	}
 	return next
+}
+
+// afterFailover revises Previous and Added for the first sync from a new origin.
+func (p provenance) afterFailover(held int, added []uint32) provenance {
+	// Only an origin that has delivered the whole table can become Previous. After several failovers, the first such origin stays.
+	if !p.hasPrevious() && p.Held == 0 {
+		p.Previous = p.Current
+	}
+	if held > 0 {
+		// The new origin lags, so the keys that it adds are old ones whose deletion it has missed. Previous may delete them again.
+		return p
+	}
+	return p.withAdded(added)
+}
+
+// withAdded records keys that Previous has not delivered. If they become too many, it forgets Previous instead.
+func (p provenance) withAdded(added []uint32) provenance {
+	p.Added = slices.Concat(p.Added, added)
+	if !p.hasPrevious() || len(p.Added) > maxAddedKeys {
+		return p.withoutPrevious()
+	}
+	return p
+}
+
+func (p provenance) hasPrevious() bool {
+	return p.Previous != origin{}
+}
+
+func (p provenance) withoutPrevious() provenance {
+	p.Previous = origin{}
+	p.Added = nil
+	return p
 }
 
 // A lineageStore holds the lineages that this node has written. The zero value has none, and it is safe for concurrent use.
@@ -187,6 +220,6 @@ func (s sharedSource) heldError(reader string) *api.Error {
 	}
 	return api.Errorf(api.BadData, "it is now read %s, where %d of the table's entries are missing; "+
 		"they are kept, because that copy of the data may lag", where, s.heldEntries()).
-		Advise("repair its replication, or bring back the previous reader or host; "+
+		Advise("repair its replication, or restore the previous reader or host; "+
 			"only if those entries were deleted on purpose, run: postraft source sync %s --force", s.table)
 }
