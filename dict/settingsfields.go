@@ -11,7 +11,14 @@ import (
 )
 
 // A setting is declared once, as a field of Settings. This file derives the rest from that declaration: how a SettingsChange applies,
-// and the JSON of the HTTP API. That JSON takes its names from the tags "api", and has durations in milliseconds.
+// and the JSON of the HTTP API. That JSON takes its names from the tags "api", and has durations in milliseconds:
+//
+//	field      ExpireAfter = time.Second
+//	stored     "expire_after": 1000000000
+//	HTTP API   "expire_after_ms": 1000
+//
+// Invariant: each field of SettingsChange is a pointer to the type of the field of Settings with the same name. So a new setting needs
+// those two fields, and no code here.
 
 // With returns the settings after a change.
 func (s Settings) With(c SettingsChange) Settings {
@@ -73,7 +80,8 @@ func decodeAPI(decoder *json.Decoder, object reflect.Value) error {
 	return nil
 }
 
-// apiObject converts a pointer to a type that differs only in its tags, so that package json uses the names of the API.
+// apiObject converts a pointer to a type that differs only in its tags, so that package json uses the names of the API. The result
+// points to the same memory, so decoding into it sets the fields of settings.
 func apiObject[T Settings | SettingsChange](settings *T) reflect.Value {
 	var fields []reflect.StructField
 	for field := range reflect.TypeFor[T]().Fields() {

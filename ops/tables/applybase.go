@@ -10,6 +10,11 @@ import (
 	"postraft/fsm"
 )
 
+// An apply must tell the edits of its file from those that others have made in the table. So it compares both with a base, as a merge in
+// git does. This file finds that base: normally the fsm.Base that the previous apply has stored, and otherwise a version from the history.
+//
+// A dated row is a line of the file with an expiry. It becomes a temporary value, which ends early if the line is deleted.
+
 // An applyBase is what the previous deployment has left in a table.
 type applyBase struct {
 	table *fsm.Table           // for its permanent values and notes; nil if those are unknown
@@ -48,38 +53,45 @@ func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
 	history := p.node.FSM().History()
 	records, _ := history.Records(p.state, file.Table)
 	if mark.Index > p.state.Index {
-		mark.Index = 0
+		mark.Index = 0 // The mark refers to the log of another cluster.
 	}
 	base := applyBase{dated: map[string]dict.Item{}}
 	base.table, _ = history.At(p.state, file.Table, lastDeployment(records, mark.Index))
 	current := p.Peek(file.Table)
 	if base.table == nil && current.PermanentSignature() == mark.Signature {
-		base.table = current
+		base.table = current // The history has lost that version, but nobody has changed the table since.
 	}
 	if base.table == nil || base.table.Type != dict.TypeHash || base.table.TemporaryLen() == 0 {
 		return base
 	}
 
 	// A temporary value came from the file if an apply has written it, or if the file still has a dated row for its key.
+	base.dated = p.appliedTemporaryValues(file.Table, records)
+	for key := range file.datedKeys(p.now) {
+		base.dated[string(key)] = base.table.Item(key)
+	}
+	return base
+}
+
+// appliedTemporaryValues returns the last temporary value that an apply has given each key, according to the records of a table.
+func (p *Plan) appliedTemporaryValues(name string, records []fsm.Record) map[string]dict.Item {
+	items := map[string]dict.Item{}
 	for _, record := range records {
 		if record.Way != fsm.WayApply {
 			continue
 		}
 		changes := slices.Values([]fsm.Change{record.Change})
 		if record.Whole {
-			after, _ := history.At(p.state, file.Table, record.Index)
+			after, _ := p.node.FSM().History().At(p.state, name, record.Index)
 			changes = fsm.DiffMetadata(record.Before, after)
 		}
 		for change := range fsm.ByLayer(changes) {
 			if change.NewItem().IsTemporary() {
-				base.dated[string(change.Key)] = change.NewItem()
+				items[string(change.Key)] = change.NewItem()
 			}
 		}
 	}
-	for key := range file.datedKeys(p.now) {
-		base.dated[string(key)] = base.table.Item(key)
-	}
-	return base
+	return items
 }
 
 // lastDeployment returns the index of the last apply of a table, which is at least applied. Before the first one, it is that of the last
@@ -95,7 +107,8 @@ func lastDeployment(records []fsm.Record, applied uint64) uint64 {
 		case fsm.WayImport, fsm.WayWatchFile, fsm.WayServer:
 			imported = record.Index
 		case fsm.WayCommand, fsm.WayMerge, fsm.WayProxywrite:
-			if record.Whole && record.Before == nil {
+			isCreation := record.Whole && record.Before == nil
+			if isCreation {
 				imported = record.Index
 			}
 		}

@@ -66,26 +66,26 @@ func (p *Plan) findDrift(table *TableChange, base applyBase) error {
 
 	drift := &p.result.Applied.Drift
 	inOtherTables := drift.Len()
-	var suspects []suspect
-	for reversal, suspect := range reverts {
+	var queries []authorQuery
+	for reversal, query := range reverts {
 		if len(drift.Reverts) == maxListed {
 			drift.MoreReverts++
 			continue
 		}
-		suspect.position = len(drift.Reverts)
-		suspects = append(suspects, suspect)
+		query.position = len(drift.Reverts)
+		queries = append(queries, query)
 		drift.Reverts = append(drift.Reverts, reversal)
 	}
 	if base.table == nil && drift.Len() > inOtherTables {
 		drift.UnknownBase = append(drift.UnknownBase, table.Name)
 	}
-	p.nameAuthors(table.Name, suspects)
+	p.nameAuthors(table.Name, queries)
 	return nil
 }
 
 // revertedEntries yields the values of others that the change of a hash table overwrites.
-func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, suspect] {
-	return func(yield func(Reversal, suspect) bool) {
+func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, authorQuery] {
+	return func(yield func(Reversal, authorQuery) bool) {
 		// Usually nobody else has written a permanent value, and then no key needs a lookup.
 		isUntouched := base.table != nil && !changeset.HasAny(fsm.DiffItems(base.table, table.payload.Before))
 		if isUntouched && len(base.dated)+table.payload.Before.TemporaryLen() == 0 {
@@ -106,7 +106,7 @@ func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, sus
 				continue
 			}
 			reversal := Reversal{Table: table.Name, Key: string(change.Key), Now: valueOrNull(change.Old), File: valueOrNull(change.New)}
-			if !yield(reversal, suspect{key: reversal.Key, isTemporary: isTemporary}) {
+			if !yield(reversal, authorQuery{key: reversal.Key, isTemporary: isTemporary}) {
 				return
 			}
 		}
@@ -114,22 +114,22 @@ func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, sus
 }
 
 // revertedRules yields the rules of others that the change of a pattern table overwrites.
-func revertedRules(table *TableChange, base applyBase) (iter.Seq2[Reversal, suspect], error) {
+func revertedRules(table *TableChange, base applyBase) (iter.Seq2[Reversal, authorQuery], error) {
 	current := table.payload.Before.Permanent()
 	deployed := cmp.Or(base.table, table.After()).Permanent()
 	if deployed.Digest() == current.Digest() {
-		return func(func(Reversal, suspect) bool) {}, nil
+		return func(func(Reversal, authorQuery) bool) {}, nil
 	}
 	rules, err := table.plan.compareRules(table.After().Type, deployed, current, table.After().Permanent())
 	if err != nil {
 		return nil, err
 	}
-	return func(yield func(Reversal, suspect) bool) {
+	return func(yield func(Reversal, authorQuery) bool) {
 		for change := range rules.Theirs() {
 			if !change.Overwrites {
 				continue
 			}
-			sought := suspect{currentLine: change.Current, baseLine: change.Base}
+			sought := authorQuery{currentLine: change.Current, baseLine: change.Base}
 			if change.Network.IsValid() {
 				sought.key = string(pattern.AppendNetwork(nil, change.Network))
 			}

@@ -8,11 +8,15 @@ import (
 	"postraft/fsm"
 )
 
-// This file finds out who has made the changes that an apply would revert. It walks the history of a table backwards once for all of them.
-// The first record that it meets before which a value was not as it is now has written that value.
+// An apply that would revert the changes of others names their authors. This file finds them in one pass over the history of a table,
+// from the newest record back to the last apply. The author of a value is that of the newest record that has changed it:
+//
+//   - The record of one entry has the old and the new item, and so shows that directly.
+//   - The record of a whole table has only the previous version. No newer record has changed the value, so this one has if the previous
+//     version differs from the current table.
 
-// A suspect is a Reversal whose author is still sought.
-type suspect struct {
+// An authorQuery describes the value of a Reversal whose author is not yet known.
+type authorQuery struct {
 	position    int    // in Drift.Reverts
 	key         string // or the network of a rule; empty for any other rule
 	isTemporary bool   // which value of the key is meant
@@ -22,73 +26,85 @@ type suspect struct {
 }
 
 // differsBetween reports whether two items differ in the value that is meant.
-func (s suspect) differsBetween(a, b dict.Item) bool {
-	if s.isTemporary {
+func (q authorQuery) differsBetween(a, b dict.Item) bool {
+	if q.isTemporary {
 		return !a.WithPermanent(nil).Equal(b.WithPermanent(nil))
 	}
 	return !a.WithoutTemporary().Equal(b.WithoutTemporary())
 }
 
 // nameAuthors completes the reversals of one table, as far as the history still has their changes.
-func (p *Plan) nameAuthors(name string, suspects []suspect) {
+func (p *Plan) nameAuthors(name string, queries []authorQuery) {
 	isSought := map[string]bool{}
-	for _, s := range suspects {
-		isSought[s.key] = true
+	for _, q := range queries {
+		isSought[q.key] = true
 	}
 	records, completeAfter := p.node.FSM().History().Records(p.state, name)
 	for i := range slices.Backward(records) {
 		record := &records[i]
-		if len(suspects) == 0 || record.Way == fsm.WayApply {
+		if len(queries) == 0 || record.Way == fsm.WayApply {
 			return
 		}
-		var hasWritten func(suspect) bool
-		switch {
-		case !record.Whole && isSought[string(record.Key)]:
-			hasWritten = func(s suspect) bool {
-				return s.key == string(record.Key) && s.differsBetween(record.OldItem(), record.NewItem())
-			}
-		// Before a gap, a difference may stem from a later record that was evicted.
-		case record.Whole && record.Before != nil && record.Index >= completeAfter:
-			hasWritten = differenceTest(record.Before, p.Peek(name), suspects)
-		default:
-			continue
+		isRelevant := isSought[string(record.Key)]
+		if record.Whole {
+			// Before a gap, a difference may stem from a later record that was evicted.
+			isRelevant = record.Before != nil && record.Index >= completeAfter
 		}
-
-		var remaining []suspect
-		for _, s := range suspects {
-			if hasWritten(s) {
-				p.result.Applied.Reverts[s.position].setAuthor(record)
-			} else {
-				remaining = append(remaining, s)
-			}
+		if isRelevant {
+			queries = p.attributeTo(record, p.Peek(name), queries)
 		}
-		suspects = remaining
 	}
 }
 
-// differenceTest returns a function that reports whether one of the suspects was different in an earlier version of its table. It looks
-// for the lines of rules as they are written, which is much faster than parsing each version.
-func differenceTest(earlier, current *fsm.Table, suspects []suspect) func(suspect) bool {
-	if !dict.IsPattern(current.Type) {
-		return func(s suspect) bool {
-			return s.differsBetween(earlier.Item([]byte(s.key)), current.Item([]byte(s.key)))
+// attributeTo names the author of a record in the reversals whose values it has changed. It returns the other queries.
+func (p *Plan) attributeTo(record *fsm.Record, current *fsm.Table, queries []authorQuery) (remaining []authorQuery) {
+	var hadLine map[string]bool
+	if record.Whole && dict.IsPattern(current.Type) {
+		hadLine = findSoughtLines(record.Before, queries)
+	}
+	for _, q := range queries {
+		var isAuthor bool
+		switch {
+		case !record.Whole:
+			isAuthor = q.key == string(record.Key) && q.differsBetween(record.OldItem(), record.NewItem())
+		case dict.IsPattern(current.Type):
+			isAuthor = q.ruleDiffersFrom(hadLine)
+		default:
+			isAuthor = q.differsBetween(record.Before.Item([]byte(q.key)), current.Item([]byte(q.key)))
+		}
+		if isAuthor {
+			p.result.Applied.Reverts[q.position].setAuthor(record)
+		} else {
+			remaining = append(remaining, q)
 		}
 	}
-	hadLine := map[string]bool{}
-	for _, s := range suspects {
-		hadLine[cmp.Or(s.currentLine, s.baseLine)] = false
+	return remaining
+}
+
+// findSoughtLines reports which lines of the queries a pattern table has. It compares them as they are written, which is much faster than
+// parsing each version of the table.
+func findSoughtLines(table *fsm.Table, queries []authorQuery) map[string]bool {
+	hasLine := map[string]bool{}
+	for _, q := range queries {
+		hasLine[cmp.Or(q.currentLine, q.baseLine)] = false
 	}
-	for _, line := range earlier.Permanent().After(nil) {
-		if _, isSought := hadLine[string(line)]; isSought {
-			hadLine[string(line)] = true
+	for _, line := range table.Permanent().After(nil) {
+		if _, isSought := hasLine[string(line)]; isSought {
+			hasLine[string(line)] = true
 		}
 	}
-	return func(s suspect) bool {
-		if s.currentLine == "" {
-			return hadLine[s.baseLine]
-		}
-		// A rule that has only moved is put down to the newest change of the text.
-		return !hadLine[s.currentLine] || s.currentLine == s.baseLine
+	return hasLine
+}
+
+// ruleDiffersFrom reports whether the rule has changed since a version of the table that had the given lines.
+func (q authorQuery) ruleDiffersFrom(hadLine map[string]bool) bool {
+	switch q.currentLine {
+	case "": // The rule was removed.
+		return hadLine[q.baseLine]
+	case q.baseLine: // The rule has only moved, which is attributed to the newest change of the text.
+		return true
+	default:
+		return !hadLine[q.currentLine]
 	}
 }
 

@@ -12,6 +12,13 @@ import (
 
 // The settings max-entries and expire-after make the state machine delete entries. That is the purpose of a cache, but in a table of
 // recipients it rejects mail. This file puts those deletions into the plan, where previews, guards and undo see them like any others.
+//
+// How much care a tighter limit gets depends on the table:
+//
+//	table                            previewed   can be undone   subject to max-removal
+//	protected (see isProtected)      yes         yes             yes
+//	not protected, not yet a cache   yes         yes             no
+//	not protected, already a cache   yes         no              no
 
 // A TableUse says what Postfix does with a table.
 type TableUse int
@@ -43,25 +50,40 @@ func isCache(table *fsm.Table) bool {
 // addSettings adds the change that gives a table other settings, with the entries that those delete.
 func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	current := p.Peek(name)
-	surplus := surplusOf(current.Len(), settings)
-	// Nobody writes the entries of an ordinary table again, so all of them will expire.
-	expiresSooner := isTighter(settings.ExpireAfter, current.Settings.ExpireAfter)
-	isProtected := (expiresSooner || isTighter(settings.MaxEntries, current.Settings.MaxEntries)) && p.isProtected(name)
-	if isProtected {
-		p.Read(name)
-	}
-	isUndoable := isProtected || !isCache(current)
-	if isUndoable && expiresSooner {
-		surplus = current.Len()
-	}
-
 	table := p.addReplacement(name, fsm.ActionRestore, current)
-	table.changes = evictions(current, surplus, nil)
-	if surplus == 0 || !isUndoable {
+	isProtected := tightensLimits(settings, current.Settings) && p.isProtected(name)
+	if isCache(current) && !isProtected {
+		table.changes = evictions(current, surplusOf(current.Len(), settings), nil)
 		return nil
 	}
 
-	if err := p.memory.Reserve(current.Size() + int64(surplus)*listedChangeBytes); err != nil {
+	lost := countLostEntries(current, settings)
+	table.changes = evictions(current, lost, nil)
+	if isProtected {
+		p.Read(name) // The verdict of the guards holds only for this version of the table.
+	}
+	if lost == 0 {
+		return nil
+	}
+	if isProtected {
+		table.limits = &importLimits{subject: "new limit for", settings: settings, entries: current.Len(), removed: lost}
+	}
+	return p.makeEvictionsUndoable(table, lost)
+}
+
+// countLostEntries returns how many entries new settings delete, now or later, from a table that is no cache. Nobody writes its entries
+// again, so a shorter expire-after deletes all of them.
+func countLostEntries(table *fsm.Table, settings dict.Settings) int {
+	if isTighter(settings.ExpireAfter, table.Settings.ExpireAfter) {
+		return table.Len()
+	}
+	return surplusOf(table.Len(), settings)
+}
+
+// makeEvictionsUndoable labels a change that evicts count entries for planLimitUndo, and builds the table that remains.
+func (p *Plan) makeEvictionsUndoable(table *TableChange, count int) error {
+	current := table.payload.Before
+	if err := p.memory.Reserve(current.Size() + int64(count)*listedChangeBytes); err != nil {
 		return err
 	}
 	editor := current.EditSorted()
@@ -70,10 +92,11 @@ func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	}
 	table.payload.After = editor.Table()
 	p.way = fsm.WayLimit
-	if isProtected {
-		table.limits = &importLimits{subject: "new limit for", settings: settings, entries: current.Len(), removed: surplus}
-	}
 	return nil
+}
+
+func tightensLimits(settings, previous dict.Settings) bool {
+	return isTighter(settings.ExpireAfter, previous.ExpireAfter) || isTighter(settings.MaxEntries, previous.MaxEntries)
 }
 
 // isTighter reports whether a limit is lower than the previous one. Zero stands for no limit.
@@ -109,7 +132,8 @@ func evictions(table *fsm.Table, count int, spared map[string]bool) iter.Seq[fsm
 // instead; see CheckMaxEntries.
 func (t *TableChange) addEvictions() {
 	current := t.payload.Before
-	if t.payload.Action != fsm.ActionEdit || t.hasImportLimits() || current.Settings.MaxEntries == 0 || !t.plan.isProtected(t.Name) {
+	isPlainEdit := t.payload.Action == fsm.ActionEdit && !t.hasImportLimits()
+	if !isPlainEdit || current.Settings.MaxEntries == 0 || !t.plan.isProtected(t.Name) {
 		return
 	}
 	var writes []fsm.Change

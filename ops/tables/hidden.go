@@ -27,31 +27,45 @@ func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]b
 	if after.TemporaryLen() == 0 {
 		return
 	}
-	isCovered := func(key []byte, item dict.Item) bool {
-		_, wasDated := base.dated[string(key)] // Its row was deleted, but somebody has extended or replaced the value.
-		isChanged := !changeset.SameValue(table.payload.Before.Item(key).Permanent.Value, item.Permanent.Value)
-		return !dated[string(key)] && (isChanged || wasDated) && !changeset.SameValue(item.Permanent.Value, item.Temporary.Value)
-	}
+	var hides map[string]bool
 	if after.Type == dict.TypeCIDR {
-		covering := coveringNetworks(after, table.changes)
-		isCovered = func(key []byte, _ dict.Item) bool { return covering[string(key)] }
+		hides = coveringNetworks(after, table.changes)
+	} else {
+		hides = coveringKeys(table.payload.Before, after, base, dated)
 	}
 
 	applied := &p.result.Applied
 	for key, item := range after.TemporaryItems() {
-		switch {
-		case !item.Expires.After(p.now) || !isCovered(key, item):
-		case len(applied.Hidden) == maxListed:
+		if !hides[string(key)] || !item.Expires.After(p.now) {
+			continue
+		}
+		if len(applied.Hidden) == maxListed {
 			applied.MoreHidden++
-		default:
-			applied.Hidden = append(applied.Hidden, HiddenChange{
-				Table:   table.Name,
-				Key:     string(key),
-				Value:   string(item.Temporary.Value),
-				Expires: item.Expires,
-			})
+			continue
+		}
+		applied.Hidden = append(applied.Hidden, HiddenChange{
+			Table:   table.Name,
+			Key:     string(key),
+			Value:   string(item.Temporary.Value),
+			Expires: item.Expires,
+		})
+	}
+}
+
+// coveringKeys returns the keys of a hash table that the file has changed, but whose temporary value gives lookups another answer.
+func coveringKeys(before, after *fsm.Table, base applyBase, dated map[string]bool) map[string]bool {
+	covering := map[string]bool{}
+	for key, item := range after.TemporaryItems() {
+		if dated[string(key)] || changeset.SameValue(item.Permanent.Value, item.Temporary.Value) {
+			continue // Lookups get what the file says.
+		}
+		_, wasDated := base.dated[string(key)] // Its row was deleted, but somebody has extended or replaced the value.
+		isChanged := !changeset.SameValue(before.Item(key).Permanent.Value, item.Permanent.Value)
+		if isChanged || wasDated {
+			covering[string(key)] = true
 		}
 	}
+	return covering
 }
 
 // coveringNetworks returns the temporary networks of a cidr table that contain the network of one of some changed lines.

@@ -2,7 +2,7 @@ package tables
 
 import "postraft/fsm"
 
-// planLimitUndo takes back a new max-entries or expire-after: the table gets its previous limits, and the entries that were evicted
+// planLimitUndo reverts a new max-entries or expire-after: the table gets its previous limits, and the entries that were evicted
 // since. Later log entries may have evicted those, so this undo starts from the previous version and not from a list of changes.
 func (op *UndoChange) planLimitUndo(p *Plan, part tablePart) error {
 	if err := op.Guard.Key(part.name, nil); err != nil {

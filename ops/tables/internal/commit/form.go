@@ -11,9 +11,15 @@ import (
 
 // This file decides in which form a change goes into the log.
 //
-// An fsm.Commit can express every change with its exact conditions. But once one is in the log, earlier releases cannot read that log, and a
-// cluster that still has such a node refuses it. So a change takes an older form if that has the same effect. Their main condition is
-// the version of a table. Replacing a narrow condition by that wide one is always correct, at the price of needless conflicts.
+// A change is committed on the condition that what it has read is unchanged. There are two kinds of condition:
+//
+//   - A wide one requires the version of a table, so any write to that table causes a conflict.
+//   - A narrow one requires only a part, such as the permanent values. An import then succeeds although fail2ban keeps adding bans.
+//
+// Only an fsm.Commit can express narrow conditions. But once one is in the log, earlier releases cannot read that log, and a cluster that
+// still has such a node refuses it. So a change takes an older form, unless it needs an fsm.Commit or would keep conflicting without one.
+//
+// Invariant: a condition is widened, but never dropped. That is always correct, at the price of needless conflicts.
 
 // A form is a way to send a change to the state machine.
 //
@@ -38,7 +44,7 @@ const (
 // chooseForm returns the form of the change, and widens the conditions that this form cannot express.
 func (c *Change) chooseForm() form {
 	c.arrangeReadTables()
-	if c.Command == nil && !c.isBlindWrite() && !c.DropsOthers && c.isWorthCommitCommand() {
+	if c.prefersFormCommit() {
 		return formCommit
 	}
 
@@ -53,6 +59,7 @@ func (c *Change) chooseForm() form {
 // arrangeReadTables deals with the tables that the change only reads. A narrow condition is possible only on a table that is staged. So a
 // busy table is staged with an empty edit, and any other must keep its version.
 func (c *Change) arrangeReadTables() {
+	// A pattern table with an empty edit is only read, too.
 	c.Tables = slices.DeleteFunc(c.Tables, func(table *Table) bool {
 		return table.Before != nil && dict.IsPattern(table.Before.Type) && !table.HasWork()
 	})
@@ -79,15 +86,22 @@ func (c *Change) isBusy(t *Table) bool {
 	if !t.Before.HasMetadata() {
 		return false
 	}
-	return c.IsContended || t.Before.TemporaryLen() > 0 && !t.IsBulk
-}
-
-// isWorthCommitCommand reports whether the change cannot do without an fsm.Commit, or is likely to fail without one.
-func (c *Change) isWorthCommitCommand() bool {
-	if c.mixesActions() || c.dropsTable() {
+	if c.IsContended {
 		return true
 	}
-	return slices.ContainsFunc(c.Tables, c.hasNarrowConditions) && c.wideConditionsCouldStarve()
+	return t.Before.TemporaryLen() > 0 && !t.IsBulk
+}
+
+// prefersFormCommit reports whether the change cannot do without an fsm.Commit, or is likely to fail without one.
+func (c *Change) prefersFormCommit() bool {
+	switch {
+	case c.Command != nil, c.isBlindWrite(), c.DropsOthers:
+		return false // Each of these has a form of its own; see olderForm.
+	case c.mixesActions(), c.dropsTable():
+		return true
+	default:
+		return slices.ContainsFunc(c.Tables, c.hasNarrowConditions) && c.wideConditionsCouldStarve()
+	}
 }
 
 // olderForm returns the form for a change that has no narrow conditions and drops no single table.

@@ -10,27 +10,28 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file works out what a Step does to the copy that receives it.
+// This file works out what a Step does to the copy that receives it. A step carries the permanent and the temporary values separately,
+// but the copy stores both in one item. So the two sorted lists are merged into one change for each key.
 
 // Changes yields what a step that is not Whole changes in a table, ordered by key. temporary is the result of TemporaryChanges.
 func Changes(s Step, table *fsm.Table, temporary []fsm.Change) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		rest := temporary
-		// No key is in both parts, so their difference has every key, and the value of each that is put.
-		for step := range fsm.Diff(s.Removed, s.Put) {
-			for len(rest) > 0 && bytes.Compare(rest[0].Key, step.Key) < 0 {
+		// Removed and Put share no key, so Diff yields the keys of both in order. New is nil for a removed key.
+		for permanent := range fsm.Diff(s.Removed, s.Put) {
+			for len(rest) > 0 && bytes.Compare(rest[0].Key, permanent.Key) < 0 {
 				if !yield(rest[0]) {
 					return
 				}
 				rest = rest[1:]
 			}
-			before := table.Item(step.Key)
+			before := table.Item(permanent.Key)
 			after := before
-			if len(rest) > 0 && bytes.Equal(rest[0].Key, step.Key) {
+			if len(rest) > 0 && bytes.Equal(rest[0].Key, permanent.Key) {
 				after = rest[0].NewItem()
 				rest = rest[1:]
 			}
-			if !yield(fsm.NewChange(step.Key, before, after.WithPermanent(step.New))) {
+			if !yield(fsm.NewChange(permanent.Key, before, after.WithPermanent(permanent.New))) {
 				return
 			}
 		}
@@ -46,6 +47,7 @@ func Changes(s Step, table *fsm.Table, temporary []fsm.Change) iter.Seq[fsm.Chan
 // temporary. That happens to all temporary values when a FlatCopy becomes a LayeredCopy.
 func CountLost(s Step, before *fsm.Table, changes iter.Seq[fsm.Change], removed int) int {
 	if dict.IsPattern(before.Type) {
+		// The keys of a pattern table are line numbers, so its changes do not show which rules are gone. Those are counted instead.
 		madeTemporary := s.countTemporaryRules(before.Permanent()) - s.countTemporaryRules(s.Put)
 		return max(0, removed-max(0, madeTemporary))
 	}

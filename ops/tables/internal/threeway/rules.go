@@ -6,6 +6,16 @@ import (
 	"net/netip"
 )
 
+// In a pattern table the first matching rule wins, so others can change a rule in two ways: by its content, and by its place. In this
+// example, the wanted text has their new rule, but still overwrites their change, because the rule would never match:
+//
+//	base                  current               wanted
+//	192.0.2.0/24 REJECT   192.0.2.1 OK          192.0.2.0/24 REJECT
+//	                      192.0.2.0/24 REJECT   192.0.2.1 OK
+//
+// Among networks, the order matters only if one contains the other. Which other rules overlap is unknown, so in a table with such rules
+// every move counts. text.go says how a rule is recognized in another version.
+
 // BytesPerLine estimates the memory that Rules take for one line of one version, besides its text.
 const BytesPerLine = 250
 
@@ -38,32 +48,37 @@ type RuleChange struct {
 // Theirs yields their changes: first those of the current rules in their order, and then the removals.
 func (r *Rules) Theirs() iter.Seq[RuleChange] {
 	return func(yield func(RuleChange) bool) {
-		isReordered := r.orderTest()
-		for subject := range r.currentAndRemoved() {
-			// A second rule for one network never matches.
-			if subject.isBlank() || subject.isNetwork() && subject.repeat > 0 {
+		lostMoves := r.lostMoves()
+		for candidate := range r.currentAndRemoved() {
+			isDuplicate := candidate.isNetwork() && candidate.repeat > 0 // A second rule for one network never matches.
+			if candidate.isBlank() || isDuplicate {
 				continue
 			}
-			id := subject.ruleID
-			base, current, wanted := r.base.find(id), r.current.find(id), r.wanted.find(id)
-			verdict := compare(base, current, wanted, sameRule)
-			if current != nil && wanted != nil && isReordered(id) {
-				verdict = verdict.or(Verdict{Theirs: true, Overwrites: true})
-			}
-			if !verdict.Theirs {
-				continue
-			}
-			change := RuleChange{
-				Verdict: verdict,
-				Network: id.network,
-				Base:    base.firstLine(),
-				Current: current.firstLine(),
-				Wanted:  wanted.firstLine(),
-			}
-			if !yield(change) {
+			change := r.compareRule(candidate.ruleID, lostMoves)
+			if change.Theirs && !yield(change) {
 				return
 			}
 		}
+	}
+}
+
+// compareRule compares the content and the place of one rule in the three versions.
+func (r *Rules) compareRule(id ruleID, lostMoves map[ruleID]bool) RuleChange {
+	base := r.base.find(id)
+	current := r.current.find(id)
+	wanted := r.wanted.find(id)
+	verdict := compare(base, current, wanted, sameRule)
+	isKept := current != nil && wanted != nil
+	if isKept && (lostMoves[id] || r.losesTheirPrecedence(id)) {
+		verdict.Theirs = true
+		verdict.Overwrites = true
+	}
+	return RuleChange{
+		Verdict: verdict,
+		Network: id.network,
+		Base:    base.firstLine(),
+		Current: current.firstLine(),
+		Wanted:  wanted.firstLine(),
 	}
 }
 
@@ -83,26 +98,32 @@ func (r *Rules) currentAndRemoved() iter.Seq[*rule] {
 	}
 }
 
-// orderTest returns a function that reports whether others have given a rule a place that matters, and the wanted text gives it another.
+// lostMoves reports which rules they have moved to a place that the wanted text does not give them. It is empty if all rules are networks.
+func (r *Rules) lostMoves() map[ruleID]bool {
+	if !r.current.hasOtherRules {
+		return nil
+	}
+	isWantedElsewhere := r.current.movedSince(r.wanted)
+	lost := map[ruleID]bool{}
+	for id := range r.current.movedSince(r.base) {
+		lost[id] = isWantedElsewhere[id]
+	}
+	return lost
+}
+
+// losesTheirPrecedence reports whether they have put a network before or behind a larger one, and the wanted text has the opposite order.
 // The rule must be both current and wanted.
-//
-// Among networks, the order matters only if one contains the other. Which other rules overlap is unknown, so there every move counts.
-func (r *Rules) orderTest() func(ruleID) bool {
-	var movedByThem, movedByUs map[ruleID]bool
-	if r.current.hasOtherRules {
-		movedByThem = r.current.movedSince(r.base)
-		movedByUs = r.current.movedSince(r.wanted)
+func (r *Rules) losesTheirPrecedence(id ruleID) bool {
+	isShadowed := r.current.isShadowed(id, r.wanted)
+	willBeShadowed := r.wanted.isShadowed(id, r.current)
+	if isShadowed == willBeShadowed {
+		return false
 	}
-	return func(id ruleID) bool {
-		if movedByThem[id] && movedByUs[id] {
-			return true
-		}
-		isShadowed := r.current.isShadowed(id, r.wanted)
-		if isShadowed == r.wanted.isShadowed(id, r.current) {
-			return false
-		}
-		return r.base.find(id) == nil || r.base.isShadowed(id, r.wanted) != isShadowed
+	if r.base.find(id) == nil {
+		return true // They have added the rule, and so have chosen its place.
 	}
+	wasShadowed := r.base.isShadowed(id, r.wanted)
+	return wasShadowed != isShadowed
 }
 
 // Merged returns the wanted text with their changes of single networks. In a conflict, theirs wins. ok is false if they have also moved
@@ -117,16 +138,7 @@ func (r *Rules) Merged() (merged []byte, ok bool) {
 		}
 	}
 
-	// A rule that only they have goes behind its nearest predecessor that is wanted. insertions is keyed by the position that follows.
-	insertions := map[int][]byte{}
-	next := 0
-	for _, current := range r.current.rules {
-		if position, isWanted := r.wanted.positions[current.ruleID]; isWanted && !current.isBlank() {
-			next = position + 1
-		} else if r.isTheirNetwork(current.ruleID) {
-			insertions[next] = append(insertions[next], current.source...)
-		}
-	}
+	insertions := r.theirInsertions()
 	merged = insertions[0]
 	for position, wanted := range r.wanted.rules {
 		if !r.isTheirNetwork(wanted.ruleID) {
@@ -139,6 +151,22 @@ func (r *Rules) Merged() (merged []byte, ok bool) {
 	return merged, r.keepsTheirs(parse(r.typ, merged))
 }
 
+// theirInsertions returns the lines of their networks that the wanted text lacks, by the position of the wanted rule before which they go.
+// Each follows its nearest predecessor that is wanted.
+func (r *Rules) theirInsertions() map[int][]byte {
+	insertions := map[int][]byte{}
+	next := 0
+	for _, current := range r.current.rules {
+		if position, isWanted := r.wanted.positions[current.ruleID]; isWanted && !current.isBlank() {
+			next = position + 1
+		} else if r.isTheirNetwork(current.ruleID) {
+			insertions[next] = append(insertions[next], current.source...)
+		}
+	}
+	return insertions
+}
+
+// isTheirNetwork reports whether they have added, changed or removed the rule for a network.
 func (r *Rules) isTheirNetwork(id ruleID) bool {
 	return id.network.IsValid() && !sameRule(r.base.find(id), r.current.find(id))
 }

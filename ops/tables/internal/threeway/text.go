@@ -84,10 +84,8 @@ func parse(typ string, source []byte) *text {
 		r := &rules[i]
 		if !r.isNetwork() {
 			r.words = strings.Join(strings.Fields(r.source), " ")
-			t.hasOtherRules = t.hasOtherRules || !r.isBlank() && !r.isComment()
-		} else if !slices.Contains(t.prefixLengths, r.network.Bits()) {
-			t.prefixLengths = append(t.prefixLengths, r.network.Bits())
 		}
+		t.noteKindOf(r)
 		if t.find(r.ruleID) != nil {
 			repeats[r.ruleID]++
 			r.repeat = repeats[r.ruleID]
@@ -97,29 +95,52 @@ func parse(typ string, source []byte) *text {
 	return t
 }
 
+// noteKindOf updates prefixLengths and hasOtherRules for a rule of the text.
+func (t *text) noteKindOf(r *rule) {
+	switch {
+	case r.isBlank(), r.isComment():
+		return
+	case !r.isNetwork():
+		t.hasOtherRules = true
+	case !slices.Contains(t.prefixLengths, r.network.Bits()):
+		t.prefixLengths = append(t.prefixLengths, r.network.Bits())
+	}
+}
+
 // split returns rules that have only their source, and the number of the first line of each.
 func split(source string) (rules []rule, lineNumbers []int) {
 	rules = make([]rule, 0, strings.Count(source, "\n"))
-	open, openOffset := -1, 0 // the rule that an indented line would continue, and where it starts
-	offset, number := 0, 0
-	for line := range strings.Lines(source) {
-		number++
-		content := strings.TrimLeft(line, dict.Blanks)
-		hasContent := content != "" && content[0] != '#'
-		if hasContent && content != line && open >= 0 {
-			// Comments between a rule and its continuation become a part of the rule.
-			rules, lineNumbers = rules[:open+1], lineNumbers[:open+1]
-			rules[open].source = source[openOffset : offset+len(line)]
-		} else {
-			if hasContent {
-				open, openOffset = len(rules), offset
-			}
-			rules = append(rules, rule{source: line})
-			lineNumbers = append(lineNumbers, number)
-		}
-		offset += len(line)
+	number := 1
+	for source != "" {
+		first := firstRule(source)
+		rules = append(rules, rule{source: first})
+		lineNumbers = append(lineNumbers, number)
+		number += strings.Count(first, "\n")
+		source = source[len(first):]
 	}
 	return rules, lineNumbers
+}
+
+// firstRule returns the first line of a source with its continuation lines, including any comments between them.
+func firstRule(source string) string {
+	ruleEnd := 0
+	offset := 0
+	for line := range strings.Lines(source) {
+		content := strings.TrimLeft(line, dict.Blanks)
+		hasContent := content != "" && content[0] != '#'
+		isIndented := content != line
+		if offset == 0 && !hasContent {
+			return line // Nothing continues a comment or a blank line.
+		}
+		if offset > 0 && hasContent && !isIndented {
+			break
+		}
+		offset += len(line)
+		if hasContent {
+			ruleEnd = offset
+		}
+	}
+	return source[:ruleEnd]
 }
 
 // isShadowed reports whether the rule for a network never matches, because a larger network with another result precedes it. Only those
@@ -131,7 +152,8 @@ func (t *text) isShadowed(id ruleID, other *text) bool {
 		}
 		larger := ruleID{network: netip.PrefixFrom(id.network.Addr(), bits).Masked()}
 		position, found := t.positions[larger]
-		if found && position < t.positions[id] && t.rules[position].result != t.find(id).result && other.find(larger) != nil {
+		precedes := found && position < t.positions[id]
+		if precedes && t.rules[position].result != t.find(id).result && other.find(larger) != nil {
 			return true
 		}
 	}
