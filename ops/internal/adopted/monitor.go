@@ -52,6 +52,7 @@ type Monitor struct {
 	migrated  []string        // the configuration directories of the migrated instances, sorted
 	differed  map[string]bool // the directories of those that differed in the previous check
 	posted    []finding
+	isFailing bool // the previous Check has failed, so a further failure is not logged
 }
 
 // An instance is a Postfix instance that this agent has a record for.
@@ -99,9 +100,11 @@ func (m *Monitor) Digest(table, path string) string {
 func (m *Monitor) Check(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := m.checkLocked(ctx); err != nil && ctx.Err() == nil {
+	err := m.checkLocked(ctx)
+	if err != nil && !m.isFailing && ctx.Err() == nil {
 		m.config.Logger.Warn("cannot store the state of the migration", "err", err)
 	}
+	m.isFailing = err != nil
 }
 
 // checkLocked finds the migrated instances, decides which original files to track, and posts what differs in either. A failure to store

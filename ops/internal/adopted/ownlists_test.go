@@ -14,7 +14,7 @@ func TestCompare_OwnLists(t *testing.T) {
 		"proxy:raft:aliases hash:/lists":            1,
 		"proxy:raft:aliases proxy:raft:more":        1,
 		"unionmap:{proxy:raft:aliases,hash:/lists}": 1,
-		"hash:/other":                               0,
+		"hash:/other": 0,
 	} {
 		parameters := map[string]string{"local_transport": "local:mx", "alias_maps": aliasMaps}
 		live := Live{

@@ -110,11 +110,20 @@ func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
 		}
 		originals = append(originals, f.Original)
 	}
-	if !slices.Equal(originals, t.saved) {
-		errs = append(errs, t.store.saveOriginals(originals))
-		t.saved = originals
-	}
+	errs = append(errs, t.save(originals))
 	return errors.Join(errs...)
+}
+
+// save stores the originals unless the store has them. After a failure, the next check tries again.
+func (t *tracker) save(originals []Original) error {
+	if slices.Equal(originals, t.saved) {
+		return nil
+	}
+	if err := t.store.saveOriginals(originals); err != nil {
+		return err
+	}
+	t.saved = originals
+	return nil
 }
 
 // checkFile sets IsEdited of a file that has an edit which its table lacks.

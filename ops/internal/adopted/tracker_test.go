@@ -110,3 +110,24 @@ func TestTracker_Database(t *testing.T) {
 	s.setTable("d=4")
 	s.expect("after an import", "")
 }
+
+// TestTracker_RetriesStore ensures that a repair, which reads the store, learns of an edit that was noticed while writes failed.
+func TestTracker_RetriesStore(t *testing.T) {
+	s := newTrackedSite(t)
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.expect("at first", "")
+
+	store := s.tracker.store
+	s.tracker.store = Store(s.path) // This is no directory.
+	s.write("a: 1\nb: 2\n")
+	if err := s.tracker.check(func(api.AdoptedFile) bool { return false }); err == nil {
+		t.Fatal("the failed write was not reported")
+	}
+
+	s.tracker.store = store
+	s.expect("once the store works again", "1 added")
+	originals, err := store.Originals()
+	if err != nil || len(originals) != 1 || !originals[0].IsEdited {
+		t.Errorf("the store has %+v, %v; want one edited file", originals, err)
+	}
+}
