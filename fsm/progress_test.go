@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -160,4 +161,28 @@ func TestSnapshot_WriteOrder(t *testing.T) {
 			t.Errorf("%s: %q, want %q", table, got, want)
 		}
 	}
+}
+
+// TestFSM_WriteToSeveralTables ensures that each operation of one command reaches its own table.
+func TestFSM_WriteToSeveralTables(t *testing.T) {
+	m := newFilledMachine(t)
+	write := &Write{}
+	for i, table := range []string{"t", "t", "other", "t"} {
+		write.Ops = append(write.Ops, Op{Table: table, Key: fmt.Append(nil, i), Value: []byte(table)})
+	}
+	m.do(Command{Body: write})
+	for _, op := range write.Ops {
+		m.want(op.Table, string(op.Key), op.Table)
+	}
+}
+
+// TestFSM_RestoreSameIndex ensures that a snapshot replaces a state of the same index, which may have diverged.
+func TestFSM_RestoreSameIndex(t *testing.T) {
+	right, wrong := newFilledMachine(t), newFilledMachine(t)
+	right.put("t", "k", "right")
+	wrong.put("t", "k", "wrong")
+	if err := wrong.f.Restore(io.NopCloser(bytes.NewReader(persist(t, right.f)))); err != nil {
+		t.Fatal(err)
+	}
+	wrong.want("t", "k", "right")
 }
