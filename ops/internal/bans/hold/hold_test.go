@@ -99,3 +99,17 @@ func TestHolds_Random(t *testing.T) {
 		}
 	}
 }
+
+// TestKeepHolders_NoNewHolder ensures that no edit of its note hands a person's value to a jail, which could then lift it.
+func TestKeepHolders_NoNewHolder(t *testing.T) {
+	extended := ban(dict.Item{}, 1, time.Hour).PutTemporary([]byte("REJECT"), now.Add(dict.Day))
+	for name, note := range map[string]string{
+		"the date is corrected": "fail2ban: jail sasl on mx1 until 2030-01-02T00:00:00Z",
+		"the date is deleted":   "fail2ban: jail sasl on mx1",
+	} {
+		item := editNote(extended, note)
+		if _, lifted := hold.Lift(item, jail(1), now); lifted || !strings.Contains(item.Temporary.Note, "jail sasl on mx1") {
+			t.Errorf("%s: lifted is %t, with the note %q", name, lifted, item.Temporary.Note)
+		}
+	}
+}

@@ -27,6 +27,10 @@ func KeepHolders(stored, written dict.Item) dict.Item {
 	}
 	holds := storedHolds(stored)
 	if !holds[0].hasJail() {
+		// A person's value stays theirs, even if its new note reads like a list. Without the prefix, it is mere text.
+		if storedHolds(written)[0].hasJail() {
+			written.Temporary.Note = strings.TrimPrefix(written.Temporary.Note, listPrefix)
+		}
 		return written
 	}
 
