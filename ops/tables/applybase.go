@@ -3,11 +3,13 @@ package tables
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // An apply must tell the edits of its file from those that others have made in the table. So it compares both with a base, as a merge in
@@ -80,18 +82,25 @@ func (p *Plan) appliedTemporaryValues(name string, records []fsm.Record) map[str
 		if record.Way != fsm.WayApply {
 			continue
 		}
-		changes := slices.Values([]fsm.Change{record.Change})
-		if record.Whole {
-			after, _ := p.node.FSM().History().At(p.state, name, record.Index)
-			changes = fsm.DiffMetadata(record.Before, after)
-		}
-		for change := range fsm.ByLayer(changes) {
+		for change := range p.layerChanges(name, record) {
 			if change.NewItem().IsTemporary() {
 				items[string(change.Key)] = change.NewItem()
 			}
 		}
 	}
 	return items
+}
+
+// layerChanges yields at least the changes of temporary values that a record of a table stands for; see fsm.ByLayer.
+func (p *Plan) layerChanges(name string, record fsm.Record) iter.Seq[fsm.Change] {
+	if !record.Whole {
+		return fsm.ByLayer(slices.Values([]fsm.Change{record.Change}))
+	}
+	after, isKnown := p.node.FSM().History().At(p.state, name, record.Index)
+	if !isKnown {
+		return changeset.None
+	}
+	return fsm.ByLayer(fsm.DiffMetadata(record.Before, after))
 }
 
 // lastDeployment returns the index of the last apply of a table, which is at least applied. Before the first one, it is that of the last

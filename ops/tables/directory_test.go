@@ -207,3 +207,25 @@ func TestApplyDirectory_NotesNeedMemory(t *testing.T) {
 		}
 	})
 }
+
+// TestApplyDirectory_RevivedRow ensures that an apply names a dated row which the file has deleted, and which has been brought back.
+func TestApplyDirectory_RevivedRow(t *testing.T) {
+	for name, revive := range map[string]func(index uint64) tables.Operation{
+		"undo":    func(index uint64) tables.Operation { return &tables.UndoChange{Index: index, Guard: allowAll()} },
+		"restore": func(index uint64) tables.Operation { return &tables.RestoreTable{Table: "t", Index: index - 1} },
+	} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			const withRow = "key,value,expires\na,1,\nfair,1,2099-01-01\n"
+			execute(t, n, directoryOp(t, n, "t.csv", withRow))
+			execute(t, n, writeOp("holiday", "1", tables.Details{Expires: time.Now().Add(time.Hour)}))
+			execute(t, n, revive(execute(t, n, directoryOp(t, n, "t", "a 1\n")).Index))
+			if hidden := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Applied.Hidden; len(hidden) != 1 || hidden[0].Key != "fair" {
+				t.Errorf("%s: without the row, hidden are %+v", name, hidden)
+			}
+			if hidden := execute(t, n, directoryOp(t, n, "t.csv", withRow)).Applied.Hidden; len(hidden) != 0 {
+				t.Errorf("%s: with the row, hidden are %+v", name, hidden)
+			}
+		})
+	}
+}

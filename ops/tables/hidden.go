@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -31,7 +32,7 @@ func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]b
 	if after.Type == dict.TypeCIDR {
 		hides = coveringNetworks(after, table.changes)
 	} else {
-		hides = coveringKeys(table.payload.Before, after, base, dated)
+		hides = p.coveringKeys(table.Name, after, base, dated)
 	}
 
 	applied := &p.result.Applied
@@ -53,7 +54,9 @@ func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]b
 }
 
 // coveringKeys returns the keys of a hash table that the file has changed, but whose temporary value gives lookups another answer.
-func coveringKeys(before, after *fsm.Table, base applyBase, dated map[string]bool) map[string]bool {
+func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated map[string]bool) map[string]bool {
+	before := p.Peek(name)
+	revived := p.revivedRows(name)
 	covering := map[string]bool{}
 	for key, item := range after.TemporaryItems() {
 		if dated[string(key)] || changeset.SameValue(item.Permanent.Value, item.Temporary.Value) {
@@ -61,11 +64,35 @@ func coveringKeys(before, after *fsm.Table, base applyBase, dated map[string]boo
 		}
 		_, wasDated := base.dated[string(key)] // Its row was deleted, but somebody has extended or replaced the value.
 		isChanged := !changeset.SameValue(before.Item(key).Permanent.Value, item.Permanent.Value)
-		if isChanged || wasDated {
+		if isChanged || wasDated || revived[string(key)] {
 			covering[string(key)] = true
 		}
 	}
 	return covering
+}
+
+// revivedRows returns the keys whose dated row an apply has ended, and which an undo or a restore has brought back. The base no longer has
+// those rows, so only the history tells them from the temporary values of others.
+func (p *Plan) revivedRows(name string) map[string]bool {
+	current := p.Peek(name)
+	if current.Type != dict.TypeHash {
+		return nil
+	}
+	revived := map[string]bool{}
+	mayBeReverted := false
+	records, _ := p.node.FSM().History().Records(p.state, name)
+	for _, record := range slices.Backward(records) {
+		mayBeReverted = mayBeReverted || record.Way == fsm.WayUndo || record.Way == fsm.WayRestore
+		if !mayBeReverted || record.Way != fsm.WayApply {
+			continue
+		}
+		for change := range p.layerChanges(name, record) {
+			if row := change.OldItem(); row.IsTemporary() && row.Equal(current.Item(change.Key).WithPermanent(nil)) {
+				revived[string(change.Key)] = true
+			}
+		}
+	}
+	return revived
 }
 
 // coveringNetworks returns the temporary networks of a cidr table that contain the network of one of some changed lines.
