@@ -131,6 +131,8 @@ func warningAdvice(w Warning) string {
 			strings.Join(w.Nodes, ", "))
 	case WarnMissingTable:
 		return missingTableAdvice(w)
+	case WarnEviction:
+		return evictionAdvice(w)
 	case WarnWatchedFile:
 		return "update the file as well"
 	case WarnReloadNeeded:
@@ -139,6 +141,14 @@ func warningAdvice(w Warning) string {
 		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}
 	return ""
+}
+
+func evictionAdvice(w Warning) string {
+	advice := fmt.Sprintf("to remove the limit: postraft table set %s --max-entries 0", w.Table)
+	if w.Version != 0 {
+		advice += fmt.Sprintf("; to revert this change: postraft undo --index %d", w.Version)
+	}
+	return advice
 }
 
 func quorumLossAdvice(w Warning) string {

@@ -49,6 +49,8 @@ const (
 
 	WarnReloadNeeded    // a change of Table takes effect on Nodes only after a reload of Postfix
 	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths and the advice are in Cause
+
+	WarnEviction // a change deletes other entries of Table, which is full; Version is its index, or 0 in a dry run
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

@@ -154,6 +154,7 @@ func (t *TableChange) addEvictions() {
 	if surplus <= 0 {
 		return
 	}
+	t.plan.result.Full = append(t.plan.result.Full, t.Name)
 	writes = slices.AppendSeq(writes, evictions(current, surplus, isWritten))
 	slices.SortFunc(writes, compareKeys)
 	t.payload.Writes = slices.Values(writes)

@@ -90,6 +90,9 @@ type Result struct {
 	// Overwritable lists those of the tables whose change an import would revert.
 	Overwritable []string
 
+	// Full lists those of the tables that are no caches, and lose other entries to make room for the written ones.
+	Full []string
+
 	// Changed is false if the tables already were as the operation asks.
 	Changed bool
 

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -54,4 +55,30 @@ func TestLimits_AreJudgedAsDeletions(t *testing.T) {
 
 	opstest.Alter(t, s.node, &fsm.Set{Table: "t", Change: dict.SettingsChange{MaxRemoval: new(1)}})
 	s.must(set("t", hourly, WriteOptions{}))
+}
+
+// TestLimits_FullTableWarns ensures that a new recipient does not displace another unnoticed, and that the advice brings that one back.
+func TestLimits_FullTableWarns(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "address_verify_map = proxy:raft:t\n")
+	limit := func(table string, entries int64) {
+		opstest.Alter(t, s.node, &fsm.Set{Table: table, Change: dict.SettingsChange{MaxEntries: &entries}})
+	}
+	limit("recipients", 7)
+	before, _ := s.node.FSM().State().Table("recipients")
+	result := s.must(s.write("recipients zoe@example.com OK", false))
+	if len(result.Warnings) != 1 || !strings.Contains(result.Warnings[0].String(), "undo --index") {
+		t.Errorf("the warnings are %v", result.Warnings)
+	}
+	s.must(s.Undo(t.Context(), tables.UndoChange{Index: result.Index}, WriteOptions{}))
+	if after, _ := s.node.FSM().State().Table("recipients"); after.Digest() != before.Digest() {
+		t.Error("the undo has not restored the table")
+	}
+
+	limit("t", 1)
+	for _, line := range []string{"t first 1", "t second 1"} {
+		if warnings := s.must(s.write(line, false)).Warnings; len(warnings) > 0 {
+			t.Errorf("a cache warns: %v", warnings)
+		}
+	}
 }

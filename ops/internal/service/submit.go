@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 
@@ -47,7 +48,7 @@ func newSubmission(op tables.Operation, opts WriteOptions) submission {
 type Result struct {
 	tables.Result
 
-	// Warnings reports what will overwrite the change later, or delays its effect.
+	// Warnings reports what will overwrite the change later, what delays its effect, and whether it evicts entries.
 	Warnings []api.Warning
 
 	// Review has the problems that the change introduces.
@@ -105,7 +106,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	result.Result = executed
-	result.Warnings = s.overwriteWarnings(executed)
+	result.Warnings = append(s.overwriteWarnings(executed), evictionWarnings(executed)...)
 	if executed.Changed && !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
 	}
@@ -140,6 +141,20 @@ func (s *Session) overwriteWarnings(result tables.Result) []api.Warning {
 		if warning, ok := s.service.watchedFileWarning(name); ok {
 			warnings = append(warnings, warning)
 		}
+	}
+	return warnings
+}
+
+// evictionWarnings warns about each table that loses entries which the caller has not named.
+func evictionWarnings(result tables.Result) []api.Warning {
+	var warnings []api.Warning
+	for _, name := range result.Full {
+		warnings = append(warnings, api.Warning{
+			Kind:    api.WarnEviction,
+			Table:   name,
+			Version: result.Index,
+			Text:    fmt.Sprintf("table %s has reached its max-entries, so each new entry deletes the oldest one", name),
+		})
 	}
 	return warnings
 }
