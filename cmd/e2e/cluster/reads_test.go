@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -87,7 +89,13 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 			stopped = r
 		}
 	}
-	for _, args := range [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, {"table", "import", "t", "-"}} {
+	// The applies change no entry, and the second does not even store a base. A pipeline that repeats a run must wait all the same.
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "t"), []byte("k w\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	commands := [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, {"table", "import", "t", "-"}, {"apply", dir}, {"apply", dir}}
+	for _, args := range commands {
 		stopped.Cmd.Process.Signal(syscall.SIGSTOP) // only briefly: nobody waits for a member that gossip calls failed
 		r := relays[0].RunIn("k w\n", append(args, "--wait-all", "--timeout", "1s")...)
 		relays[0].Failed(r, cli.ExitTempFail, []string{"the change is committed, but ", stopped.Name + " (no answer)",
