@@ -56,6 +56,7 @@ help:
 	@echo 'docs     regenerate the reference of commands and settings in ops/docs, and the man pages'
 	@echo 'deb, rpm build that package for the architecture of this machine, in bin/packages'
 	@echo 'packages build .deb and .rpm packages for amd64 and arm64, and an archive for FreeBSD, in bin/packages'
+	@echo 'packages-check  inspect, rebuild and install those packages'
 	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
@@ -66,6 +67,7 @@ help:
 	@echo 'test-user  as root, run make test as the user nobody'
 	@echo 'site-test  send mail through a site under random faults for DURATION (default 1h); SEED repeats a run'
 	@echo 'exports  update the list of exported Go names that the next release will promise'
+	@echo 'testdata record the data and the interfaces of VERSION for the upgrade tests'
 	@echo 'lint     run gofmt, go vet and staticcheck, and check that the programs compile for other systems'
 	@echo 'race     run all tests with the race detector'
 	@echo 'long     run all tests at full size, one package at a time'
@@ -79,6 +81,7 @@ help:
 	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
 	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
 	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
+	@echo 'clean    remove bin, including the packages and the cached test systems'
 
 build: bin/NOTICES
 	CGO_ENABLED=0 $(GO) build $(BUILDFLAGS) -o $(BIN)/ ./cmd/postraft ./cmd/postraft-proxymap
@@ -123,7 +126,7 @@ run: build
 
 # The compiler works while Debian's packages are installed.
 test:
-	@sh .ci/postfix & $(MAKE) --no-print-directory build; status=$$?; wait $$! && exit $$status
+	@$(MAKE) --no-print-directory -j2 postfix build
 	@$(AS_BUILT) $(TEST) -- $(TESTFLAGS) $(PKGS)
 
 # Linking the tests of the packages that have no long ones would take minutes.
