@@ -113,6 +113,9 @@ func SizeOf(typ string, entries *packed.Table) int64 { return table.SizeOf(typ, 
 // DiffItems is Diff for whole tables, so it also yields the changes of notes, expiries and hidden values. A table may be nil.
 func DiffItems(from, to *Table) iter.Seq[Change] { return table.DiffItems(from, to) }
 
+// DiffForCounting is a faster DiffItems whose changes may lack the notes. Neither table may be nil.
+func DiffForCounting(from, to *Table) iter.Seq[Change] { return table.DiffForCounting(from, to) }
+
 // DiffMetadata yields the changes of those keys whose note, temporary value or rank differs, sorted by key. A table may be nil.
 func DiffMetadata(from, to *Table) iter.Seq[Change] { return table.DiffMetadata(from, to) }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -62,6 +63,9 @@ func WriteAnnotations(w io.Writer, annotations []dict.Annotation) error {
 	})
 }
 
+// maxAnnotationGrowth limits the room that is made for annotations in advance, which no memory budget has granted.
+const maxAnnotationGrowth = 1 << 16
+
 // ReadAnnotations reads what WriteAnnotations has written, subject to a memory budget. See fsm.ReadChanges for how to continue
 // reading from r.
 func ReadAnnotations(r io.Reader, memory *budget.Reservation) ([]dict.Annotation, error) {
@@ -69,6 +73,10 @@ func ReadAnnotations(r io.Reader, memory *budget.Reservation) ([]dict.Annotation
 	input := memory.NewInput()
 	err := ReadItems(r, func(key []byte, item dict.Item) error {
 		annotation := dict.Annotation{Key: key, Note: item.Current().Note, Value: item.Temporary.Value, Expires: item.Expires}
+		// append grows a large slice by only a quarter, and would copy each annotation about five times.
+		if count := len(annotations); count == cap(annotations) {
+			annotations = slices.Grow(annotations, min(count, maxAnnotationGrowth))
+		}
 		annotations = append(annotations, annotation.Clone())
 		return input.Add(annotation.Size())
 	})

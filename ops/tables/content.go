@@ -41,7 +41,11 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		return nil, changeset.Counts{}, err
 	}
 	changes := changeset.Between(c.before, c.after)
-	changed := changeset.Count(changes)
+	counted := changes
+	if c.before != nil && c.before.Type == dict.TypeHash {
+		counted = fsm.DiffForCounting(c.before, c.after)
+	}
+	changed := changeset.Count(counted)
 	version := versionOf(c.before)
 	p.result.Import = ImportResult{
 		Table:     c.table,

@@ -18,9 +18,19 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 	isDense := hasDenseMetadata(from) || hasDenseMetadata(to)
 	isEqual := from != nil && to != nil && from.Digest() == to.Digest() && Metadata(from).Digest() == Metadata(to).Digest()
 	if isHash(from) && isHash(to) && isDense && !isEqual {
-		return diffRows(from, to)
+		return diffRows(from, to, row.changeTo)
 	}
 	return withStoredChanges(from, to, entries)
+}
+
+// DiffForCounting yields the same keys and values as DiffItems, but may leave out the notes, whose decoding takes most of the time. Old
+// and New are then equal where only the note differs. Neither table may be nil.
+func DiffForCounting(from, to *Table) iter.Seq[diff.Change] {
+	hasOnlyNotes := isHash(from) && isHash(to) && from.TemporaryLen()+to.TemporaryLen() == 0
+	if hasOnlyNotes && hasDenseMetadata(to) && from.Digest() != to.Digest() {
+		return diffRows(from, to, row.valueChangeTo)
+	}
+	return DiffItems(from, to)
 }
 
 // isHash reports whether a table is a hash table, or is nil and so counts as an empty one.

@@ -33,6 +33,11 @@ func (r row) changeTo(next row) diff.Change {
 	return diff.NewChange(r.key, item, next.item())
 }
 
+// valueChangeTo is changeTo without the items.
+func (r row) valueChangeTo(next row) diff.Change {
+	return diff.Change{Key: r.key, Old: r.value, New: next.value}
+}
+
 // A rowCursor reads the entries and the metadata of a hash table side by side, in key order. Where most keys are of interest, that is
 // several times faster than looking each one up in both.
 type rowCursor struct {
@@ -98,8 +103,8 @@ func compareKeys(a, b []byte) int {
 	}
 }
 
-// diffRows is DiffItems for hash tables. It reads both completely, and decodes only the rows that differ.
-func diffRows(from, to *Table) iter.Seq[diff.Change] {
+// diffRows is DiffItems for hash tables. It reads both completely, and calls describe only for the rows that differ.
+func diffRows(from, to *Table, describe func(before, after row) diff.Change) iter.Seq[diff.Change] {
 	return func(yield func(diff.Change) bool) {
 		oldRows := newRowCursor(from)
 		newRows := newRowCursor(to)
@@ -112,7 +117,7 @@ func diffRows(from, to *Table) iter.Seq[diff.Change] {
 				before = row{key: after.key}
 			}
 			isSame := order == 0 && bytes.Equal(before.value, after.value) && bytes.Equal(before.metadata, after.metadata)
-			if !isSame && !yield(before.changeTo(after)) {
+			if !isSame && !yield(describe(before, after)) {
 				return
 			}
 			if order <= 0 {

@@ -14,8 +14,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// cpuOfApply applies one file, and returns the CPU time that this process has used for it.
-func cpuOfApply(b *testing.B, s *Session, name, text string) (time.Duration, api.ApplyReply, error) {
+// cpuOf returns the CPU time that this process uses for some work.
+func cpuOf(b *testing.B, work func()) time.Duration {
 	used := func() time.Duration {
 		var usage syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -25,8 +25,13 @@ func cpuOfApply(b *testing.B, s *Session, name, text string) (time.Duration, api
 	}
 	runtime.GC()
 	start := used()
-	reply, _, err := s.Apply(b.Context(), &additions{name, text}, ApplyRequest{})
-	return used() - start, reply, err
+	work()
+	return used() - start
+}
+
+func cpuOfApply(b *testing.B, s *Session, name, text string) (cost time.Duration, reply api.ApplyReply, err error) {
+	cost = cpuOf(b, func() { reply, _, err = s.Apply(b.Context(), &additions{name, text}, ApplyRequest{}) })
+	return cost, reply, err
 }
 
 func reportRatio(b *testing.B, cost, peer time.Duration, limit float64) {
@@ -38,8 +43,28 @@ func reportRatio(b *testing.B, cost, peer time.Duration, limit float64) {
 	}
 }
 
-// BenchmarkApply_Notes compares a change of 100,000 entries that have notes with one of entries that have none.
 func BenchmarkApply_Notes(b *testing.B) {
+	compareNotes(b, func(s *Session, table, text string) error {
+		_, _, err := s.Apply(b.Context(), &additions{table, text}, ApplyRequest{})
+		return err
+	})
+}
+
+func BenchmarkImport_Notes(b *testing.B) {
+	compareNotes(b, func(s *Session, table, text string) error {
+		req := NewImportRequest(table, tables.ImportOptions{})
+		req.Format.Notes = true
+		parsed, err := s.ParseText(b.Context(), req, strings.NewReader(text))
+		if err != nil {
+			return err
+		}
+		_, err = s.ImportText(b.Context(), req, parsed)
+		return err
+	})
+}
+
+// compareNotes compares a change of 100,000 entries that have notes with one of entries that have none.
+func compareNotes(b *testing.B, write func(s *Session, table, text string) error) {
 	const entry = "u%[1]d@example.com v%[2]d-%[1]d@example.net\n"
 	for name, comment := range map[string]string{"same-notes": "# ticket %[1]d\n", "new-notes": "# ticket %[1]d, revision %[2]d\n"} {
 		b.Run(name, func(b *testing.B) {
@@ -51,11 +76,11 @@ func BenchmarkApply_Notes(b *testing.B) {
 				for i := range 100_000 {
 					fmt.Fprintf(&text, format, i, version)
 				}
-				cost, _, err := cpuOfApply(b, s, table, text.String())
-				if err != nil {
-					b.Fatal(err)
-				}
-				return cost
+				return cpuOf(b, func() {
+					if err := write(s, table, text.String()); err != nil {
+						b.Fatal(err)
+					}
+				})
 			}
 			deploy("plain", entry)
 			deploy("noted", comment+entry)
