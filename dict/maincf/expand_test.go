@@ -44,6 +44,7 @@ var expressions = map[string]string{
 	"${{3.6} < {3.10}:n}${{3.6} <level {3.10}?y}":   "ny",
 	"${{3} ==level {3.0.0}?y}${{2} !=level {2}:n}":  "yn",
 	"${{3.6} <=level{3.6}?y}${{3} >=level {3.6}:n}": "yn",
+	"${{9999} >level {3.6}?y}":                      "y",
 	"${{3.6.1} >level {3.6} ? {y} : {n}}":           "y",
 	"a$":                                            refused,
 	"${}":                                           refused,

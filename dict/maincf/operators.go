@@ -77,14 +77,14 @@ var ErrBadLevel = errors.New("a compatibility level is not of the form 3, 3.6 or
 
 // parseLevel returns the major, minor and patch number of a compatibility level (compat_level.c).
 func parseLevel(text string) ([]uint64, error) {
-	const bitsPerNumber = 10
+	bits := []int{43, 10, 10} // Postfix packs the numbers into a signed 64-bit integer.
 	level := make([]uint64, 3)
 	parts := strings.Split(text, ".")
 	if len(parts) > len(level) {
 		return nil, ErrBadLevel
 	}
 	for i, part := range parts {
-		number, err := strconv.ParseUint(trimBlanks(part), 10, bitsPerNumber)
+		number, err := strconv.ParseUint(trimBlanks(part), 10, bits[i])
 		if err != nil {
 			return nil, ErrBadLevel
 		}
