@@ -48,7 +48,7 @@ type listMatcher struct {
 	config   *config
 	searcher *searcher
 	instance *conf.Config
-	parsed   map[string][]listPattern // caches the results of patterns
+	parsed   map[listID]*listIndex // caches the results of index
 }
 
 // isLocalDomain reports whether a domain is listed in mydestination, or is an address of this instance in brackets
@@ -95,7 +95,7 @@ func (l *listMatcher) containsClient(parameter string, client smtpClient) (bool,
 
 // canMatchHostname reports whether the list in a parameter has a pattern that could match a client by its name.
 func (l *listMatcher) canMatchHostname(parameter string) bool {
-	for _, pattern := range l.patterns(parameter) {
+	for _, pattern := range l.index(parameter).patterns {
 		if pattern.canMatchHostname() {
 			return true
 		}
@@ -105,7 +105,7 @@ func (l *listMatcher) canMatchHostname(parameter string) bool {
 
 // contains reports whether a pattern matches the query, and the first one that does is not negated.
 func (l *listMatcher) contains(query listQuery) (bool, error) {
-	for _, pattern := range l.patterns(query.parameter) {
+	for _, pattern := range l.index(query.parameter).candidates(query) {
 		matched, err := l.matchPattern(query, pattern)
 		if err != nil {
 			return false, err
@@ -163,22 +163,27 @@ func (l *listMatcher) matchAddr(query listQuery, pattern string) (bool, error) {
 	// Postfix does not accept a network that has host bits set, such as 192.0.2.1/24.
 	network, err := netip.ParsePrefix(pattern)
 	if err != nil || network != network.Masked() {
-		l.recorder.explainCause(CauseInvalidConfig, query.parameter, "%s in %s is not a valid network.", pattern, query.parameter)
+		advice := ""
+		if err == nil {
+			advice = " (the network of that address is " + network.Masked().String() + ")"
+		}
+		l.recorder.explainCause(CauseInvalidConfig, query.parameter, "%s in %s is not a valid network%s.", pattern, query.parameter, advice)
 		return false, dict.ErrRetry
 	}
 	return network.Contains(query.addr), nil
 }
 
-// patterns returns the patterns of the list in a parameter, with each /file/name replaced by the patterns in that file.
-func (l *listMatcher) patterns(parameter string) []listPattern {
-	patterns, ok := l.parsed[parameter]
-	if !ok {
-		patterns = l.parse(parameter, l.config.value(parameter), 0)
+// index returns the list in a parameter, with each /file/name replaced by the patterns in that file.
+func (l *listMatcher) index(parameter string) *listIndex {
+	id := listID{service: l.config.service, parameter: parameter}
+	if index, isParsed := l.parsed[id]; isParsed {
+		return index
 	}
-	if !ok && !l.recorder.aborted() {
-		l.parsed[parameter] = patterns
+	index := newListIndex(l.parse(parameter, l.config.value(parameter), 0), l.config.fold)
+	if !l.recorder.aborted() {
+		l.parsed[id] = index
 	}
-	return patterns
+	return index
 }
 
 // parse returns the patterns in text, which is nested in depth files (match_list_parse).

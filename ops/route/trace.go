@@ -46,8 +46,9 @@ type Tracer struct {
 	// Brief leaves Result.Steps and Result.Problems empty, which makes a trace faster.
 	Brief bool
 
-	overridden   map[string]string // see Postfix.Overridden
-	ignoreFaults bool              // the trace assumes that every daemon starts and can open its tables
+	lists        map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
+	overridden   map[string]string     // see Postfix.Overridden
+	ignoreFaults bool                  // the trace assumes that every daemon starts and can open its tables
 }
 
 // Trace predicts what Postfix would do with m. It calls the functions of the Tracer only from the calling goroutine.
@@ -90,6 +91,9 @@ type trace struct {
 }
 
 func newTrace(tracer Tracer, env envelope) *trace {
+	if tracer.lists == nil {
+		tracer = tracer.WithListCache()
+	}
 	rec := newRecorder(tracer.Brief)
 	return &trace{
 		tracer:    tracer,
@@ -249,7 +253,7 @@ func (t *trace) daemon(service *conf.Service) *services {
 		config:   s.config,
 		searcher: s.searcher,
 		instance: t.tracer.Config,
-		parsed:   make(map[string][]listPattern),
+		parsed:   t.tracer.lists,
 	}
 	s.finder = &addressFinder{
 		config:   s.config,
