@@ -64,7 +64,7 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":     {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/cost", "internal/postfix"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/cost", "internal/parameter", "internal/postfix"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 

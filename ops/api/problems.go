@@ -33,6 +33,10 @@ const (
 	FailingSource   ProblemKind = "failing-source"    // a table is not synchronized, or nodes disagree about its source
 	MigrationDrift  ProblemKind = "migration-drift"   // a relay is no longer as "postraft adopt" has left it
 	Unchecked       ProblemKind = "unchecked"         // something could not be checked; no policy refuses a change for that
+
+	OpenRelay          ProblemKind = "open-relay"          // a stranger can send mail to the outside
+	StaleDatabase      ProblemKind = "stale-database"      // postmap or newaliases has not been run since a file was edited
+	IneffectiveSetting ProblemKind = "ineffective-setting" // Postfix ignores a parameter or a restriction
 )
 
 // ProblemKinds returns all kinds of problems.
@@ -40,7 +44,7 @@ func ProblemKinds() []ProblemKind {
 	return []ProblemKind{
 		UnknownRecipient, AliasLoop, InvalidAddress, InvalidAction, IneffectiveKey, UnknownTransport, DomainClassConflict, MissingTable,
 		UnapprovedTable, UnusableTable, InvalidConfig, MailLost, MailDiverted, InvalidNextHop, InvalidValue, DomainNotHosted, ShadowedRule,
-		FailingSource, MigrationDrift, Unchecked,
+		FailingSource, MigrationDrift, Unchecked, OpenRelay, StaleDatabase, IneffectiveSetting,
 	}
 }
 
@@ -154,6 +158,21 @@ type Review struct {
 	Notices []string `json:"notices,omitempty"`
 
 	Preview *Preview `json:"preview,omitempty"` // only after a dry run
+
+	// Remarks are the findings of a check that are not known to harm mail: untidy settings, and what cannot be known offline.
+	Remarks Problems `json:"remarks,omitempty"`
+
+	Checked *Coverage `json:"checked,omitempty"` // only after a check
+}
+
+// Coverage says what a check has looked at.
+type Coverage struct {
+	Tables  int `json:"tables"`
+	Entries int `json:"entries"`
+	Domains int `json:"domains"` // the hosted ones
+
+	// NoOpenRelay is true if all SMTP services were traced, and none relays for strangers.
+	NoOpenRelay bool `json:"no_open_relay"`
 }
 
 // IsEmpty reports whether the review has nothing to say.

@@ -62,11 +62,11 @@ func (g *sampleGroup) senders() []route.Mail {
 }
 
 // hostedCauses groups the causes by domain, and leaves out those of the domains that had no addresses before.
-func (c *checker) hostedCauses(before Tables) []*sampleGroup {
+func (c *checker) hostedCauses(causes []cause, before Tables) []*sampleGroup {
 	tracer := c.TracerAt(before)
 	byDomain := map[string]*sampleGroup{}
 	var groups []*sampleGroup
-	for _, cause := range c.causes {
+	for _, cause := range causes {
 		if c.ctx.Err() != nil {
 			c.found.report.Unchecked++
 			continue

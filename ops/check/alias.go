@@ -65,8 +65,9 @@ func asAlias(e entry, uses []use) (alias candidate, isAlias bool) {
 	case hasRole(uses, catalog.BCC):
 		alias.kind = recipientList
 		return alias, !dependsOnKey(e, e.value) && strings.Index(e.value, "@") > 0
-	case hasRole(uses, catalog.Canonical) && e.origin == unchanged:
-		// Many of these entries are only meant for senders, so a target may always have been missing.
+	case isOnlyCanonical(uses):
+		// A rule or a bare name, such as www-data, is mostly meant for senders, whose new address need not exist.
+		return alias, !e.isRule() && strings.Contains(e.key, "@")
 	case !hasRole(uses, catalog.Aliases):
 		return alias, false
 	}
@@ -80,6 +81,16 @@ func asAlias(e entry, uses []use) (alias candidate, isAlias bool) {
 		// A domain in virtual_alias_maps declares a virtual alias domain, and its value means nothing.
 		return alias, !strings.Contains(e.key, ".") && e.key != "localhost"
 	}
+}
+
+func isOnlyCanonical(uses []use) bool {
+	return hasRole(uses, catalog.Canonical) && !hasRole(uses, catalog.Aliases)
+}
+
+// rewritesOnlySenders reports whether a candidate is a canonical mapping for a domain to which nobody outside writes.
+func (c *checker) rewritesOnlySenders(cand *candidate) bool {
+	_, domain := splitAddress(cand.key)
+	return cand.kind == virtualAlias && isOnlyCanonical(c.uses[cand.table]) && (c.isHostName(domain) || !c.hosts(domain))
 }
 
 // enqueue schedules a candidate for the next flush.
@@ -110,6 +121,8 @@ func (c *checker) flush() {
 			}
 		}
 	})
+
+	c.screen.settle()
 
 	exact := 0
 	if c.before != nil {
@@ -148,7 +161,7 @@ func (c *checker) traceBatch(batch []candidate, exact int) int {
 		}
 		result := c.trace(cand)
 		if cand.kind == newDomain {
-			cand.classes = c.classesOf(cand.entry)
+			cand.classes = c.classesOf(cand.key)
 		}
 		// A trace that was interrupted may have missed a fault that existed before.
 		if c.ctx.Err() != nil {
@@ -161,7 +174,7 @@ func (c *checker) traceBatch(batch []candidate, exact int) int {
 
 // trace returns the faults that a candidate has after the change, and did not have before.
 func (c *checker) trace(cand *candidate) verdict {
-	if cand.weight != suspect && !c.mayHaveFault(cand) {
+	if cand.weight != suspect && !c.mayHaveFault(cand) || c.rewritesOnlySenders(cand) {
 		return verdict{}
 	}
 	after := c.probe(cand, c.after)
@@ -202,7 +215,7 @@ func (c *checker) trace(cand *candidate) verdict {
 // conclude reports the problems of a candidate, and follows up on the aliases that name it.
 func (c *checker) conclude(cand *candidate) {
 	if cand.classes != nil {
-		c.reportConflict(cand.entry, cand.classes)
+		c.reportCaused(cand.entry, conflictProblem(cand.key, cand.classes), "")
 	}
 	result := cand.verdict
 	if result.undecided != "" {

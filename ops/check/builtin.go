@@ -30,16 +30,47 @@ func lookupBuiltIn(query route.Query) (answer route.Answer, isBuiltIn bool) {
 		}
 		return answer, true
 	case dict.IsPattern(typ) && hasBraces:
-		var text []byte
-		for _, word := range dict.Words(dict.Unbrace(name)) {
-			text = append(append(text, dict.Unbrace(word)...), '\n')
+		table := builtInTable(query.Table)
+		if table == nil {
+			return route.Answer{}, false
 		}
-		lines, err := packed.Build(pattern.Entries(text))
-		if err == nil {
-			answer, err = lookupRaft(fsm.DraftTable(lines, typ, dict.Settings{}), query)
-		}
+		answer, err := lookupRaft(table, query)
 		return answer, err == nil
 	default:
 		return route.Answer{}, false
 	}
+}
+
+// builtInTable returns the entries or rules that a table has in its name, such as inline:{a=b}. It returns nil for any other table.
+func builtInTable(table string) *fsm.Table {
+	typ, name, _ := strings.Cut(dict.TrimProxy(table), ":")
+	if !strings.HasPrefix(name, "{") {
+		return nil
+	}
+	words := dict.Words(dict.Unbrace(name))
+	switch {
+	case typ == "inline":
+		editor := emptyTable().EditItems()
+		for _, word := range words {
+			key, value, _ := strings.Cut(dict.Unbrace(word), "=")
+			editor.Set(dict.Fold([]byte(strings.TrimSpace(key))), dict.PlainItem([]byte(strings.TrimSpace(value))))
+		}
+		return editor.Table()
+	case dict.IsPattern(typ):
+		var text []byte
+		for _, word := range words {
+			text = append(append(text, dict.Unbrace(word)...), '\n')
+		}
+		lines, err := packed.Build(pattern.Entries(text))
+		if err != nil {
+			return nil
+		}
+		return fsm.DraftTable(lines, typ, dict.Settings{})
+	default:
+		return nil
+	}
+}
+
+func emptyTable() *fsm.Table {
+	return fsm.DraftTable(&packed.Table{}, dict.TypeHash, dict.Settings{})
 }

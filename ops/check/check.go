@@ -11,10 +11,11 @@
 //   - An alias is traced if it has changed, or names an address that has (alias.go). In a large table, a screen first proves with a few
 //     lookups that an ordinary alias is sound (screen.go), and a scan of the values finds the others (dependents.go, wanted.go).
 //   - An entry for a whole domain, or for all, has the existing addresses of that domain traced (effect.go, addresses.go). An audit treats
-//     such an entry as if it had just been added.
+//     such an entry as if it had just been added (standing.go).
+//   - Each SMTP service is asked whether it relays for strangers, and whether mail flows in and out (question.go).
 //
 // Only what no trace can show has a rule: the syntax of a value in its role (value.go, nexthop.go), and keys or rules that never match
-// (key.go, hosted.go, rules.go).
+// (key.go, hosted.go, rules.go). The same goes for settings without effect, and for stale databases (maincf.go).
 //
 // # Certainty
 //
@@ -31,7 +32,6 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
 )
 
 // Limits of a Report. The search ends when it has found that many problems.
@@ -83,7 +83,7 @@ func NewSite(instances []Instance, sees func(table, key string) bool) *Site {
 
 // Checks reports whether the entries of a table have a role in which they can be checked.
 func (s *Site) Checks(table string) bool {
-	return slices.ContainsFunc(s.uses[table], func(u use) bool { return u.role != catalog.Other })
+	return slices.ContainsFunc(s.uses[table], use.isChecked)
 }
 
 // A Report is the result of a review or an audit.
@@ -106,6 +106,10 @@ type Report struct {
 
 	// Affected lists a few addresses whose mail the change concerns, those with problems first.
 	Affected []string
+
+	// Only an audit has these; see api.Review.
+	Remarks api.Problems
+	Checked api.Coverage
 }
 
 // A Change is a change of one or more tables.
@@ -163,7 +167,11 @@ func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table str
 	found := newFindings(withFiles, maxAuditProblems)
 	if s.sees == nil {
 		for _, inst := range s.instances {
-			newChecker(ctx, inst, found, nil, tables).auditConfiguration(isWanted)
+			c := newChecker(ctx, inst, found, nil, tables)
+			c.auditConfiguration(isWanted)
+			if isWanted("") && inst.ReadSource != nil {
+				c.auditDatabases()
+			}
 		}
 	}
 	for _, skipped := range files.skipped {
@@ -174,6 +182,7 @@ func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table str
 		c.files = files
 		c.audit(isWanted)
 	}
+	found.report.Checked = found.coverage()
 	return found.finish()
 }
 

@@ -64,6 +64,11 @@ type checker struct {
 	undecided   map[string]undecided  // by table
 	listings    map[string]*fsm.Table // see listingOf
 	files       *files                // nil unless this is an audit
+
+	strangerLines map[string][]int                 // by table; see mayMatchEverybody
+	daemonFaults  map[*conf.Service][]conf.Problem // see daemonProblem
+	exposed       exposure                         // only in a review
+	due           questionsDue                     // only in a review
 }
 
 func newChecker(ctx context.Context, inst *instance, found *findings, before, after Tables) *checker {
@@ -79,6 +84,10 @@ func newChecker(ctx context.Context, inst *instance, found *findings, before, af
 		undecided:   map[string]undecided{},
 		lostDomains: map[string]bool{},
 		listings:    map[string]*fsm.Table{},
+
+		strangerLines: map[string][]int{},
+		daemonFaults:  map[*conf.Service][]conf.Problem{},
+		exposed:       exposure{causes: map[string][]cause{}},
 	}
 	c.tracer.Hidden = nil // See checker.probe for what a restricted caller learns.
 	c.screen = newScreen(inst, c.tracer, after)
@@ -108,20 +117,27 @@ func (c *checker) review(change Change) {
 		}
 	}
 	c.flush()
-	c.checkEffects(change.Before, slices.Collect(maps.Keys(change.Entries)))
+	c.reviewServices()
+	c.checkEffects(comparison{causes: c.causes, baseline: change.Before, changed: slices.Collect(maps.Keys(change.Entries))})
+	c.reviewExposure()
 	c.checkDependents()
 	c.checkHosted()
 	c.reportUndecided()
 }
 
-// audit checks the entries of the wanted tables.
+// audit checks the services, and the entries of the wanted tables.
 func (c *checker) audit(isWanted func(table string) bool) {
-	for _, table := range c.tableNames() {
-		if isWanted(table) {
-			c.auditTable(table)
-		}
+	if isWanted("") && c.ReadSource != nil {
+		c.auditMainCF()
 	}
-	c.checkEffects(c.withoutCauses(), nil)
+	if c.found.site.sees == nil {
+		c.auditServices(isWanted)
+	}
+	tables := slices.DeleteFunc(c.tableNames(), func(table string) bool { return !isWanted(table) })
+	for _, table := range tables {
+		c.auditTable(table)
+	}
+	c.auditStanding(tables)
 	c.checkHosted()
 	c.reportUndecided()
 }
@@ -143,6 +159,8 @@ func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
 			e.origin = modified
 		}
 		c.noteChange(e, uses)
+		c.noteExposure(e, uses)
+		c.noteQuestionsForKey(e, uses)
 
 		if change.New == nil {
 			c.noteRemovedCause(e, uses)
@@ -163,6 +181,7 @@ func hasSameText(before, after *fsm.Table) bool {
 // reviewNetworks checks the single networks that have been put into a cidr table, without reading its text.
 func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
 	for change := range changes {
+		c.noteQuestionsForNetwork(string(change.Key))
 		if change.New != nil && !c.mustStop() {
 			// A new network is the first line of the table.
 			e := entry{table: table, key: string(change.Key), value: string(change.New), line: 1, isNetwork: true}
@@ -194,6 +213,7 @@ func (c *checker) reviewRules(table string, before, after *fsm.Table) {
 		}
 	}
 	c.checkRules(table, before)
+	c.noteQuestionsForRules(table)
 
 	// Nobody can tell which addresses a rule concerns.
 	if hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Recipients, catalog.Domains, catalog.Relocated, catalog.Transport) {
@@ -274,6 +294,7 @@ func (c *checker) auditTable(table string) {
 	if c.after(table) == nil || !c.found.site.Checks(table) {
 		return
 	}
+	checked := 0
 	for e := range entriesOf(table, c.after(table)) {
 		switch {
 		case !c.found.site.canSee(table, e.key):
@@ -281,8 +302,14 @@ func (c *checker) auditTable(table string) {
 			c.found.report.Unchecked++
 		default:
 			c.checkEntry(e, uses)
-			c.noteExistingCause(e, uses)
+			checked++
+			if !e.isRule() && c.concernsDomain(e, uses) {
+				c.addCause(e)
+			}
 		}
+	}
+	if checked > 0 {
+		c.found.entries[table] = checked
 	}
 	for e := range coveredEntries(table, c.after(table)) {
 		if alias, isAlias := asAlias(e, uses); isAlias && c.found.site.canSee(table, e.key) {
@@ -298,9 +325,12 @@ func (c *checker) auditTable(table string) {
 // auditConfiguration reports the raft tables that a daemon cannot use, and the serious problems of the configuration.
 // isWanted is called with "" for the latter.
 func (c *checker) auditConfiguration(isWanted func(table string) bool) {
+	isReported := map[conf.Problem]bool{} // Several parameters can name one faulty table.
 	for _, problem := range c.config.Check(c.tracer.Exists) {
 		table := c.RaftTable(problem.Table)
-		if (table != "" || problem.IsSerious()) && isWanted(table) {
+		id := conf.Problem{Kind: problem.Kind, Table: dict.TrimProxy(problem.Table)}
+		if (table != "" || problem.IsSerious()) && isWanted(table) && !isReported[id] {
+			isReported[id] = problem.Table != ""
 			c.addConfigProblem(table, problem)
 		}
 	}

@@ -37,6 +37,10 @@ func strangers() []route.Mail {
 }
 
 func (c *checker) addCause(e entry) {
+	c.causes = append(c.causes, c.newCause(e))
+}
+
+func (c *checker) newCause(e entry) cause {
 	added := cause{entry: e}
 	if e.key != "*" && !e.isRule() {
 		added.domain = strings.TrimLeft(e.key, "@.")
@@ -44,17 +48,25 @@ func (c *checker) addCause(e entry) {
 	if hasRestriction(c.uses[e.table], recipientAccess) {
 		added.senders = []route.Mail{{}}
 	}
-	c.causes = append(c.causes, added)
+	return added
 }
 
-// noteWrittenCause records a written entry if it is a cause. Moving a domain to another next hop is a request for all its addresses.
-func (c *checker) noteWrittenCause(e entry, uses []use) {
+// concernsDomain reports whether an entry with a fixed key may take or stop the mail of a whole domain. Moving a domain to another next
+// hop is a request for all its addresses, and so is a restriction class.
+func (c *checker) concernsDomain(e entry, uses []use) bool {
 	switch at := strings.IndexByte(e.key, '@'); {
-	case at > 0:
-	case at == 0 && hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Relocated),
-		at < 0 && hasRole(uses, catalog.Transport) && (e.key == "*" || c.refusesMail(e.value)),
-		at < 0 && hasRestriction(uses, recipientAccess),
-		isNewDomain(e, uses):
+	case at >= 0:
+		return at == 0 && hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Relocated)
+	case hasRole(uses, catalog.Transport):
+		return e.key == "*" || c.refusesMail(e.value)
+	default:
+		return hasRestriction(uses, recipientAccess) && isRefusal(e.value)
+	}
+}
+
+// noteWrittenCause records a written entry if it is a cause.
+func (c *checker) noteWrittenCause(e entry, uses []use) {
+	if c.concernsDomain(e, uses) || isNewDomain(e, uses) {
 		c.addCause(e)
 	}
 }
@@ -67,18 +79,10 @@ func (c *checker) noteRemovedCause(e entry, uses []use) {
 	}
 }
 
-// noteExistingCause records the entries of an audit that are known to take the mail of others by accident. Other blocks of a domain are
-// deliberate more often than not.
-func (c *checker) noteExistingCause(e entry, uses []use) {
-	if !e.isRule() && (e.key == "*" && hasRole(uses, catalog.Transport) || strings.HasPrefix(e.key, "@") && hasRole(uses, catalog.Aliases)) {
-		c.addCause(e)
-	}
-}
-
 // noteRuleCause records a new rule if it is a cause.
 func (c *checker) noteRuleCause(e entry, uses []use) {
 	switch {
-	case hasRole(uses, catalog.Aliases, catalog.Canonical, catalog.Domains, catalog.Relocated, catalog.Transport), hasRestriction(uses, recipientAccess):
+	case actsOnRecipients(uses) || hasRole(uses, catalog.Domains):
 		c.addCause(e)
 	case hasRole(uses, catalog.Access) && c.mayMatchEverybody(e):
 		c.causes = append(c.causes, cause{entry: e, senders: strangers()})
@@ -91,37 +95,27 @@ func (c *checker) mayMatchEverybody(e entry) bool {
 	if table.Type == dict.TypeCIDR {
 		return strings.HasSuffix(e.key, "/0") || strings.HasPrefix(e.key, "!")
 	}
-	stranger := strangers()[0]
-	return matchesAt(table, stranger.From, e.line) || matchesAt(table, stranger.Helo, e.line)
+	if c.strangerLines[e.table] == nil {
+		stranger := strangers()[0]
+		c.strangerLines[e.table] = []int{matchingLine(table, stranger.From), matchingLine(table, stranger.Helo)}
+	}
+	return slices.Contains(c.strangerLines[e.table], e.line)
 }
 
-// matchesAt reports whether the rule in a line of a pattern table is the first that matches a key.
-func matchesAt(table *fsm.Table, key string, line int) bool {
+// matchingLine returns the line of the first rule in a pattern table that matches a key, or 0.
+func matchingLine(table *fsm.Table, key string) int {
 	match, err := table.Match([]byte(key), 0)
-	return err == nil && match.Found && match.Line == line
+	if err != nil || !match.Found {
+		return 0
+	}
+	return match.Line
 }
 
 // refusesMail reports whether a value of transport(5) ends the mail.
 func (i *instance) refusesMail(value string) bool {
 	transport, _, _ := strings.Cut(value, ":")
 	service := i.config.Transport(transport)
-	return service != nil && (service.Command() == "error" || service.Command() == "discard")
-}
-
-// withoutCauses returns the tables as they would be without the causes of an audit.
-func (c *checker) withoutCauses() Tables {
-	editors := map[string]*fsm.ItemEditor{}
-	for _, cause := range c.causes {
-		if editors[cause.table] == nil {
-			editors[cause.table] = c.after(cause.table).EditItems()
-		}
-		editors[cause.table].Set([]byte(cause.key), dict.Item{})
-	}
-	replaced := map[string]*fsm.Table{}
-	for name, editor := range editors {
-		replaced[name] = editor.Table()
-	}
-	return c.after.with(replaced)
+	return service != nil && transport != retryTransport && (service.Command() == "error" || service.Command() == "discard")
 }
 
 // A harm is what has got worse for one address.
@@ -136,22 +130,37 @@ type harmed struct {
 	sample
 }
 
-// checkEffects reports what the causes do to existing addresses. An address whose own entry differs in one of the changed tables gets
-// what was asked for.
-func (c *checker) checkEffects(before Tables, changed []string) {
-	if len(c.causes) == 0 {
+// A comparison says how some causes are judged.
+type comparison struct {
+	causes   []cause
+	baseline Tables // without the causes
+
+	// changed has the tables of a change. An address whose own entry differs in one of them gets what was asked for.
+	changed []string
+
+	isStanding bool     // the baseline is made up; see standing.go
+	addresses  []sample // to trace; nil for a sample of all that the causes concern
+}
+
+// checkEffects reports what some causes do to existing addresses.
+func (c *checker) checkEffects(compared comparison) {
+	if len(compared.causes) == 0 {
 		return
 	}
 	var groups []*sampleGroup
 	var results map[*sampleGroup][]harmed
 	var unknown map[*sampleGroup]string
-	c.Batch(func() { groups = c.hostedCauses(before) })
-	c.collectSamples(groups, before, changed)
+	if count := len(compared.addresses); count > 0 {
+		groups = []*sampleGroup{{causes: compared.causes, bare: compared.addresses, room: count, total: count}}
+	} else {
+		c.Batch(func() { groups = c.hostedCauses(compared.causes, compared.baseline) })
+		c.collectSamples(groups, compared.baseline, compared.changed)
+	}
 	c.Batch(func() {
 		results = map[*sampleGroup][]harmed{}
 		unknown = map[*sampleGroup]string{}
 		for _, group := range groups {
-			results[group], unknown[group] = c.traceSamples(group, before)
+			results[group], unknown[group] = c.traceSamples(group, compared)
 		}
 	})
 
@@ -178,25 +187,63 @@ func (c *checker) checkEffects(before Tables, changed []string) {
 }
 
 // traceSamples returns the harmed addresses of a group, and why the mail of some could not be followed.
-func (c *checker) traceSamples(group *sampleGroup, before Tables) (victims []harmed, unknown string) {
+func (c *checker) traceSamples(group *sampleGroup, compared comparison) (victims []harmed, unknown string) {
 	senders := group.senders()
 	for _, s := range group.samples() {
 		if c.ctx.Err() != nil {
 			break
 		}
-		was := c.fateOf(s.key, before, senders)
+		was := c.fateOf(s.key, compared.baseline, senders)
 		is := c.fateOf(s.key, c.after, senders)
 		if why := cmp.Or(was.unknown, is.unknown); why != "" {
 			unknown = why
 			continue
 		}
-		// An audit cannot know whether the next hop of a relay domain is the intended one.
-		isDoubtful := c.before == nil && is.class == relayDomains && is.failures <= was.failures
-		if found := c.harmBetween(was, is, s.key); found.kind != "" && !isDoubtful && !c.accepts(s.entry, found.kind) {
-			victims = append(victims, harmed{harm: found, sample: s})
+		found := c.harmBetween(was, is, s.key)
+		if found.kind == "" || c.accepts(s.entry, found.kind) {
+			continue
+		}
+		victim := harmed{harm: found, sample: s}
+		blamed := c.blame(group, s.key)
+		if !c.isAskedForBy(blamed, victim) && !(compared.isStanding && c.mayBeDesign(blamed, victim, is)) {
+			victims = append(victims, victim)
 		}
 	}
 	return victims, unknown
+}
+
+// isAskedForBy reports whether a cause is evidently meant for an address: a rule such as /^postmaster@/ that spells out its local part,
+// or the rewriting of the host's own accounts.
+func (c *checker) isAskedForBy(blamed cause, victim harmed) bool {
+	localPart, domain := splitAddress(victim.key)
+	if c.isHostName(domain) && (blamed.isRule() || isOnlyCanonical(c.uses[blamed.table])) {
+		return true
+	}
+	beforeAt, _, hasAt := strings.Cut(strings.ToLower(strings.ReplaceAll(blamed.key, `\`, "")), "@")
+	names := strings.FieldsFunc(beforeAt, func(r rune) bool { return strings.ContainsRune("/^(|)", r) })
+	return blamed.isRule() && hasAt && slices.Contains(names, localPart)
+}
+
+// mayBeDesign reports whether the effect of a standing cause could be how the site is meant to work. Only a change shows that the mail
+// used to go elsewhere.
+func (c *checker) mayBeDesign(blamed cause, victim harmed, is fate) bool {
+	localPart, domain := splitAddress(victim.key)
+	if blamed.isRule() && actsOnRecipients(c.uses[blamed.table]) {
+		table := c.after(blamed.table)
+		isCatchAll := matchingLine(table, sampleAddress(domain)) == blamed.line && matchingLine(table, victim.key) == blamed.line
+		if !isCatchAll {
+			return true
+		}
+	}
+	// Nobody has listed an address without a table, such as root, so it may never have been meant to receive mail.
+	if victim.table == "" && blamed.key != "*" && (blamed.isRule() || !hasRole(c.uses[blamed.table], catalog.Aliases)) {
+		return true
+	}
+	// A gateway passes each user on to some server, and may rewrite the domain for that.
+	keepsUser := slices.ContainsFunc(slices.Collect(maps.Keys(is.arrives)), func(address string) bool {
+		return strings.HasPrefix(address, localPart+"@")
+	})
+	return victim.kind == api.MailDiverted && is.class == relayDomains && keepsUser
 }
 
 // reportHarm reports the addresses that one cause harms in one way.
@@ -238,10 +285,19 @@ func (c *checker) reportHarm(group *sampleGroup, victims []harmed) {
 
 // blame returns the cause in a group that best explains the harm to an address: the rule that matches it, or else the first entry.
 func (c *checker) blame(group *sampleGroup, address string) cause {
-	position := slices.IndexFunc(group.causes, func(cause cause) bool {
-		return cause.isRule() && matchesAt(c.after(cause.table), address, cause.line)
-	})
-	return group.causes[max(position, 0)]
+	lines := map[string]int{} // by table
+	for _, cause := range group.causes {
+		if !cause.isRule() {
+			continue
+		}
+		if _, isKnown := lines[cause.table]; !isKnown {
+			lines[cause.table] = matchingLine(c.after(cause.table), address)
+		}
+		if lines[cause.table] == cause.line {
+			return cause
+		}
+	}
+	return group.causes[0]
 }
 
 func (c *checker) hintForHarm(blamed cause) string {
@@ -297,7 +353,7 @@ func (c *checker) fateOf(address string, tables Tables, senders []route.Mail) fa
 		switch {
 		case dest.Status == route.StatusUnknown:
 			result.unknown = dest.Reason
-		case dest.Status == route.StatusDelivered && c.faultKind(dest) == "" && !isRefused(dest):
+		case isPaused(dest), dest.Status == route.StatusDelivered && c.faultKind(dest) == "" && !isRefused(dest):
 			result.arrives[strings.ToLower(dest.Address)] = dest.Transport
 		default:
 			result.failures++

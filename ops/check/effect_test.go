@@ -2,6 +2,7 @@ package check_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -80,7 +81,18 @@ func TestReview_ByEffect(t *testing.T) {
 		"networks 10.0.0.0/8 REJECT\n10.1.0.0/16 OK":   "shadowed-rule 10.1.0.0/16",
 		"headers /./ DUNNO\n/^X-Spam/ REJECT":          "shadowed-rule /^X-Spam/",
 
+		"canonical a@mail.example no@mail.example":    "unknown-recipient a@mail.example",
+		"bcc amy@mail.example a@far.test, b@far.test": "invalid-value amy@mail.example",
+		"mailboxes new@all.example x":                 "mail-diverted @all.example",
+		"aliases info@mial.example amy@far.test":      "domain-not-hosted info@mial.example",
+		"senders <> REJECT":                           "mail-lost <>",
+
 		// Ordinary work.
+		"transport mail.example retry:maintenance":           "",
+		"transport amy@mail.example retry:moving":            "",
+		"transport * retry:":                                 "",
+		"aliases old@partner.test new@partner.test":          "",
+		"canonical app@inside.test noreply@mail.example":     "",
 		"mailboxes cid@mail.example x":                       "",
 		"aliases crew@mail.example":                          "",
 		"aliases amy@mail.example amy@far.test":              "",
@@ -129,6 +141,52 @@ func TestAudit_ByEffect(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", lines, got, want)
 		}
 	}
+}
+
+// TestReview_AgreesWithAudit ensures that a change of a sound site has problems exactly if an audit finds some after it.
+func TestReview_AgreesWithAudit(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(30) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		opened, tables := hosting().open(t)
+		var history []string
+		for range 20 {
+			write := randomWrite(random)
+			change := changeOf(t, tables, write)
+			reviewed := summarize(opened.Review(t.Context(), change))
+			audited := summarize(opened.Audit(t.Context(), change.After, nil))
+			if (reviewed == "") != (audited == "") {
+				t.Errorf("%q after %q: the review finds %q, but the audit %q", write, history, reviewed, audited)
+			}
+			if audited == "" {
+				name, _, _ := strings.Cut(write, " ")
+				tables[name] = change.After(name)
+				history = append(history, write)
+			}
+		}
+	}
+}
+
+// randomWrite returns a write or a deletion for the hosting site; see changeOf.
+func randomWrite(random *rand.Rand) string {
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	domain := pick("mail.example", "empty.example", "all.example")
+	address := pick("amy@", "cid@") + domain
+	target := pick(address, "ben@mail.example", "cid@mail.example", "friend@far.test")
+	return pick(
+		"mailboxes "+address+" x",
+		"mailboxes "+address+pick(" x", ""),
+		"aliases "+address+pick(" "+address, " "+target, ""),
+		"aliases @"+domain+pick(" "+target, ""),
+		"aliases old@partner.test new@partner.test",
+		"canonical former@"+domain+" "+target,
+		"bcc "+address+" "+target,
+		"transport "+domain+pick(" retry:later", " error:closed", " lmtp:inet:store", ""),
+		"relocated @"+domain+pick(" far.test", ""),
+		"blocked "+domain+pick(" REJECT", " insiders", ""),
+		"senders "+pick("<>", "far.test")+pick(" REJECT", " OK"),
+		"networks "+pick("0.0.0.0/0", "192.0.2.0/24")+" REJECT",
+	)
 }
 
 func TestReview_GroupsByCause(t *testing.T) {

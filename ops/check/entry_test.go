@@ -27,13 +27,20 @@ func checkHints(t *testing.T, s site, kind api.ProblemKind, hints map[string]str
 // TestReview_Keys ensures that a key is reported if Postfix never looks it up in such a table, with the key that would work.
 func TestReview_Keys(t *testing.T) {
 	checkHints(t, site{}, api.IneffectiveKey, map[string]string{
-		"recipients *@example.com OK":     "write @example.com",
-		"recipients ann@*.example.com OK": "list each domain",
-		"recipients ann@ OK":              "add the domain",
-		"recipients <zoe@example.com> OK": "write zoe@example.com",
-		"recipients Zoe@example.com OK":   "write it in lower case",
-		"recipients a*b@example.com OK":   "",
-		"recipients @example.com OK":      "",
+		"recipients *@example.com OK":         "write @example.com",
+		"recipients ann@*.example.com OK":     "list each domain",
+		"recipients ann@ OK":                  "add the domain",
+		"recipients <zoe@example.com> OK":     "write zoe@example.com",
+		"recipients Zoe@example.com OK":       "write it in lower case",
+		"recipients smtp:zoe@example.com OK":  "write zoe@example.com",
+		"recipients \u200bzoe@example.com OK": "write zoe@example.com",
+		"recipients zoe@example.com\u00a0 OK": "write zoe@example.com",
+		"recipients other.example OK":         "write @other.example",
+		"recipients @.example.com OK":         "list each domain",
+		"recipients zoe.lee OK":               "",
+		"recipients zoë@example.com OK":       "",
+		"recipients a*b@example.com OK":       "",
+		"recipients @example.com OK":          "",
 
 		"domains ann@new.example OK": "write new.example",
 		"domains .new.example OK":    "write new.example",
@@ -46,8 +53,10 @@ func TestReview_Keys(t *testing.T) {
 
 		"senders *.bad.test REJECT": "write bad.test",
 		"senders * REJECT":          "main.cf",
-		"senders <> REJECT":         "",
+		"senders <> OK":             "",
 		"senders ann@ REJECT":       "",
+		"senders 192.0.2.1 REJECT":  "table of clients",
+		"senders from:bad.test OK":  "write bad.test",
 
 		"hosts ann@bad.test REJECT":   "a table of senders",
 		"hosts 203.0.113.0/24 REJECT": "cidr table",

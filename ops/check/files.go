@@ -14,6 +14,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/stamp"
 	"postraft/ops/route/conf"
 )
@@ -104,7 +105,7 @@ func (f *files) loadAll(inst *instance) {
 		for _, table := range service.Tables() {
 			name := dict.TrimProxy(table.Table)
 			u := newUse(table, service)
-			if _, isKnown := f.byTable[name]; isKnown || u.role == catalog.Other || stamp.Is(name) || inst.RaftTable(table.Table) != "" {
+			if _, isKnown := f.byTable[name]; isKnown || !u.isChecked() || stamp.Is(name) || inst.RaftTable(table.Table) != "" {
 				continue
 			}
 			f.byTable[name] = nil
@@ -134,7 +135,12 @@ func (f *files) load(inst *instance, u use) {
 
 	table, skipped, err := parseSource(source, name, inst.config)
 	if err != nil {
-		f.skip(inst, u, err, "correct the file")
+		problem := NotChecked(name, err.Error(), "correct the file")
+		problem.File = source.Path
+		if errors.Is(err, errUTF16) {
+			problem = api.Problem{Kind: api.InvalidValue, Table: name, File: source.Path, Line: 1, Message: err.Error(), Hint: "save it as UTF-8"}
+		}
+		f.skipped = append(f.skipped, problem.OnNodes(inst.nodes()...))
 		return
 	}
 	f.byTable[name] = &file{Source: source, table: table}
@@ -143,11 +149,16 @@ func (f *files) load(inst *instance, u use) {
 	}
 }
 
+var errUTF16 = errors.New("the file is in UTF-16, which Postfix cannot read")
+
 // parseSource reads the source text of the table type:path as Postfix does, and also returns the lines that it skips.
 func parseSource(source Source, name string, config *conf.Config) (*fsm.Table, []dict.Problem, error) {
+	if bytes.HasPrefix(source.Text, []byte("\xff\xfe")) || bytes.HasPrefix(source.Text, []byte("\xfe\xff")) {
+		return nil, nil, errUTF16
+	}
 	typ, _, _ := strings.Cut(name, ":")
 	// postalias(1) compiles an alias database, but local(8) reads the text of any other type itself.
-	isAliases := dict.DatabaseSuffix(typ) != "" && isAliasDatabase(config, name)
+	isAliases := dict.DatabaseSuffix(typ) != "" && postfix.IsAliasDatabase(config, name)
 	if !dict.IsPattern(typ) {
 		typ = dict.TypeHash
 	}
@@ -163,13 +174,6 @@ func parseSource(source Source, name string, config *conf.Config) (*fsm.Table, [
 	return fsm.DraftTable(entries, typ, dict.Settings{}), skipped, nil
 }
 
-// isAliasDatabase reports whether a table is in alias_maps. local_recipient_maps names those tables too.
-func isAliasDatabase(config *conf.Config, name string) bool {
-	return slices.ContainsFunc(config.UsedServices(), func(service *conf.Service) bool {
-		return slices.ContainsFunc(dict.Words(service.Value("alias_maps")), func(table string) bool { return bareName(table) == name })
-	})
-}
-
 // lineProblem describes a line that Postfix skips with a warning.
 func lineProblem(table, path string, line dict.Problem) api.Problem {
 	return api.Problem{
@@ -183,6 +187,10 @@ func lineProblem(table, path string, line dict.Problem) api.Problem {
 }
 
 func (f *files) skip(inst *instance, u use, reason error, hint string) {
+	if u.role == catalog.Other {
+		delete(f.byTable, dict.TrimProxy(u.Table)) // No recipient depends on this use, but the table may have another.
+		return
+	}
 	problem := api.Problem{
 		Kind:    api.Unchecked,
 		Table:   dict.TrimProxy(u.Table),

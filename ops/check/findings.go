@@ -28,7 +28,7 @@ type problemID struct {
 func idOf(problem api.Problem) problemID {
 	id := problemID{kind: problem.Kind, table: problem.Table, key: problem.Key, line: problem.Line}
 	if problem.Key == "" {
-		id.message = problem.Message
+		id.message = problem.File + problem.Message
 	}
 	return id
 }
@@ -63,10 +63,15 @@ type findings struct {
 	troubled []string // addresses with a problem
 	changed  []string // other addresses that the change concerns
 	madeUp   []string // addresses that stand for a domain
+
+	// These say what an audit has covered.
+	entries  map[string]int // by table
+	domains  map[string]bool
+	mayRelay bool // some service relays for strangers, or is not known to refuse them
 }
 
 func newFindings(site *Site, limit int) *findings {
-	return &findings{site: site, limit: limit, positions: map[problemID]int{}}
+	return &findings{site: site, limit: limit, positions: map[problemID]int{}, entries: map[string]int{}, domains: map[string]bool{}}
 }
 
 // add records a problem. If it is known already, only its relays are added.
@@ -90,6 +95,27 @@ func (f *findings) addCaused(problem api.Problem, cause string) {
 		f.positions[id] = hidden
 		f.report.Hidden++
 	}
+}
+
+// addRemark records a finding that is not known to harm mail.
+func (f *findings) addRemark(remark api.Problem) {
+	f.report.Remarks = Merge(f.report.Remarks, api.Problems{remark})
+}
+
+// countDomains records the domains of some addresses as hosted.
+func (f *findings) countDomains(addresses []string) {
+	for _, address := range addresses {
+		_, domain := splitAddress(address)
+		f.domains[domain] = true
+	}
+}
+
+func (f *findings) coverage() api.Coverage {
+	covered := api.Coverage{Tables: len(f.entries), Domains: len(f.domains), NoOpenRelay: !f.mayRelay && f.site.sees == nil}
+	for _, count := range f.entries {
+		covered.Entries += count
+	}
+	return covered
 }
 
 // isFull reports whether the search should end.

@@ -22,6 +22,7 @@ const maxDomains = 100_000
 type domainUse struct {
 	first   entry
 	keys    []string // the first few
+	values  []string // of those keys
 	count   int
 	isAlias bool // all are virtual aliases
 }
@@ -45,6 +46,7 @@ func (c *checker) noteDomain(e entry, uses []use) {
 	domain.isAlias = domain.isAlias && isAlias
 	if len(domain.keys) < maxExamples {
 		domain.keys = append(domain.keys, e.key)
+		domain.values = append(domain.values, e.value)
 	}
 }
 
@@ -59,10 +61,11 @@ func (c *checker) checkHosted() {
 	}
 
 	named := c.domainsOfMembers(foreign)
+	rewritten := c.rewrittenDomains(foreign)
 	for _, name := range foreign {
 		domain := c.domains[name]
 		// An alias can be a step on the way of another, and a site that hosts nothing has aliases only to redirect outgoing mail.
-		if domain.isAlias && (named[name] || !c.hostsDomains(domain.first.table)) {
+		if domain.isAlias && (named[name] || rewritten[name] || !c.hostsDomains(domain.first.table)) {
 			continue
 		}
 		problem := api.Problem{
@@ -76,6 +79,28 @@ func (c *checker) checkHosted() {
 		}
 		c.reportCaused(domain.first, problem, "")
 	}
+}
+
+// rewrittenDomains returns those of some foreign domains whose aliases only correct outgoing mail, as for a partner with a new address.
+// Such aliases lead to the outside again, and their domain does not look like a hosted one with a typing error.
+func (c *checker) rewrittenDomains(foreign []string) map[string]bool {
+	rewritten := map[string]bool{}
+	c.Batch(func() {
+		for _, name := range foreign {
+			members := route.ParseAddresses(strings.ToLower(strings.Join(c.domains[name].values, ",")))
+			rewritten[name] = !slices.ContainsFunc(members, func(member string) bool {
+				_, domain := splitAddress(member)
+				return domain == "" || c.hosts(domain)
+			})
+		}
+	})
+	listed := c.listedDomains()
+	for _, name := range foreign[:min(len(foreign), maxSuggestions)] {
+		if slices.ContainsFunc(listed, func(hosted string) bool { return editDistance(name, hosted, 2) < 2 }) {
+			rewritten[name] = false
+		}
+	}
+	return rewritten
 }
 
 // withoutHosted returns the domains of which an instance is known to make no use.

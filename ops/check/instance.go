@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -35,6 +36,8 @@ type Instance struct {
 
 	// ReadSource returns the source text of a table outside postraft, which is a file. With it, an audit covers those tables too.
 	ReadSource func(table string) (Source, error)
+
+	offline *postfix.Offline // nil in an agent
 }
 
 // A Relay is a node with an Instance.
@@ -73,6 +76,12 @@ func (i Instance) TracerAt(tables Tables) route.Tracer {
 		return tables(name) != nil
 	}
 	return tracer
+}
+
+// raftOnly returns the instance as it would be if its files and databases were empty.
+func (i Instance) raftOnly() Instance {
+	i.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
+	return i
 }
 
 // lookupOther answers a query from a table that is not a raft table.
@@ -117,6 +126,7 @@ type instance struct {
 }
 
 func newInstance(described Instance) *instance {
+	described.Tracer = described.Tracer.WithListCache()
 	inst := &instance{
 		Instance: described,
 		config:   described.Tracer.Config,

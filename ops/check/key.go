@@ -3,8 +3,11 @@ package check
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/catalog"
@@ -61,26 +64,26 @@ func takesAddresses(uses []use) bool {
 
 // keyFlaw returns why a key cannot match in one use of its table.
 func (c *checker) keyFlaw(e entry, u use) flaw {
-	found := syntaxFlaw(e.key)
-	switch {
-	case u.role == catalog.Other || u.role == catalog.LocalAliases || u.role == catalog.Content:
+	if u.keys == catalog.UnknownKeys || u.keys == catalog.TextKeys {
 		return flaw{}
-	case found.why != "":
+	}
+	if found := paddingFlaw(e.key); found.why != "" || u.role == catalog.LocalAliases {
 		return found
 	}
-	switch u.role {
-	case catalog.Aliases, catalog.Recipients, catalog.Canonical, catalog.Relocated, catalog.BCC:
-		found = addressKeyFlaw(e.key, u)
-	case catalog.Domains:
-		found = c.domainKeyFlaw(e, u)
-	case catalog.Transport:
-		found = c.patternKeyFlaw(e, u, "transport_maps")
-	case catalog.Access:
+	found := syntaxFlaw(e.key)
+	switch {
+	case found.why != "":
+		return found
+	case u.role == catalog.Access:
 		found = c.accessKeyFlaw(e, u)
-	case catalog.Networks, catalog.Postscreen:
-		found = networkKeyFlaw(e.key)
-	default:
-		return flaw{}
+	case u.keys == catalog.AddressKeys:
+		found = c.addressKeyFlaw(e, u)
+	case u.keys == catalog.TransportKeys:
+		found = c.patternKeyFlaw(e, u, "transport_maps")
+	case u.keys == catalog.DomainKeys:
+		found = c.domainKeyFlaw(e, u)
+	case u.keys == catalog.HostKeys:
+		found = clientListKeyFlaw(e.key, u)
 	}
 
 	hasUpperCase := strings.ContainsFunc(e.key, func(r rune) bool { return 'A' <= r && r <= 'Z' })
@@ -90,8 +93,33 @@ func (c *checker) keyFlaw(e entry, u use) flaw {
 	return found
 }
 
+// paddingFlaw checks for the characters that come along unseen when a key is pasted.
+func paddingFlaw(key string) flaw {
+	const joiners = "\u200c\u200d" // Some scripts need them between their letters.
+	var visible []rune
+	for _, r := range key {
+		isInvisible := r != ' ' && unicode.In(r, unicode.White_Space, unicode.Cc, unicode.Cf)
+		joinsLetters := strings.ContainsRune(joiners, r) && len(visible) > 0 && visible[len(visible)-1] > unicode.MaxASCII
+		if !isInvisible || joinsLetters {
+			visible = append(visible, r)
+		}
+	}
+	cleaned := strings.TrimSpace(string(visible))
+	if cleaned == key || !utf8.ValidString(key) {
+		return flaw{}
+	}
+	return flaw{why: fmt.Sprintf("it has white space or an invisible character (%+q)", shorten(key)), hint: "write " + shorten(cleaned)}
+}
+
+// strayPrefix matches a key that starts with a tag from a link, from Active Directory or from Sendmail's access file. It captures the tag
+// and the rest.
+var strayPrefix = regexp.MustCompile(`(?i)^((?:mailto|smtp|sip|rfc822|https?|from|to|connect|ipv6)[:;]/*)(.*[@.:].*)$`)
+
 // syntaxFlaw checks for a key in the syntax of another kind of table.
 func syntaxFlaw(key string) flaw {
+	if parts := strayPrefix.FindStringSubmatch(key); parts != nil {
+		return flaw{why: "Postfix looks up keys without the prefix " + parts[1], hint: "write " + shorten(parts[2])}
+	}
 	stem, hasPunctuation := strings.CutSuffix(key, ":")
 	if !hasPunctuation {
 		stem, hasPunctuation = strings.CutSuffix(key, ",")
@@ -110,7 +138,8 @@ func syntaxFlaw(key string) flaw {
 }
 
 // addressKeyFlaw checks a key of virtual(5), or of a table with the same keys.
-func addressKeyFlaw(key string, u use) flaw {
+func (c *checker) addressKeyFlaw(e entry, u use) flaw {
+	key := e.key
 	domain, isWildcard := strings.CutPrefix(key, "*@")
 	switch {
 	case isWildcard && !strings.Contains(domain, "*"):
@@ -119,12 +148,31 @@ func addressKeyFlaw(key string, u use) flaw {
 		return wildcardFlaw("list each domain, or use a regexp table")
 	case strings.HasSuffix(key, "@"):
 		return flaw{why: u.Parameter + " has no keys of the form user@", hint: "add the domain"}
+	case strings.HasPrefix(key, ".") || strings.Contains(key, "@."):
+		return flaw{why: u.Parameter + " does not match subdomains", hint: "list each domain, or use a regexp table"}
+	case c.lacksAtSign(e, u):
+		return flaw{why: u.Parameter + " takes a key without @ for the name of a user", hint: "write @" + shorten(key)}
 	default:
 		return bracketFlaw(key)
 	}
 }
 
-// domainKeyFlaw checks a key in the list of domains of an address class.
+// lacksAtSign reports whether a key in a table of addresses is a hosted domain, and is meant for all its addresses.
+func (c *checker) lacksAtSign(e entry, u use) bool {
+	if strings.Contains(e.key, "@") || !strings.Contains(e.key, ".") || hasRole(c.uses[e.table], catalog.Domains) {
+		return false
+	}
+	// These two tables list their domains by default, and many keep such a line after the domains have moved elsewhere.
+	isLeftOver := (u.Parameter == virtualAliasMaps || u.values == catalog.MailboxPath) && !strings.Contains(e.value, "@")
+	if isLeftOver {
+		return false
+	}
+	// There can be many names such as ann.lee, so no slow table is asked.
+	class, isKnown := c.raftOnly().TracerAt(c.after).Classify(e.key)
+	return isKnown && class.Class != ""
+}
+
+// domainKeyFlaw checks a key in a table of domains.
 func (c *checker) domainKeyFlaw(e entry, u use) flaw {
 	at := strings.LastIndexByte(e.key, '@')
 	switch {
@@ -134,7 +182,7 @@ func (c *checker) domainKeyFlaw(e entry, u use) flaw {
 		return c.patternKeyFlaw(e, u, relayDomains)
 	case strings.Contains(e.key, "*"):
 		return wildcardFlaw("list each domain, or use a regexp table")
-	case strings.HasPrefix(e.key, ".") && !c.hasKey(e.table, e.key[1:]):
+	case u.role == catalog.Domains && strings.HasPrefix(e.key, ".") && !c.hasKey(e.table, e.key[1:]):
 		return flaw{why: u.Parameter + " does not match subdomains", hint: "list each domain, or use a regexp table"}
 	default:
 		return flaw{}
@@ -149,6 +197,9 @@ func (c *checker) accessKeyFlaw(e entry, u use) flaw {
 		if e.key == strings.ToLower(u.service.Value("smtpd_null_access_lookup_key")) {
 			return flaw{}
 		}
+		if _, isNetwork := firstAddressOf(e.key); isNetwork && !strings.HasSuffix(e.key, "]") {
+			return flaw{why: u.Restriction + " looks up mail addresses, not clients", hint: "put it into a table of clients, of the type cidr"}
+		}
 	case "check_client_access", "check_reverse_client_hostname_access":
 		if strings.Contains(e.key, "@") {
 			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
@@ -158,7 +209,10 @@ func (c *checker) accessKeyFlaw(e entry, u use) flaw {
 			return found
 		}
 	default:
-		// A HELO name or a login can be any text.
+		if u.keys == catalog.HostKeys && u.Restriction != "check_ccert_access" && strings.ContainsAny(e.key, "@/") {
+			return flaw{why: u.Restriction + " looks up one host", hint: "put an address into a table of senders, and a network into a cidr table"}
+		}
+		// Otherwise, a HELO name or a login can be any text.
 		if !strings.HasPrefix(e.key, "*.") || strings.Count(e.key, "*") > 1 {
 			return flaw{}
 		}
@@ -202,7 +256,7 @@ func (c *checker) patternKeyFlaw(e entry, u use, feature string) flaw {
 
 // networkKeyFlaw checks a key that stands for a client.
 func networkKeyFlaw(key string) flaw {
-	bare := strings.NewReplacer("[", "", "]", "").Replace(key)
+	bare := withoutBrackets(key)
 	if _, err := netip.ParseAddr(bare); err == nil && bare != key {
 		return flaw{why: "Postfix looks up the address of a client without brackets", hint: "write " + bare}
 	}
@@ -211,6 +265,21 @@ func networkKeyFlaw(key string) flaw {
 		return flaw{}
 	}
 	return flaw{why: "only a cidr table understands network/length", hint: "put it into a cidr table"}
+}
+
+func withoutBrackets(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "[", ""), "]", "")
+}
+
+// leadingOctets matches a network as access(5) writes it, such as 192.0.2.
+var leadingOctets = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
+
+// clientListKeyFlaw checks a key in a list of clients such as mynetworks, which unlike an access table does not shorten an address.
+func clientListKeyFlaw(key string, u use) flaw {
+	if leadingOctets.MatchString(key) {
+		return flaw{why: u.Parameter + " looks up only whole IP addresses", hint: "put the network into a cidr table"}
+	}
+	return networkKeyFlaw(key)
 }
 
 // hasWildcard reports whether a key has a * in its domain, or as its whole local part. Elsewhere it is a valid character.
@@ -239,12 +308,12 @@ func (c *checker) hasKey(table, key string) bool {
 
 // classesOf returns the address classes that list a domain, if that is a conflict. As in Postfix, mydestination may overlap
 // with relay_domains, which used to be the default.
-func (c *checker) classesOf(e entry) []string {
+func (c *checker) classesOf(domain string) []string {
 	const unlikelyDomain = "any-domain.invalid"
 	var classes []string
 	for _, class := range domainClasses {
 		// A list that matches every domain is meant as a fallback.
-		if c.tracer.Lists(class, e.key) && !c.tracer.Lists(class, unlikelyDomain) {
+		if c.tracer.Lists(class, domain) && !c.tracer.Lists(class, unlikelyDomain) {
 			classes = append(classes, class)
 		}
 	}
@@ -254,8 +323,11 @@ func (c *checker) classesOf(e entry) []string {
 	return classes
 }
 
-// reportConflict reports a domain that several address classes list.
-func (c *checker) reportConflict(e entry, classes []string) {
-	message := fmt.Sprintf("%s is listed in %s, and Postfix uses only the first", shorten(e.key), strings.Join(classes, " and "))
-	c.report(e, api.DomainClassConflict, message, "keep the domain in one of them")
+// conflictProblem describes a domain that several address classes list.
+func conflictProblem(domain string, classes []string) api.Problem {
+	return api.Problem{
+		Kind:    api.DomainClassConflict,
+		Message: fmt.Sprintf("%s is listed in %s, and Postfix uses only the first", shorten(domain), strings.Join(classes, " and ")),
+		Hint:    "keep the domain in one of them",
+	}
 }

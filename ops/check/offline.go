@@ -3,11 +3,13 @@ package check
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
@@ -29,22 +31,31 @@ type OfflineDirs struct {
 // An Offline is one Postfix instance as plain files describe it. It needs no agent, no privileges and no compiled table, contacts no
 // server, and is not safe for concurrent use.
 type Offline struct {
-	setup postfix.Setup
-	plain *plainFiles
+	loaded *postfix.Offline
+	setup  postfix.Setup
+	plain  *plainFiles
 
 	raftFiles map[string]*file // by table; nil without a directory of tables
 	badLines  api.Problems     // of raftFiles
+	encrypted []string         // the raft tables whose files cannot be read
 }
 
-// OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed.
+// OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed. For a syntax error in
+// the configuration, the error is an *api.Error whose Review has the problem.
 func OpenOffline(ctx context.Context, dirs OfflineDirs) (*Offline, error) {
-	config, assumed, err := postfix.LoadOffline(ctx, dirs.Config)
+	loaded, err := postfix.LoadOffline(ctx, dirs.Config)
+	if fault, isFault := errors.AsType[*postfix.ConfigError](err); isFault {
+		refusal := api.Errorf(api.Config, "%v", fault)
+		refusal.Review = &api.Review{Problems: api.Problems{syntaxProblem(fault)}}
+		return nil, refusal
+	}
 	if err != nil {
 		return nil, err
 	}
 	o := &Offline{
-		setup: postfix.Setup{Config: config, Version: config.Value("mail_version"), Mirrors: map[string]string{}},
-		plain: newPlainFiles(config, assumed),
+		loaded: loaded,
+		setup:  postfix.Setup{Config: loaded.Config, Version: loaded.Config.Value("mail_version"), Mirrors: map[string]string{}},
+		plain:  newPlainFiles(loaded),
 	}
 	if dirs.Tables == "" {
 		return o, nil
@@ -69,6 +80,11 @@ func (o *Offline) loadRaftFile(tableFile tablefile.DirFile, path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err
+	}
+	if isEncrypted(text) {
+		o.encrypted = append(o.encrypted, tableFile.Table)
+		o.plain.noteUnknown(path)
+		return nil
 	}
 	loaded, err := tableFile.Load(bytes.NewReader(text), dict.SourceOptions{Lenient: true})
 	if err != nil {
@@ -99,10 +115,12 @@ func (o *Offline) findMirrors() {
 	for _, service := range o.setup.Config.UsedServices() {
 		for _, use := range service.Tables() {
 			table := dict.TrimProxy(use.Table)
-			if !hasSourceText(table) || stamp.Is(table) || o.plain.exists(table) {
+			if !hasSourceText(table) || stamp.Is(table) || o.plain.hasFile(table) {
 				continue
 			}
-			mirrored, err := tablefile.ParseFileName(filepath.Base(table))
+			// The mirror of a second instance is named TABLE@INSTANCE.
+			name, _, _ := strings.Cut(filepath.Base(table), "@")
+			mirrored, err := tablefile.ParseFileName(name)
 			if err == nil && o.raftFiles[mirrored.Table] != nil {
 				o.setup.Mirrors[table] = mirrored.Table
 				o.plain.assume("%s, which is missing here, is a mirror of the table %s.", table, mirrored.Table)
@@ -113,7 +131,15 @@ func (o *Offline) findMirrors() {
 
 // Assumed returns sentences that state what the results so far take for granted.
 func (o *Offline) Assumed() []string {
-	return o.plain.assumed
+	if len(o.plain.unknown) == 0 {
+		return o.plain.assumed
+	}
+	return append(slices.Clone(o.plain.assumed), "What cannot be read here is in order: "+strings.Join(o.plain.unknown, ", ")+".")
+}
+
+// IsCheckout reports whether the files are taken for a copy, as opposed to the live configuration of this host.
+func (o *Offline) IsCheckout() bool {
+	return !o.loaded.IsHost
 }
 
 func (o *Offline) raftTable(name string) *fsm.Table {
@@ -123,29 +149,40 @@ func (o *Offline) raftTable(name string) *fsm.Table {
 	return nil
 }
 
-func (o *Offline) instance() Instance {
+// readableRaftTable implements Instance.RaftTable. Without its content, a raft table is like any other table that cannot be read.
+func (o *Offline) readableRaftTable(table string) string {
+	name := o.setup.RaftTableBehind(table)
+	if !o.canRead(name) {
+		return ""
+	}
+	return name
+}
+
+func (o *Offline) canRead(raftTable string) bool {
+	return o.raftFiles != nil && !slices.Contains(o.encrypted, raftTable)
+}
+
+func (o *Offline) instance(ctx context.Context) Instance {
+	mentions := o.setup.FirstParameters()
+	maps.DeleteFunc(mentions, func(table, _ string) bool { return !o.canRead(table) })
 	instance := Instance{
-		Tracer:     o.plain.tracer(),
-		RaftTable:  o.setup.RaftTableBehind,
-		Mentions:   o.setup.FirstParameters,
+		Tracer:     o.plain.tracer(ctx),
+		RaftTable:  o.readableRaftTable,
+		Mentions:   func() map[string]string { return mentions },
 		Batch:      func(work func()) { work() },
 		ReadSource: o.plain.readSource,
+		offline:    o.loaded,
 	}
 	instance.Tracer.Exists = func(table string) bool {
 		// postraft writes these files on the relay, so a copy of the configuration need not have them.
 		return stamp.Is(table) || lagfilter.IsFile(table) || o.plain.exists(table)
-	}
-	if o.raftFiles == nil {
-		// The raft tables then are like any other table that cannot be read.
-		instance.RaftTable = func(string) string { return "" }
-		instance.Mentions = func() map[string]string { return nil }
 	}
 	return instance
 }
 
 // Trace predicts what Postfix would do with a message. See route.Tracer.Trace.
 func (o *Offline) Trace(mail route.Mail) (route.Result, error) {
-	return o.instance().TracerAt(o.raftTable).Trace(mail)
+	return o.instance(context.Background()).TracerAt(o.raftTable).Trace(mail)
 }
 
 // Audit returns all problems of the named raft tables, or without names those of the configuration and of all its tables.
@@ -156,24 +193,30 @@ func (o *Offline) Audit(ctx context.Context, names []string) (api.Review, error)
 				Advise("give it with --tables, or name no table")
 		}
 	}
-	site := NewSite([]Instance{o.instance()}, nil)
+	instance := o.instance(ctx)
+	if o.IsCheckout() {
+		instance.Tracer = o.plain.assumingAccounts(instance.Tracer)
+	}
+	site := NewSite([]Instance{instance}, nil)
 	site.sources = o.raftFiles
 	report := site.Audit(ctx, o.raftTable, names)
 	if err := context.Cause(ctx); err != nil {
 		return api.Review{}, fmt.Errorf("the check did not finish: %w", err)
 	}
 
-	review := api.Review{Unchecked: report.Unchecked, Notices: site.SlowTables(o.raftTable, names)}
+	review := api.Review{Unchecked: report.Unchecked, Notices: site.SlowTables(o.raftTable, names), Checked: &report.Checked}
 	for _, problem := range o.badLines {
 		if len(names) == 0 || slices.Contains(names, problem.Table) {
 			review.Problems = append(review.Problems, problem)
 		}
 	}
-	review.Problems = append(review.Problems, report.Problems...)
-	if o.raftFiles == nil {
-		for _, name := range slices.Sorted(maps.Keys(o.setup.FirstParameters())) {
-			review.Problems = append(review.Problems, NotChecked(name, errNoRaftTables.Error(), "give a directory with its file in --tables"))
-		}
+	review.Problems = slices.Concat(review.Problems, o.withoutUnknown(report.Problems), o.unreadRaftTables())
+	review.Remarks = report.Remarks
+	for _, name := range o.plain.unknown {
+		review.Remarks = append(review.Remarks, NotChecked("", name+" cannot be read here", `run "postraft check" on the relay`))
+	}
+	if len(names) > 0 {
+		review.Checked.NoOpenRelay = false
 	}
 	uses := o.setup.RaftTableUses()
 	for _, name := range slices.Sorted(maps.Keys(o.raftFiles)) {
@@ -186,4 +229,41 @@ func (o *Offline) Audit(ctx context.Context, names []string) (api.Review, error)
 	}
 	review.Problems = append(review.Problems, LeftOut(report.Unchecked)...)
 	return review, nil
+}
+
+// withoutUnknown returns the problems of the site itself. It records those that only say what cannot be known offline as unknown.
+func (o *Offline) withoutUnknown(problems api.Problems) api.Problems {
+	written, _ := postfix.ReadSettings(o.setup.Config.Dir()) // The audit has reported any error.
+	isNameless := o.IsCheckout() && written.Find("myhostname", "").Name == ""
+	var kept api.Problems
+	for _, problem := range problems {
+		switch {
+		case problem.Kind == api.Unchecked && problem.Count > 0:
+			o.plain.noteUnknown("the destinations of some entries")
+		case problem.Kind == api.Unchecked && problem.Table != "" && problem.File == "":
+			o.plain.noteUnknown(problem.Table)
+		case problem.Kind == api.DomainNotHosted && isNameless && o.setup.Config.Value(myDestination) != "":
+			o.plain.noteUnknown("the relay's hostname") // The domain may be that name.
+		default:
+			kept = append(kept, problem)
+		}
+	}
+	return kept
+}
+
+// unreadRaftTables returns a problem for each raft table of a checkout that is checked without its directory of tables. A host has no such
+// directory, so there they are merely unknown.
+func (o *Offline) unreadRaftTables() api.Problems {
+	if o.raftFiles != nil {
+		return nil
+	}
+	var problems api.Problems
+	for _, name := range slices.Sorted(maps.Keys(o.setup.FirstParameters())) {
+		if o.IsCheckout() {
+			problems = append(problems, NotChecked(name, errNoRaftTables.Error(), "give a directory with its file in --tables"))
+		} else {
+			o.plain.noteUnknown(dict.RaftType + ":" + name)
+		}
+	}
+	return problems
 }

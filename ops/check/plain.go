@@ -1,11 +1,11 @@
 package check
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,19 +17,23 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// The paths that a configuration has on its own host, whose files a copy of it has elsewhere or not at all.
-const (
-	standardConfigDir = "/etc/postfix"
-	standardAliases   = "/etc/aliases"
-)
+const accountTable = "unix:passwd.byname"
 
-var errNoRaftTables = errors.New("a raft table cannot be read without an agent")
+var (
+	errNoRaftTables = errors.New("a raft table cannot be read without an agent")
+	errOnlyOnRelay  = errors.New("only the relay has the file")
+	errEncrypted    = errors.New("the file is encrypted")
+)
 
 // plainFiles answers lookups from the source text of tables, for an Offline.
 type plainFiles struct {
-	config  *conf.Config
-	loaded  map[string]loadedTable // by type:path
-	assumed []string
+	config   *conf.Config
+	checkout *checkout               // nil on the host of the instance
+	loaded   map[string]loadedTable  // by type:path
+	accounts map[string]route.Answer // by name
+
+	assumed []string // sentences
+	unknown []string // the files and tables that were needed, but cannot be read here
 }
 
 type loadedTable struct {
@@ -37,8 +41,20 @@ type loadedTable struct {
 	err   error
 }
 
-func newPlainFiles(config *conf.Config, assumed []string) *plainFiles {
-	return &plainFiles{config: config, loaded: map[string]loadedTable{}, assumed: assumed}
+func newPlainFiles(loaded *postfix.Offline) *plainFiles {
+	p := &plainFiles{
+		config:   loaded.Config,
+		loaded:   map[string]loadedTable{},
+		accounts: map[string]route.Answer{},
+	}
+	if loaded.IsHost {
+		p.assume("%s is the live configuration of this host.", p.config.Dir())
+	} else {
+		p.checkout = newCheckout(p.config)
+		p.assume("%s is a checkout, whose files stand for those in the relay's /etc/postfix.", p.config.Dir())
+	}
+	p.assumed = append(p.assumed, loaded.Assumed...)
+	return p
 }
 
 func (p *plainFiles) assume(format string, args ...any) {
@@ -47,54 +63,83 @@ func (p *plainFiles) assume(format string, args ...any) {
 	}
 }
 
-func (p *plainFiles) tracer() route.Tracer {
+// noteUnknown records a file, a table or a fact that cannot be known here.
+func (p *plainFiles) noteUnknown(name string) {
+	if hasSourceText(name) {
+		_, name, _ = strings.Cut(name, ":")
+	}
+	if !slices.Contains(p.unknown, name) {
+		p.unknown = append(p.unknown, name)
+	}
+}
+
+func (p *plainFiles) tracer(ctx context.Context) route.Tracer {
 	return route.Tracer{
 		Config:         p.config,
-		Lookup:         p.lookup,
+		Lookup:         func(query route.Query) (route.Answer, error) { return p.lookup(ctx, query) },
 		Exists:         p.exists,
-		ReadFile:       func(path string) ([]byte, error) { return os.ReadFile(p.locate(path)) },
-		ReadRecipients: func(path string) ([]byte, error) { return postfix.ReadRecipients(p.locate(path)) },
+		ReadFile:       p.readFile,
+		ReadRecipients: p.readRecipients,
 	}
 }
 
-// isCopy reports whether the configuration is not in its usual place, and may thus be that of another host.
-func (p *plainFiles) isCopy() bool {
-	return p.config.Dir() != standardConfigDir
-}
-
-// locate returns where a file is that the configuration names. A repository has the files of /etc/postfix beside its main.cf.
+// locate returns where a file is that the configuration names.
 func (p *plainFiles) locate(path string) string {
-	if !filepath.IsAbs(path) {
+	switch {
+	case !filepath.IsAbs(path):
 		return filepath.Join(p.config.Value("queue_directory"), path)
-	}
-	if !p.isCopy() {
+	case p.checkout != nil:
+		return p.checkout.locate(path)
+	default:
 		return path
 	}
-	relative, isStandard := strings.CutPrefix(path, standardConfigDir+"/")
-	if !isStandard && path != standardAliases {
-		return path
+}
+
+// leavesToRelay reports whether a checkout may lack a file, and does. It records such a file as unknown.
+func (p *plainFiles) leavesToRelay(path string) bool {
+	if p.checkout == nil || !p.checkout.isOnlyOnRelay(path) {
+		return false
 	}
-	if !isStandard {
-		relative = filepath.Base(path)
+	p.noteUnknown(path)
+	return true
+}
+
+// readFile reads a file that the configuration names. Nearly every trace needs /etc/mailname and /etc/aliases, so those get a substitute.
+func (p *plainFiles) readFile(path string) ([]byte, error) {
+	if p.leavesToRelay(path) {
+		switch {
+		case path == p.config.Value("myorigin"):
+			p.assume("myorigin is %s.", p.config.Value("myhostname"))
+			return []byte(p.config.Value("myhostname")), nil
+		case systemFile.MatchString(path):
+			return nil, nil
+		default:
+			return nil, errOnlyOnRelay
+		}
 	}
-	beside := filepath.Join(p.config.Dir(), relative)
-	if _, err := os.Stat(beside); err != nil {
-		return path
+	text, err := os.ReadFile(p.locate(path))
+	if p.checkout != nil && isEncrypted(text) {
+		err = errEncrypted
 	}
-	p.assume("The files beside main.cf stand for those in %s, and for %s.", standardConfigDir, standardAliases)
-	return beside
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		p.noteUnknown(path)
+	}
+	return text, err
+}
+
+func (p *plainFiles) readRecipients(path string) ([]byte, error) {
+	isForwardFile := strings.HasPrefix(filepath.Base(path), ".forward") // Most accounts have none.
+	if !isForwardFile && p.leavesToRelay(path) {
+		return nil, errOnlyOnRelay
+	}
+	return postfix.ReadRecipients(p.locate(path))
 }
 
 // readSource implements Instance.ReadSource.
 func (p *plainFiles) readSource(table string) (Source, error) {
-	_, name, _ := strings.Cut(bareName(table), ":")
-	path := p.locate(name)
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) && path == standardAliases && p.isCopy() {
-		p.assume("%s, which is missing here, is empty.", path)
-		return Source{Path: path}, nil
-	}
-	return Source{Path: path, Text: text}, err
+	_, path, _ := strings.Cut(bareName(table), ":")
+	text, err := p.readFile(path)
+	return Source{Path: p.locate(path), Text: text}, err
 }
 
 // bareName returns the type:name of a table without the prefixes that do not change its content.
@@ -102,24 +147,21 @@ func bareName(table string) string {
 	return dict.TrimProxy(conf.TrimDebug(dict.TrimProxy(table)))
 }
 
-// exists implements conf.ExistsFunc. A table needs its source text or its database, but not both.
+// exists implements conf.ExistsFunc.
 func (p *plainFiles) exists(table string) bool {
 	table = bareName(table)
-	if !hasSourceText(table) {
-		return true
-	}
-	typ, name, _ := strings.Cut(table, ":")
-	if name == standardAliases && p.isCopy() {
-		return true
-	}
-	return slices.ContainsFunc([]string{name, name + dict.DatabaseSuffix(typ)}, func(path string) bool {
-		_, err := os.Stat(p.locate(path))
-		return !errors.Is(err, fs.ErrNotExist)
-	})
+	_, path, _ := strings.Cut(table, ":")
+	return !hasSourceText(table) || p.hasFile(table) || p.leavesToRelay(path)
+}
+
+// hasFile reports whether the source text or the database of the table type:path is here.
+func (p *plainFiles) hasFile(table string) bool {
+	typ, path, _ := strings.Cut(table, ":")
+	return mayExist(p.locate(path)) || mayExist(p.locate(path+dict.DatabaseSuffix(typ)))
 }
 
 // lookup implements route.Tracer.Lookup.
-func (p *plainFiles) lookup(query route.Query) (route.Answer, error) {
+func (p *plainFiles) lookup(ctx context.Context, query route.Query) (route.Answer, error) {
 	table := bareName(query.Table)
 	switch typ, _, _ := strings.Cut(table, ":"); {
 	case hasSourceText(table):
@@ -128,8 +170,8 @@ func (p *plainFiles) lookup(query route.Query) (route.Answer, error) {
 			return route.Answer{}, loaded.err
 		}
 		return lookupRaft(loaded.table, query)
-	case table == "unix:passwd.byname":
-		return p.lookupAccount(query.Key)
+	case table == accountTable:
+		return p.lookupAccount(ctx, strings.ToLower(query.Key))
 	case typ == "nis":
 		// The default of alias_maps names a NIS map, which Postfix passes over on a host without a NIS domain.
 		p.assume("NIS is not in use.")
@@ -139,6 +181,8 @@ func (p *plainFiles) lookup(query route.Query) (route.Answer, error) {
 	case typ == dict.RaftType:
 		return route.Answer{}, errNoRaftTables
 	default:
+		name, _, _ := strings.Cut(table, "{") // The braces may enclose a password.
+		p.noteUnknown(name)
 		return route.Answer{}, fmt.Errorf("a table of the type %s is not read offline", typ)
 	}
 }
@@ -157,14 +201,34 @@ func (p *plainFiles) load(table string) loadedTable {
 	return loaded
 }
 
-func (p *plainFiles) lookupAccount(name string) (route.Answer, error) {
-	p.assume("The relay has the user accounts of this host.")
-	account, err := user.Lookup(strings.ToLower(name))
-	if _, isUnknown := errors.AsType[user.UnknownUserError](err); isUnknown {
-		return route.Answer{}, nil
+func (p *plainFiles) lookupAccount(ctx context.Context, name string) (route.Answer, error) {
+	if p.checkout != nil {
+		p.assume("The relay has the user accounts of this host.")
 	}
+	if answer, isKnown := p.accounts[name]; isKnown {
+		return answer, nil
+	}
+	answer, err := postfix.LookupAccount(ctx, name)
 	if err != nil {
 		return route.Answer{}, err
 	}
-	return route.Answer{Found: true, Value: account.Username, Home: account.HomeDir}, nil
+	p.accounts[name] = answer
+	return answer, nil
+}
+
+// assumingAccounts returns a tracer for which every user account exists. An audit of a checkout cannot claim that the relay lacks one.
+func (p *plainFiles) assumingAccounts(tracer route.Tracer) route.Tracer {
+	lookup := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		switch {
+		case bareName(query.Table) != accountTable:
+			return lookup(query)
+		case strings.Contains(query.Key, "@"):
+			return route.Answer{}, nil
+		case query.Key != "root" && query.Key != "postmaster":
+			p.noteUnknown("the relay's user accounts")
+		}
+		return route.Answer{Found: true, Value: query.Key}, nil
+	}
+	return tracer
 }

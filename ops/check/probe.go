@@ -79,9 +79,7 @@ func (e entry) uncovering(tables Tables) Tables {
 // mayHaveFault reports whether an alias that has passed the screen is worth a probe. It takes the tables outside postraft
 // for empty, because they need milliseconds for each key.
 func (c *checker) mayHaveFault(cand *candidate) bool {
-	raftOnly := c.Instance
-	raftOnly.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
-	return slices.ContainsFunc(c.probeWith(cand, raftOnly.TracerAt(cand.uncovering(c.after))).faults, func(f fault) bool {
+	return slices.ContainsFunc(c.probeWith(cand, c.raftOnly().TracerAt(cand.uncovering(c.after))).faults, func(f fault) bool {
 		return f.kind != api.UnknownRecipient // The screen has found the recipients.
 	})
 }
@@ -189,7 +187,7 @@ func (c *checker) addDestination(result *outcome, cand *candidate, dest route.De
 		class, _ := c.tracer.Classify(domain)
 		mayBeIntended := dest.Cause == route.CauseDiscarded || class.Class == ""
 		result.addFault(fault{kind: api.MailLost, address: dest.Address, reason: dest.Reason, mayBeIntended: mayBeIntended})
-	case dest.Status == route.StatusDelivered:
+	case dest.Status == route.StatusDelivered || isPaused(dest):
 		result.delivered[strings.ToLower(dest.Address)] = true
 	case dest.Cause == route.CauseLookupFailure && !isAboutDomain && len(route.ParseAddresses(cand.members)) == 0:
 		result.addFault(fault{kind: api.InvalidAddress})
@@ -200,7 +198,18 @@ func (c *checker) addDestination(result *outcome, cand *candidate, dest route.De
 
 // isRefused reports whether an entry has asked for the end of a copy: in relocated(5), or with the error or discard transport.
 func isRefused(dest route.Destination) bool {
+	if isPaused(dest) {
+		return false
+	}
 	return dest.Cause == route.CauseDiscarded || dest.Cause == "" && (dest.Status == route.StatusBounced || dest.Status == route.StatusDeferred)
+}
+
+// retryTransport keeps mail in the queue, as during the maintenance of a mail store.
+const retryTransport = "retry"
+
+// isPaused reports whether a copy waits because the site has asked for that. It will arrive later.
+func isPaused(dest route.Destination) bool {
+	return dest.Cause == "" && strings.HasPrefix(dest.Transport, retryTransport+":")
 }
 
 func (o *outcome) addFault(added fault) {

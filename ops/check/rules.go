@@ -82,7 +82,7 @@ func effectOf(result string) string {
 	switch keyword = strings.ToUpper(keyword); {
 	case keyword == "REJECT" || len(keyword) == 3 && keyword[0] == '5':
 		return "REJECT"
-	case keyword == "OK" || keyword == "PERMIT":
+	case keyword == "OK" || keyword == "PERMIT" || isNumber(result):
 		return "OK"
 	case keyword == "DISCARD" || keyword == "HOLD" || keyword == "DEFER" || keyword == "WARN" || keyword == "INFO":
 		return keyword

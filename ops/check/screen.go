@@ -35,7 +35,8 @@ type screen struct {
 	domains map[string]*domainInfo // nil for a domain whose class is not known
 	weights map[string]int         // of the aliases that are members of others
 
-	refusals map[string]bool // see learnRefusals
+	unsettled []string        // the keys of domains that forget deletes
+	refusals  map[string]bool // see learnRefusals
 
 	key    []byte // a buffer for lookups
 	failed bool   // a lookup for the current alias has failed
@@ -77,10 +78,21 @@ func newScreen(inst *instance, tracer route.Tracer, tables Tables) *screen {
 	}
 }
 
-// forget clears the caches, which bounds their size and discards the provisional answers of Instance.Batch.
+// forget discards what the screen has learned since settle, because Instance.Batch may have given provisional answers.
 func (s *screen) forget() {
-	clear(s.domains)
+	for _, name := range s.unsettled {
+		delete(s.domains, name)
+	}
+	s.unsettled = nil
 	clear(s.weights)
+}
+
+// settle keeps the domains for later batches. Classifying them again for each would take quadratic time.
+func (s *screen) settle() {
+	s.unsettled = nil
+	if len(s.domains) > maxDomains {
+		clear(s.domains)
+	}
 }
 
 // learnRefusals makes the screen suspect the members that have moved, or whose transport refuses mail. That takes a scan of those
@@ -289,7 +301,11 @@ func (s *screen) domain(name string) *domainInfo {
 			info.acceptsAll = len(info.recipients) == 0 || s.lookup(info.recipients, "@"+name, true) != ""
 		}
 	}
+	if s.failed {
+		info = nil
+	}
 	s.domains[name] = info
+	s.unsettled = append(s.unsettled, name)
 	return info
 }
 

@@ -22,13 +22,19 @@ var domainClasses = catalog.Parameters(func(entry catalog.Entry) bool { return e
 type use struct {
 	conf.TableUse
 	role    catalog.Role
+	keys    catalog.KeyForm
 	values  catalog.Grammar
 	service *conf.Service
 }
 
 func newUse(table conf.TableUse, service *conf.Service) use {
 	entry := catalog.Of(table)
-	return use{TableUse: table, role: entry.Role, values: entry.Values, service: service}
+	return use{TableUse: table, role: entry.Role, keys: entry.Keys, values: entry.Values, service: service}
+}
+
+// isChecked reports whether enough is known about a use to judge the entries of its table.
+func (u use) isChecked() bool {
+	return u.role != catalog.Other || u.values == catalog.OneAddress || u.values == catalog.LoginList
 }
 
 // hasRole reports whether one of the uses has one of some roles.

@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/catalog"
+	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
 
@@ -56,10 +57,48 @@ func (c *checker) checkValue(e entry, uses []use) {
 			if !strings.EqualFold(e.value, "DUNNO") {
 				c.checkNextHop(e, "smtp", e.value)
 			}
+		case catalog.OneAddress:
+			// A table of aliases may also serve to rewrite senders, which are never lists.
+			if u.role != catalog.Other || !hasParameter(uses, virtualAliasMaps) {
+				c.checkOneAddress(e, u)
+			}
 		case catalog.TLSPolicy:
 			c.checkTLSPolicy(e)
 		}
 	}
+}
+
+// checkOneAddress reports a list in a table whose values are single addresses.
+func (c *checker) checkOneAddress(e entry, u *use) {
+	if !strings.ContainsAny(e.value, ", \t") {
+		return
+	}
+	if count := len(dict.RecipientAddresses(e.value)); count > 1 {
+		message := fmt.Sprintf("the value for %s has %d addresses, but %s takes only one", shorten(e.key), count, u.Parameter)
+		c.report(e, api.InvalidValue, message, "name one address, which can be a virtual alias for several")
+	}
+}
+
+// isRefusal reports whether a value of access(5) stops the message.
+func isRefusal(value string) bool {
+	keyword, _ := splitAction(value)
+	switch strings.ToUpper(keyword) {
+	case "REJECT", "DEFER", "DEFER_IF_PERMIT", "DISCARD", "HANGUP":
+		return true
+	default:
+		return keyword != value && bareReplyCode.MatchString(keyword)
+	}
+}
+
+// mayPermit reports whether a value of access(5) is OK, or has restrictions that could say so.
+func mayPermit(value string) bool {
+	keyword, _ := splitAction(value)
+	keyword = strings.ToUpper(keyword)
+	return keyword == "OK" || keyword == "RELAY" || keyword != "" && !slices.Contains(accessActions, keyword) && !isRefusal(value)
+}
+
+func isNumber(text string) bool {
+	return text != "" && strings.Trim(text, "0123456789") == ""
 }
 
 // splitAction splits a value at its first space or tab.
@@ -110,7 +149,7 @@ func (c *checker) checkRestrictions(e entry, u *use) {
 		case r.LacksArgument() || strings.Contains(e.value, ":"):
 			c.reportAction(e, "names a table or a server, so Postfix defers mail", "use a class from smtpd_restriction_classes")
 			return
-		case !r.WarnOnly && (r.Name == "permit" || r.Name == "reject" || r.Name == "defer"):
+		case alwaysDecides(r):
 			return // Postfix does not read the rest.
 		}
 	}
@@ -175,6 +214,10 @@ func (c *checker) checkTransport(e entry, value string) {
 		if service.Command() == "smtp" || service.Command() == "lmtp" {
 			c.checkNextHop(e, service.Command(), nexthop)
 		}
+		if problem, isBroken := c.daemonProblem(transport); isBroken {
+			problem.Message = fmt.Sprintf("%s names the transport %q, whose mail stays in the queue: %s", shorten(e.key), transport, problem.Message)
+			c.reportCaused(e, problem, transport)
+		}
 		return
 	}
 
@@ -195,6 +238,28 @@ func (c *checker) checkTransport(e entry, value string) {
 	}
 	message := fmt.Sprintf("%s names the transport %q, which master.cf lacks, so mail stays in the queue", shorten(e.key), shorten(transport))
 	c.reportCaused(e, api.Problem{Kind: api.UnknownTransport, Message: message, Hint: hint}, transport)
+}
+
+// daemonProblem returns why the local(8) or virtual(8) of a transport cannot deliver. Every master.cf has both, so the audit of the
+// configuration looks at them only if they serve an address class. This function covers the others, once mail is routed there.
+func (c *checker) daemonProblem(transport string) (problem api.Problem, isBroken bool) {
+	service := c.config.Transport(transport)
+	if service == nil || service.Command() != "local" && service.Command() != "virtual" {
+		return api.Problem{}, false
+	}
+	faults, isKnown := c.daemonFaults[service]
+	if !isKnown && !slices.Contains(c.config.UsedServices(), service) {
+		faults = slices.DeleteFunc(service.Check(c.tracer.Exists), func(p conf.Problem) bool { return !p.IsSerious() })
+	}
+	c.daemonFaults[service] = faults
+	if len(faults) == 0 {
+		return api.Problem{}, false
+	}
+	kind := api.ProblemKind(faults[0].Kind)
+	if c.found.site.sees != nil {
+		return api.Problem{Kind: kind, Message: "its daemon is not set up", Hint: "ask an operator"}, true
+	}
+	return api.Problem{Kind: kind, Message: faults[0].Message, Hint: faults[0].Hint}, true
 }
 
 // reportAction reports an invalid action. why completes the sentence "The value for KEY ...".

@@ -67,10 +67,14 @@ func (e *experiment) restartForEffects() {
 }
 
 func typeOfTable(name string) string {
-	if name == "headers" {
+	switch name {
+	case "headers":
 		return dict.TypeRegexp
+	case "networks":
+		return dict.TypeCIDR
+	default:
+		return dict.TypeHash
 	}
-	return dict.TypeHash
 }
 
 // upload makes a raft table equal to that of the site.

@@ -101,7 +101,9 @@ func (s *sharingSite) anyTable() string {
 		return s.sharedTable()
 	}
 	key := func() string { return s.seldom(7, "@"+s.domain()+"|"+s.user(), s.address()) }
-	value := func() string { return s.seldom(3, "final@alias.test|final@relay.test|final@box.test", "final@elsewhere.test") }
+	value := func() string {
+		return s.seldom(3, "final@alias.test|final@relay.test|final@box.test", "final@elsewhere.test")
+	}
 	table := s.table(12, key, value)
 	s.made = append(s.made, table)
 	return table

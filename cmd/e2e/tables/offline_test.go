@@ -74,7 +74,7 @@ func TestOffline_LocalTables(t *testing.T) {
 	}
 }
 
-// TestOffline_NeverSilent ensures that a table which cannot be read offline makes the check fail.
+// TestOffline_NeverSilent ensures that a table which cannot be read offline makes a strict check fail.
 func TestOffline_NeverSilent(t *testing.T) {
 	t.Parallel()
 	for setting, want := range map[string]string{
@@ -87,8 +87,30 @@ func TestOffline_NeverSilent(t *testing.T) {
 		if err := os.Rename(dir+"/binary", dir+"/binary.db"); err != nil {
 			t.Fatal(err)
 		}
-		if r := c.Run("check", "--offline", "--config-dir", dir); r.Code != cli.ExitNotFound || !strings.Contains(r.Out, want) {
+		if r := c.Run("check", "--offline", "--strict", "--config-dir", dir); r.Code != cli.ExitNotFound || !strings.Contains(r.Out, want) {
 			t.Errorf("%s: want %q: %+v", setting, want, r)
+		}
+	}
+}
+
+// TestOffline_ExitCodes ensures that a finding which harms no mail is printed once, and fails only a strict check.
+func TestOffline_ExitCodes(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		setting string
+		says    string
+		code    int
+	}{
+		{setting: "myhostname = mx2.example.net", says: "main.cf:8: myhostname is set again"},
+		{setting: "virtual_alias_maps = mysql:/etc/postfix/db.cf", says: "mysql:/etc/postfix/db.cf"},
+		{setting: "no equals sign", says: "main.cf:8: ", code: cli.ExitNotFound},
+	} {
+		c, dir := newRepository(t, map[string]string{"main.cf": offlineMainCF + tc.setting + "\n", "mailboxes": "a@example.com x\n"})
+		if r := c.Run("check", "--offline", "--config-dir", dir); r.Code != tc.code || strings.Count(r.Out+r.Err, tc.says) != 1 {
+			t.Errorf("%s: %+v", tc.setting, r)
+		}
+		if r := c.Run("check", "--offline", "--strict", "--config-dir", dir); r.Code != cli.ExitNotFound {
+			t.Errorf("%s, strictly: %+v", tc.setting, r)
 		}
 	}
 }

@@ -164,7 +164,9 @@ func adoptGrid(m *migration) *grid {
 
 // describeForm says by which name Postfix will find the raft table of a table.
 func describeForm(table *adopt.Table) string {
-	isProxied := func(use *adopt.Use) bool { return use.StaysBecause == "" && (use.MirrorBecause == "" || use.HasOwnList) }
+	isProxied := func(use *adopt.Use) bool {
+		return use.StaysBecause == "" && (use.MirrorBecause == "" || use.HasOwnList)
+	}
 	switch {
 	case table.Mirror == "":
 		return postfixName(table.Raft)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,8 +17,9 @@ const checkTimeout = 10 * time.Minute
 // checkCommand implements "postraft check".
 type checkCommand struct {
 	*app
-	offline offlineFlags
-	ignored []string
+	offline  offlineFlags
+	ignored  []string
+	isStrict bool
 }
 
 func newCheckCommand(a *app) *cobra.Command {
@@ -25,16 +27,18 @@ func newCheckCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [TABLE...]",
 		Short: "Find entries and settings that break mail; exit 1 if there are any",
-		Long: `Prints one line for each problem of the site: mail that is lost or diverted, aliases that lead nowhere or form a loop, values that
-Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without TABLE it covers all relays, their
-local tables and their postraft.cf. What cannot be checked is a problem of the kind "unchecked".
+		Long: `Prints one line for each problem of the site: an open relay, settings that stop mail, a forgotten postmap, aliases that lead
+nowhere or form a loop, values that Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without
+TABLE it covers all relays, their local tables and their postraft.cf. What an agent cannot check is a problem of the kind "unchecked".
 
-With --offline it reads plain files instead, and needs no agent, no privileges and no postmap. It changes nothing.
+With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It tells the live configuration of
+this host from a checkout, and assumes that what it cannot read is in order, such as SQL tables or the accounts of another host.
 
-Without a problem it exits 0. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
+Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, such as a repeated parameter, are warnings, and
+fail only with --strict. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
 		Example: `  postraft check
   postraft check --offline
-  postraft check --offline --config-dir postfix --tables tables --ignore unchecked`,
+  postraft check --offline --config-dir postfix --tables tables --strict`,
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			return a.completeTable(cmd, nil, prefix)
 		},
@@ -45,6 +49,7 @@ Without a problem it exits 0. To accept one problem, write "nocheck: KIND" in th
 	c.offline.addTo(flags)
 	flags.StringVar(&c.offline.dirs.Config, "config-dir", "", "with --offline: the `directory` of main.cf (default: Postfix's)")
 	flags.StringSliceVar(&c.ignored, "ignore", nil, "leave out the problems of this `kind`; may be repeated")
+	flags.BoolVar(&c.isStrict, "strict", false, "also fail for untidy settings, and for what cannot be known offline")
 	return cmd
 }
 
@@ -54,23 +59,20 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 			return api.Errorf(api.Usage, "--ignore: there is no kind of problem %q", kind).Advise("the kinds are %v", api.ProblemKinds())
 		}
 	}
-	review, err := c.audit(ctx, tables)
+	audit := c.auditCluster
+	if c.offline.isSet {
+		audit = c.auditFiles
+	}
+	review, err := audit(ctx, tables)
 	if err != nil {
 		return err
 	}
-	review.Problems = slices.DeleteFunc(review.Problems, func(p api.Problem) bool { return slices.Contains(c.ignored, string(p.Kind)) })
 
-	if c.json {
-		if err := c.printJSON(review); err != nil {
-			return err
-		}
-	} else {
-		for _, problem := range review.Problems {
-			c.printf("%s", oneLine(problem.String()))
-		}
-	}
 	for _, notice := range review.Notices {
 		c.warnf("%s", notice)
+	}
+	if err := c.printReview(review); err != nil {
+		return err
 	}
 	if len(review.Problems) > 0 {
 		return silentExit(ExitNotFound)
@@ -78,22 +80,79 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 	return nil
 }
 
-func (c *checkCommand) audit(ctx context.Context, tables []string) (api.Review, error) {
-	if !c.offline.isSet {
-		if c.offline.dirs.Config != "" || c.offline.dirs.Tables != "" {
-			return api.Review{}, api.Errorf(api.Usage, "--config-dir and --tables need --offline")
-		}
-		if !c.timeoutGiven {
-			c.timeout = checkTimeout
-		}
-		return c.client().Check(ctx, tables)
+func (c *checkCommand) auditCluster(ctx context.Context, tables []string) (api.Review, error) {
+	if c.offline.dirs.Config != "" || c.offline.dirs.Tables != "" {
+		return api.Review{}, api.Errorf(api.Usage, "--config-dir and --tables need --offline")
 	}
+	if !c.timeoutGiven {
+		c.timeout = checkTimeout
+	}
+	review, err := c.client().Check(ctx, tables)
+	return c.applyFlags(review), err
+}
 
+func (c *checkCommand) auditFiles(ctx context.Context, tables []string) (api.Review, error) {
 	site, err := c.offline.open(ctx)
 	if err != nil {
+		if syntaxError := api.Classify(err).Review; syntaxError != nil {
+			return *syntaxError, nil // Nothing else was checked, so --ignore must not hide it.
+		}
 		return api.Review{}, err
 	}
 	review, err := site.Audit(ctx, tables)
-	c.stateAssumptions(site)
-	return review, err
+	if err != nil {
+		return api.Review{}, err
+	}
+	review = c.applyFlags(review)
+
+	// cron mails any output, so a relay without findings stays silent.
+	if site.IsCheckout() || len(review.Problems)+len(review.Remarks) > 0 || c.json || isTerminal(c.config.Stdout) {
+		c.stateAssumptions(site)
+	}
+	return review, nil
+}
+
+// applyFlags applies --ignore and --strict.
+func (c *checkCommand) applyFlags(review api.Review) api.Review {
+	isIgnored := func(p api.Problem) bool { return slices.Contains(c.ignored, string(p.Kind)) }
+	review.Problems = slices.DeleteFunc(review.Problems, isIgnored)
+	review.Remarks = slices.DeleteFunc(review.Remarks, isIgnored)
+	if c.isStrict {
+		review.Problems = append(review.Problems, review.Remarks...)
+		review.Remarks = nil
+	}
+	return review
+}
+
+func (c *checkCommand) printReview(review api.Review) error {
+	if c.json {
+		return c.printJSON(review)
+	}
+	// The assumptions have already named what is unchecked.
+	for _, remark := range review.Remarks.Faults() {
+		c.warnf("%s", oneLine(remark.String()))
+	}
+	for _, problem := range review.Problems {
+		c.printf("%s", oneLine(problem.String()))
+	}
+	if len(review.Problems) == 0 && review.Checked != nil && isTerminal(c.config.Stdout) {
+		c.printf("%s", describeCoverage(*review.Checked))
+	}
+	return nil
+}
+
+func describeCoverage(checked api.Coverage) string {
+	text := fmt.Sprintf("No problems in %s with %s, for %s.",
+		countOf(checked.Tables, "table"), formatEntryCount(checked.Entries), countOf(checked.Domains, "hosted domain"))
+	if checked.NoOpenRelay {
+		return text + " No service relays for strangers."
+	}
+	return text + " This check could not rule out an open relay."
+}
+
+func countOf(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -26,7 +26,7 @@ func (o *offlineFlags) addTo(flags *pflag.FlagSet) {
 
 func (o *offlineFlags) open(ctx context.Context) (*check.Offline, error) {
 	site, err := check.OpenOffline(ctx, o.dirs)
-	if errors.Is(err, fs.ErrNotExist) {
+	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
 		return nil, api.Errorf(api.Config, "%v", err).Advise("check the directories in --config-dir and --tables")
 	}
 	return site, err

@@ -50,9 +50,15 @@ func (a assignment) fault(err error) error {
 // are indented and continue nothing.
 func (f configFiles) parseMainCF() (assignments []assignment, orphans []string, err error) {
 	file := filepath.Join(f.dir, "main.cf")
+	if err := checkEncoding(file, f.mainCF); err != nil {
+		return nil, nil, err
+	}
+	if err := checkEncoding(filepath.Join(f.dir, "master.cf"), f.masterCF); err != nil {
+		return nil, nil, err
+	}
 	for line, err := range dict.LogicalLines(strings.NewReader(f.mainCF)) {
 		if err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", file, err)
+			return nil, nil, &ConfigError{File: file, Line: max(line.Line, 1), Err: err}
 		}
 		name, value, found := strings.Cut(string(line.Text), "=")
 		a := assignment{
@@ -76,6 +82,19 @@ func (f configFiles) parseMainCF() (assignments []assignment, orphans []string, 
 		}
 	}
 	return assignments, orphans, nil
+}
+
+// checkEncoding returns a *ConfigError for a text that an editor has saved in a form which Postfix misreads.
+func checkEncoding(file, text string) error {
+	start := text[:min(len(text), 2)]
+	switch {
+	case start == "\xff\xfe" || start == "\xfe\xff" || strings.Contains(start, "\x00"):
+		return &ConfigError{File: file, Line: 1, Err: errors.New("the file is in UTF-16, but Postfix reads only ASCII and UTF-8")}
+	case strings.HasPrefix(text, "\ufeff"):
+		return &ConfigError{File: file, Line: 1, Err: errors.New("the file starts with a byte order mark, which Postfix takes for text")}
+	default:
+		return nil
+	}
 }
 
 // parseOption returns the assignment of an option name=value of master.cf, with the line of the first service that has it.

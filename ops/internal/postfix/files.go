@@ -22,6 +22,9 @@ import (
 // maxRecipientFile is the size in bytes of the largest :include: or .forward file that is read.
 const maxRecipientFile = 4 << 20
 
+// ErrNewerSource means that the text of a table is newer than its database.
+var ErrNewerSource = errors.New("the file has changed since it was compiled")
+
 // tableExists reports whether a table exists, or may exist. It has the semantics of conf.ExistsFunc.
 func (i *Instance) tableExists(ctx context.Context, table string) bool {
 	exists, known := i.exists[table]
@@ -51,7 +54,8 @@ func (i *Instance) mayExist(table string) bool {
 	return path == "" || !isMissing(path) || (i.agentIsApart && isMissing(filepath.Dir(path)))
 }
 
-// ReadSource returns the source text of a table that is a file, or is compiled from one. It fails if Postfix reads something older.
+// ReadSource returns the source text of a table that is a file, or is compiled from one. If Postfix reads something older, the
+// error wraps ErrNewerSource, and the other results are still valid.
 func (i *Instance) ReadSource(table string) (path string, text []byte, err error) {
 	absolute, opened := i.locate(conf.TrimDebug(dict.TrimProxy(table)))
 	_, path, _ = strings.Cut(absolute, ":")
@@ -65,7 +69,7 @@ func (i *Instance) ReadSource(table string) (path string, text []byte, err error
 	source, sourceErr := os.Stat(path)
 	compiled, compiledErr := os.Stat(opened)
 	if sourceErr == nil && compiledErr == nil && source.ModTime().Unix() > compiled.ModTime().Unix() {
-		return "", nil, fmt.Errorf("%s has changed since it was compiled", path)
+		return path, text, fmt.Errorf("%s: %w", path, ErrNewerSource)
 	}
 	return path, text, nil
 }

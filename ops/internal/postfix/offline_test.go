@@ -185,12 +185,12 @@ func TestLoadOffline_AsOnline(t *testing.T) {
 				t.Fatalf("postconf does not read the configuration: %v", err)
 			}
 
-			offline, _, err := LoadOffline(t.Context(), dir)
+			offline, err := LoadOffline(t.Context(), dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			compareConfigs(t, offline, online, func(string) bool { return false })
-			if got, want := offline.Check(nil), online.Check(nil); !reflect.DeepEqual(got, want) {
+			compareConfigs(t, offline.Config, online, func(string) bool { return false })
+			if got, want := offline.Config.Check(nil), online.Check(nil); !reflect.DeepEqual(got, want) {
 				t.Errorf("the problems are\n%+v, but online\n%+v", got, want)
 			}
 
@@ -248,10 +248,11 @@ transport_maps = hash:$config_directory/transport $typo
 `})
 	t.Chdir(filepath.Dir(dir))
 	relative := filepath.Base(dir)
-	config, assumed, err := LoadOffline(t.Context(), relative)
+	loaded, err := LoadOffline(t.Context(), relative)
 	if err != nil {
 		t.Fatal(err)
 	}
+	config, assumed := loaded.Config, loaded.Assumed
 	if got, want := config.Value("transport_maps"), "hash:"+dir+"/transport"; got != want {
 		t.Errorf("transport_maps = %s, want %s", got, want)
 	}
@@ -280,10 +281,11 @@ func TestLoadOffline_UnusablePostconf(t *testing.T) {
 	dir := writeConfig(t, sites["raft"])
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
 	t.Setenv("MAIL_CONFIG", dir)
-	config, assumed, err := LoadOffline(t.Context(), "")
+	loaded, err := LoadOffline(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
+	config, assumed := loaded.Config, loaded.Assumed
 	if config.Value("mail_version") != "3.11" || !strings.Contains(assumed[0], "Postfix 3.11 ") || len(config.Check(nil)) > 0 {
 		t.Errorf("version %s, assumptions %q, problems %+v", config.Value("mail_version"), assumed, config.Check(nil))
 	}
@@ -317,7 +319,7 @@ func TestLoadOffline_Errors(t *testing.T) {
 		}
 	}
 
-	_, _, err := LoadOffline(t.Context(), t.TempDir())
+	_, err := LoadOffline(t.Context(), t.TempDir())
 	if !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "main.cf") {
 		t.Errorf("without main.cf: %v", err)
 	}

@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/site"
 )
 
@@ -68,7 +70,12 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	found := api.Review{Problems: check.Merge(report.Problems, viewer.unknownRelays(opened.view)), Unchecked: report.Unchecked}
 	for _, ofHost := range ofHosts {
 		found.Problems = check.Merge(found.Problems, ofHost.Problems)
+		found.Remarks = check.Merge(found.Remarks, ofHost.Remarks)
 		found.Unchecked += ofHost.Unchecked
+	}
+	found.Checked = totalCoverage(report.Checked, ofHosts)
+	if len(opened.instances) == 0 || len(ofHosts) == 0 {
+		found.Checked.NoOpenRelay = false // Only a relay can search its local tables for senders that they permit.
 	}
 	if err := context.Cause(ctx); err != nil {
 		return api.Review{}, api.Errorf(api.Retry, "the check did not finish: %v", err).Advise("allow it more time, or name fewer tables")
@@ -94,7 +101,23 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	}
 	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
 	found.Problems = namingRelays(found.Problems, opened.view)
+	found.Remarks = namingRelays(found.Remarks, opened.view)
 	return found, nil
+}
+
+// totalCoverage adds the local tables of each host to the raft tables. The relays usually host the same domains.
+func totalCoverage(total api.Coverage, ofHosts []api.Review) *api.Coverage {
+	for _, ofHost := range ofHosts {
+		if ofHost.Checked == nil {
+			total.NoOpenRelay = false // The node is down, or runs an earlier release.
+			continue
+		}
+		total.Tables += ofHost.Checked.Tables
+		total.Entries += ofHost.Checked.Entries
+		total.Domains = max(total.Domains, ofHost.Checked.Domains)
+		total.NoOpenRelay = total.NoOpenRelay && ofHost.Checked.NoOpenRelay
+	}
+	return &total
 }
 
 // checkHosts returns what each node finds on its own host.
@@ -156,10 +179,13 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 			Relays:    []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
 			ReadSource: func(table string) (check.Source, error) {
 				path, text, err := instance.ReadSource(table)
+				if errors.Is(err, postfix.ErrNewerSource) {
+					err = nil // The audit reports the stale database, and checks the text that will replace it.
+				}
 				return check.Source{Path: path, Text: text}, err
 			},
 		})
 	}
 	report := check.NewSite(instances, nil).AuditFiles(ctx, tables)
-	return api.Review{Problems: report.Problems, Unchecked: report.Unchecked}, nil
+	return api.Review{Problems: report.Problems, Unchecked: report.Unchecked, Remarks: report.Remarks, Checked: &report.Checked}, nil
 }

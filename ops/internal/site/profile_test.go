@@ -29,11 +29,11 @@ func postedBy(t *testing.T, mainCF, masterCF string) []byte {
 			t.Fatal(err)
 		}
 	}
-	config, _, err := postfix.LoadOffline(t.Context(), dir)
+	loaded, err := postfix.LoadOffline(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	posted, err := json.Marshal(describeHost([]profileInput{{Setup: postfix.Setup{Config: config}}}, false, nil))
+	posted, err := json.Marshal(describeHost([]profileInput{{Setup: postfix.Setup{Config: loaded.Config}}}, false, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

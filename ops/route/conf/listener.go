@@ -126,6 +126,24 @@ func (s *Service) accepts(client netip.Addr) bool {
 	})
 }
 
+// IsPublic reports whether any host on the Internet can send to the service, as far as the configuration tells. A private or loopback
+// address counts only if a proxy or NAT is declared, and a service that requires a client certificate does not count.
+func (s *Service) IsPublic() bool {
+	server := s.Server()
+	requiresTLS := strings.EqualFold(server.Value("smtpd_tls_security_level"), "encrypt") || server.enabled("smtpd_enforce_tls") ||
+		server.enabled("smtpd_tls_wrappermode")
+	if s.typ != TypeInet || s.disabled || requiresTLS && server.enabled("smtpd_tls_req_ccert") {
+		return false
+	}
+	if s.Value(s.command+"_upstream_proxy_protocol") != "" {
+		return true
+	}
+	isBehindNAT := s.Value("proxy_interfaces") != "" && parseListener(s.name).isPublished()
+	return slices.ContainsFunc(s.addresses(), func(own netip.Addr) bool {
+		return !own.IsLoopback() && !own.IsLinkLocalUnicast() && (!own.IsPrivate() || isBehindNAT)
+	})
+}
+
 // isBehindProxy reports whether the configuration suggests that a program on this host forwards clients to a service that
 // they cannot reach directly.
 func (s *Service) isBehindProxy(client netip.Addr) bool {

@@ -24,9 +24,9 @@ var modelDirs = []string{"..", "../../check", "../../internal/postfix"}
 // readers are the methods whose first argument is the name of a parameter.
 var readers = strings.Fields("Value value peek isSet enabled number words hasWord HasWord Parameter")
 
-// notRead lists the parameters that the code names without reading them from a Config.
+// notRead lists the parameters that the code names without reading them from the Config of another host.
 var notRead = strings.Fields(`config_directory syslog_name mynetworks_style command_execution_directory default_rbl_reply
-	mailbox_command postscreen_expansion_filter smtpd_expansion_filter`)
+	mailbox_command postscreen_expansion_filter smtpd_expansion_filter alias_database alternate_config_directories`)
 
 // composedNames gives the values of "*" for each way in which the code puts a name together.
 var composedNames = map[string]string{

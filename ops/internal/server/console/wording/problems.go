@@ -47,6 +47,9 @@ var kindWordings = map[api.ProblemKind]kindWording{
 	api.UnapprovedTable:     {title: "Postfix is not allowed to read a table that it needs", audience: operator},
 	api.UnusableTable:       {title: "Postfix cannot use a table in this way", audience: operator},
 	api.InvalidConfig:       {title: "The configuration of a relay has a fault", audience: operator},
+	api.OpenRelay:           {title: "Strangers can send mail to anybody through the relays", audience: operator},
+	api.StaleDatabase:       {title: "Postfix still uses an old version of a file", audience: operator},
+	api.IneffectiveSetting:  {title: "Postfix ignores a setting", audience: operator},
 	api.FailingSource:       {title: "A table is no longer updated from its source", audience: operator},
 	api.Unchecked:           {title: "Not everything could be checked", audience: operator},
 }

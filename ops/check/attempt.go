@@ -1,0 +1,135 @@
+package check
+
+// This file traces the SMTP sessions for the questions in question.go, and remembers which entries have decided them.
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/route"
+	"postraft/ops/route/conf"
+)
+
+// outsideDomain stands for the domains that the site has never heard of.
+const (
+	outsideDomain  = "any-outside-domain.example"
+	outsideAddress = anyLocalPart + "@" + outsideDomain
+)
+
+// An attempt is a traced SMTP session. Its Result is the zero value if the client cannot connect.
+type attempt struct {
+	route.Result
+	hits []entry // the entries of checked tables that have matched, in order; the key of a rule is the text that it has matched
+
+	// isGuess is true if a table could not be read, and was assumed to lack the key. That is nearly certain for an invented address, so
+	// a site with SQL tables can be judged too.
+	isGuess bool
+}
+
+func (a attempt) isAccepted() bool {
+	return a.Result.Result == route.Accepted
+}
+
+// isRefusedByRule reports whether a restriction or an access table certainly refuses the message.
+func (a attempt) isRefusedByRule() bool {
+	return (a.Outcome == route.Rejected || a.Outcome == route.Deferred) && a.Cause == "" && !a.isGuess
+}
+
+// reason returns the verdict without its opening words, such as "Rejected:".
+func (a attempt) reason() string {
+	_, reason, _ := strings.Cut(a.Verdict, ": ")
+	return strings.TrimSuffix(reason, ".")
+}
+
+// try traces a message that arrives at a service. It assumes that all daemons start, because an audit reports the others anyway.
+func (c *checker) try(tracer route.Tracer, service *conf.Service, mail route.Mail) attempt {
+	var tried attempt
+	mail.Service = service.String()
+	listener := c.config.Listener(conf.Client{Addr: clientAddress(mail), Service: mail.Service})
+	if listener.Service != service || listener.Problem != nil || c.ctx.Err() != nil {
+		return tried
+	}
+
+	lookup := tracer.Lookup
+	tracer.Hidden = nil
+	tracer.Foreign = nil
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		answer, err := lookup(query)
+		if err != nil {
+			tried.isGuess = true
+			return route.Answer{}, nil
+		}
+		if table := c.RaftTable(query.Table); answer.Found && table != "" {
+			tried.hits = append(tried.hits, entry{table: table, key: query.Key, value: answer.Value})
+		}
+		return answer, nil
+	}
+	result, err := tracer.TraceTables(mail)
+	if err != nil {
+		return attempt{} // The mail was derived from a key that no client could send.
+	}
+	tried.Result = result
+	return tried
+}
+
+// clientAddress returns the IP address of a client in the form NAME[IP].
+func clientAddress(mail route.Mail) netip.Addr {
+	_, text, _ := strings.Cut(mail.Client, "[")
+	addr, _ := netip.ParseAddr(strings.TrimSuffix(text, "]"))
+	return addr
+}
+
+// lastHit returns the entry or the rule behind the last hit that satisfies a condition, or the zero entry.
+func (a attempt) lastHit(tables Tables, condition func(hit entry) bool) entry {
+	for _, hit := range slices.Backward(a.hits) {
+		if !condition(hit) {
+			continue
+		}
+		table := tables(hit.table)
+		if !dict.IsPattern(table.Type) {
+			return hit
+		}
+		line := matchingLine(table, hit.key)
+		for rule := range entriesOf(hit.table, table) {
+			if rule.line == line {
+				return rule
+			}
+		}
+		return entry{table: hit.table}
+	}
+	return entry{}
+}
+
+// smtpServices returns the services that accept SMTP connections from the network. It leaves out those with a setting that keeps them
+// from starting.
+func (i *instance) smtpServices() []*conf.Service {
+	isFatalSetting := func(p conf.Problem) bool { return p.Fatal && p.Kind == conf.InvalidConfig }
+	var services []*conf.Service
+	for _, service := range i.config.UsedServices() {
+		server := service.Server()
+		listens := server.Command() == "smtpd" && strings.HasSuffix(service.String(), "/"+conf.TypeInet)
+		if listens && !slices.ContainsFunc(server.Faults(), isFatalSetting) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// publicServices returns those smtpServices to which a stranger can connect.
+func (i *instance) publicServices() []*conf.Service {
+	return slices.DeleteFunc(i.smtpServices(), func(service *conf.Service) bool { return !service.IsPublic() })
+}
+
+// usesOf returns the tables that the SMTP server of a service opens in some roles, whether or not they are raft tables.
+func usesOf(service *conf.Service, roles ...catalog.Role) []use {
+	var uses []use
+	for _, table := range service.Server().Tables() {
+		if u := newUse(table, service.Server()); slices.Contains(roles, u.role) {
+			uses = append(uses, u)
+		}
+	}
+	return uses
+}

@@ -1,0 +1,217 @@
+package check
+
+// This file reports what Postfix only mentions in its log, where nobody looks: parameters and restrictions that have no effect, a domain
+// in two address classes, and a database that is older than its text. It reads the files of the instance, so it runs on their host.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/parameter"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/route/conf"
+	"postraft/ops/route/restriction"
+)
+
+// auditMainCF checks main.cf and the options in master.cf as they are written.
+func (c *checker) auditMainCF() {
+	if len(c.config.Services()) == 0 {
+		return // Postfix cannot read the files, which has been reported.
+	}
+	written, err := postfix.ReadSettings(c.config.Dir())
+	if fault, isFault := errors.AsType[*postfix.ConfigError](err); isFault {
+		c.found.add(syntaxProblem(fault).OnNodes(c.nodes()...))
+		return
+	}
+	if err != nil {
+		c.found.add(NotChecked("", "main.cf cannot be read: "+err.Error(), "make it readable").OnNodes(c.nodes()...))
+		return
+	}
+	c.checkRepeated(written)
+	c.checkUnused(written)
+	c.checkUnreachable(written)
+	c.checkLiteralDomains(written)
+	c.checkOriginFile(written)
+}
+
+func syntaxProblem(fault *postfix.ConfigError) api.Problem {
+	return api.Problem{Kind: api.InvalidConfig, File: fault.File, Line: fault.Line, Message: fault.Err.Error(), Hint: "correct the file"}
+}
+
+// remark records a setting that is untidy, but is not known to harm mail.
+func (c *checker) remark(at postfix.Setting, message, hint string) {
+	problem := api.Problem{Kind: api.IneffectiveSetting, File: at.File, Line: at.Line, Message: message, Hint: hint}
+	c.found.addRemark(problem.OnNodes(c.nodes()...))
+}
+
+func (c *checker) checkRepeated(written postfix.WrittenSettings) {
+	previous := map[string]postfix.Setting{}
+	for _, setting := range written {
+		if setting.Service != "" {
+			continue
+		}
+		// Like Postfix, the check does not mind the same value twice.
+		if earlier, isRepeated := previous[setting.Name]; isRepeated && earlier.Value != setting.Value {
+			c.remark(setting, fmt.Sprintf("%s is set again, so line %d has no effect", setting.Name, earlier.Line), "keep one of the two")
+		}
+		previous[setting.Name] = setting
+	}
+}
+
+// checkUnused finds the parameters that neither Postfix nor another setting reads.
+func (c *checker) checkUnused(written postfix.WrittenSettings) {
+	names := c.parameterNames()
+	isComplete := c.offline == nil || c.offline.HasAllDefaults
+	for _, setting := range written {
+		if slices.Contains(names, setting.Name) || parameter.IsModelled(setting.Name) || written.Defines(setting.Name, c.config) {
+			continue
+		}
+		message := fmt.Sprintf("Postfix has no parameter %s, and ignores it", shorten(setting.Name))
+		closest := closestWord(setting.Name, names)
+		switch {
+		case closest != "" && (isComplete || isSurelyMistyped(setting.Name, closest)):
+			c.remark(setting, message, "did you mean "+closest+"?")
+		case isComplete:
+			c.remark(setting, message, "correct the name, or delete the setting")
+		}
+	}
+}
+
+// parameterNames returns the names that Postfix knows, sorted. One main.cf often serves several versions, so it adds those of the latest.
+func (c *checker) parameterNames() []string {
+	installed := c.config.Parameters() // postconf(1) leaves out the unused ones.
+	if c.offline != nil {
+		installed = c.offline.Defaults
+	}
+	var names []string
+	for _, parameters := range []map[string]string{installed, parameter.Defaults()} {
+		for name, value := range parameters {
+			names = append(names, name)
+			// The previous name of a parameter lives on in its default, as virtual_maps does.
+			names = append(names, maincf.References(value)...)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// isSurelyMistyped reports whether a name is too close to a parameter to be another one. Many exist for each of smtp, smtpd and lmtp.
+func isSurelyMistyped(name, closest string) bool {
+	daemon, _, _ := strings.Cut(name, "_")
+	closestDaemon, _, _ := strings.Cut(closest, "_")
+	isOfOtherDaemon := slices.Contains([]string{"smtp", "smtpd", "lmtp"}, daemon) && daemon != closestDaemon
+	return !isOfOtherDaemon && editDistance(strings.ToLower(name), closest, 2) < 2
+}
+
+// checkUnreachable finds the restrictions that follow one which always decides.
+func (c *checker) checkUnreachable(written postfix.WrittenSettings) {
+	for _, service := range c.config.UsedServices() {
+		if service.Command() != "smtpd" {
+			continue
+		}
+		for _, list := range restrictionLists(service) {
+			restrictions := list.Parse(service.Value(list.Parameter))
+			last := slices.IndexFunc(restrictions, alwaysDecides)
+			if last < 0 || last == len(restrictions)-1 {
+				continue
+			}
+			final := restrictions[last].Name
+			message := fmt.Sprintf("%s in %s is never reached, because it follows %s", restrictions[last+1].Spelling, list.Parameter, final)
+			c.remark(written.Find(list.Parameter, service.String()), message, "move "+final+" to the end of the list")
+		}
+	}
+}
+
+// restrictionLists returns the lists of an SMTP server, and one for each of its restriction classes.
+func restrictionLists(server *conf.Service) []restriction.List {
+	lists := restriction.Lists()
+	for _, class := range dict.Words(server.Value("smtpd_restriction_classes")) {
+		lists = append(lists, restriction.List{Parameter: class})
+	}
+	return lists
+}
+
+func alwaysDecides(r restriction.Restriction) bool {
+	return !r.WarnOnly && (r.Name == "permit" || r.Name == "reject" || r.Name == "defer")
+}
+
+// checkLiteralDomains finds the domains that main.cf puts into two address classes. One that a table lists is reported at its entry.
+func (c *checker) checkLiteralDomains(written postfix.WrittenSettings) {
+	tables := c.fixedTables(catalog.Domains)
+	var conflicts api.Problems
+	c.Batch(func() {
+		conflicts = nil
+		for _, class := range domainClasses {
+			for _, domain := range c.literalDomains(class) {
+				if c.ctx.Err() != nil || slices.ContainsFunc(tables, func(table string) bool { return c.hasKey(table, domain) }) {
+					continue
+				}
+				if classes := c.classesOf(domain); classes != nil {
+					conflict := conflictProblem(domain, classes)
+					at := written.Find(classes[1], "")
+					conflict.File = at.File
+					conflict.Line = at.Line
+					conflicts = append(conflicts, conflict)
+				}
+			}
+		}
+	})
+	for _, conflict := range conflicts {
+		c.found.add(conflict.OnNodes(c.nodes()...))
+	}
+}
+
+// checkOriginFile reports a missing /etc/mailname, without which no program of Debian's Postfix starts.
+func (c *checker) checkOriginFile(written postfix.WrittenSettings) {
+	path := c.config.Value("myorigin")
+	if !strings.HasPrefix(path, "/") || c.tracer.ReadFile == nil || c.config.UsesOwnSockets() {
+		return // With its own sockets, the agent may run in another container.
+	}
+	if _, err := c.tracer.ReadFile(path); errors.Is(err, fs.ErrNotExist) {
+		at := written.Find("myorigin", "")
+		problem := api.Problem{
+			Kind:    api.InvalidConfig,
+			File:    at.File,
+			Line:    at.Line,
+			Message: path + " in myorigin does not exist, so Postfix cannot start",
+			Hint:    "write the domain into that file, or into myorigin",
+		}
+		c.found.add(problem.OnNodes(c.nodes()...))
+	}
+}
+
+// auditDatabases finds a forgotten postmap or newaliases.
+func (c *checker) auditDatabases() {
+	if c.offline != nil && !c.offline.IsHost {
+		return
+	}
+	for _, database := range postfix.Databases(c.config) {
+		if c.RaftTable(database.Table) != "" || isInMirrorDir(database.Source) || !c.Tracer.Exists(database.Table) {
+			continue // The agent compiles a mirror, and a missing table has been reported.
+		}
+		problem := api.Problem{
+			Kind:  api.StaleDatabase,
+			Table: dict.TrimProxy(database.Table),
+			File:  database.Source,
+			Hint:  fmt.Sprintf("run %q", database.Command()),
+		}.OnNodes(c.nodes()...)
+		switch database.State(c.ctx) {
+		case postfix.NeverCompiled:
+			problem.Message = database.Compiled + " does not exist, so Postfix defers the mail that needs this table"
+			c.found.add(problem)
+		case postfix.Outdated:
+			problem.Message = "the file has changed since " + database.Compiled + " was built, so Postfix still uses the old entries"
+			c.found.add(problem)
+		case postfix.Touched:
+			problem.Message = database.Compiled + " has the same entries but is older, so Postfix logs warnings"
+			c.found.addRemark(problem)
+		}
+	}
+}

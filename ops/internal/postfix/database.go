@@ -1,0 +1,168 @@
+package postfix
+
+// Postfix reads a table such as hash:/etc/postfix/virtual from virtual.db, which somebody must rebuild after each edit of the text. This
+// file finds out whether that was forgotten. A newer text alone proves nothing, because a deployment may have copied the same entries.
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/stamp"
+	"postraft/ops/route/conf"
+	"postraft/proxy"
+)
+
+// A Database is a table that postmap(1) or postalias(1) compiles from a text.
+type Database struct {
+	Table    string // as main.cf names it
+	Source   string // the path of the text
+	Compiled string // the path that Postfix opens
+
+	config   *conf.Config
+	typ      string
+	compiler []string // the program and its options
+}
+
+// A DatabaseState says how a Database relates to its text.
+type DatabaseState int
+
+// The states.
+const (
+	Current       DatabaseState = iota // or there is no text to compare it with
+	Touched                            // the text is newer, but has the same entries
+	Outdated                           // the text is newer, and is not known to have the same entries
+	NeverCompiled                      // only the text exists
+)
+
+// Databases returns the databases that the daemons of an instance read.
+func Databases(config *conf.Config) []Database {
+	var databases []Database
+	isListed := map[string]bool{}
+	for _, service := range config.UsedServices() {
+		for _, use := range service.Tables() {
+			name := dict.TrimProxy(use.Table)
+			typ, path, _ := strings.Cut(name, ":")
+			isCompiled := dict.DatabaseSuffix(typ) != "" && filepath.IsAbs(path) && !use.Write && !stamp.Is(name)
+			isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
+			if !isCompiled || isNeverSearched || isListed[name] || config.Redirects(typ) {
+				continue
+			}
+			isListed[name] = true
+			databases = append(databases, Database{
+				Table:    use.Table,
+				Source:   path,
+				Compiled: path + dict.DatabaseSuffix(typ),
+				config:   config,
+				typ:      typ,
+				compiler: compilerOf(use, config),
+			})
+		}
+	}
+	return databases
+}
+
+// IsAliasDatabase reports whether the text of the table type:path has the format of aliases(5), whichever parameter reads the database.
+func IsAliasDatabase(config *conf.Config, name string) bool {
+	isTable := func(table string) bool { return dict.TrimProxy(conf.TrimDebug(table)) == name }
+	return isBuiltByNewaliases(config, name) || slices.ContainsFunc(config.UsedServices(), func(service *conf.Service) bool {
+		return slices.ContainsFunc(dict.Words(service.Value("alias_maps")), isTable)
+	})
+}
+
+// isBuiltByNewaliases needs a configuration of this host, because a profile lacks the parameter.
+func isBuiltByNewaliases(config *conf.Config, name string) bool {
+	return slices.Contains(dict.Words(config.Parameters()["alias_database"]), name)
+}
+
+func compilerOf(use catalog.Use, config *conf.Config) []string {
+	switch {
+	case IsAliasDatabase(config, dict.TrimProxy(use.Table)):
+		return []string{"postalias"}
+	case catalog.Of(use).Values == catalog.PrivateKeys:
+		return []string{"postmap", "-F"}
+	default:
+		return []string{"postmap"}
+	}
+}
+
+// Command returns the shell command that rebuilds the database.
+func (d Database) Command() string {
+	name := dict.TrimProxy(d.Table)
+	if d.config.Dir() == standardConfigDir && isBuiltByNewaliases(d.config, name) {
+		return "newaliases"
+	}
+	return strings.Join(d.compiler, " ") + " " + name
+}
+
+// State compares the database with its text. It changes neither.
+func (d Database) State(ctx context.Context) DatabaseState {
+	source, err := os.Stat(d.Source)
+	if err != nil {
+		return Current
+	}
+	if isMissing(d.Compiled) {
+		return NeverCompiled
+	}
+	compiled, err := os.Stat(d.Compiled)
+	if err != nil || !source.ModTime().After(compiled.ModTime()) {
+		return Current
+	}
+
+	isSame, err := d.hasSameEntries(ctx)
+	switch {
+	case err == nil && !isSame:
+		return Outdated
+	case source.ModTime().Unix() == compiled.ModTime().Unix():
+		return Current // Postfix compares whole seconds.
+	case err != nil:
+		return Outdated
+	default:
+		return Touched
+	}
+}
+
+// hasSameEntries compiles a private copy of the text, and compares the result with the database.
+func (d Database) hasSameEntries(ctx context.Context) (bool, error) {
+	text, err := os.ReadFile(d.Source)
+	if err != nil {
+		return false, err
+	}
+	dir, err := os.MkdirTemp("", "postraft")
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(dir)
+	copied := filepath.Join(dir, "table")
+	if err := os.WriteFile(copied, text, 0o600); err != nil {
+		return false, err
+	}
+	args := append(slices.Clone(d.compiler[1:]), d.typ+":"+copied)
+	if _, err := proxy.RunPostfix(ctx, d.config.Dir(), d.compiler[0], nil, nil, args...); err != nil {
+		return false, err
+	}
+
+	wanted, err := d.listEntries(ctx, copied)
+	if err != nil {
+		return false, err
+	}
+	actual, err := d.listEntries(ctx, d.Source)
+	if err != nil {
+		return false, err
+	}
+	return slices.Equal(wanted, actual), nil
+}
+
+// listEntries returns the sorted entries in the database of a text, without the time and the host that postalias(1) adds for NIS.
+func (d Database) listEntries(ctx context.Context, source string) ([]string, error) {
+	var out strings.Builder
+	if _, err := proxy.RunPostfix(ctx, d.config.Dir(), "postmap", nil, &out, "-s", d.typ+":"+source); err != nil {
+		return nil, err
+	}
+	lines := slices.Sorted(strings.Lines(out.String()))
+	return slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "YP_") }), nil
+}
