@@ -13,7 +13,7 @@ var validHeaderName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
 func checkHeaderName(name string) error {
 	if !validHeaderName.MatchString(name) {
-		return errors.New("want the name of an HTTP header, such as X-Forwarded-User")
+		return errors.New("want the name of an HTTP header, such as X-Forwarded-Email")
 	}
 	return nil
 }

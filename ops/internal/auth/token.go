@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"regexp"
+	"strings"
 	"time"
 
 	"postraft/dict"
@@ -76,6 +77,10 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 	if err := r.RequireCovered(token); err != nil {
 		return "", nil, err
 	}
+	// Behind a proxy, the name of a token is the login of whoever has that address.
+	if strings.Contains(token.Name, "@") && r.IsForeignAddress(token.Name) {
+		return "", nil, Denied("the token %s can name a token only after an address of %s", r.Name(), strings.Join(r.Domains(), ", "))
+	}
 	expires, err := r.limitExpiry(token.Expires)
 	if err != nil {
 		return "", nil, err
@@ -132,6 +137,14 @@ var tokenName = regexp.MustCompile(`^[\w.@+'-]{1,128}$`)
 // IsTokenName reports whether a token can have this name.
 func IsTokenName(name string) bool {
 	return tokenName.MatchString(name)
+}
+
+// randomPart matches the end of a secret: a dot and the result of rand.Text.
+var randomPart = regexp.MustCompile(`\.[A-Z2-7]{26,}$`)
+
+// HasFormOfSecret reports whether a bearer token can be one of postraft's, as opposed to a JWT, for example.
+func HasFormOfSecret(text string) bool {
+	return randomPart.MatchString(text)
 }
 
 // validateToken checks the names of a token, its tables and its domains.

@@ -48,6 +48,13 @@ func TestProxyLogin_NeedsProofAndToken(t *testing.T) {
 	r.wants(403, "no token has that name", "GET", "/", "", asPerson("bob@example.com")...)
 	r.wants(403, "secret of the proxy", "GET", "/v1/tables", "", userHeader, anna[1], api.ProxySecretHeader, proxySecret[1:])
 
+	// The bearer token of a login service is ignored, but one of postraft's own counts even beside the word of the proxy.
+	const jwt = "Bearer eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiI0NzExIn0.c2lnbmF0dXJl"
+	reader := "Bearer " + token(t, local, api.Token{Name: "reader"})
+	r.wants(200, "", "PUT", entryPath("t", "k"), `{"value":"w"}`, asPerson(anna[1], "Authorization", jwt)...)
+	r.wants(403, "", "PUT", entryPath("t", "k"), `{"value":"w"}`, asPerson(anna[1], "Authorization", reader)...)
+	r.wants(401, "", "GET", "/v1/tables", "", userHeader, anna[1], "Authorization", jwt)
+
 	_, withoutProxy := serveRemote(t, node, nil)
 	withoutProxy.wants(401, "", "GET", "/v1/tables", "", anna...)
 

@@ -31,11 +31,13 @@ func (g *Gate) identify(r *Request) (auth.Caller, error) {
 }
 
 // verifyCredential uses the first credential that a request has: a token, the word of the proxy, or a session.
+//
+// A proxy such as oauth2-proxy also forwards the bearer token of its login service. Beside the word of the proxy, that is ignored.
 func (g *Gate) verifyCredential(r *Request) (auth.Caller, error) {
 	service := g.config.Service
 	person, err := g.config.Proxy.person(r.Header)
 	switch {
-	case r.Secret != "":
+	case r.Secret != "" && (person == "" || auth.HasFormOfSecret(r.Secret)):
 		return service.Authenticate(r.Context(), r.Secret)
 	case err != nil:
 		return auth.Caller{}, err
