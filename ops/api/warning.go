@@ -51,6 +51,10 @@ const (
 	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths and the advice are in Cause
 
 	WarnEviction // a change deletes other entries of Table, which is full; Version is its index, or 0 in a dry run
+
+	WarnCachedRejection  // smtpd(8) may still reject an address that a change of Table has made valid
+	WarnNotOnlyAliases   // a replacement changes Table, which Postfix uses for something other than aliases
+	WarnUnknownParameter // the query has a parameter that was ignored
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

@@ -124,6 +124,10 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 	if err := checkDryRun(r, policy); err != nil {
 		return err
 	}
+	ignored, err := checkParameters(r)
+	if err != nil {
+		return err
+	}
 	end, err := r.applyLimits(policy)
 	if err != nil {
 		return err
@@ -150,6 +154,7 @@ func (g *Gate) admitAndHandle(r *Request, policy Policy, handle func() error) er
 		// Replies to reads have this header even if it is empty.
 		r.Writer.Header().Set(api.WarningHeader, api.JoinWarnings(warnings))
 	}
+	r.SetWarnings(ignored)
 	return handle()
 }
 
