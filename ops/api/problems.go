@@ -189,6 +189,10 @@ type Preview struct {
 
 	// AffectsMail is true if this relay's Postfix uses one of the tables in a role that can be checked.
 	AffectsMail bool `json:"affects_mail"`
+
+	// Effects says who gains and who loses mail. MoreEffects is true if not all addresses that may be affected were traced.
+	Effects     []Effect `json:"effects,omitempty"`
+	MoreEffects bool     `json:"more_effects,omitempty"`
 }
 
 // A PreviewEntry is an entry that would change. The key of a line in a pattern table is its number.

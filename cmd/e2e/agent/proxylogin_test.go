@@ -42,7 +42,9 @@ func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA 
 		}
 		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		request.Header.Set("X-Forwarded-User", "boss")
-		if password, _, _ := strings.Cut(user, "@"); user != "" {
+		if strings.HasPrefix(user, "Bearer ") {
+			request.Header.Set("Authorization", user)
+		} else if password, _, _ := strings.Cut(user, "@"); user != "" {
 			request.SetBasicAuth(user, password)
 		}
 		reply, err := browser.Do(request)
@@ -67,6 +69,11 @@ func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA 
 	for _, base := range []string{proxy.url, open.url, "https://" + apis[0]} {
 		wants(401, "", "GET", base+"/v1/tokens", "")
 	}
+
+	// A script passes the login of the proxy, and has only the rights of its own token.
+	wants(200, "Bearer "+open.token, "GET", proxy.url+"/v1/tables", "")
+	wants(403, "Bearer "+open.token, "GET", proxy.url+"/v1/tokens", "")
+	wants(401, "Bearer wrong", "GET", proxy.url+"/v1/tokens", "")
 
 	admin.OK("token", "set", "anna@example.com", "--admin")
 	wants(200, "anna@example.com", "GET", proxy.url+"/people", "")

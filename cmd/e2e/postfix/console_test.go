@@ -35,7 +35,8 @@ func (d desk) tasks() []task {
 		{"week", d.seeWeek}, {"tokens", d.giveRights}, {"conflict", d.meetConflict}, {"rules", d.changeRules},
 		{"replace", d.replaceDownload}, {"undo-rest", d.undoTheRest}, {"temporary", d.addTemporary}, {"network", d.banNetwork},
 		{"typo", d.correctTypo}, {"domain", d.manageDomain}, {"select", d.deleteSelection}, {"spreadsheet", d.importSpreadsheet},
-		{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview}}
+		{"holiday", d.forwardForHoliday}, {"log", d.exportLog}, {"overview", d.seeOverview},
+		{"mistyped-holiday", d.mistypeHoliday}, {"career", d.followCareer}}
 	long := []task{{"recipient", d.takeOut}, {"successor", d.forwardToSuccessor}, {"moved", d.answerWithNewAddress},
 		{"during-holiday", d.editDuringHoliday}, {"umlaut", d.addUmlautDomain}, {"rename", d.renameKey}, {"delegate", d.workAsDelegate},
 		{"log-search", d.searchLog}, {"drift", d.compareRelays}}

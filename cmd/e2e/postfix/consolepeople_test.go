@@ -1,10 +1,14 @@
 package postfix
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"postraft/dict/testkit"
 )
 
 // This file has the tasks of TestConsole that concern people, delegates and several relays.
@@ -26,6 +30,42 @@ func (d desk) removeLeaver() {
 	d.postfixGets("team", "bob@alias.test")
 	d.press("Undo").press("Undo the change").wants("Undone.")
 	d.postfix.wantRcpt("a@b.test", "jobs@alias.test", "250")
+}
+
+// followCareer lets a person arrive, change her name and leave with her token. It uses a phone, whose screen the forms fill.
+func (d desk) followCareer() {
+	d.use(screen{width: 390, theme: d.theme})
+	d.open("/person?address=ida@alias.test").press("Add this person").keys("Deliver to", "ida@corp.test").keys("Lists", "sales@alias.test")
+	d.press("Preview changes").wants("would change 2 entries", "Gains: ida@corp.test")
+	d.wantsPreviewInView()
+	d.press("Add ida").wants("Saved.")
+	d.postfixGets("sales", "ann@corp.test, bob@corp.test, ida@alias.test")
+
+	d.press("Change of name").keys("New address", "ida.orr@alias.test").press("Preview changes").press("Rename to").wants("Saved.")
+	d.postfixGets("ida", "ida.orr@alias.test")
+	d.postfixGets("ida.orr", "ida@corp.test")
+
+	d.relay.must("", "token", "create", "ida@alias.test")
+	d.press("This person is leaving").press("Preview changes").wants("Loses: ida@corp.test")
+	d.wantsPreviewInView()
+	d.keys("End these", " ").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("People").lacks("ida@")
+	d.postfix.wantRcpt("a@b.test", "ida@alias.test", "550")
+}
+
+func (d desk) wantsPreviewInView() {
+	const isInView = `(top => top >= 0 && top < innerHeight)(document.querySelector(".difference").getBoundingClientRect().top)`
+	testkit.Eventually(d.t, "the preview is in view", func() error {
+		if !inBrowser(d.browser, chromedp.Evaluate[bool](isInView)) {
+			return errors.New("it is off the screen")
+		}
+		return nil
+	})
+}
+
+func (d desk) mistypeHoliday() {
+	d.press("Holiday forward").keys("Address", "bbo@alias.test").keys("Forward to", "eve@corp.test").keys("Last day", "01012099")
+	d.keys("Keep a copy", " ").press("Save the forward").wants("Is it mistyped?", "Nobody gets it")
+	d.postfixGets("bbo", "")
 }
 
 func (d desk) forwardToSuccessor() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -119,5 +120,39 @@ func (a *app) writePreviewRoutes(out io.Writer) {
 	}
 	for _, route := range a.review.Preview.Routes {
 		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n", oneLine(route.Address), oneLine(route.Before), oneLine(route.After))
+	}
+	if a.isInteractive() {
+		a.writeEffects(a.config.Stderr)
+	}
+}
+
+// writeEffects writes who gains and who loses mail. That is for people; a script finds it in the JSON.
+func (a *app) writeEffects(out io.Writer) {
+	const maxShown = 20
+	effects := a.review.Preview.Effects
+	for _, effect := range effects[:min(len(effects), maxShown)] {
+		subject := "the mail for " + oneLine(effect.Address)
+		writeShift(out, subject, effect.Now)
+		if effect.AfterExpiry != nil {
+			writeShift(out, subject+" after an expiry", *effect.AfterExpiry)
+		}
+		if effect.Unknown {
+			fmt.Fprintf(out, "who gets %s is not known\n", subject)
+		}
+		if effect.Caution == api.BlocksDomain {
+			fmt.Fprintf(out, "this blocks the hosted domain %s\n", oneLine(effect.Address))
+		}
+	}
+	if len(effects) > maxShown || len(effects) > 0 && a.review.Preview.MoreEffects {
+		fmt.Fprintln(out, "the mail for further addresses may change too")
+	}
+}
+
+func writeShift(out io.Writer, subject string, shift api.Shift) {
+	if len(shift.Gains) > 0 {
+		fmt.Fprintf(out, "gains %s: %s\n", subject, oneLine(strings.Join(shift.Gains, ", ")))
+	}
+	if len(shift.Loses) > 0 {
+		fmt.Fprintf(out, "loses %s: %s\n", subject, oneLine(strings.Join(shift.Loses, ", ")))
 	}
 }

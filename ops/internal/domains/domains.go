@@ -15,7 +15,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/role"
-	"postraft/ops/route"
 	"postraft/ops/tables"
 )
 
@@ -48,6 +47,21 @@ const (
 	RelocatedMaps      = "relocated_maps"
 )
 
+// RecipientMaps returns the parameter that lists the mailboxes of a class, or "". Without Postfix, a table of recipients is taken for that
+// of relay domains.
+func (c Class) RecipientMaps() string {
+	switch c {
+	case Local:
+		return localRecipientMaps
+	case Mailbox:
+		return mailboxMaps
+	case Relay, Unknown:
+		return RelayRecipientMaps
+	default:
+		return ""
+	}
+}
+
 // Parameters returns all parameters that Site.Tables should have.
 func Parameters() []string {
 	parameters := []string{AliasMaps, RelayRecipientMaps, mailboxMaps, localRecipientMaps, TransportMaps, RelocatedMaps}
@@ -70,14 +84,7 @@ type Site struct {
 
 	// NextHop returns the transport for a domain in the form transport:nexthop, or "" if it is not known.
 	NextHop func(domain string) string
-
-	// Trace follows a message as if the tables had the permanent values of a draft. The result is zero if no relay has Postfix,
-	// or if the address is outside Granted.
-	Trace func(address string, draft Draft) route.Result
 }
-
-// A Draft returns the item that a folded key is going to have. ok is false if the key stays as it is.
-type Draft func(table string, key []byte) (item dict.Item, ok bool)
 
 // A Domain has the number of entries whose keys belong to it.
 type Domain struct {

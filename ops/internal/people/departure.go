@@ -1,17 +1,14 @@
 package people
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/domains"
 	"postraft/ops/route"
-	"postraft/ops/tables"
 )
 
 // An Outcome says what becomes of the mail for a person who has left.
@@ -24,153 +21,201 @@ const (
 	Moved   Outcome = "moved"   // it is rejected with the address of the successor
 )
 
-// A Departure describes a person who leaves.
+// A Departure describes a person who leaves. Its plan takes three steps:
+//
+//  1. Take the person out of everybody else's entries, so that the successor does not inherit the lists.
+//  2. Delete the person's own entries.
+//  3. Trace each of the person's addresses, and add what it takes to give it the Outcome.
 type Departure struct {
-	Address   string
-	Outcome   Outcome
-	Successor string    // may be empty for Reject, unless HandOver has keys
-	Until     time.Time // only for Forward
+	Address   string    `json:"address"`
+	Outcome   Outcome   `json:"outcome"`
+	Successor string    `json:"successor"` // may be empty for Reject, unless HandOver has keys
+	Until     time.Time `json:"-"`         // only for Forward
 
-	// HandOver has those keys of Person.Others that go to the successor permanently. The rest share the Outcome.
-	HandOver []string
+	// HandOver has those keys of Person.Transferable that go to the successor permanently.
+	HandOver []string `json:"hand_over"`
+
+	// SamePerson has further addresses that are the person's, although the tables do not show it.
+	SamePerson []string `json:"same_person"`
+
+	// RevokeTokens has the names of those tokens of the person that end too.
+	RevokeTokens []string `json:"revoke_tokens"`
 }
 
-// A Plan is what a Departure changes, and what it leaves.
-type Plan struct {
-	Edits   []tables.Edit
-	Staying []Entry // would have to change, but are in tables that the caller may not change
-
-	// Accepted has the traces of those addresses of the person whose mail will still arrive somewhere, once no forward applies.
-	Accepted []route.Result
-
-	// Ending has the keys of Person.Others that are not handed over.
-	Ending []string
-
-	// Targets are the addresses to which the person's own alias has led, and that are hosted or remain in some list. They may be the
-	// person's mailbox, or a colleague.
-	Targets []string
-}
-
-// Depart returns the plan for a departure.
-func (d Directory) Depart(departure Departure) (Plan, error) {
-	person := d.findWithout(departure.Address, departure.HandOver)
-	if person.has(string(dict.Fold([]byte(departure.Successor)))) {
-		return Plan{}, api.Errorf(api.BadData, "%s cannot be the successor, because it is an address of the same person", departure.Successor)
+// Plan implements Event.
+func (e Departure) Plan(d *Directory) (Plan, error) {
+	if err := e.parse(); err != nil {
+		return Plan{}, err
 	}
-	p := planner{Directory: d, Departure: departure, items: map[place]dict.Item{}}
-	for _, alias := range slices.Concat(person.Lists, person.StandsIn) {
-		p.set(alias.Table, alias.Key, person.removedFrom(alias.Item))
-	}
-	for _, alias := range person.Others {
-		var item dict.Item
-		if slices.Contains(departure.HandOver, alias.Key) {
-			item = alias.Put([]byte(departure.Successor))
-		}
-		p.set(alias.Table, alias.Key, item)
+	person, err := e.findPerson(d)
+	if err != nil {
+		return Plan{}, err
 	}
 
-	// An alias for the whole domain can lead to another of the addresses, so all are deleted before any is traced.
-	for _, address := range person.addresses {
-		for _, entry := range d.entriesOf(slices.Concat(d.AllTables(), d.ListTables), address) {
-			p.set(entry.Table, entry.Key, dict.Item{})
-		}
-	}
+	p := departurePlanner{planner: d.newPlanner(), Departure: e, person: person}
+	p.leaveEntriesOfOthers()
+	p.deleteOwnEntries()
 	for _, address := range person.addresses {
 		if err := p.close(address); err != nil && address == person.Address {
 			return Plan{}, err
 		}
 	}
-	return p.finish(person), nil
-}
+	p.reportRemainders()
 
-// removedFrom returns an alias without the person.
-func (p Person) removedFrom(alias dict.Item) dict.Item {
-	permanent := p.removedFromList(alias.Permanent)
-	temporary := p.removedFromList(alias.Temporary)
-	alias = alias.WithPermanent(permanent)
-	if temporary == nil || string(temporary) == string(permanent) {
-		return alias.WithoutTemporary()
+	plan := p.finish()
+	plan.Logins = slices.Concat(person.addresses, person.followers, []string{userOf(person.Address)})
+	plan.Revoke = e.RevokeTokens
+	if len(plan.Edits) == 0 && len(plan.Revoke) == 0 {
+		return Plan{}, api.Errorf(api.NotFound, "no table that you may change has anything to remove for %s", e.Address)
 	}
-	return alias.WithValue(temporary)
+	return plan, nil
 }
 
-// removedFromList returns a list of recipients without the person, or nil if nobody is left.
-func (p Person) removedFromList(list dict.Layer) []byte {
-	rest := string(list.Value)
-	for _, recipient := range recipientsOf(list) {
-		if p.has(recipient) {
-			rest = dict.ReplaceRecipient(rest, recipient, "")
+// parse validates the fields, and folds the addresses.
+func (e *Departure) parse() error {
+	var err error
+	e.Address, err = ParseAddress(e.Address)
+	if err != nil {
+		return err
+	}
+	e.SamePerson, err = parseAddresses(e.SamePerson)
+	if err != nil {
+		return err
+	}
+	if e.Successor != "" {
+		e.Successor, err = ParseAddress(e.Successor)
+		if err != nil {
+			return err
 		}
 	}
-	if rest == "" {
+
+	switch {
+	case !slices.Contains([]Outcome{Reject, Forward, Moved}, e.Outcome):
+		return api.Errorf(api.BadData, "choose the outcome for the mail: reject, forward or moved")
+	case e.needsSuccessor() && e.Successor == "":
+		return api.Errorf(api.BadData, "enter the successor or the new address")
+	case e.Outcome == Moved && !dict.IsASCII([]byte(e.Successor)):
+		return api.Errorf(api.BadData, "SMTP replies are limited to ASCII; enter the new address without accents or special characters")
+	case (e.Outcome == Forward) == e.Until.IsZero():
+		return api.Errorf(api.BadData, "enter a last day for a forward, and otherwise leave it empty")
+	default:
 		return nil
 	}
-	return []byte(rest)
 }
 
-type place struct {
-	table string
-	key   string
+func (e Departure) needsSuccessor() bool {
+	return e.Outcome != Reject || len(e.HandOver) > 0
 }
 
-// A planner collects the items of a Plan.
-type planner struct {
-	Directory
+// findPerson returns the person without what they hand over, and checks that the departure suits them.
+func (e Departure) findPerson(d *Directory) (Person, error) {
+	person := d.Find(e.Address, e.SamePerson...)
+	for _, key := range e.HandOver {
+		if !slices.Contains(person.Transferable(), key) {
+			return Person{}, api.Errorf(api.BadData, "%.100q cannot be handed over: it is no further alias that leads only to this person", key)
+		}
+	}
+	if e.Successor != "" && person.has(e.Successor) {
+		return Person{}, api.Errorf(api.BadData, "the successor cannot be %s, because that is an address of the same person", e.Successor)
+	}
+	if e.Successor != "" && !e.needsSuccessor() && len(person.StandsIn) == 0 {
+		return Person{}, api.Errorf(api.BadData, "the successor would get nothing; choose a forward, hand an address over, or clear that field")
+	}
+	id := person.judge.identity
+	id.handedOver = e.HandOver
+	return d.find(id), nil
+}
+
+type departurePlanner struct {
+	*planner
 	Departure
-
-	items   map[place]dict.Item // as they are to be
-	staying []Entry
+	person Person
 }
 
-// set plans an item, provided that the caller may change its table.
-func (p *planner) set(table, key string, item dict.Item) {
-	if p.Writable(table) {
-		p.items[place{table: table, key: key}] = item
-		return
+// replacing returns a function for rewriteList that puts another address in the place of the person.
+func (p *departurePlanner) replacing(with string) func(string) string {
+	return func(recipient string) string {
+		if p.person.has(recipient) {
+			return with
+		}
+		return recipient
 	}
-	p.staying = append(p.staying, Entry{Table: table, Key: key, Item: p.Item(table, []byte(key))})
 }
 
-// add plans a permanent entry in the first writable table of a parameter, and reports whether there is one.
-func (p *planner) add(parameter, key, value string) bool {
-	table := p.FirstWritable(parameter)
-	if table != "" {
-		p.set(table, key, dict.PlainItem([]byte(value)))
+func (p *departurePlanner) leaveEntriesOfOthers() {
+	remove := p.replacing("")
+	for _, entry := range slices.Concat(p.person.Lists, p.person.Colleagues, p.person.Copies) {
+		p.set(entry.Place, withValues(entry.Item, rewriteList(entry.Permanent, remove), rewriteList(entry.Temporary, remove)))
 	}
-	return table != ""
+	for _, entry := range p.person.StandsIn {
+		heir := p.Successor
+		// After Moved, the "successor" is the person's new address, which must not get the mail of former colleagues.
+		if p.Outcome == Moved || heir == p.addressOf(entry.Place) {
+			heir = ""
+		}
+		p.set(entry.Place, withValues(entry.Item, entry.Permanent.Value, rewriteList(entry.Temporary, p.replacing(heir))))
+	}
+
+	// Without its forward, a colleague's mail must reach the mailbox, and not a catch-all that the forward has hidden.
+	for _, entry := range p.person.Colleagues {
+		address := p.addressOf(entry.Place)
+		if item := p.planned(entry.Place); item.Permanent.Value == nil && isDomainWide(p.hop(p.draft.Permanent, address).Key) {
+			p.set(entry.Place, item.WithPermanent([]byte(address)))
+		}
+	}
+}
+
+func (p *departurePlanner) deleteOwnEntries() {
+	own := slices.Clone(p.person.Forwards)
+	for _, alias := range p.person.Others {
+		if slices.Contains(p.HandOver, alias.Key) {
+			p.set(alias.Place, withValues(alias.Item, []byte(p.Successor), rewriteList(alias.Temporary, p.replacing(p.Successor))))
+		} else {
+			own = append(own, alias)
+			p.report.Ending = distinct(p.report.Ending, []string{alias.Key})
+		}
+	}
+	for _, address := range slices.Concat(p.person.addresses, p.person.followers) {
+		for _, entry := range p.entriesFor(distinct(p.AllTables(), p.ListTables), address) {
+			// A bare key also serves other local domains, in which the same name can be somebody else.
+			if p.person.has(p.addressOf(entry.Place)) {
+				own = append(own, entry)
+			}
+		}
+	}
+	for _, entry := range p.person.Copies {
+		if p.person.has(p.addressOf(entry.Place)) {
+			own = append(own, entry)
+		}
+	}
+	for _, entry := range own {
+		p.set(entry.Place, dict.Item{})
+	}
 }
 
 // close gives an address its Outcome. If that is impossible, it returns an error, and the address is only rejected.
-func (p *planner) close(address string) error {
-	class := p.Classify(domainOf(address))
-	if len(p.Granted) > 0 && !slices.Contains(p.Granted, domainOf(address)) {
-		class = domains.Foreign
-	}
-	if class == domains.Foreign && p.Outcome == Reject {
-		return nil
-	}
-	if class == domains.Foreign {
-		return api.Errorf(api.Refused, "%s is not in one of your domains, so it can only be removed from the lists", address)
-	}
-	// Postfix consults no transport table for an alias domain.
-	refuseWith := func(reply string) bool {
-		return class != domains.Alias && p.add(domains.TransportMaps, address, "error:"+reply)
+func (p *departurePlanner) close(address string) error {
+	if !p.isGranted(address) || p.Classify(domainOf(address)) == domains.Foreign {
+		if p.Outcome == Reject {
+			return nil
+		}
+		return api.Errorf(api.Refused, "the address %s is not in one of your domains, so it can only be removed from the lists", address)
 	}
 
 	isAnswered := false
 	if p.Outcome == Moved {
-		isAnswered = p.add(domains.RelocatedMaps, address, p.Successor) || refuseWith("5.1.6 User has moved to "+p.Successor)
+		isAnswered = p.add(domains.RelocatedMaps, address, p.Successor) || p.refuseWith(address, "5.1.6 User has moved to "+p.Successor)
 	}
 	// The address may still be valid through an entry for its whole domain, or through a table outside postraft.
-	withoutRefusal := maps.Clone(p.items)
-	if !isAnswered && p.arrives(address) {
-		refuseWith("5.1.1 User unknown")
+	withoutRefusal := maps.Clone(p.draft)
+	if !isAnswered && (p.arrives(address) || p.arrivesThroughFollower(address)) {
+		p.refuseWith(address, "5.1.1 User unknown")
 	}
 	if p.arrives(address) {
 		p.add(domains.AliasMaps, address, address) // An alias to itself hides a catch-all.
 	}
 	if p.arrives(address) {
-		p.items = withoutRefusal
+		p.draft = withoutRefusal
 	}
 
 	switch {
@@ -183,85 +228,65 @@ func (p *planner) close(address string) error {
 	}
 }
 
-func (p *planner) forward(address string) error {
-	table := p.FirstWritable(domains.AliasMaps)
-	if table == "" {
+// refuseWith routes an address to error(8), and reports whether it could. Postfix consults no transport table for an alias domain.
+func (p *departurePlanner) refuseWith(address, reply string) bool {
+	return p.Classify(domainOf(address)) != domains.Alias && p.add(domains.TransportMaps, address, "error:"+reply)
+}
+
+func (p *departurePlanner) forward(address string) error {
+	at := api.Place{Table: p.FirstWritable(domains.AliasMaps), Key: address}
+	if at.Table == "" {
 		return api.Errorf(api.Refused, "a forward needs a table of aliases that you may change, and there is none")
 	}
-	p.set(table, address, p.items[place{table: table, key: address}].PutTemporary([]byte(p.Successor), p.Until))
+	p.set(at, p.planned(at).PutTemporary([]byte(p.Successor), p.Until))
 	return nil
 }
 
-// trace follows a message through the tables as they are planned.
-func (p *planner) trace(address string) route.Result {
-	return p.Trace(address, func(table string, key []byte) (dict.Item, bool) {
-		item, isPlanned := p.items[place{table: table, key: string(key)}]
-		return item, isPlanned
+// arrives reports whether mail for an address may reach anybody once no forward applies. Blind copies, as for an archive, do not count.
+func (p *departurePlanner) arrives(address string) bool {
+	if p.Tracer == nil || !p.isGranted(address) {
+		return false
+	}
+	arrives := false
+	p.Batch(func() {
+		tracer := p.Tracer(p.draft.Permanent)
+		result, err := tracer.TraceTables(route.Mail{To: address})
+		mayBeAccepted := err == nil && (result.Result == route.Accepted || result.Result == route.Unknown)
+		arrives = mayBeAccepted && len(reached(tracer.Destinations(address))) > 0
+	})
+	return arrives
+}
+
+// arrivesThroughFollower reports whether an address still gets mail by way of an alias domain, for example. Postfix validates only the
+// recipient that the client has sent.
+func (p *departurePlanner) arrivesThroughFollower(address string) bool {
+	return slices.ContainsFunc(p.person.followers, func(follower string) bool {
+		return slices.Contains(p.usualHop(follower).Next, address) && p.arrives(follower)
 	})
 }
 
-// arrives reports whether mail for an address may reach anybody.
-func (p *planner) arrives(address string) bool {
-	return mayArrive(p.trace(address))
-}
-
-func mayArrive(result route.Result) bool {
-	return result.Result == route.Unknown || slices.ContainsFunc(result.Destinations, func(destination route.Destination) bool {
-		// Mail for an unknown recipient may be deferred at first, but bounces in the end.
-		return destination.Status != route.StatusBounced && destination.Cause != route.CauseUnknownRecipient
-	})
-}
-
-func (p *planner) finish(person Person) Plan {
-	var plan Plan
-	byName := func(a, b place) int { return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.key, b.key)) }
-	for _, at := range slices.SortedFunc(maps.Keys(p.items), byName) {
-		plan.Edits = append(plan.Edits, editTo(at, p.Item(at.table, []byte(at.key)), p.items[at]))
+// reportRemainders says what the departure cannot end.
+func (p *departurePlanner) reportRemainders() {
+	person := p.person
+	p.report.Remarks = person.Remarks
+	for _, address := range person.Outside {
+		p.report.Staying = append(p.report.Staying, api.Place{Key: address})
 	}
-	slices.SortFunc(p.staying, compareEntries)
-	plan.Staying = slices.CompactFunc(p.staying, func(a, b Entry) bool { return compareEntries(a, b) == 0 })
-
-	for _, alias := range person.Others {
-		if !slices.Contains(p.HandOver, alias.Key) && !slices.Contains(plan.Ending, alias.Key) {
-			plan.Ending = append(plan.Ending, alias.Key)
+	for _, entry := range person.Undecided {
+		p.report.Undecided = append(p.report.Undecided, entry.Place)
+	}
+	for _, address := range slices.Concat(person.addresses, person.followers) {
+		if p.arrives(address) {
+			p.report.Accepted = append(p.report.Accepted, address)
 		}
 	}
-	for _, key := range append([]string{person.Address}, plan.Ending...) {
-		if result := p.trace(key); isUserAddress(key) && mayArrive(result) {
-			plan.Accepted = append(plan.Accepted, result)
+	for _, entry := range person.Colleagues {
+		p.remark("The address " + entry.Key + " counts as a colleague's. It keeps its lists, and only its forward to this person ends.")
+	}
+	for _, target := range person.targets() {
+		isListed := func(entry Entry) bool { return slices.Contains(allRecipientsOf(p.planned(entry.Place)), target) }
+		if !slices.Contains(person.judge.private, target) || slices.ContainsFunc(p.mentioning(p.stemOf(target)), isListed) {
+			p.report.Targets = append(p.report.Targets, target)
 		}
 	}
-	for _, forward := range person.Forwards {
-		for _, recipient := range recipientsOf(forward.Permanent) {
-			if !person.has(recipient) && (!slices.Contains(person.private, recipient) || p.staysInList(recipient)) {
-				plan.Targets = append(plan.Targets, recipient)
-			}
-		}
-	}
-	return plan
-}
-
-// staysInList reports whether an alias will still have an address among its permanent recipients.
-func (p *planner) staysInList(address string) bool {
-	return slices.ContainsFunc(p.aliasesNaming(address), func(alias Entry) bool {
-		item, isPlanned := p.items[place{table: alias.Table, key: alias.Key}]
-		return !isPlanned || slices.Contains(recipientsOf(item.Permanent), address)
-	})
-}
-
-// editTo returns the edit that gives an entry the values of another item.
-func editTo(at place, before, after dict.Item) tables.Edit {
-	edit := tables.Edit{Table: at.table, Key: []byte(at.key), Value: after.Current().Value, If: fsm.IfItem(before)}
-	if edit.Value != nil {
-		edit.Note = new(after.Current().Note)
-	}
-	if !after.IsTemporary() {
-		return edit
-	}
-	edit.Expires = after.Expires
-	edit.DropPermanent = after.Permanent.Value == nil
-	if !edit.DropPermanent {
-		edit.Permanent = new(string(after.Permanent.Value))
-	}
-	return edit
 }

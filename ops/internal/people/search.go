@@ -13,7 +13,7 @@ import (
 
 // Search returns up to limit addresses for a name or for the start of an address, sorted. An address matches if each word of the text
 // is in its local part, or in the note of its entry.
-func (d Directory) Search(text string, limit int) []string {
+func (d *Directory) Search(text string, limit int) []string {
 	name := parseName(text)
 	if name.anchor == "" || strings.HasPrefix(text, "@") {
 		return nil
@@ -29,8 +29,8 @@ func (d Directory) Search(text string, limit int) []string {
 				found[string(key)] = true
 			}
 			if hasLists {
-				name.addRecipients(found, item.Permanent)
-				name.addRecipients(found, item.Temporary)
+				d.addRecipients(found, name, item.Permanent)
+				d.addRecipients(found, name, item.Temporary)
 			}
 		}
 	}
@@ -87,13 +87,13 @@ func (n name) matches(address, note string) bool {
 }
 
 // addRecipients adds the matching recipients of a list.
-func (n name) addRecipients(found map[string]bool, list dict.Layer) {
+func (d *Directory) addRecipients(found map[string]bool, n name, list dict.Layer) {
 	if list.Value == nil || !n.anchorMatcher.IsIn(list.Value) {
 		return // Parsing the list would cost much more.
 	}
 	for _, recipient := range recipientsOf(list) {
 		if n.matches(recipient, "") {
-			found[withoutExtension(recipient)] = true
+			found[d.withoutExtension(recipient)] = true
 		}
 	}
 }

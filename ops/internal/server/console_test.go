@@ -207,7 +207,7 @@ func TestConsole_Purposes(t *testing.T) {
 		}
 	}
 	doubtful := r.send(422, "looks wrong", "/tables/virtual/entry", "key", "root", "value", "admin")
-	r.send(303, "Saved.", "/tables/virtual/entry", hidden(doubtful, "sure", "on", "problems", "on")...)
+	r.send(303, "Saved.", "/tables/virtual/entry", hidden(doubtful, "sure", "on", "problems", "on", "takeover", "on")...)
 	r.send(412, "ann@example.org", "/tables/virtual/entry", "key", "ANN@example.com", "value", "b@example.org")
 	r.send(409, "not a list of blocked senders", "/tables/virtual/block", "sender", "example.net")
 }

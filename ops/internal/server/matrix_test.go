@@ -157,6 +157,18 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /departure":  {"/departure?address=a@my.org", "", pageWriter},
 	"POST /departure": {"/departure", "address=a@my.org&outcome=reject", "403 403  403 200  403 200  403 200 404  403 200 404"},
 
+	"GET /arrival":      {"/arrival", "", pageWriter},
+	"GET /name-change":  {"/name-change?address=a@my.org", "", pageWriter},
+	"POST /arrival":     {"/arrival", "address=new@my.org&to=c@y.org", "403 403  403 200  403 200  403 200 409  403 200 403"},
+	"POST /name-change": {"/name-change", "address=a@my.org&new_address=new@my.org", "403 403  403 200  403 200  403 200 409  403 200 403"},
+
+	"POST /v1/people/arrival": {"/v1/people/arrival", `{"address":"new@my.org","deliver_to":"c@y.org"}`,
+		"401 401  403 200  403 200  403 200 409  403 200 403"},
+	"POST /v1/people/name-change": {"/v1/people/name-change", `{"address":"a@my.org","new_address":"new@my.org"}`,
+		"401 401  403 200  403 200  403 200 409  403 200 403"},
+	"POST /v1/people/departure": {"/v1/people/departure", `{"address":"a@my.org","outcome":"reject"}`,
+		"401 401  403 200  403 200  403 200 404  403 200 404"},
+
 	"GET /domains":         {"/domains", "", pageAnyToken},
 	"GET /domain":          {"/domain?name=my.org", "", "303 303  200 200  200 200  200 200 404  200 200 404"},
 	"GET /domains/new":     {"/domains/new", "", pageWriter},
@@ -366,7 +378,7 @@ type matrix struct {
 
 func newMatrix(t *testing.T) *matrix {
 	node, edit, writeMainCF := newRelay(t)
-	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = $virtual_alias_maps", "")
+	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = my.org $virtual_alias_maps", "")
 	m := &matrix{t: t, node: node, secrets: map[string]string{}, sessions: map[string]string{}}
 	m.local, m.remote = serveRemote(t, node, func(opts *serverOptions) {
 		edit(opts)

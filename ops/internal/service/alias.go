@@ -9,7 +9,6 @@ import (
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/site"
-	"postraft/ops/route"
 )
 
 // A UsualAlias says what the relays do with an address while one of its entries has no temporary value.
@@ -71,12 +70,12 @@ type aliasAnswer struct {
 func (s *Session) lookUpAlias(reader *site.Reader, setup postfix.Setup, query aliasQuery) aliasAnswer {
 	defer reader.Close()
 	var answer aliasAnswer
-	tracer := s.tracerWith(setup, reader, func(table string, key []byte) (dict.Item, bool) {
-		if table != query.table || string(key) != query.key {
-			return dict.Item{}, false
+	tracer := s.tracerAt(setup, reader, func(table, key string, stored dict.Item) []byte {
+		if table != query.table || key != query.key {
+			return stored.Current().Value
 		}
 		answer.isReached = true
-		return s.Item(table, key), true
+		return stored.Permanent.Value
 	})
 	reader.Batch(func() {
 		answer.isReached = false // A batch may run more than once.
@@ -86,22 +85,4 @@ func (s *Session) lookUpAlias(reader *site.Reader, setup postfix.Setup, query al
 		answer.recipients = query.key
 	}
 	return answer
-}
-
-// tracerWith returns the caller's tracer for tables in which some keys have the permanent values of other items.
-func (s *Session) tracerWith(setup postfix.Setup, reader *site.Reader, draft domains.Draft) route.Tracer {
-	tracer := s.viewer().Tracer(setup, reader.Tracer())
-	lookUpStored := tracer.Lookup
-	tracer.Lookup = func(query route.Query) (route.Answer, error) {
-		table := setup.RaftTableBehind(query.Table)
-		if table == "" {
-			return lookUpStored(query)
-		}
-		item, isDrafted := draft(table, s.FoldKey(table, []byte(query.Key)))
-		if !isDrafted {
-			return lookUpStored(query)
-		}
-		return route.Answer{Found: item.Permanent.Value != nil, Value: string(item.Permanent.Value)}, nil
-	}
-	return tracer
 }

@@ -13,8 +13,6 @@ import (
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/domains"
-	"postraft/ops/internal/listing"
-	"postraft/ops/internal/people"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/site"
@@ -29,6 +27,20 @@ const classTimeout = 5 * time.Second
 //
 // If no relay has Postfix, the tables of aliases and of recipients are guessed, and no class is known.
 func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error) error {
+	// A class can depend on a table on another server, which may hang.
+	ctx, cancel := context.WithTimeout(ctx, classTimeout)
+	defer cancel()
+	return s.withHostingRelay(ctx, func(found domains.Site, _ *hostingRelay) error { return use(found) })
+}
+
+// A hostingRelay stands for the relays that host the domains; see groupWithDomains.
+type hostingRelay struct {
+	setup  postfix.Setup
+	reader *site.Reader
+}
+
+// withHostingRelay is WithDomains without a time limit. The relay is nil if none has Postfix.
+func (s *Session) withHostingRelay(ctx context.Context, use func(domains.Site, *hostingRelay) error) error {
 	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return err
 	}
@@ -41,7 +53,6 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 		Item:     s.Item,
 		Writable: func(table string) bool { return s.CheckWritable(table) == nil },
 		Classify: func(string) domains.Class { return domains.Unknown },
-		Trace:    func(string, domains.Draft) route.Result { return route.Result{} },
 		NextHop:  func(string) string { return "" },
 		Entries: func(name string) iter.Seq2[[]byte, []byte] {
 			table, _ := state.Table(name)
@@ -52,14 +63,11 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 		found.Granted = append(found.Granted, string(dict.Fold([]byte(domain))))
 	}
 
-	// A class can depend on a table on another server, which may hang.
-	ctx, cancel := context.WithTimeout(ctx, classTimeout)
-	defer cancel()
 	relays := s.service.site.View(ctx)
 	group := groupWithDomains(relays)
 	if group == nil {
 		s.guessDomainTables(&found, relays.Roles(state))
-		return use(found)
+		return use(found, nil)
 	}
 	reader := relays.Open(ctx, group.Members...)
 	defer reader.Close()
@@ -67,32 +75,21 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 
 	tracer := s.viewer().Tracer(group.Members[0].Setup, reader.Tracer())
 	found.Classify = func(name string) domains.Class {
-		class := domains.Unknown
+		var class domains.Class
 		reader.Batch(func() {
+			class = domains.Unknown // A batch may run more than once.
 			if domain, known := tracer.Classify(name); known {
 				class = domains.Class(domain.Class)
 			}
 		})
 		return class
 	}
-	found.Trace = func(address string, draft domains.Draft) route.Result {
-		var result route.Result
-		if s.rights.IsForeignAddress(address) {
-			return result
-		}
-		drafted := s.tracerWith(group.Members[0].Setup, reader, draft)
-		reader.Batch(func() {
-			// An address that no client could send has an empty result.
-			result, _ = drafted.TraceTables(route.Mail{To: address})
-		})
-		return result
-	}
 	found.NextHop = func(name string) string {
 		var transport string
 		reader.Batch(func() { transport = transportOf(tracer, name) })
 		return transport
 	}
-	return use(found)
+	return use(found, &hostingRelay{setup: group.Members[0].Setup, reader: reader})
 }
 
 // transportOf returns the transport and the next hop for those addresses of a domain that have no entry of their own, or "".
@@ -158,27 +155,4 @@ func (s *Session) guessDomainTables(found *domains.Site, roles *site.Roles) {
 		}
 	}
 	found.Tables[string(domains.Alias)] = found.Tables[domains.AliasMaps]
-}
-
-// WithPeople is WithDomains for the view by person.
-func (s *Session) WithPeople(ctx context.Context, use func(people.Directory) error) error {
-	directory := people.Directory{
-		Containing: func(table, text string) iter.Seq2[[]byte, dict.Item] {
-			selection, err := s.Select(table, listing.Filter{Text: text})
-			if err != nil {
-				return func(func([]byte, dict.Item) bool) {} // The table has just been dropped.
-			}
-			return selection.Items()
-		},
-	}
-	roles := s.Roles(ctx)
-	for _, table := range s.TableNames() {
-		if roles.Of(table).HoldsRecipientLists() && !s.Settings(table).IsCache() {
-			directory.ListTables = append(directory.ListTables, table)
-		}
-	}
-	return s.WithDomains(ctx, func(site domains.Site) error {
-		directory.Site = site
-		return use(directory)
-	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/site"
 	"postraft/ops/tables"
 )
@@ -24,7 +25,7 @@ func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOpti
 
 // Replace replaces or removes a recipient in all aliases that the caller may change, and reports that in Result.Replaced. Tables that
 // come from a source or a watched file are skipped, unless the replacement names them. roles, if not nil, excludes the tables that
-// main.cf uses for something other than aliases.
+// main.cf uses for something other than aliases. Each such table that does change gets a warning.
 func (s *Session) Replace(ctx context.Context, replacement tables.Replacement, roles *site.Roles, opts WriteOptions) (Result, error) {
 	if err := s.rights.RequireReadable(replacement.Tables...); err != nil {
 		return Result{}, err
@@ -34,7 +35,37 @@ func (s *Session) Replace(ctx context.Context, replacement tables.Replacement, r
 		Sees:       s.rights.CanSeeKey,
 		SkipReason: func(table string) string { return s.replaceSkipReason(replacement, roles, table) },
 	}
-	return s.Submit(ctx, op, opts)
+	result, err := s.Submit(ctx, op, opts)
+	if err != nil {
+		return Result{}, err
+	}
+	var changed []string
+	for _, entry := range result.Replaced.Changes {
+		changed = append(changed, entry.Table)
+	}
+	for _, table := range slices.Compact(changed) {
+		if purpose := otherPurpose(s.service.site.View(ctx).Uses(table)); purpose != "" {
+			text := "the replacement also changes table " + table + ", which " + purpose
+			result.Warnings = append(result.Warnings, api.Warning{Kind: api.WarnNotOnlyAliases, Table: table, Text: text})
+		}
+	}
+	return result, nil
+}
+
+// otherPurpose says what the values of a table mean besides the recipients of aliases, or returns "".
+func otherPurpose(uses []catalog.Use) string {
+	hasAliases := slices.ContainsFunc(uses, func(use catalog.Use) bool { return catalog.Of(use).HoldsRecipientLists() })
+	purpose := ""
+	for _, use := range uses {
+		switch entry := catalog.Of(use); {
+		case entry.Values == catalog.LoginList:
+			return "decides who may send as whom (" + use.Parameter + ")"
+		case entry.HoldsRecipientLists(), hasAliases && entry.Values == catalog.Ignored:
+		default:
+			purpose = "Postfix uses for " + use.Parameter
+		}
+	}
+	return purpose
 }
 
 // replaceSkipReason returns why a replacement leaves a table unchanged, or "" if it does not.

@@ -31,6 +31,10 @@ type WriteOptions struct {
 	// MaxChangePercent limits the share of a table's entries that may be changed or removed. Zero
 	// means no limit.
 	MaxChangePercent float64
+
+	// followsOutsideAliases makes the effects of a dry run include aliases outside postraft. Finding those can take thousands of lookups,
+	// which is too much for each saved entry.
+	followsOutsideAliases bool
 }
 
 // A submission is what is known about a change before it has a plan. It lacks the operation, so that no rule can depend on its type.
@@ -88,6 +92,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 			return err
 		}
 		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
+		result.Warnings = s.cachedRejectionsOf(ctx, plan)
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -106,12 +111,13 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	result.Result = executed
-	result.Warnings = append(s.overwriteWarnings(executed), evictionWarnings(executed)...)
+	result.Warnings = slices.Concat(result.Warnings, s.overwriteWarnings(executed), evictionWarnings(executed))
 	if executed.Changed && !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
 	}
 	if opts.DryRun {
 		result.Review = problems.Preview(result.Preview, result.Refusal)
+		s.addEffects(ctx, result, opts)
 	} else {
 		result.Review = problems.Committed(executed.Tables)
 	}

@@ -20,6 +20,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
+	"postraft/ops/internal/people"
+	"postraft/ops/internal/server/gate"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -134,6 +136,9 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"POST /v1/replace":                           {request: tables.Replacement{}, reply: replaceReply{}},
 		"POST /v1/apply":                             {reply: api.ApplyReply{}},
 		"POST /v1/batch":                             {request: api.BatchRequest{}, reply: api.BatchReply{}},
+		"POST /v1/people/arrival":                    {request: people.Arrival{}, reply: api.PersonReply{}},
+		"POST /v1/people/name-change":                {request: people.NameChange{}, reply: api.PersonReply{}},
+		"POST /v1/people/departure":                  {request: departureBody{}, reply: api.PersonReply{}},
 		"GET /v1/tokens":                             {reply: []api.Token{}},
 		"POST /v1/tokens":                            {request: createTokenBody{}},
 		"PATCH /v1/tables/{table}":                   {request: settingsBody{}, reply: api.ChangeReply{}},
@@ -266,6 +271,16 @@ func TestOpenAPI_Parameters(t *testing.T) {
 			}
 		}
 		compareNames(t, "parameter of "+pattern, read, described)
+	}
+}
+
+// TestParameters_KnownToGate ensures that the gate takes no parameter of an endpoint for a misspelling.
+func TestParameters_KnownToGate(t *testing.T) {
+	functions := parseFunctions(t)
+	for _, name := range parametersIn(functions["endpoints"], functions, map[string]bool{}) {
+		if !gate.IsKnownParameter(name) {
+			t.Errorf("the gate does not know the parameter %s", name)
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ func endpoints() map[string]endpoint {
 	var (
 		anyToken       = gate.Policy{Needs: auth.Authenticated}
 		anyTokenFresh  = gate.Policy{Needs: auth.Authenticated, Fresh: true}
+		anyWriter      = gate.Policy{Needs: auth.WriteSomething}
 		anyUpload      = gate.Policy{Needs: auth.WriteSomething, Stream: true}
 		searchKeys     = gate.Policy{Needs: auth.Authenticated, Fresh: true, AboutKeys: true}
 		replaceKeys    = gate.Policy{Needs: auth.Authenticated, AboutKeys: true}
@@ -80,6 +81,10 @@ func endpoints() map[string]endpoint {
 		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
 		"POST /v1/apply":   {anyUpload.WithDryRun(), withResult(applyDirectory)},
 		"POST /v1/batch":   {anyToken.WithDryRun(), withResult(applyBatch)},
+
+		"POST /v1/people/arrival":     {anyWriter.WithDryRun(), withResult(addPerson)},
+		"POST /v1/people/name-change": {anyWriter.WithDryRun(), withResult(renamePerson)},
+		"POST /v1/people/departure":   {anyWriter.WithDryRun(), withResult(removePerson)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
 		"POST /v1/tokens":          {admin, withResult(createToken)},

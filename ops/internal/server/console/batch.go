@@ -69,7 +69,7 @@ func changedEntries(r *request, result service.Result) iter.Seq2[string, fsm.Cha
 		for table, layer := range result.Preview {
 			// The rules of a pattern table can share a line number.
 			if table == pendingTable && bytes.Equal(layer.Key, pending.Key) && r.Session.TypeOf(table) == dict.TypeHash {
-				pending = fsm.NewChange(pending.Key, pending.OldItem(), withLayer(pending.NewItem(), layer))
+				pending = fsm.NewChange(pending.Key, pending.OldItem(), service.WithLayer(pending.NewItem(), layer))
 				continue
 			}
 			if !pending.IsEmpty() && !yield(pendingTable, pending) {
@@ -91,18 +91,7 @@ func changeOfEntry(r *request, table string, layer fsm.Change) fsm.Change {
 		return fsm.NewChange(key, layer.OldItem(), layer.NewItem())
 	}
 	before := r.Session.Item(table, key)
-	return fsm.NewChange(key, before, withLayer(before, layer))
-}
-
-// withLayer returns an item after the change of one of its values.
-func withLayer(item dict.Item, layer fsm.Change) dict.Item {
-	next := layer.NewItem()
-	if !next.IsTemporary() && !layer.OldItem().IsTemporary() {
-		item.Permanent = next.Permanent
-		return item
-	}
-	next.Permanent = item.Permanent
-	return next
+	return fsm.NewChange(key, before, service.WithLayer(before, layer))
 }
 
 // warnOfRemoval adds a warning if a change deletes more of a table than an import may.

@@ -88,6 +88,7 @@ func (p *blockPage) preview(r *request) (*review, error) {
 	}
 	p.IsSingle = p.Entries <= 1
 	if p.Entries > 0 {
+		p.askAbout(api.BlocksDomain)
 		p.warnIfAny(existing)
 		p.warnIfAny(denied)
 	}

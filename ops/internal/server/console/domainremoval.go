@@ -4,23 +4,17 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
 
-	"postraft/ops/api"
 	"postraft/ops/internal/domains"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
-	"postraft/ops/tables"
 )
 
 // domainRemovalPage previews the removal of a domain with all of its entries, which also ends the rights of its delegates.
 type domainRemovalPage struct {
 	batchPreview
+	service.DomainRemoval
 	Name string
-
-	Staying []domains.Share // in the tables that the caller cannot change
-
-	delegates []service.Delegate
 }
 
 func (*domainRemovalPage) template() string { return "domain-removal" }
@@ -37,37 +31,16 @@ func removeDomain(r *request) (response, error) {
 
 func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	*p = domainRemovalPage{Name: p.Name}
-	spellings := domains.Spellings(p.Name)
-	var edits []tables.Edit
-	var staysHosted bool
-	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
-		for _, spelling := range spellings {
-			staysHosted = staysHosted || site.StaysHosted(spelling)
-			p.Staying = append(p.Staying, slices.DeleteFunc(site.Shares(spelling), func(share domains.Share) bool { return share.Writable })...)
-		}
-		var err error
-		edits, err = site.Removal(p.Name)
-		return err
-	})
+	var err error
+	p.DomainRemoval, err = r.Session.PlanDomainRemoval(r.Context(), p.Name)
 	if err != nil {
 		return nil, err
 	}
-	// A delegate who can only empty the domain has no say about its other delegates.
-	if !staysHosted || len(r.token().Domains) == 0 {
-		p.delegates, err = r.Session.Delegates(spellings)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if len(edits) == 0 && !slices.ContainsFunc(p.delegates, func(delegate service.Delegate) bool { return delegate.CanEnd }) {
-		return nil, api.Errorf(api.NotFound, "no table that you may change has entries for %s", p.Name)
-	}
-
-	current, err := p.previewEdits(r, edits, p.Name)
+	current, err := p.previewEdits(r, p.Edits, p.Name)
 	if err != nil {
 		return nil, err
 	}
-	if staysHosted {
+	if p.StaysHosted {
 		p.Warnings = append(p.Warnings, &warning{
 			Field:   "hosted",
 			Title:   "The relays remain responsible for this domain",
@@ -91,7 +64,7 @@ func (p *domainRemovalPage) warnOfDelegates() {
 		Title:   "These tokens can still change the domain's mail",
 		Confirm: "I will tell the mail administrator",
 	}
-	for _, delegate := range p.delegates {
+	for _, delegate := range p.Delegates {
 		switch {
 		case !delegate.CanEnd:
 			staying.add(delegate.Name + " has rights that you lack.")
@@ -109,7 +82,7 @@ func (p *domainRemovalPage) warnOfDelegates() {
 // commit ends the delegations last, because the deletion may still turn out to differ from its preview.
 func (p *domainRemovalPage) commit(r *request) (response, error) {
 	resp, err := p.commitEdits(r, "/domains", url.Values{})
-	if err != nil || len(p.delegates) == 0 {
+	if err != nil || len(p.Delegates) == 0 {
 		return resp, err
 	}
 	err = r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {

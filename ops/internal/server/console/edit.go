@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -195,9 +196,6 @@ func (f *entryForm) parse(r *request) error {
 	if err := r.Session.RequireKey(r.Table, f.write.Key); err != nil {
 		return err
 	}
-	if err := dict.CheckUseful(f.write.Key, f.write.Value); err != nil {
-		return err
-	}
 	var err error
 	f.write.Details, err = detailsOf(r, f.Expires, time.Local)
 	f.write.DropPermanent = f.Final && f.Expires != ""
@@ -244,7 +242,7 @@ func (f *entryForm) preview(r *request) (*review, error) {
 		f.warnIfAny(f.implausibleWarning(changes...))
 		f.warnIfAny(f.onlyTemporaryWarning(r))
 	}
-	return &f.review, f.addOutcome(r, result)
+	return &f.review, f.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
 }
 
 // onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.

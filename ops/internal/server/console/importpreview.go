@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/server/console/upload"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
@@ -69,7 +70,7 @@ func (p *importPage) preview(r *request) (*review, error) {
 		})
 		result.Refusal = nil
 	}
-	return &p.review, p.addOutcome(r, result)
+	return &p.review, p.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
 }
 
 // isSafetyLimit reports whether forcing an import overcomes its refusal, which may be nil.

@@ -2,13 +2,11 @@ package console
 
 import (
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/people"
-	"postraft/ops/internal/role"
-	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/tables"
 )
 
@@ -26,10 +24,17 @@ type personPage struct {
 	Route   *outcome // nil if the trace has failed
 
 	// These are the aliases of a people.Person.
-	Forwards entryList
-	Others   entryList
-	Lists    entryList
-	StandsIn entryList
+	Forwards   entryList
+	Others     entryList
+	Lists      entryList
+	StandsIn   entryList
+	Colleagues entryList
+	Copies     entryList
+	Undecided  entryList
+	Outside    []string
+	Remarks    []string
+
+	IsInUse bool // the address has a mailbox or an alias, so it cannot be given to a new person
 
 	Entries entryList // of the address in all other tables
 	History changeList
@@ -40,31 +45,18 @@ type personPage struct {
 func (*personPage) template() string { return "person" }
 func (p *personPage) title() string  { return p.Address }
 
-// addressField returns the address of a person in the field "address".
-func addressField(r *request) (string, error) {
-	address, ok := dict.OneRecipient(r.field("address"))
-	if !ok || !isPersonalAddress(address) {
-		return "", wording.QuotedError(r.field("address"), notAnAddress)
-	}
-	return address, nil
-}
-
-// isPersonalAddress reports whether a text has the form user@domain.
-func isPersonalAddress(text string) bool {
-	return role.IsAddress(text) && !strings.HasPrefix(text, "@")
-}
-
 // showPerson shows the person with the address in the query.
 func showPerson(r *request) (response, error) {
-	address, err := addressField(r)
+	address, err := people.ParseAddress(r.field("address"))
 	if err != nil {
 		return response{}, err
 	}
 	var person people.Person
 	var otherTables []string
-	err = r.Session.WithPeople(r.Context(), func(directory people.Directory) error {
+	err = r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
-		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(directory.ListTables, table) })
+		forwarding := directory.ForwardingTables()
+		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(forwarding, table) })
 		return nil
 	})
 	if err != nil {
@@ -72,13 +64,19 @@ func showPerson(r *request) (response, error) {
 	}
 
 	page := &personPage{
-		Address:  person.Address,
-		Route:    tryRoute(r, person.Address),
-		Forwards: listEntries(r, person.Forwards, ""),
-		Others:   listEntries(r, person.Others, person.Address),
-		Lists:    listEntries(r, person.Lists, person.Address),
-		StandsIn: listEntries(r, person.StandsIn, person.Address),
-		Entries:  listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
+		Address:    person.Address,
+		Route:      tryRoute(r, person.Address),
+		Forwards:   listEntries(r, person.Forwards, ""),
+		Others:     listEntries(r, person.Others, person.Address),
+		Lists:      listEntries(r, person.Lists, person.Address),
+		StandsIn:   listEntries(r, person.StandsIn, person.Address),
+		Colleagues: listEntries(r, person.Colleagues, person.Address),
+		Copies:     listEntries(r, person.Copies, person.Address),
+		Undecided:  listEntries(r, person.Undecided, person.Address),
+		Outside:    person.Outside,
+		Remarks:    person.Remarks,
+		IsInUse:    person.IsInUse,
+		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
 	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
 		page.Aliases = table
@@ -93,7 +91,7 @@ func entriesOfKey(r *request, names []string, key string) []people.Entry {
 	for _, table := range names {
 		item := r.Session.Item(table, []byte(key))
 		if item.Current().Value != nil && r.Session.TypeOf(table) == dict.TypeHash && !r.Session.Settings(table).IsCache() {
-			entries = append(entries, people.Entry{Table: table, Key: key, Item: item})
+			entries = append(entries, people.Entry{Place: api.Place{Table: table, Key: key}, Item: item})
 		}
 	}
 	return entries

@@ -45,6 +45,11 @@ type review struct {
 
 	// Unchecked says what the search for problems has left out. That needs no confirmation. It may be nil.
 	Unchecked *problemsView
+
+	// Effects and MoreEffects are those of an api.Preview. Remarks are further sentences that need no confirmation.
+	Effects     []api.Effect
+	MoreEffects bool
+	Remarks     []string
 }
 
 // A warning is one reason to think twice. It has a checkbox of its own, so that confirming it confirms nothing else.

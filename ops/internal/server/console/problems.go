@@ -94,8 +94,8 @@ func splitUnchecked(r *request, review api.Review, limit int) (faults, unchecked
 }
 
 // addOutcome adds what every dry run can object to. It returns the refusal of the change, if there is one. The console never
-// overrides a table's policy for problems.
-func (v *review) addOutcome(r *request, result service.Result) error {
+// overrides a table's policy for problems. surprising is passed to askAbout.
+func (v *review) addOutcome(r *request, result service.Result, surprising ...api.Caution) error {
 	var faults *problemsView
 	faults, v.Unchecked = splitUnchecked(r, result.Review, maxShownProblems)
 	if result.Refusal != nil {
@@ -103,6 +103,16 @@ func (v *review) addOutcome(r *request, result service.Result) error {
 		v.Warnings = nil
 		r.problems = faults
 		return result.Refusal
+	}
+	if preview := result.Review.Preview; preview != nil {
+		v.Effects = preview.Effects
+		v.MoreEffects = preview.MoreEffects
+		v.askAbout(surprising...)
+	}
+	for _, warning := range result.Warnings {
+		if warning.Kind == api.WarnCachedRejection || warning.Kind == api.WarnNotOnlyAliases {
+			v.Remarks = append(v.Remarks, wording.Warning(warning))
+		}
 	}
 	if faults != nil {
 		v.Warnings = append(v.Warnings, &warning{

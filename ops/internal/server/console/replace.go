@@ -32,9 +32,6 @@ func replaceRecipient(r *request) (response, error) {
 	if page.Old == "" {
 		return show(page), nil
 	}
-	if !page.Remove && !role.IsAddress(page.New) {
-		return show(page), wording.QuotedError(page.New, notAnAddress)
-	}
 	return previewOrCommit(r, page)
 }
 
@@ -60,6 +57,14 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	}
 	p.Seen = result.PreviewDigest()
 	p.Skipped = result.Replaced.Skipped
+	if !p.Remove && !role.IsAddress(p.New) {
+		p.Warnings = append(p.Warnings, &warning{
+			Field:   "sure",
+			Title:   "The replacement looks wrong",
+			Items:   []string{wording.QuotedError(p.New, notAnAddress).Error()},
+			Confirm: "Use it as it is",
+		})
+	}
 
 	for table, change := range changedEntries(r, result) {
 		if change.New == nil {

@@ -60,9 +60,13 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /tables":   {auth.Authenticated, showTables},
 		"GET /problems": {auth.Authenticated, showProblems},
 
-		"GET /person":     {auth.Authenticated, showPerson},
-		"GET /departure":  {auth.WriteSomething, removePerson},
-		"POST /departure": {auth.WriteSomething, removePerson},
+		"GET /person":       {auth.Authenticated, showPerson},
+		"GET /arrival":      {auth.WriteSomething, addPerson},
+		"POST /arrival":     {auth.WriteSomething, addPerson},
+		"GET /name-change":  {auth.WriteSomething, renamePerson},
+		"POST /name-change": {auth.WriteSomething, renamePerson},
+		"GET /departure":    {auth.WriteSomething, removePerson},
+		"POST /departure":   {auth.WriteSomething, removePerson},
 
 		"GET /changes/download": {auth.Authenticated, downloadChanges},
 

@@ -141,7 +141,7 @@ func writableTables(r *request, wanted purpose) []string {
 
 // aliasTableFor returns the table for the caller's new aliases, or "". That is the first one that Postfix consults.
 func aliasTableFor(r *request) string {
-	for _, table := range slices.Concat(aliasTablesOf(r), writableTables(r, aliasesPurpose), writableTables(r, localAliasesPurpose)) {
+	for _, table := range slices.Concat(r.Session.AliasTables(r.Context()), writableTables(r, aliasesPurpose), writableTables(r, localAliasesPurpose)) {
 		if r.Session.CheckWritable(table) == nil {
 			return table
 		}

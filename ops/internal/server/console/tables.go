@@ -120,7 +120,7 @@ func (l *entryList) add(r *request, hit tables.Hit) {
 
 // Address returns the search text if it is a complete mail address, and "" otherwise.
 func (l entryList) Address() string {
-	if !isPersonalAddress(l.Search) {
+	if _, err := people.ParseAddress(l.Search); err != nil {
 		return ""
 	}
 	return l.Search
@@ -238,7 +238,7 @@ func showSearch(r *request) (response, error) {
 	if len(found.Entries) > 0 && isDomainOf(page.Search, found.Entries[0].Key) {
 		return show(page), nil
 	}
-	err = r.Session.WithPeople(r.Context(), func(directory people.Directory) error {
+	err = r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
 		page.People = directory.Search(page.Search, maxPeople+1)
 		return nil
 	})

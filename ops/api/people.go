@@ -1,0 +1,72 @@
+package api
+
+// An Effect says how a change alters who gets the mail for one address.
+type Effect struct {
+	// Address has the form @DOMAIN for the addresses that have no entry of their own.
+	Address string `json:"address"`
+
+	// Now compares the tables as they are before and after the change.
+	Now Shift `json:"now"`
+
+	// AfterExpiry compares them as they will be once all temporary values have expired. It is nil if that makes no difference.
+	AfterExpiry *Shift `json:"after_expiry,omitempty"`
+
+	// Unknown is true if a table cannot be read, or the caller may not see it. The shifts are then empty.
+	Unknown bool `json:"unknown,omitempty"`
+
+	Caution Caution `json:"caution,omitempty"`
+}
+
+// A Shift compares the final recipients of a message before and after a change. Each list is sorted.
+type Shift struct {
+	Gains      []string `json:"gains,omitempty"`
+	Loses      []string `json:"loses,omitempty"`
+	Recipients []string `json:"recipients,omitempty"` // after the change; empty if the message is rejected or bounces
+}
+
+// A Caution marks an Effect that is valid, but often not intended.
+type Caution string
+
+// The cautions.
+const (
+	TakesOver        Caution = "takes-over"        // an alias takes the mail of an existing address away from those who get it now
+	TemporaryAddress Caution = "temporary-address" // a temporary alias is for an address that does not exist
+	BlocksDomain     Caution = "blocks-domain"     // an access rule refuses a hosted domain; Address is that domain, and nothing is traced
+)
+
+// A PersonReport says what an arrival, a change of name or a departure ends, and what it leaves to be done.
+type PersonReport struct {
+	Ending    []string `json:"ending,omitempty"`    // the other addresses that end with the person's own
+	Staying   []Place  `json:"staying,omitempty"`   // entries that would have to change, but that the caller cannot change
+	Undecided []Place  `json:"undecided,omitempty"` // entries that stay, because it is not known whether they are the person's
+	Accepted  []string `json:"accepted,omitempty"`  // addresses of a departing person that cannot be made to reject mail
+
+	// Targets are the addresses to which a departing person's alias has led, and that are hosted or remain in some list. They may be the
+	// person's mailbox, or a colleague.
+	Targets []string `json:"targets,omitempty"`
+
+	Tokens  []PersonToken `json:"tokens,omitempty"`
+	Remarks []string      `json:"remarks,omitempty"` // complete sentences
+}
+
+// A Place identifies an entry.
+type Place struct {
+	Table string `json:"table"` // empty for a pattern table, or for one outside postraft
+	Key   string `json:"key"`
+}
+
+// A PersonToken is a token that has the name of a departing person.
+type PersonToken struct {
+	Name      string `json:"name"`
+	CanRevoke bool   `json:"can_revoke"`
+	Revoked   bool   `json:"revoked"` // after a dry run: it would be
+}
+
+// A PersonReply is the reply to an arrival, a change of name or a departure.
+type PersonReply struct {
+	BatchReply
+	PersonReport
+
+	// Digest identifies the changes of a dry run. With it as the parameter "digest", a request makes exactly those or none.
+	Digest string `json:"digest,omitempty"`
+}

@@ -1,0 +1,142 @@
+package people_test
+
+import (
+	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/people"
+)
+
+const (
+	carol = "carol@x.test"
+	erin  = "erin@x.test"
+)
+
+// TestDeparture_Plan ensures that a departure finds each spelling of the person, and nobody else.
+func TestDeparture_Plan(t *testing.T) {
+	reject := people.Departure{Address: carol, Outcome: people.Reject}
+	checkPlans(t, map[string]planCase{
+		"spellings": {
+			entries: `virtual @old.test @x.test; virtual a@x.test Carol, erin; virtual b@x.test carol+b@old.test, erin;
+				virtual c@x.test admin@localhost, erin; virtual d@x.test carol@far.test, erin`,
+			event: reject,
+			edits: `users carol@x.test; virtual a@x.test erin; virtual b@x.test erin; virtual c@x.test erin;
+				transport carol@x.test error:5.1.1 User unknown`,
+		},
+		"copies and bare keys": {
+			entries: "bcc carol me@far.test; bcc erin@x.test carol; virtual cc carol; virtual carol carol, me@far.test",
+			event:   reject,
+			edits:   "users carol@x.test; bcc carol; bcc erin@x.test; virtual cc; virtual carol",
+		},
+		"a name with the delimiter": {
+			entries: "users carol-ann@x.test OK; virtual a@x.test carol-ann, carol-news",
+			event:   reject,
+			edits:   "users carol@x.test; virtual a@x.test carol-ann",
+		},
+		"colleagues": {
+			entries: `virtual boss@x.test carol; virtual root@mx.test carol; virtual kim@open.test carol;
+				virtual a@x.test boss, root@mx.test, kim@open.test`,
+			event: reject,
+			edits: "users carol@x.test; virtual boss@x.test; virtual root@mx.test; virtual kim@open.test",
+		},
+		"a colleague under a catch-all": {
+			entries: "virtual kim@open.test carol; virtual @open.test erin",
+			event:   reject,
+			edits:   "users carol@x.test; virtual kim@open.test kim@open.test",
+		},
+		"a second mailbox": {
+			entries: "virtual erin@x.test carol; virtual a@x.test erin, boss",
+			event:   people.Departure{Address: carol, Outcome: people.Reject, SamePerson: []string{erin}},
+			edits:   "users carol@x.test; users erin@x.test; virtual erin@x.test; virtual a@x.test boss",
+		},
+		"an account": {
+			entries: "virtual a@x.test daemon@localhost, erin",
+			event:   people.Departure{Address: "daemon@mx.test", Outcome: people.Reject},
+			edits:   "virtual a@x.test erin; transport daemon@mx.test error:5.1.1 User unknown",
+		},
+		"a file": {
+			entries: "virtual a@x.test dd@x.test, erin",
+			event:   people.Departure{Address: "dave@x.test", Outcome: people.Reject},
+			edits:   "users dave@x.test; virtual a@x.test erin; transport dave@x.test error:5.1.1 User unknown",
+			report:  "Key:filed@x.test",
+		},
+		"an inherited forward": {
+			entries: "virtual gone@x.test ~carol",
+			event:   people.Departure{Address: carol, Outcome: people.Forward, Successor: erin, Until: nextWeek()},
+			edits:   "users carol@x.test; virtual carol@x.test ~erin@x.test; virtual gone@x.test ~erin@x.test",
+		},
+		"no inheritance for a new employer": {
+			entries: "virtual gone@x.test ~carol",
+			event:   people.Departure{Address: carol, Outcome: people.Moved, Successor: "c@far.test"},
+			edits:   "users carol@x.test; virtual gone@x.test; transport carol@x.test error:5.1.6 User has moved to c@far.test",
+		},
+		"a domain that the token cannot see": {
+			entries: "virtual @old.test @x.test; virtual a@x.test carol@old.test, erin",
+			domains: []string{"x.test"},
+			event:   reject,
+			edits:   "users carol@x.test",
+			report:  "Undecided:[{Table:virtual Key:a@x.test}]",
+		},
+		"handing over a stranger": {
+			event:   people.Departure{Address: carol, Outcome: people.Reject, Successor: erin, HandOver: []string{"boss@x.test"}},
+			refusal: api.BadData,
+		},
+		"nobody": {event: people.Departure{Address: "carl@x.test", Outcome: people.Reject}, refusal: api.NotFound},
+	})
+}
+
+// TestArrival_Plan ensures that a new person gets mail, and takes nobody else's.
+func TestArrival_Plan(t *testing.T) {
+	const kim = "kim@x.test"
+	checkPlans(t, map[string]planCase{
+		"everything": {
+			entries: "virtual a@x.test erin",
+			event:   people.Arrival{Address: " Kim@X.test", Aliases: []string{"k@old.test"}, Lists: []string{"a@x.test"}, Login: "kim"},
+			edits: `users kim@x.test OK; virtual k@old.test kim@x.test; virtual a@x.test erin, kim@x.test;
+				logins kim@x.test kim; logins k@old.test kim`,
+		},
+		"a closed address under a catch-all": {
+			entries: "virtual @x.test erin; transport kim@x.test error:gone",
+			event:   people.Arrival{Address: kim},
+			edits:   "users kim@x.test OK; virtual kim@x.test kim@x.test; transport kim@x.test",
+		},
+		"a mailbox in a directory": {
+			event: people.Arrival{Address: "boss@x.test", Aliases: []string{kim}},
+			edits: "virtual kim@x.test boss@x.test",
+		},
+		"a namesake":           {event: people.Arrival{Address: carol, Aliases: []string{kim}}, refusal: api.Exists},
+		"an alias in use":      {event: people.Arrival{Address: kim, Aliases: []string{"boss@x.test"}}, refusal: api.Exists},
+		"a forward that runs":  {entries: "virtual kim@x.test ~erin", event: people.Arrival{Address: kim}, refusal: api.Exists},
+		"an alias domain":      {event: people.Arrival{Address: "kim@old.test"}, refusal: api.Refused},
+		"a mistyped list":      {event: people.Arrival{Address: kim, Lists: []string{"a@x.test"}}, refusal: api.BadData},
+		"a mistyped domain":    {event: people.Arrival{Address: "kim@y.test"}, refusal: api.BadData},
+		"an invisible padding": {event: people.Arrival{Address: "\u200bkim@x.test"}, refusal: api.BadData},
+	})
+}
+
+// TestNameChange_Plan ensures that both addresses reach the person afterwards.
+func TestNameChange_Plan(t *testing.T) {
+	const cleo = "cleo@x.test"
+	rename := people.NameChange{Address: carol, NewAddress: cleo}
+	checkPlans(t, map[string]planCase{
+		"everything": {
+			entries: "virtual carol@x.test carol, me@far.test; virtual a@x.test carol+a, erin; logins carol@x.test c1",
+			event:   rename,
+			edits: `users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual cleo@x.test cleo@x.test, me@far.test;
+				virtual a@x.test cleo+a@x.test, erin; logins cleo@x.test c1`,
+		},
+		"to an own alias": {
+			entries: "virtual cleo@x.test carol",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual cleo@x.test",
+		},
+		"after the directory": {
+			entries: "virtual a@x.test chief, erin",
+			event:   people.NameChange{Address: "chief@x.test", NewAddress: "boss@x.test"},
+			edits:   "virtual chief@x.test boss@x.test; virtual a@x.test boss@x.test, erin",
+		},
+		"before the directory": {event: people.NameChange{Address: "boss@x.test", NewAddress: cleo}, edits: "virtual cleo@x.test boss@x.test"},
+		"to a colleague":       {event: people.NameChange{Address: carol, NewAddress: erin}, refusal: api.Exists},
+		"nobody":               {event: people.NameChange{Address: "carl@x.test", NewAddress: cleo}, refusal: api.NotFound},
+	})
+}

@@ -1,0 +1,129 @@
+package people
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/route"
+)
+
+// The tracer follows mail forwards. This file goes backwards: it proposes what may lead to an address. There are three ways there:
+//
+//   - An entry of a hash table names the address. All spellings share the stem, so a text search finds the entry.
+//   - An entry such as "@old.example @example.com" leads there without naming anybody.
+//   - An entry of a file, SQL, LDAP or pattern table names it. Those can only be looked up, so all known addresses are tried.
+
+const (
+	// maxOutsideLookups limits the addresses that are tried in tables that cannot be searched.
+	maxOutsideLookups = 3000
+
+	// maxSweptEntries is the size up to which the members of a table are among those addresses.
+	maxSweptEntries = 20_000
+)
+
+// mentioning returns the entries of the forwarding tables whose key or recipients have a stem.
+func (d *Directory) mentioning(stem string) []Entry {
+	if entries, isCached := d.mentions[stem]; isCached || stem == "" {
+		return entries
+	}
+	hasStem := func(address string) bool { return d.stemOf(address) == stem }
+	var entries []Entry
+	for _, table := range d.ForwardingTables() {
+		for key, item := range d.Containing(table, stem) {
+			isMentioned := hasStem(string(key)) || slices.ContainsFunc(allRecipientsOf(item), hasStem)
+			// An entry for a bare domain only declares that domain, whatever its value.
+			if isMentioned && !d.isHosted(string(key)) {
+				entries = append(entries, Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item})
+			}
+		}
+	}
+	if d.mentions == nil {
+		d.mentions = map[string][]Entry{}
+	}
+	d.mentions[stem] = entries
+	return entries
+}
+
+// aliasDomainForms returns an address as it is spelled in the domains that are mapped to its own as a whole.
+func (d *Directory) aliasDomainForms(address string) []string {
+	if d.aliasDomains == nil {
+		d.aliasDomains = map[string][]string{}
+		for _, table := range d.ForwardingTables() {
+			for key, item := range d.WithPrefix(table, "@") {
+				if target, isDomain := strings.CutPrefix(strings.ToLower(string(item.Current().Value)), "@"); isDomain {
+					d.aliasDomains[target] = append(d.aliasDomains[target], string(key))
+				}
+			}
+		}
+	}
+	var forms []string
+	for _, atDomain := range d.aliasDomains[domainOf(address)] {
+		forms = append(forms, userOf(address)+atDomain)
+	}
+	return forms
+}
+
+// An outsideIndex has the known aliases in tables that cannot be searched.
+type outsideIndex struct {
+	byStem    map[string][]route.Hop // by the stem of each recipient
+	isPartial bool                   // some addresses were not tried, or got no answer
+}
+
+func (d *Directory) outsideAliases() *outsideIndex {
+	if d.outside != nil {
+		return d.outside
+	}
+	d.outside = &outsideIndex{}
+	if d.OutsideKeys == nil {
+		return d.outside
+	}
+
+	addresses := d.OutsideKeys()
+	skipsTable := false
+	for _, table := range d.ForwardingTables() {
+		if d.Size(table) > maxSweptEntries {
+			skipsTable = true
+			continue
+		}
+		for _, item := range d.WithPrefix(table, "") {
+			addresses = append(addresses, allRecipientsOf(item)...)
+		}
+	}
+	d.Batch(func() { d.outside = d.lookUpOutside(slices.Clone(addresses)) })
+	d.outside.isPartial = d.outside.isPartial || skipsTable
+	return d.outside
+}
+
+// lookUpOutside tries some addresses, and those to which they lead.
+func (d *Directory) lookUpOutside(pending []string) *outsideIndex {
+	index := &outsideIndex{byStem: map[string][]route.Hop{}}
+	tried := map[string]bool{}
+	for ; len(pending) > 0 && len(tried) < maxOutsideLookups; pending = pending[1:] {
+		if tried[pending[0]] || isDomainWide(pending[0]) {
+			continue
+		}
+		tried[pending[0]] = true
+		hop := d.usualHop(pending[0])
+		index.isPartial = index.isPartial || hop.Mailbox == route.MailboxUnknown
+		pending = append(pending, hop.Next...)
+		if d.isOutside(hop) {
+			for _, next := range hop.Next {
+				index.byStem[d.stemOf(next)] = append(index.byStem[d.stemOf(next)], hop)
+			}
+		}
+	}
+	index.isPartial = index.isPartial || len(pending) > 0
+	return index
+}
+
+// isOutside reports whether the entry of a hop is in a table that cannot be searched.
+func (d *Directory) isOutside(hop route.Hop) bool {
+	if hop.Key == "" {
+		return false
+	}
+	copyTables := d.copyTables()
+	return !slices.ContainsFunc(d.entriesOf(d.ForwardingTables(), hop.Key), func(entry Entry) bool {
+		return entry.Permanent.Value != nil && !slices.Contains(copyTables, entry.Table)
+	})
+}

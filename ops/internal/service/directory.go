@@ -1,0 +1,134 @@
+package service
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/domains"
+	"postraft/ops/internal/listing"
+	"postraft/ops/internal/people"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/site"
+	"postraft/ops/route"
+)
+
+// peopleTimeout limits all lookups of one people.Directory.
+const peopleTimeout = 20 * time.Second
+
+// WithPeople is WithDomains for the view by person.
+func (s *Session) WithPeople(ctx context.Context, use func(*people.Directory) error) error {
+	ctx, cancel := context.WithTimeout(ctx, peopleTimeout)
+	defer cancel()
+	return s.withHostingRelay(ctx, func(found domains.Site, relay *hostingRelay) error {
+		directory := s.newDirectory(ctx, found)
+		if relay != nil {
+			s.connect(directory, relay)
+		}
+		return use(directory)
+	})
+}
+
+// newDirectory returns a directory that knows only the raft tables.
+func (s *Session) newDirectory(ctx context.Context, found domains.Site) *people.Directory {
+	state := s.node.FSM().State()
+	relays := s.service.site.View(ctx)
+	directory := &people.Directory{
+		Site:       found,
+		Uses:       map[string][]catalog.Use{},
+		Delimiters: "+",
+		Batch:      func(work func()) { work() },
+		Size: func(table string) int {
+			info, _ := state.TableInfo(table)
+			return info.Entries
+		},
+		Containing: func(table, text string) iter.Seq2[[]byte, dict.Item] {
+			selection, err := s.Select(table, listing.Filter{Text: text})
+			if err != nil {
+				return noItems
+			}
+			return selection.Items()
+		},
+		WithPrefix: func(table, text string) iter.Seq2[[]byte, dict.Item] {
+			items, err := s.node.Items(table, []byte(text))
+			if err != nil {
+				return noItems
+			}
+			return items
+		},
+	}
+	roles := relays.Roles(state)
+	for _, table := range s.TableNames() {
+		if s.TypeOf(table) != dict.TypeHash {
+			continue
+		}
+		directory.Uses[table] = relays.Uses(table)
+		if roles.Of(table).HoldsRecipientLists() && (roles.IsConfigured(table) || !s.Settings(table).IsCache()) {
+			directory.ListTables = append(directory.ListTables, table)
+		}
+	}
+	return directory
+}
+
+// noItems stands in for a table that has just been dropped.
+func noItems(func([]byte, dict.Item) bool) {}
+
+// connect lets a directory trace mail on a relay.
+func (s *Session) connect(directory *people.Directory, relay *hostingRelay) {
+	config := relay.setup.Config
+	directory.Tracer = func(version people.Version) route.Tracer { return s.tracerAt(relay.setup, relay.reader, version) }
+	directory.Batch = relay.reader.Batch
+	directory.Delimiters = config.Value("recipient_delimiter")
+	for _, domain := range dict.Words(config.Value("myorigin") + " " + config.Value("mydestination")) {
+		if directory.Classify(domain) == domains.Local {
+			directory.LocalDomain = string(dict.Fold([]byte(domain)))
+			break
+		}
+	}
+
+	var outside []string
+	for _, parameter := range []string{domains.AliasMaps, "alias_maps", "canonical_maps", "recipient_canonical_maps"} {
+		for _, table := range dict.Words(config.Value(parameter)) {
+			if _, isSearchable := directory.Uses[relay.setup.RaftTableBehind(table)]; !isSearchable {
+				outside = append(outside, table)
+			}
+		}
+	}
+	// A restricted caller may not see the entries of such tables.
+	if len(outside) == 0 || s.rights.IsRestricted() {
+		return
+	}
+	directory.OutsideKeys = func() []string {
+		var keys []string
+		for _, table := range outside {
+			// Most types cannot be listed. Their entries are found through the lists that name them.
+			listed, _ := relay.reader.Addresses(table, nil)
+			keys = append(keys, listed...)
+		}
+		if directory.LocalDomain == "" {
+			return keys
+		}
+		return slices.Concat([]string{"root@" + directory.LocalDomain, "postmaster@" + directory.LocalDomain}, keys)
+	}
+}
+
+// tracerAt returns the caller's tracer for a version of the hash tables. It reads the table behind a mirror, which may lag.
+func (s *Session) tracerAt(setup postfix.Setup, reader *site.Reader, version people.Version) route.Tracer {
+	state := s.node.FSM().State()
+	tracer := s.viewer().Tracer(setup, reader.Tracer())
+	lookUpOther := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		name := setup.RaftTableBehind(query.Table)
+		table, exists := state.Table(name)
+		if !exists || table.Type != dict.TypeHash || dict.IsReserved(name) {
+			return lookUpOther(query)
+		}
+		key := s.FoldKey(name, []byte(query.Key))
+		value := version(name, string(key), table.Item(key))
+		return route.Answer{Found: value != nil, Value: string(value)}, nil
+	}
+	return tracer
+}

@@ -1,0 +1,49 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/domains"
+	"postraft/ops/tables"
+)
+
+// A DomainRemoval is what removing a domain takes: Batch with its edits, and then EndDelegations if it has delegates. That order keeps
+// the tokens if the edits fail.
+type DomainRemoval struct {
+	Edits       []tables.Edit
+	Delegates   []Delegate
+	Staying     []domains.Share // in the tables that the caller cannot change
+	StaysHosted bool            // see domains.Site.StaysHosted
+}
+
+// PlanDomainRemoval returns the removal of a domain in each of its spellings.
+func (s *Session) PlanDomainRemoval(ctx context.Context, name string) (DomainRemoval, error) {
+	var removal DomainRemoval
+	spellings := domains.Spellings(name)
+	err := s.WithDomains(ctx, func(site domains.Site) error {
+		for _, spelling := range spellings {
+			readOnly := slices.DeleteFunc(site.Shares(spelling), func(share domains.Share) bool { return share.Writable })
+			removal.Staying = append(removal.Staying, readOnly...)
+			removal.StaysHosted = removal.StaysHosted || site.StaysHosted(spelling)
+		}
+		var err error
+		removal.Edits, err = site.Removal(name)
+		return err
+	})
+	if err != nil {
+		return DomainRemoval{}, err
+	}
+	// A delegate who can only empty the domain has no say about its other delegates.
+	if !removal.StaysHosted || !s.rights.HasDomains() {
+		removal.Delegates, err = s.Delegates(spellings)
+		if err != nil {
+			return DomainRemoval{}, err
+		}
+	}
+	if len(removal.Edits) == 0 && !slices.ContainsFunc(removal.Delegates, func(delegate Delegate) bool { return delegate.CanEnd }) {
+		return DomainRemoval{}, api.Errorf(api.NotFound, "no table that you may change has entries for %s", name)
+	}
+	return removal, nil
+}

@@ -1,0 +1,118 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/people"
+	"postraft/ops/internal/site"
+	"postraft/ops/tables"
+)
+
+// maxDraftEntries is the size of the largest change whose effects are traced. Of a larger one, they would show too small a part.
+const maxDraftEntries = 10_000
+
+// addEffects completes the preview of a dry run by who gains and who loses mail.
+func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptions) {
+	preview := result.Review.Preview
+	relays := s.service.site.View(ctx)
+	matters := map[string]bool{}
+	for _, table := range s.TableNames() {
+		if slices.ContainsFunc(relays.Uses(table), people.CanHaveEffects) {
+			matters[table] = true
+		}
+	}
+	if preview == nil || len(matters) == 0 {
+		return
+	}
+
+	draft := people.Draft{}
+	for table, layer := range result.Preview {
+		if !matters[table] {
+			continue
+		}
+		if len(draft) == maxDraftEntries || s.TypeOf(table) != dict.TypeHash {
+			preview.MoreEffects = true
+			return
+		}
+		at := api.Place{Table: table, Key: string(layer.Key)}
+		item, isDrafted := draft[at]
+		if !isDrafted {
+			item = s.Item(table, layer.Key)
+		}
+		draft[at] = WithLayer(item, layer)
+	}
+	if len(draft) == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
+	defer cancel()
+	err := s.WithPeople(ctx, func(directory *people.Directory) error {
+		if !opts.followsOutsideAliases {
+			directory.OutsideKeys = nil
+		}
+		preview.Effects, preview.MoreEffects = directory.Effects(ctx, draft)
+		return nil
+	})
+	preview.MoreEffects = preview.MoreEffects || err != nil
+}
+
+// WithLayer returns an item after the change of one of its values, as Result.Preview yields it.
+func WithLayer(item dict.Item, layer fsm.Change) dict.Item {
+	next := layer.NewItem()
+	if !next.IsTemporary() && !layer.OldItem().IsTemporary() {
+		item.Permanent = next.Permanent
+		return item
+	}
+	next.Permanent = item.Permanent
+	return next
+}
+
+// CachedRejectionWarnings warns if one of some changes of a table lifts a rejection that smtpd(8) may still have in its cache. That cache
+// has the results of trivial-rewrite(8), which are the transport and the relocation of an address. Aliases and recipients are not cached.
+func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, changes iter.Seq[fsm.Change]) []api.Warning {
+	if !s.rights.CanSeeTable(table) {
+		return nil
+	}
+	uses := s.service.site.View(ctx).Uses(table)
+	hasRole := func(role catalog.Role) bool {
+		return slices.ContainsFunc(uses, func(use catalog.Use) bool { return catalog.Of(use).Role == role })
+	}
+	isRelocated := hasRole(catalog.Relocated)
+	if !isRelocated && !hasRole(catalog.Transport) {
+		return nil
+	}
+	rejects := func(value []byte) bool {
+		return value != nil && (isRelocated || bytes.HasPrefix(value, []byte("error:")))
+	}
+	for change := range changes {
+		if rejects(change.Old) && !rejects(change.New) {
+			return []api.Warning{{
+				Kind:  api.WarnCachedRejection,
+				Table: table,
+				Text:  "a running SMTP server that has rejected one of these addresses may keep doing so until it exits or Postfix is reloaded",
+			}}
+		}
+	}
+	return nil
+}
+
+// cachedRejectionsOf is CachedRejectionWarnings for a whole plan. Nobody would read the warning of a background job.
+func (s *Session) cachedRejectionsOf(ctx context.Context, plan *tables.Plan) []api.Warning {
+	if s.rights.IsJob() {
+		return nil
+	}
+	for _, table := range plan.Tables {
+		if warnings := s.CachedRejectionWarnings(ctx, table.Name, table.PeekChanges()); warnings != nil {
+			return warnings
+		}
+	}
+	return nil
+}

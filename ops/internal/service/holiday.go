@@ -1,0 +1,105 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/auth"
+	"postraft/ops/internal/domains"
+	"postraft/ops/internal/role"
+	"postraft/ops/tables"
+)
+
+// A Holiday is a temporary alias, after which the address works as before.
+type Holiday struct {
+	Table    string // of aliases; an earlier table is used instead if that has the address
+	Address  string
+	To       string // a list of recipients
+	KeepCopy bool   // the usual recipients get the mail too
+	Details  tables.Details
+}
+
+// PlanHoliday returns the edit for Batch that starts a holiday forward.
+func (s *Session) PlanHoliday(ctx context.Context, holiday Holiday) (tables.Edit, error) {
+	if err := s.Require(auth.WriteTable, holiday.Table); err != nil {
+		return tables.Edit{}, err
+	}
+	if holiday.Address == "" || holiday.To == "" || holiday.Details.Expires.IsZero() {
+		return tables.Edit{}, api.Errorf(api.BadData, "enter the address, where to forward its mail, and the last day")
+	}
+	key := s.FoldKey(holiday.Table, []byte(holiday.Address))
+	table := s.decidingTable(ctx, holiday.Table, key)
+	usual, err := s.UsualAlias(ctx, table, key)
+	switch {
+	case err != nil:
+		return tables.Edit{}, err
+	case usual.IsShadowed || s.CheckTemporaryWritable(table) != nil:
+		return tables.Edit{}, api.Errorf(api.BadData, "nothing was saved: a table that you cannot change decides where this mail goes, "+
+			"so the forward would have no effect; ask your mail administrator")
+	case usual.IsUnknown && holiday.KeepCopy:
+		return tables.Edit{}, api.Errorf(api.BadData, "nothing was saved: a copy cannot be kept, because a table that you cannot read "+
+			"decides where this mail goes now; ask your mail administrator, or name all recipients and keep no copy")
+	case len(usual.Values) == 0:
+		usual.Values = []string{s.guessRecipients(table, string(key))}
+	}
+
+	lists := []string{holiday.To}
+	if holiday.KeepCopy {
+		lists = append(usual.Values, holiday.To)
+	}
+	return tables.Edit{Table: table, Key: key, Value: joinRecipients(lists), Details: holiday.Details}, nil
+}
+
+// AliasTables returns the tables of virtual_alias_maps that the caller may read, in Postfix's order. After an error, none is known.
+func (s *Session) AliasTables(ctx context.Context) []string {
+	var names []string
+	s.WithDomains(ctx, func(site domains.Site) error {
+		names = site.Tables[domains.AliasMaps]
+		return nil
+	})
+	return names
+}
+
+// decidingTable returns the table in which a forward takes effect. That is the chosen one, unless Postfix finds the key in an earlier one.
+func (s *Session) decidingTable(ctx context.Context, chosen string, key []byte) string {
+	all := s.AliasTables(ctx)
+	for _, earlier := range all[:max(slices.Index(all, chosen), 0)] {
+		if s.Item(earlier, key).Current().Value != nil {
+			return earlier
+		}
+	}
+	return chosen
+}
+
+// joinRecipients returns one list with the recipients of several, each of them once.
+func joinRecipients(lists []string) []byte {
+	var recipients []string
+	seen := map[string]bool{}
+	for _, recipient := range role.SplitRecipients(strings.Join(lists, "\n")) {
+		if folded := strings.ToLower(recipient); !seen[folded] {
+			seen[folded] = true
+			recipients = append(recipients, recipient)
+		}
+	}
+	return []byte(strings.Join(recipients, ", "))
+}
+
+// guessRecipients returns where a table that no relay is known to use sends the mail for an address without a forward.
+func (s *Session) guessRecipients(table, address string) string {
+	if value := s.Item(table, []byte(address)).Permanent.Value; value != nil {
+		return string(value)
+	}
+	at := strings.LastIndexByte(address, '@')
+	if at < 0 {
+		return address
+	}
+	// The new entry hides a catch-all.
+	catchAll := string(s.Item(table, []byte(address[at:])).Current().Value)
+	if strings.HasPrefix(catchAll, "@") {
+		return address[:at] + catchAll
+	}
+	return cmp.Or(catchAll, address)
+}
