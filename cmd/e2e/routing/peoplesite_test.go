@@ -1,0 +1,117 @@
+package routing
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// staffMainCF has raft tables beside local files. old.test is an alias domain for corp.test.
+const staffMainCF = `
+myorigin = corp.test
+mydestination =
+recipient_delimiter = +
+relay_domains = corp.test
+relayhost = [127.0.0.1]:2526
+virtual_alias_domains = old.test
+virtual_alias_maps = proxy:raft:virtual, texthash:{dir}/etc/aliases
+relay_recipient_maps = proxy:raft:recipients, texthash:{dir}/etc/mailboxes
+recipient_bcc_maps = proxy:raft:bcc
+transport_maps = proxy:raft:transport
+`
+
+// A staffSite is an untidy site, with the test's own knowledge of who is who. All names are local parts in corp.test.
+type staffSite struct {
+	random *rand.Rand
+	texts  map[string]string // of the raft tables and the files
+
+	staff []*employee
+	lists []string
+	names []string // all that have ever existed
+}
+
+type employee struct {
+	mailbox string
+	names   []string // the mailbox and its aliases
+}
+
+func newStaffSite(random *rand.Rand) *staffSite {
+	s := &staffSite{random: random, texts: map[string]string{"virtual": "@old.test @corp.test\n"}}
+	for range 6 {
+		s.addEmployee()
+	}
+	for range 3 {
+		var members []string
+		for _, position := range random.Perm(len(s.staff))[:3] {
+			members = append(members, s.spelling(s.oneOf(s.staff[position].names...)))
+		}
+		members = append(members, s.oneOf(append([]string{"friend@far.test"}, s.lists...)...))
+		list := s.newName("list")
+		s.addEntry("virtual", list, strings.Join(members, ", "))
+		s.lists = append(s.lists, list)
+	}
+	return s
+}
+
+func (s *staffSite) addEmployee() {
+	name := s.newName("user")
+	person := &employee{mailbox: name, names: []string{name}}
+	s.addEntry(s.oneOf("recipients", "recipients", "mailboxes"), name, "OK")
+	for range s.random.IntN(3) {
+		alias := s.newName("nick")
+		s.addEntry(s.oneOf("virtual", "virtual", "aliases"), alias, s.spelling(s.oneOf(person.names...)))
+		person.names = append(person.names, alias)
+	}
+	switch habit := s.random.IntN(5); {
+	case habit == 0:
+		s.addEntry("virtual", name, name+", "+name+"@private.test")
+	case habit == 1:
+		s.addEntry("bcc", name, name+"@private.test")
+	case habit == 2 && len(s.staff) > 0:
+		s.addEntry("virtual", name, s.spelling(s.oneOf(s.anybody().names...)))
+	case habit == 3 && len(s.staff) > 0:
+		s.addEntry("bcc", name, s.anybody().mailbox+"@corp.test")
+	}
+	s.staff = append(s.staff, person)
+}
+
+func (s *staffSite) addEntry(table, name, value string) {
+	s.texts[table] += name + "@corp.test " + value + "\n"
+}
+
+func (s *staffSite) newName(kind string) string {
+	name := fmt.Sprint(kind, len(s.names))
+	s.names = append(s.names, name)
+	return name
+}
+
+// spelling returns one of the ways in which a list can name somebody.
+func (s *staffSite) spelling(name string) string {
+	return s.oneOf(name, name+"@corp.test", name+"@old.test", name+"+x@corp.test", strings.ToUpper(name)+"@Corp.Test")
+}
+
+func (s *staffSite) oneOf(choices ...string) string {
+	return choices[s.random.IntN(len(choices))]
+}
+
+func (s *staffSite) anybody() *employee {
+	return s.staff[s.random.IntN(len(s.staff))]
+}
+
+// addresses returns all that have ever existed, and every third also in the alias domain.
+func (s *staffSite) addresses() []string {
+	var addresses []string
+	for i, name := range s.names {
+		addresses = append(addresses, name+"@corp.test")
+		if i%3 == 0 {
+			addresses = append(addresses, name+"@old.test")
+		}
+	}
+	return addresses
+}
+
+// has reports whether an address is the employee's, in any domain and with any extension.
+func (e *employee) has(address string) bool {
+	return slices.Contains(e.names, address[:strings.IndexAny(address, "+@")])
+}
