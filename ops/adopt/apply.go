@@ -120,6 +120,9 @@ func (r *Relay) reconfigure(ctx context.Context, plan *Plan, steps *Steps) (*Out
 	case errors.Is(err, rollout.ErrBusy):
 		outcome.Notes = append(outcome.Notes, fmt.Sprintf("%v; their tables remain approved until you run this command again", err))
 	case err != nil:
+		if recordErr := r.recordRollback(ctx); recordErr != nil {
+			return nil, errors.Join(err, recordErr)
+		}
 		return nil, err
 	}
 	if !isRunning {
@@ -211,7 +214,7 @@ func (r *Relay) removingStages(plan *Plan, c change) []rollout.Stage {
 // addRecord adds the record to the files of a stage. A relay that was never migrated needs none to say that it has left.
 func (r *Relay) addRecord(files rollout.Files, record *adopted.Record) {
 	path := r.Settings.file(adopted.RecordFile)
-	if record.State != adopted.Left || r.disk.Original(path) != nil {
+	if record.State != adopted.Left || r.disk.Original(path) != nil || r.hasLostRecord {
 		files[path] = record.Bytes()
 	}
 }

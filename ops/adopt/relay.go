@@ -45,6 +45,8 @@ type Relay struct {
 	agent   localAgent
 	disk    *rollout.Disk
 	lock    *os.File // the configuration directory
+
+	hasLostRecord bool // the instance was migrated, and its record was deleted
 }
 
 // OpenRelay reads the configurations, and keeps other migrations from changing them until Close. It needs root.
@@ -113,6 +115,7 @@ func (r *Relay) read(ctx context.Context, dir string) error {
 		return api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 	}
 	r.master = rollout.Master{ConfigDir: dir, QueueDir: r.Settings.Value("queue_directory")}
+	r.hasLostRecord = r.agentMissesRecord()
 	return nil
 }
 
@@ -132,6 +135,7 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 		return nil, err
 	}
 	r.completeRecord(plan.record)
+	r.recognizeMigration(plan)
 	plan.takeOutAssignments()
 	plan.putBack(r.reversionsToRepair(plan))
 	if err := plan.chooseTables(); err != nil {
@@ -184,6 +188,10 @@ func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 		return nil, err
 	}
 	r.completeRecord(plan.record)
+	r.recognizeMigration(plan)
+	if err := r.checkDestinations(plan); err != nil {
+		return nil, err
+	}
 	plan.agentErr = r.agent.unreachable
 	if err := plan.chooseOriginals(r.Status.Aliases); err != nil {
 		return nil, err

@@ -28,8 +28,8 @@ func (s *Site) MirrorAdvice(names []string) []string {
 				continue
 			}
 			reported = append(reported, found.table)
-			notices = append(notices, fmt.Sprintf(`%s; on %s, run "postraft adopt --apply --config-dir %s", or for a mirror that was `+
-				"set up by hand, see MIRRORS in postraft.cf(5)", found.effect, relays, inst.config.Dir()))
+			notices = append(notices, fmt.Sprintf(`%s; on %s, run "postraft adopt --apply --repair --config-dir %s", or for a mirror `+
+				"that was set up by hand, see MIRRORS in postraft.cf(5)", found.effect, relays, inst.config.Dir()))
 		}
 	}
 	return notices

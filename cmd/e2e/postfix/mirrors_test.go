@@ -158,7 +158,7 @@ func TestMirrors_Upgrade(t *testing.T) {
 	original := r.read(r.path("main.cf"))
 	r.migrateAsVersion120()
 	r.wantCheck("virtual_mailbox_maps has the mirror", "local_recipient_maps has the mirror", "relay_domains has the mirror",
-		"sendmail -bs fails", "body_checks needs a reload")
+		"sendmail -bs fails", "body_checks needs a reload", "adopt --apply --repair")
 
 	stop := r.flow("ann@box.test")
 	r.apply("", "--yes", 0)

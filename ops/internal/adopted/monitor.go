@@ -142,7 +142,7 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 	dirs := slices.Concat(m.migrated, m.config.Postfix.Directories(ctx))
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
-		in, err := m.readInstance(ctx, dir, settings)
+		in, err := m.readInstanceLocked(ctx, dir, settings)
 		if errors.Is(err, errNotAdopted) {
 			continue
 		}
@@ -162,14 +162,15 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 
 var errNotAdopted = errors.New("the instance was not migrated to this agent")
 
-func (m *Monitor) readInstance(ctx context.Context, dir string, settings Settings) (instance, error) {
+func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings Settings) (instance, error) {
 	record, err := ReadRecord(dir)
 	if err != nil {
 		return instance{}, err
 	}
 	isEmpty := record.State == Unstated && len(record.Replacements) == 0
 	isForeign := record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
-	if isEmpty || isForeign {
+	isLost := slices.Contains(m.migrated, dir) && hasLostRecord(dir)
+	if isEmpty && !isLost || isForeign {
 		return instance{}, errNotAdopted
 	}
 	masterCF, err := os.ReadFile(filepath.Join(dir, "master.cf"))
@@ -260,7 +261,7 @@ func (m *Monitor) compareLocked(instances []instance) []finding {
 		if !slices.Contains(m.migrated, in.dir) {
 			continue
 		}
-		differences := Compare(in.record, in.live)
+		differences := slices.Concat(compareOwnFiles(in), Compare(in.record, in.live))
 		differs[in.dir] = len(differences) > 0
 		if differs[in.dir] && m.differed[in.dir] {
 			findings = append(findings, m.configurationFinding(in.dir, differences))

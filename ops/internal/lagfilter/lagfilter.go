@@ -13,6 +13,7 @@ package lagfilter
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 )
 
@@ -46,6 +47,14 @@ func ForAliases(mirror, raftTable string) string {
 	inMirror := fmt.Sprintf("pipemap:{%s,%s,%s}", extractUser, mirror, bounceMail)
 	inRaftTable := fmt.Sprintf("pipemap:{%s,%s,%s}", extractUser, raftTable, deferMail)
 	return inMirror + ", " + inRaftTable
+}
+
+// anyFilter matches one filter of this package, with the separators before it.
+var anyFilter = regexp.MustCompile(`[,\s]*pipemap:\{` + regexp.QuoteMeta(extractUser) + `,[^{}]*static:\{[^{}]*\}\}`)
+
+// Remove returns an unexpanded value without the filters of this package.
+func Remove(value string) string {
+	return anyFilter.ReplaceAllString(value, "")
 }
 
 // HasForMailboxes reports whether a value, expanded or not, contains ForMailboxes.

@@ -1,0 +1,78 @@
+package postfix
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/dict/testkit"
+)
+
+// TestAdoptRecord_Purged ensures that the loss of the migration's own files is reported and repaired, also together with old templates.
+func TestAdoptRecord_Purged(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newMailboxRelay(t)
+	r.configure()
+	before := r.files()
+	deploy := r.saveTemplates()
+	r.apply("", "--yes --prefix mx_", 0)
+	migrated := r.files()
+	r.agent.must("", "put", "mx_boxes", "bob@box.test", "bob/")
+
+	r.remove(r.path("postraft-lag.regexp"))
+	r.followWarning("postraft-lag.regexp was deleted")
+
+	r.remove(r.path("postraft.adopted"))
+	deploy("main.cf", "master.cf")
+	r.followWarning("postraft.adopted was deleted")
+	r.wantFiles(migrated)
+
+	r.remove(r.path("postraft.adopted"))
+	deploy("main.cf", "master.cf")
+	r.apply("", "--yes --leave", 0)
+	r.wantFiles(before)
+	r.wantNoRepair()
+	r.startAsConfigured()
+	r.wantRcpt("a@sender.test", "bob@box.test", "250")
+}
+
+// TestAdoptRecord_FromTemplates ensures that a relay with migrated templates and old mirrors, but no record, follows later edits of
+// main.cf, and that one piece of advice takes it all the way back.
+func TestAdoptRecord_FromTemplates(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newMailboxRelay(t)
+	r.configure()
+	originalMaster := r.read(r.path("master.cf"))
+	r.apply("", "--yes", 0)
+	templates := r.read(r.path("main.cf")) + r.read(r.path("master.cf"))
+
+	r.agent.end(syscall.SIGTERM)
+	r.shell("rm " + r.adoptFile() + " " + r.config() + "/postraft* " + r.agent.dir + "/data/adopted*")
+	r.agent.start()
+	r.agent.ready(1)
+	r.agent.must("", "put", "boxes", "bob@box.test", "bob/")
+	r.apply("", "--yes", 0)
+	wantAll(t, r.files(), templates)
+	wantAll(t, r.read(r.mirrorDir()+"/boxes@etc"), "bob@box.test")
+
+	addList := strings.NewReplacer("= proxy:raft:aliases", "= inline:{list=list@relay.test}, proxy:raft:aliases")
+	r.write(r.path("main.cf"), addList.Replace(r.read(r.path("main.cf"))))
+	r.followWarning("local/unix/alias_maps in master.cf lacks")
+
+	refusal, _ := r.agent.run("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.config())
+	_, destinations, _ := strings.Cut(refusal, "--name ")
+	r.apply("", "--leave --yes --name "+destinations, 0)
+	if got := r.read(r.path("master.cf")); got != originalMaster {
+		t.Errorf("master.cf after the way back:\n%s", got)
+	}
+	for _, leftover := range []string{"postraft-lag", "fast_flush_domains", r.mirrorDir()} {
+		if strings.Contains(r.files(), leftover) {
+			t.Errorf("%s is left in:\n%s", leftover, r.files())
+		}
+	}
+	r.startAsConfigured()
+	r.mustSend("bob@box.test")
+	r.wantDelivery("bob@box.test", "sent (filed by the site)")
+}
