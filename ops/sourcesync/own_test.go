@@ -2,13 +2,14 @@ package sourcesync
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestOwnSource_Overdue ensures that a sync which hangs counts as failed within 15 seconds, and that a slow source does not.
 func TestOwnSource_Overdue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		for usual, isOverdue := range map[time.Duration]bool{time.Second: true, 20 * time.Second: false} {
 			var own ownSource
 			start := time.Now()

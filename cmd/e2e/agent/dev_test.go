@@ -70,9 +70,12 @@ func TestDev_Cluster(t *testing.T) {
 		t.Errorf("transfer-leader without a name: %q", out)
 	}
 
-	if got := at(3).Object("leave"); got["left"] != "n3" {
-		t.Errorf("leave: %v", got)
+	// The node has answered lookups, so the command warns.
+	left := at(3).Run("--json", "leave")
+	if left.Code != 0 || strings.Join(strings.Fields(left.Out), "") != `{"left":"n3"}` {
+		t.Errorf("leave: %+v", left)
 	}
+	clitest.Has(t, left.Err, "Postfix still uses this node")
 	testkit.Eventually(t, "the agent of the node that left has stopped", func() error {
 		if r := at(3).Run("status", "--timeout", "100ms"); r.Code != cli.ExitNoAgent {
 			return fmt.Errorf("exit %d", r.Code)
