@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/internal/adopted"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/postfix"
 	"postraft/proxy"
-	"postraft/proxy/master"
 )
 
 // UsedBy names the Postfix instances that depend on this agent, so that nobody removes the node from under them.
@@ -49,7 +49,7 @@ func dependsOnAgent(setup postfix.Setup) bool {
 		return false
 	}
 	for _, service := range setup.Config.Services() {
-		if service.Command() == master.Program || service.Command() == master.FormerProgram {
+		if adopted.IsFrontEnd(service.Command()) {
 			return true
 		}
 	}

@@ -10,6 +10,7 @@ package staleness
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -82,8 +83,9 @@ func (g *Guard) Run(ctx context.Context) {
 
 	var previous []api.StaleTable
 	task.Every(ctx, stallLinger, func() {
-		g.recentStalls.Store(new(previous))
-		previous = g.config.Stalls()
+		current := g.config.Stalls()
+		g.recentStalls.Store(new(slices.Concat(current, previous)))
+		previous = current
 	})
 }
 
