@@ -71,7 +71,7 @@ var layers = map[string]layerRule{
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
 			"internal/tenant", "internal/listing", "internal/domains", "internal/bans", "internal/auth", "internal/board",
-			"internal/review", "internal/staleness", "internal/site", "internal/people"},
+			"internal/review", "internal/staleness", "internal/site", "internal/people", "internal/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/review": {
