@@ -64,6 +64,10 @@ func (r *Relay) proposePath(t *Table, raft string) string {
 			return original.Path
 		}
 	}
+	// Further instances inherit the default of alias_database, but that file belongs to the default instance.
+	if r.Settings.instanceSuffix() != "" {
+		return r.Settings.file(raft)
+	}
 	for _, aliases := range maincf.Mentions(r.Settings.Value("alias_database")) {
 		if _, path, _ := strings.Cut(aliases.Text, ":"); filepath.Base(path) == raft {
 			return path

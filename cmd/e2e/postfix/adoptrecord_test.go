@@ -63,6 +63,11 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 
 	refusal, _ := r.agent.run("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.config())
 	_, destinations, _ := strings.Cut(refusal, "--name ")
+	for destination := range strings.SplitSeq(destinations, "--name ") {
+		if !strings.Contains(destination, ":"+r.config()+"/") {
+			t.Fatalf("a destination is outside the instance: %s", refusal)
+		}
+	}
 	r.apply("", "--leave --yes --name "+destinations, 0)
 	if got := r.read(r.path("master.cf")); got != originalMaster {
 		t.Errorf("master.cf after the way back:\n%s", got)
