@@ -179,7 +179,7 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("text", export.String(), "a\t1\nb\t2\nba\t3\n", nil)
 
 	onlyForScripts := []string{"GET /v1/openapi.json", "PATCH /v1/tables/{table}", "DELETE /v1/tables/{table}",
-		"PATCH /v1/tables/{table}/entries/{key...}"}
+		"PATCH /v1/tables/{table}/entries/{key...}", "POST /v1/people/arrival", "POST /v1/people/name-change", "POST /v1/people/departure"}
 	for _, pattern := range apiv1.Patterns() {
 		if slices.Contains(onlyForScripts, pattern) {
 			continue

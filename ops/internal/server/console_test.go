@@ -197,7 +197,11 @@ func TestConsole_Purposes(t *testing.T) {
 		for table := range strings.FieldsSeq(x.tables) {
 			for _, value := range slices.Concat(x.good, x.bad) {
 				count++
-				path, fields := "/tables/"+table+"/entry", []string{"key", fmt.Sprint(count, "@example.com"), "value", value}
+				key := fmt.Sprint(count, "@example.com")
+				if table == "t" {
+					key = fmt.Sprint("host", count, ".example.net") // No HELO name is an address.
+				}
+				path, fields := "/tables/"+table+"/entry", []string{"key", key, "value", value}
 				if slices.Contains(x.good, value) {
 					r.send(303, value, path, fields...)
 				} else {
