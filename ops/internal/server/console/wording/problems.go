@@ -50,6 +50,7 @@ var kindWordings = map[api.ProblemKind]kindWording{
 	api.OpenRelay:           {title: "Strangers can send mail to anybody through the relays", audience: operator},
 	api.StaleDatabase:       {title: "Postfix still uses an old version of a file", audience: operator},
 	api.IneffectiveSetting:  {title: "Postfix ignores a setting", audience: operator},
+	api.MigrationDrift:      {title: "A relay is no longer set up as it was migrated", audience: operator},
 	api.FailingSource:       {title: "A table is no longer updated from its source", audience: operator},
 	api.Unchecked:           {title: "Not everything could be checked", audience: operator},
 }
