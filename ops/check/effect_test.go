@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/check"
 )
@@ -146,7 +147,7 @@ func TestAudit_ByEffect(t *testing.T) {
 // TestReview_AgreesWithAudit ensures that a change of a sound site has problems exactly if an audit finds some after it.
 func TestReview_AgreesWithAudit(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(30) {
+	for seed := range testkit.Size[uint64](8, 100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		opened, tables := hosting().open(t)
 		var history []string

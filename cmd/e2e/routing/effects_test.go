@@ -136,6 +136,9 @@ func (e *experiment) harmOf(w wish, before, after map[string]arrival) string {
 	if w.delivers != "" && after[w.delivers].fails {
 		return "mail for " + w.delivers + " fails"
 	}
+	if user := w.edit.key; w.name == "add a user" && e.site.tables["aliases"][user] == "" && !after[user].fails && after[user].copies[user] == "" {
+		return "a catch-all takes the mail for " + user
+	}
 	addresses := slices.Sorted(maps.Keys(before))
 	if w.blocks != (route.Mail{}) {
 		working := addresses[slices.IndexFunc(addresses, func(address string) bool { return !before[address].fails })]
