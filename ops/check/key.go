@@ -209,8 +209,11 @@ func (c *checker) accessKeyFlaw(e entry, u use) flaw {
 			return found
 		}
 	default:
-		if u.keys == catalog.HostKeys && u.Restriction != "check_ccert_access" && strings.ContainsAny(e.key, "@/") {
-			return flaw{why: u.Restriction + " looks up one host", hint: "put an address into a table of senders, and a network into a cidr table"}
+		if u.keys == catalog.HostKeys && strings.Contains(e.key, "/") {
+			return networkKeyFlaw(e.key)
+		}
+		if u.keys == catalog.HostKeys && strings.HasPrefix(e.key, "@") {
+			return c.patternKeyFlaw(e, u, feature)
 		}
 		// Otherwise, a HELO name or a login can be any text.
 		if !strings.HasPrefix(e.key, "*.") || strings.Count(e.key, "*") > 1 {

@@ -159,6 +159,8 @@ func TestOffline_Settings(t *testing.T) {
 		{mainCF: "smtp_generic_maps = hash:TABLE", table: "root a@b.test, c@b.test", want: "invalid-value"},
 		{mainCF: "mynetworks = hash:TABLE", table: "192.0.2.0/24 OK", want: "ineffective-key"},
 		{mainCF: "relay_domains = hash:TABLE", table: "@b.test OK", want: "ineffective-key"},
+		{mainCF: "smtpd_helo_restrictions = hash:TABLE, check_client_access hash:TABLE", table: "10.0.0.0/8 REJECT", want: "ineffective-key"},
+		{mainCF: "smtpd_helo_restrictions = hash:TABLE", table: "bot@b.test REJECT"},
 
 		{mainCF: "my_host = [b.test]\nrelayhost = $my_host\nmailman_time_limit = 1h\nsmtpd_restriction_classes = staff\nstaff = permit"},
 		{mainCF: "smtpd_helo_restrictions = warn_if_reject reject, permit"},
