@@ -42,23 +42,37 @@ func (r *Relay) recognizeMirrors(plan *Plan) {
 	if !wasMigrated || r.agent.whyReadOnly("mirror") != "" {
 		return
 	}
-	suffix := r.Settings.instanceSuffix()
+	if r.hasLostRecord {
+		r.recognizeRunningMirrors(plan)
+	}
+	r.recognizeMissingMirrors(plan)
+}
 
-	isWritten := map[string]bool{}
+// recognizeRunningMirrors records the mirrors of this instance that the agent writes because a migration has configured them.
+func (r *Relay) recognizeRunningMirrors(plan *Plan) {
+	isInAdoptFile := func(s agentSetting) bool { return r.fileHas(r.agent.AdoptFile, s) }
 	for _, m := range r.Status.Mirrors {
-		isWritten[m.Target] = true
-		isFromMigration := slices.ContainsFunc(mirrorSpellings(m.Table, m.Target), func(s agentSetting) bool {
-			return r.fileHas(r.agent.AdoptFile, s)
-		})
-		if isFromMigration && filepath.Base(m.Target) == m.Table+suffix && r.hasLostRecord {
+		isFromMigration := slices.ContainsFunc(mirrorSpellings(m.Table, m.Target), isInAdoptFile)
+		isOfInstance := filepath.Base(m.Target) == m.Table+r.Settings.instanceSuffix()
+		if isFromMigration && isOfInstance {
 			plan.record.Mirrors[m.Target] = m.Table
 		}
 	}
+}
 
+// recognizeMissingMirrors records the mirrors that Postfix expects but the agent does not write, as on a host set up from templates.
+func (r *Relay) recognizeMissingMirrors(plan *Plan) {
+	isWritten := map[string]bool{}
+	for _, m := range r.Status.Mirrors {
+		isWritten[m.Target] = true
+	}
 	dir := filepath.Clean(cmp.Or(plan.Options.MirrorDir, r.agent.mirrorDir()))
 	for target, t := range plan.scanTables() {
-		raft, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), suffix)
-		if filepath.Dir(t.Name.Map) == dir && isOfInstance && r.hasTable(raft) && !isWritten[target] {
+		if isWritten[target] || filepath.Dir(t.Name.Map) != dir {
+			continue
+		}
+		raft, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), r.Settings.instanceSuffix())
+		if isOfInstance && r.hasTable(raft) {
 			plan.record.Mirrors[target] = raft
 		}
 	}

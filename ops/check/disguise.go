@@ -1,7 +1,13 @@
 package check
 
 // Anybody can forge a sender or a HELO name. So an entry such as "example.com OK" in a table of senders opens the relay, if Postfix
-// reaches it before reject_unauth_destination. This file derives from each such entry a message that it would permit.
+// reaches it before reject_unauth_destination. This file derives from each such entry a message that it would permit:
+//
+//  1. Find the access tables whose keys a stranger can forge, in the services where a permit would open the relay.
+//  2. Sample their permitting entries, and invent a sender, HELO name or recipient that matches each.
+//  3. Add variants with an existing sender, and with both a sender and a HELO name.
+//
+// A disguise is only a candidate. relay.go traces it, so a wrong one causes no false alarm.
 
 import (
 	"cmp"
@@ -9,6 +15,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/internal/catalog"
 	"postraft/ops/route"
 )
@@ -81,28 +88,38 @@ func canBeForged(key string, u use) bool {
 	}
 }
 
-// disguises returns the disguises that the access tables of the public services suggest.
+// disguises returns the disguises that the access tables of the public services suggest. askRelaying needs the combined ones last.
 func (c *checker) disguises() []disguise {
 	all := []disguise{{clientName: namelessClient}}
-	isSearched := map[[2]string]bool{}
-	for _, service := range c.publicServices() {
-		forgeable := slices.DeleteFunc(usesOf(service, catalog.Access), func(u use) bool {
-			return u.keys != catalog.SenderKeys && u.keys != catalog.RecipientKeys && u.Restriction != heloAccess
-		})
-		if len(forgeable) == 0 || !c.relaysIfPermitted(c.tracer, service, forgeable) {
-			continue // No entry can matter, so the tables need not be searched.
-		}
-		for _, u := range forgeable {
-			id := [2]string{u.Restriction, u.Table}
-			if !isSearched[id] {
-				isSearched[id] = true
-				all = append(all, c.disguisesIn(u)...)
-			}
-		}
+	for _, u := range c.forgeableUses() {
+		all = append(all, c.disguisesIn(u)...)
 	}
 	senders := slices.DeleteFunc(slices.Clone(all), func(d disguise) bool { return d.sender == "" })
 	greetings := slices.DeleteFunc(slices.Clone(all), func(d disguise) bool { return d.helo == "" })
 	return slices.Concat(all, c.withExistingSenders(senders), combine(senders, greetings))
+}
+
+// forgeableUses returns the access tables through which a forged name could open the relay, once for each restriction that uses them.
+func (c *checker) forgeableUses() []use {
+	var uses []use
+	for _, service := range c.publicServices() {
+		forgeable := slices.DeleteFunc(usesOf(service, catalog.Access), func(u use) bool { return !hasForgeableKeys(u) })
+		if len(forgeable) == 0 || !c.relaysIfPermitted(c.tracer, service, forgeable) {
+			continue // No entry can matter, so the tables need not be searched.
+		}
+		for _, u := range forgeable {
+			isSame := func(other use) bool { return other.Restriction == u.Restriction && other.Table == u.Table }
+			if !slices.ContainsFunc(uses, isSame) {
+				uses = append(uses, u)
+			}
+		}
+	}
+	return uses
+}
+
+// hasForgeableKeys reports whether Postfix searches a table for something that the client says.
+func hasForgeableKeys(u use) bool {
+	return u.keys == catalog.SenderKeys || u.keys == catalog.RecipientKeys || u.Restriction == heloAccess
 }
 
 // disguisesIn returns the disguises for one use of an access table.
@@ -116,14 +133,9 @@ func (c *checker) disguisesIn(u use) []disguise {
 		return nil
 	}
 
-	permits := slices.DeleteFunc(slices.Clone(c.due.permits), func(e entry) bool { return e.table != name })
-	perAction := map[string]int{}
-	for e := range entriesOf(name, table) {
-		if (e.isRule() || canBeForged(e.key, u)) && mayPermit(e.value) && perAction[effectOf(e.value)] < maxDisguises {
-			perAction[effectOf(e.value)]++
-			permits = append(permits, e)
-		}
-	}
+	// The sample may miss the entries that are under review, so those are added.
+	written := slices.DeleteFunc(slices.Clone(c.due.permits), func(e entry) bool { return e.table != name })
+	permits := slices.Concat(written, samplePermits(name, table, u))
 	var disguises []disguise
 	for _, e := range permits {
 		if d := disguiseFor(e, u); d != (disguise{}) {
@@ -132,6 +144,24 @@ func (c *checker) disguisesIn(u use) []disguise {
 		}
 	}
 	return disguises
+}
+
+// samplePermits returns the entries and rules of a table that may permit a stranger, up to maxDisguises for each action.
+func samplePermits(name string, table *fsm.Table, u use) []entry {
+	var permits []entry
+	perAction := map[string]int{}
+	for e := range entriesOf(name, table) {
+		mayMatch := e.isRule() || canBeForged(e.key, u)
+		if !mayMatch || !mayPermit(e.value) {
+			continue
+		}
+		action := effectOf(e.value)
+		if perAction[action] < maxDisguises {
+			perAction[action]++
+			permits = append(permits, e)
+		}
+	}
+	return permits
 }
 
 // disguiseFor returns a disguise that an entry or a rule matches, or the zero value.
@@ -154,7 +184,6 @@ func disguiseFor(e entry, u use) disguise {
 	default:
 		_, name := splitAddress(sampleAddress(key))
 		return disguise{helo: name}
-
 	}
 }
 

@@ -37,9 +37,9 @@ type flowSurvey struct {
 func (c *checker) askFlow(tables Tables, recipients []string) badAnswers {
 	survey := &flowSurvey{checker: c, tables: tables}
 	sampled := recipients[:min(len(recipients), maxSampledDomains)]
-	mx := c.config.Listener(conf.Client{}).Service
+	mx := c.config.Listener(conf.Client{}).Service // The default client connects to port 25.
 	c.Batch(func() {
-		survey.answers = nil
+		survey.answers = nil // Batch may repeat this function.
 		for _, service := range append(c.smtpServices(), c.config.Pickup()) {
 			if hasInvalidSetting(service.Server()) || hasInvalidSetting(c.config.Master()) {
 				continue // The audit of the configuration has reported it.
@@ -122,23 +122,33 @@ func (s *flowSurvey) noteFailures(tried attempt, service *conf.Service, subject 
 		s.answers.add(badAnswer{problem: problem, cause: tried.reason()})
 	}
 	for _, dest := range tried.Destinations {
-		transport, _, _ := strings.Cut(dest.Transport, ":")
-		if transport == "smtp" && dest.Cause == route.CauseUnknownTransport {
-			continue // Removing this service from master.cf is a way to turn off outgoing mail.
+		problem, hasFailed := s.deliveryProblem(dest)
+		if !hasFailed || s.isReportedAtEntry(tried, dest) {
+			continue
 		}
-		if agent := s.config.Transport(transport); agent != nil && hasInvalidSetting(agent) && slices.Contains(s.config.UsedServices(), agent) {
-			continue // The audit of the configuration has reported it.
-		}
-		problem, hasFailed := s.daemonProblem(transport)
-		if !hasFailed {
-			problem, hasFailed = settingProblem(dest.Cause)
-			problem.Message = dest.Reason
-		}
-		if hasFailed && !s.isReportedAtEntry(tried, dest) {
-			problem.Message = fmt.Sprintf("%s is accepted by the service %s, but not delivered: %s", subject, service, problem.Message)
-			s.answers.add(badAnswer{problem: problem, cause: strings.ReplaceAll(dest.Reason, dest.Address, "")})
-		}
+		problem.Message = fmt.Sprintf("%s is accepted by the service %s, but not delivered: %s", subject, service, problem.Message)
+		// Without the address, the reason is the same for all recipients that one setting affects.
+		s.answers.add(badAnswer{problem: problem, cause: strings.ReplaceAll(dest.Reason, dest.Address, "")})
 	}
+}
+
+// deliveryProblem returns the fault in the configuration that keeps an accepted message from one destination, if one is to be reported.
+func (s *flowSurvey) deliveryProblem(dest route.Destination) (problem api.Problem, hasFailed bool) {
+	transport, _, _ := strings.Cut(dest.Transport, ":")
+	if transport == "smtp" && dest.Cause == route.CauseUnknownTransport {
+		return api.Problem{}, false // Removing this service from master.cf is a way to turn off outgoing mail.
+	}
+	agent := s.config.Transport(transport)
+	if agent != nil && hasInvalidSetting(agent) && slices.Contains(s.config.UsedServices(), agent) {
+		return api.Problem{}, false // The audit of the configuration has reported it.
+	}
+	problem, hasFailed = s.daemonProblem(transport)
+	if hasFailed {
+		return problem, true
+	}
+	problem, hasFailed = settingProblem(dest.Cause)
+	problem.Message = dest.Reason
+	return problem, hasFailed
 }
 
 // settingProblem returns the kind and the hint for a cause that lies in the configuration.
@@ -190,7 +200,7 @@ func (s *flowSurvey) askBounces(service *conf.Service, recipients []string) {
 		}
 	}
 	if !refused.isRefusedByRule() {
-		return
+		return // No other sender reaches anybody either.
 	}
 	problem := api.Problem{
 		Kind:    api.MailLost,
@@ -212,22 +222,17 @@ func (s *flowSurvey) askAnybodyAdmitted(mx *conf.Service, recipients []string) {
 		if _, domain := splitAddress(recipient); s.isHostName(domain) {
 			continue
 		}
-		for _, service := range s.publicServices() {
-			if s.send(service, strangers()[0], recipient).isAccepted() {
-				return
-			}
+		if s.isAcceptedAnywhere(recipient) {
+			return
 		}
 		refused = s.send(mx, strangers()[0], recipient)
 		// The error and retry transports make smtpd(8) refuse a recipient too.
-		isRouted := slices.ContainsFunc(s.TracerAt(s.tables).Destinations(recipient), func(dest route.Destination) bool {
-			return dest.Status == route.StatusDelivered
-		})
-		if !refused.isRefusedByRule() || !isRouted {
+		if !s.isDeliverable(recipient) || !refused.isRefusedByRule() {
 			return
 		}
 	}
 	if !refused.isRefusedByRule() {
-		return
+		return // The site hosts only the names of the host itself.
 	}
 	problem := api.Problem{
 		Kind:    api.MailLost,
@@ -235,6 +240,20 @@ func (s *flowSurvey) askAnybodyAdmitted(mx *conf.Service, recipients []string) {
 		Hint:    "use reject_unauth_destination instead, or add the gateway to mynetworks",
 	}
 	s.answers.add(badAnswer{problem: problem, cause: "nobody is admitted"})
+}
+
+// isAcceptedAnywhere reports whether some public service accepts a stranger's mail for a recipient.
+func (s *flowSurvey) isAcceptedAnywhere(recipient string) bool {
+	return slices.ContainsFunc(s.publicServices(), func(service *conf.Service) bool {
+		return s.send(service, strangers()[0], recipient).isAccepted()
+	})
+}
+
+// isDeliverable reports whether mail for a recipient would be delivered if no restriction stopped it.
+func (s *flowSurvey) isDeliverable(recipient string) bool {
+	return slices.ContainsFunc(s.TracerAt(s.tables).Destinations(recipient), func(dest route.Destination) bool {
+		return dest.Status == route.StatusDelivered
+	})
 }
 
 // mayTrustOtherHosts reports whether a service has any means to tell a gateway or a user from a stranger.

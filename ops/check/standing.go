@@ -1,8 +1,14 @@
 package check
 
-// A catch-all takes the mail of a mailbox whichever of the two was added first. effect.go judges the entry for a whole domain when it is
-// written. This file judges the standing ones, which are already in the tables, by comparing the site with one that lacks them. An audit
-// does so for all addresses, and a review for those that the change exposes to them.
+// A catch-all such as "@example.com office@example.com" takes the mail of the mailbox ann@example.com, whichever was added first.
+// effect.go notices that when the catch-all is written. This file notices it when the catch-all is already there. Its terms are:
+//
+//   - A cause is an entry or a rule that affects addresses which it does not name. It is standing if the tables already have it.
+//   - A change exposes an address if it puts it within the reach of a standing cause: it adds the mailbox or its domain, or deletes the
+//     entry for ann@example.com that took precedence over the catch-all.
+//
+// Standing causes are judged by tracing addresses through the tables, and through a copy that lacks the causes. An audit does so for all
+// addresses. A review collects the exposed ones (noteExposure), and traces only those (reviewExposure).
 
 import (
 	"maps"
@@ -29,7 +35,8 @@ func (c *checker) auditStanding(tables []string) {
 	}
 }
 
-// standingRules returns the rules of a table that are causes.
+// standingRules returns the rules of a table that are causes: those that redirect or refuse recipients, and those that may refuse every
+// client or sender.
 func (c *checker) standingRules(name string) []cause {
 	table := c.after(name)
 	uses := c.uses[name]
@@ -65,12 +72,12 @@ func actsOnRecipients(uses []use) bool {
 // judgeStanding reports what some causes do to the given addresses, or to all if that list is nil.
 func (c *checker) judgeStanding(causes []cause, addresses []sample) {
 	if len(causes) > 0 {
-		c.checkEffects(comparison{causes: causes, baseline: c.without(causes), isStanding: true, addresses: addresses})
+		c.checkEffects(comparison{causes: causes, baseline: c.tablesWithout(causes), isStanding: true, addresses: addresses})
 	}
 }
 
-// without returns the tables as they would be without some causes. A pattern table loses all its rules.
-func (c *checker) without(causes []cause) Tables {
+// tablesWithout returns the tables as they would be without some causes. A pattern table loses all its rules.
+func (c *checker) tablesWithout(causes []cause) Tables {
 	replaced := map[string]*fsm.Table{}
 	editors := map[string]*fsm.ItemEditor{}
 	for _, cause := range causes {
@@ -101,15 +108,25 @@ func (c *checker) noteExposure(e entry, uses []use) {
 	if localPart == "" || domain == "" {
 		return
 	}
-	switch {
-	case e.origin == added && hasRole(uses, catalog.Recipients) && len(c.standingCausesFor(domain)) > 0:
+	isNewMailbox := e.origin == added && hasRole(uses, catalog.Recipients)
+	losesOwnEntry := e.value == "" && actsOnRecipients(uses)
+	mayBeExposed := isNewMailbox || losesOwnEntry
+	if !mayBeExposed || len(c.standingCausesFor(domain)) == 0 {
+		return
+	}
+	if isNewMailbox {
 		c.exposed.addresses = append(c.exposed.addresses, sample{entry: e})
-	case e.value == "" && actsOnRecipients(uses) && len(c.standingCausesFor(domain)) > 0:
-		for _, table := range c.fixedTables(catalog.Recipients) {
-			if c.hasKey(table, e.key) {
-				c.exposed.addresses = append(c.exposed.addresses, sample{entry: entry{table: table, key: e.key}})
-				break
-			}
+	} else {
+		c.exposeMailboxOf(e.key)
+	}
+}
+
+// exposeMailboxOf records an address as exposed, provided that a table of recipients lists it.
+func (c *checker) exposeMailboxOf(address string) {
+	for _, table := range c.fixedTables(catalog.Recipients) {
+		if c.hasKey(table, address) {
+			c.exposed.addresses = append(c.exposed.addresses, sample{entry: entry{table: table, key: address}})
+			return
 		}
 	}
 }
@@ -124,29 +141,46 @@ func (c *checker) standingCausesFor(domain string) []cause {
 		if !actsOnRecipients(c.uses[name]) || c.after(name) == nil {
 			continue
 		}
-		table := c.after(name)
-		if dict.IsPattern(table.Type) {
-			if line := matchingLine(table, sampleAddress(domain)); line > 0 {
-				causes = append(causes, slices.DeleteFunc(c.standingRules(name), func(rule cause) bool { return rule.line != line })...)
-			}
-			continue
-		}
-		for _, key := range keysForDomain(domain) {
-			value, exists := table.Get([]byte(key))
-			if e := (entry{table: name, key: key, value: string(value)}); exists && c.concernsDomain(e, c.uses[name]) {
-				causes = append(causes, c.newCause(e))
-			}
+		if dict.IsPattern(c.after(name).Type) {
+			causes = append(causes, c.domainWideRules(name, domain)...)
+		} else {
+			causes = append(causes, c.domainWideEntries(name, domain)...)
 		}
 	}
 	c.exposed.causes[domain] = causes
 	return causes
 }
 
+// domainWideRules returns the rule of a pattern table that matches an arbitrary address of a domain, if that rule is a cause.
+func (c *checker) domainWideRules(table, domain string) []cause {
+	line := matchingLine(c.after(table), sampleAddress(domain))
+	if line <= 0 {
+		return nil
+	}
+	return slices.DeleteFunc(c.standingRules(table), func(rule cause) bool { return rule.line != line })
+}
+
+// domainWideEntries returns the entries of a hash table that apply to all addresses of a domain.
+func (c *checker) domainWideEntries(name, domain string) []cause {
+	table := c.after(name)
+	var causes []cause
+	for _, key := range keysForDomain(domain) {
+		value, exists := table.Get([]byte(key))
+		e := entry{table: name, key: key, value: string(value)}
+		if exists && c.concernsDomain(e, c.uses[name]) {
+			causes = append(causes, c.newCause(e))
+		}
+	}
+	return causes
+}
+
 // keysForDomain returns the keys that can stand for all addresses of a domain, the most specific first.
 func keysForDomain(domain string) []string {
 	keys := []string{"@" + domain, domain}
-	for _, parent, _ := strings.Cut(domain, "."); parent != ""; _, parent, _ = strings.Cut(parent, ".") {
+	_, parent, _ := strings.Cut(domain, ".")
+	for parent != "" {
 		keys = append(keys, parent, "."+parent)
+		_, parent, _ = strings.Cut(parent, ".")
 	}
 	return append(keys, "*")
 }

@@ -56,14 +56,16 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 	p.leaveEntriesOfOthers()
 	p.deleteOwnEntries()
 	for _, address := range person.addresses {
-		if err := p.close(address); err != nil && address == person.Address {
+		// Only the main address must get the Outcome. For the others, a rejection is enough.
+		err := p.applyOutcome(address)
+		if err != nil && address == person.Address {
 			return Plan{}, err
 		}
 	}
 	p.reportRemainders()
 
 	plan := p.finish()
-	plan.Logins = slices.Concat(person.addresses, person.followers, []string{userOf(person.Address)})
+	plan.Logins = append(person.allAddresses(), userOf(person.Address))
 	plan.Revoke = e.RevokeTokens
 	if len(plan.Edits) == 0 && len(plan.Revoke) == 0 {
 		return Plan{}, api.Errorf(api.NotFound, "no table that you may change has anything to remove for %s", e.Address)
@@ -96,7 +98,7 @@ func (e *Departure) parse() error {
 		return api.Errorf(api.BadData, "enter the successor or the new address")
 	case e.Outcome == Moved && !dict.IsASCII([]byte(e.Successor)):
 		return api.Errorf(api.BadData, "SMTP replies are limited to ASCII; enter the new address without accents or special characters")
-	case (e.Outcome == Forward) == e.Until.IsZero():
+	case e.Outcome == Forward && e.Until.IsZero(), e.Outcome != Forward && !e.Until.IsZero():
 		return api.Errorf(api.BadData, "enter a last day for a forward, and otherwise leave it empty")
 	default:
 		return nil
@@ -142,6 +144,7 @@ func (p *departurePlanner) replacing(with string) func(string) string {
 	}
 }
 
+// leaveEntriesOfOthers removes the person from lists, forwards and blind copies. The successor inherits only temporary forwards.
 func (p *departurePlanner) leaveEntriesOfOthers() {
 	remove := p.replacing("")
 	for _, entry := range slices.Concat(p.person.Lists, p.person.Colleagues, p.person.Copies) {
@@ -165,6 +168,7 @@ func (p *departurePlanner) leaveEntriesOfOthers() {
 	}
 }
 
+// deleteOwnEntries deletes the entries of all the person's addresses, except the aliases that go to the successor.
 func (p *departurePlanner) deleteOwnEntries() {
 	own := slices.Clone(p.person.Forwards)
 	for _, alias := range p.person.Others {
@@ -175,7 +179,16 @@ func (p *departurePlanner) deleteOwnEntries() {
 			p.report.Ending = distinct(p.report.Ending, []string{alias.Key})
 		}
 	}
-	for _, address := range slices.Concat(p.person.addresses, p.person.followers) {
+	own = append(own, p.entriesKeyedByPerson()...)
+	for _, entry := range own {
+		p.set(entry.Place, dict.Item{})
+	}
+}
+
+// entriesKeyedByPerson returns the entries whose key is one of the person's addresses, such as a mailbox or a transport.
+func (p *departurePlanner) entriesKeyedByPerson() []Entry {
+	var own []Entry
+	for _, address := range p.person.allAddresses() {
 		for _, entry := range p.entriesFor(distinct(p.AllTables(), p.ListTables), address) {
 			// A bare key also serves other local domains, in which the same name can be somebody else.
 			if p.person.has(p.addressOf(entry.Place)) {
@@ -188,13 +201,11 @@ func (p *departurePlanner) deleteOwnEntries() {
 			own = append(own, entry)
 		}
 	}
-	for _, entry := range own {
-		p.set(entry.Place, dict.Item{})
-	}
+	return own
 }
 
-// close gives an address its Outcome. If that is impossible, it returns an error, and the address is only rejected.
-func (p *departurePlanner) close(address string) error {
+// applyOutcome gives an address its Outcome. If that is impossible, it returns an error, and the address is only rejected.
+func (p *departurePlanner) applyOutcome(address string) error {
 	if !p.isGranted(address) || p.Classify(domainOf(address)) == domains.Foreign {
 		if p.Outcome == Reject {
 			return nil
@@ -202,24 +213,26 @@ func (p *departurePlanner) close(address string) error {
 		return api.Errorf(api.Refused, "the address %s is not in one of your domains, so it can only be removed from the lists", address)
 	}
 
-	isAnswered := false
+	hasMovedReply := false
 	if p.Outcome == Moved {
-		isAnswered = p.add(domains.RelocatedMaps, address, p.Successor) || p.refuseWith(address, "5.1.6 User has moved to "+p.Successor)
+		hasMovedReply = p.addMovedReply(address)
 	}
-	// The address may still be valid through an entry for its whole domain, or through a table outside postraft.
+
+	// The address may still be valid through an entry for its whole domain, or through a table outside postraft. A forward needs the
+	// refusal too, for the time after its last day.
 	withoutRefusal := maps.Clone(p.draft)
-	if !isAnswered && (p.arrives(address) || p.arrivesThroughFollower(address)) {
+	if !hasMovedReply && (p.arrives(address) || p.arrivesIndirectly(address)) {
 		p.refuseWith(address, "5.1.1 User unknown")
 	}
 	if p.arrives(address) {
 		p.add(domains.AliasMaps, address, address) // An alias to itself hides a catch-all.
 	}
 	if p.arrives(address) {
-		p.draft = withoutRefusal
+		p.draft = withoutRefusal // Neither entry has helped. reportRemainders names the address.
 	}
 
 	switch {
-	case p.Outcome == Moved && !isAnswered:
+	case p.Outcome == Moved && !hasMovedReply:
 		return api.Errorf(api.Refused, "no table that you may change can answer with a new address; choose a forward instead")
 	case p.Outcome == Forward:
 		return p.forward(address)
@@ -228,9 +241,20 @@ func (p *departurePlanner) close(address string) error {
 	}
 }
 
+// addMovedReply makes Postfix reject an address with the new one in its reply, and reports whether it could.
+func (p *departurePlanner) addMovedReply(address string) bool {
+	if p.add(domains.RelocatedMaps, address, p.Successor) {
+		return true
+	}
+	return p.refuseWith(address, "5.1.6 User has moved to "+p.Successor)
+}
+
 // refuseWith routes an address to error(8), and reports whether it could. Postfix consults no transport table for an alias domain.
 func (p *departurePlanner) refuseWith(address, reply string) bool {
-	return p.Classify(domainOf(address)) != domains.Alias && p.add(domains.TransportMaps, address, "error:"+reply)
+	if p.Classify(domainOf(address)) == domains.Alias {
+		return false
+	}
+	return p.add(domains.TransportMaps, address, "error:"+reply)
 }
 
 func (p *departurePlanner) forward(address string) error {
@@ -257,11 +281,11 @@ func (p *departurePlanner) arrives(address string) bool {
 	return arrives
 }
 
-// arrivesThroughFollower reports whether an address still gets mail by way of an alias domain, for example. Postfix validates only the
+// arrivesIndirectly reports whether an address still gets mail by way of an alias domain, for example. Postfix validates only the
 // recipient that the client has sent.
-func (p *departurePlanner) arrivesThroughFollower(address string) bool {
-	return slices.ContainsFunc(p.person.followers, func(follower string) bool {
-		return slices.Contains(p.usualHop(follower).Next, address) && p.arrives(follower)
+func (p *departurePlanner) arrivesIndirectly(address string) bool {
+	return slices.ContainsFunc(p.person.indirect, func(indirect string) bool {
+		return slices.Contains(p.usualHop(indirect).Next, address) && p.arrives(indirect)
 	})
 }
 
@@ -275,7 +299,7 @@ func (p *departurePlanner) reportRemainders() {
 	for _, entry := range person.Undecided {
 		p.report.Undecided = append(p.report.Undecided, entry.Place)
 	}
-	for _, address := range slices.Concat(person.addresses, person.followers) {
+	for _, address := range person.allAddresses() {
 		if p.arrives(address) {
 			p.report.Accepted = append(p.report.Accepted, address)
 		}
@@ -285,7 +309,9 @@ func (p *departurePlanner) reportRemainders() {
 	}
 	for _, target := range person.targets() {
 		isListed := func(entry Entry) bool { return slices.Contains(allRecipientsOf(p.planned(entry.Place)), target) }
-		if !slices.Contains(person.judge.private, target) || slices.ContainsFunc(p.mentioning(p.stemOf(target)), isListed) {
+		// A private address at another provider matters only while some list still has it.
+		isPrivate := slices.Contains(person.judge.private, target)
+		if !isPrivate || slices.ContainsFunc(p.mentioning(p.stemOf(target)), isListed) {
 			p.report.Targets = append(p.report.Targets, target)
 		}
 	}

@@ -71,7 +71,8 @@ type namePlanner struct {
 	person Person
 }
 
-// claimNewAddress returns an error unless the person exists, and the new address is free or already theirs.
+// claimNewAddress returns an error unless the person exists, and the new address is free or already theirs. It plans the
+// deletion of what occupies that address: the refusals of a departure, or the person's own alias.
 func (p *namePlanner) claimNewAddress() error {
 	if p.old.Mailbox == route.MailboxUnknown {
 		return errCannotTell(p.from)
@@ -82,15 +83,19 @@ func (p *namePlanner) claimNewAddress() error {
 	}
 	isGone := p.old.Mailbox == route.MailboxAbsent && !p.old.HasOwnAlias()
 	isStillNamed := len(p.person.Lists)+len(p.person.Others) > 0
+	isDangling := isGone && isStillNamed && !p.old.KeepsUser
+	isOnlyExtension := p.old.Address != p.from
 	switch {
-	case isGone && isStillNamed && !p.old.KeepsUser && wanted.Mailbox == route.MailboxListed:
+	case isDangling && wanted.Mailbox == route.MailboxListed:
 		// A directory has renamed the mailbox already, and the aliases have to follow.
 		p.remark("The mailbox " + p.to + " already exists. Make sure that it is this person's.")
-	case isGone || p.old.Address != p.from:
+	case isGone, isOnlyExtension:
 		return api.Errorf(api.NotFound, "there is no mailbox or alias %s; check its spelling", p.from)
 	case slices.Contains(p.person.judge.roots, p.to):
+		// Both addresses name the same mailbox, as in an alias domain.
 		return errInUse(p.to)
 	case p.person.has(p.to):
+		// One of the person's aliases becomes the main address. If it stayed, the two addresses would form a loop.
 		for _, alias := range p.entriesOf(p.ListTables, p.to) {
 			p.set(alias.Place, dict.Item{})
 		}
@@ -105,15 +110,18 @@ func (p *namePlanner) canMove() bool {
 	mailboxes := p.entriesFor(p.mailboxTables(), p.from)
 	isReadOnly := func(entry Entry) bool { return !p.Writable(entry.Table) }
 	switch {
-	case p.old.HasOwnAlias() && p.isOutside(p.old), slices.ContainsFunc(slices.Concat(mailboxes, p.person.Forwards), isReadOnly):
+	case p.old.HasOwnAlias() && p.isOutside(p.old):
+		return false // The alias is in a pattern table, or outside postraft.
+	case slices.ContainsFunc(slices.Concat(mailboxes, p.person.Forwards), isReadOnly):
 		return false
 	case p.old.IsLocal:
 		return false // Accounts and local aliases are shared by all local domains.
 	case p.old.Mailbox == route.MailboxAbsent:
-		return true
+		return true // The address is only an alias.
 	case p.Classify(domainOf(p.from)) != p.Classify(domainOf(p.to)):
-		return false
+		return false // Each address class has its own tables of mailboxes.
 	default:
+		// The mailbox either needs no entry, or has one in a raft table.
 		return p.old.Mailbox == route.MailboxPossible || len(mailboxes) > 0
 	}
 }

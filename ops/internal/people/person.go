@@ -7,7 +7,13 @@ import (
 	"postraft/ops/route"
 )
 
-// A Person has the entries that concern an address. Each list is sorted by key.
+// A Person has the entries that concern an address. Each list is sorted by key. For example, for carol@:
+//
+//	carol@   carol@, phone@     Forwards
+//	jobs@    carol@             Others
+//	boss@    carol@             Colleagues, if boss@ has a mailbox
+//	sales@   ann@, carol@       Lists
+//	ann@     carol@ until May   StandsIn
 type Person struct {
 	Address string // folded
 	IsInUse bool   // the address is known to have a mailbox or an alias
@@ -29,7 +35,15 @@ type Person struct {
 	judge     *judge
 	stems     []string // that were searched for; see stemOf
 	addresses []string // the roots of the identity, and the addresses of Others
-	followers []string // the person's addresses without an entry in a hash table, which follow whatever becomes of the others
+
+	// indirect has the person's addresses without an entry in a hash table, such as carol@old.example in an alias domain. They lead to
+	// one of the other addresses, and end with it.
+	indirect []string
+}
+
+// allAddresses returns a new list of the direct and the indirect addresses.
+func (p *Person) allAddresses() []string {
+	return slices.Concat(p.addresses, p.indirect)
 }
 
 // Find returns the person with an address from ParseAddress. also has further addresses that are known to be theirs.
@@ -43,35 +57,42 @@ func (d *Directory) find(id identity) Person {
 	person := Person{addresses: id.roots}
 	for {
 		stems := slices.Clone(person.stems)
-		for _, address := range slices.Concat(person.addresses, person.followers) {
+		for _, address := range person.allAddresses() {
 			stems = append(stems, d.stemOf(address))
 		}
 		stems = distinct(stems)
 		if len(stems) == len(person.stems) {
 			break
 		}
-
-		var entries []Entry
-		var hops []route.Hop
-		for _, stem := range stems {
-			entries = append(entries, d.mentioning(stem)...)
-			hops = append(hops, outside.byStem[stem]...)
-		}
-		slices.SortFunc(entries, func(a, b Entry) int { return comparePlaces(a.Place, b.Place) })
-		entries = slices.CompactFunc(entries, func(a, b Entry) bool { return a.Place == b.Place })
-
-		d.Batch(func() {
-			person = Person{Address: id.roots[0], judge: d.newJudge(id), stems: stems, addresses: slices.Clone(id.roots)}
-			for _, entry := range entries {
-				person.addEntry(entry)
-			}
-			person.addOutside(hops)
-		})
+		person = d.findByStems(id, stems)
 	}
 	person.IsInUse = d.isInUse(Draft(nil).Permanent, d.usualHop(person.Address))
 	if outside.isPartial {
 		person.Remarks = append(person.Remarks, "Aliases in pattern tables or outside postraft could not all be followed.")
 	}
+	return person
+}
+
+// findByStems is one round of find. It collects the entries that mention some stems, and classifies each of them once.
+func (d *Directory) findByStems(id identity, stems []string) Person {
+	var entries []Entry
+	var hops []route.Hop
+	for _, stem := range stems {
+		entries = append(entries, d.mentioning(stem)...)
+		hops = append(hops, d.outsideAliases().byStem[stem]...)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return comparePlaces(a.Place, b.Place) })
+	entries = slices.CompactFunc(entries, func(a, b Entry) bool { return a.Place == b.Place })
+
+	var person Person
+	d.Batch(func() {
+		person = Person{Address: id.roots[0], judge: d.newJudge(id), stems: stems, addresses: slices.Clone(id.roots)}
+		for _, entry := range entries {
+			person.addEntry(entry)
+		}
+		person.addOutside(hops)
+		person.addIndirect()
+	})
 	return person
 }
 
@@ -88,12 +109,12 @@ func (p *Person) has(recipient string) bool {
 	return p.ownerOf(recipient) == thePerson
 }
 
-// mayHave reports whether that is unknown.
+// mayHave reports whether a recipient may be the person, but a table that cannot be read decides it.
 func (p *Person) mayHave(recipient string) bool {
 	return p.ownerOf(recipient) == unknownOwner && !slices.Contains(p.judge.private, recipient)
 }
 
-// addEntry sorts an entry into its list, if it concerns the person at all.
+// addEntry sorts an entry into its list, if it concerns the person at all. The first matching case wins; see Person for examples.
 func (p *Person) addEntry(entry Entry) {
 	j := p.judge
 	address := j.addressOf(entry.Place)
@@ -114,6 +135,7 @@ func (p *Person) addEntry(entry Entry) {
 	case slices.ContainsFunc(all, p.has):
 		p.StandsIn = append(p.StandsIn, entry)
 	case p.has(address):
+		// The key is the person's, although this entry names only others.
 		p.Forwards = append(p.Forwards, entry)
 	case p.has(j.withoutExtension(address)):
 		// carol+news@ leads elsewhere. It may be Carol's, but with the delimiter "-", carol-ann@ looks just the same.
@@ -158,14 +180,18 @@ func (p *Person) addOutside(hops []route.Hop) {
 		}
 	}
 	p.Outside = distinct(p.Outside)
+}
 
+// addIndirect finds the indirect addresses. They are among Outside, or in alias domains.
+func (p *Person) addIndirect() {
+	j := p.judge
 	candidates := slices.Clone(p.Outside)
 	for _, address := range p.addresses {
 		candidates = append(candidates, j.aliasDomainForms(address)...)
 	}
 	for _, address := range distinct(candidates) {
 		if j.owns(address) && !slices.Contains(p.addresses, address) {
-			p.followers = append(p.followers, address)
+			p.indirect = append(p.indirect, address)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (d *Directory) newPlanner() *planner {
 	return &planner{Directory: d, draft: Draft{}}
 }
 
-// set plans an item, provided that the caller may change its table.
+// set plans an item, provided that the caller may change its table. Otherwise it reports the entry as staying.
 func (p *planner) set(at api.Place, item dict.Item) {
 	if p.Writable(at.Table) {
 		p.draft[at] = item
@@ -89,6 +89,22 @@ func (p *planner) reopen(address string) (route.Hop, error) {
 	if p.Classify(domainOf(address)) == domains.Foreign {
 		return route.Hop{}, api.Errorf(api.BadData, "the relays take no mail for %s; check its spelling, or add the domain first", domainOf(address))
 	}
+	p.deleteRefusals(address)
+
+	hop := p.hop(p.draft.Current, address)
+	if hop.Mailbox == route.MailboxUnknown {
+		return hop, errCannotTell(address)
+	}
+	if hop.Address != address {
+		// The hop describes the address without its extension. The one with the extension is still free.
+		hop.Key = ""
+		hop.Mailbox = route.MailboxAbsent
+	}
+	return hop, nil
+}
+
+// deleteRefusals deletes the entries with which a Departure rejects an address: a relocation, an error transport, and an alias to itself.
+func (p *planner) deleteRefusals(address string) {
 	refusals := p.entriesOf(p.Tables[domains.RelocatedMaps], address)
 	for _, entry := range p.entriesOf(p.Tables[domains.TransportMaps], address) {
 		if strings.HasPrefix(string(entry.Permanent.Value), "error:") {
@@ -98,22 +114,15 @@ func (p *planner) reopen(address string) (route.Hop, error) {
 	for _, entry := range refusals {
 		p.set(entry.Place, dict.Item{})
 	}
-	wasClosed := len(refusals) > 0 || p.usualHop(address).Mailbox == route.MailboxAbsent
+
+	if len(refusals) == 0 && p.usualHop(address).Mailbox != route.MailboxAbsent {
+		return // A working mailbox may need its alias to itself; see bypassCatchAll.
+	}
 	for _, alias := range p.entriesOf(p.ListTables, address) {
-		if wasClosed && string(alias.Permanent.Value) == address {
+		if string(alias.Permanent.Value) == address {
 			p.set(alias.Place, alias.WithPermanent(nil))
 		}
 	}
-
-	hop := p.hop(p.draft.Current, address)
-	if hop.Mailbox == route.MailboxUnknown {
-		return hop, errCannotTell(address)
-	}
-	if hop.Address != address {
-		hop.Key = "" // That is the entry for the address without its extension.
-		hop.Mailbox = route.MailboxAbsent
-	}
-	return hop, nil
 }
 
 func errCannotTell(address string) error {
@@ -141,6 +150,7 @@ func (p *planner) remark(sentence string) {
 	p.report.Remarks = append(p.report.Remarks, sentence)
 }
 
+// finish returns the report, and an edit for each planned item that differs from the stored one.
 func (p *planner) finish() Plan {
 	plan := Plan{PersonReport: p.report}
 	slices.SortFunc(plan.Staying, comparePlaces)

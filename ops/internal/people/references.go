@@ -48,14 +48,7 @@ func (d *Directory) mentioning(stem string) []Entry {
 // aliasDomainForms returns an address as it is spelled in the domains that are mapped to its own as a whole.
 func (d *Directory) aliasDomainForms(address string) []string {
 	if d.aliasDomains == nil {
-		d.aliasDomains = map[string][]string{}
-		for _, table := range d.ForwardingTables() {
-			for key, item := range d.WithPrefix(table, "@") {
-				if target, isDomain := strings.CutPrefix(strings.ToLower(string(item.Current().Value)), "@"); isDomain {
-					d.aliasDomains[target] = append(d.aliasDomains[target], string(key))
-				}
-			}
-		}
+		d.aliasDomains = d.findAliasDomains()
 	}
 	var forms []string
 	for _, atDomain := range d.aliasDomains[domainOf(address)] {
@@ -64,12 +57,27 @@ func (d *Directory) aliasDomainForms(address string) []string {
 	return forms
 }
 
+// findAliasDomains indexes the entries such as "@old.example @example.com". It returns their keys by target domain, and never nil.
+func (d *Directory) findAliasDomains() map[string][]string {
+	keysByTarget := map[string][]string{}
+	for _, table := range d.ForwardingTables() {
+		for key, item := range d.WithPrefix(table, "@") {
+			value := strings.ToLower(string(item.Current().Value))
+			if target, isDomain := strings.CutPrefix(value, "@"); isDomain {
+				keysByTarget[target] = append(keysByTarget[target], string(key))
+			}
+		}
+	}
+	return keysByTarget
+}
+
 // An outsideIndex has the known aliases in tables that cannot be searched.
 type outsideIndex struct {
 	byStem    map[string][]route.Hop // by the stem of each recipient
 	isPartial bool                   // some addresses were not tried, or got no answer
 }
 
+// outsideAliases returns the index. The first call builds it, and must not be made inside Batch.
 func (d *Directory) outsideAliases() *outsideIndex {
 	if d.outside != nil {
 		return d.outside
@@ -99,19 +107,25 @@ func (d *Directory) outsideAliases() *outsideIndex {
 func (d *Directory) lookUpOutside(pending []string) *outsideIndex {
 	index := &outsideIndex{byStem: map[string][]route.Hop{}}
 	tried := map[string]bool{}
-	for ; len(pending) > 0 && len(tried) < maxOutsideLookups; pending = pending[1:] {
-		if tried[pending[0]] || isDomainWide(pending[0]) {
+	for len(pending) > 0 && len(tried) < maxOutsideLookups {
+		address := pending[0]
+		pending = pending[1:]
+		if tried[address] || isDomainWide(address) {
 			continue
 		}
-		tried[pending[0]] = true
-		hop := d.usualHop(pending[0])
-		index.isPartial = index.isPartial || hop.Mailbox == route.MailboxUnknown
-		pending = append(pending, hop.Next...)
+		tried[address] = true
+
+		hop := d.usualHop(address)
+		if hop.Mailbox == route.MailboxUnknown {
+			index.isPartial = true
+		}
 		if d.isOutside(hop) {
 			for _, next := range hop.Next {
-				index.byStem[d.stemOf(next)] = append(index.byStem[d.stemOf(next)], hop)
+				stem := d.stemOf(next)
+				index.byStem[stem] = append(index.byStem[stem], hop)
 			}
 		}
+		pending = append(pending, hop.Next...)
 	}
 	index.isPartial = index.isPartial || len(pending) > 0
 	return index
