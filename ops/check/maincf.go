@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -36,6 +37,7 @@ func (c *checker) auditMainCF() {
 	}
 	c.checkRepeated(written)
 	c.checkUnused(written)
+	c.checkIndented(written)
 	c.checkUnreachable(written)
 	c.checkLiteralDomains(written)
 	c.checkOriginFile(written)
@@ -80,6 +82,25 @@ func (c *checker) checkUnused(written postfix.WrittenSettings) {
 			c.remark(setting, message, "did you mean "+closest+"?")
 		case isComplete:
 			c.remark(setting, message, "correct the name, or delete the setting")
+		}
+	}
+}
+
+// assignment matches "name =" at the start of a word, and captures the name.
+var assignment = regexp.MustCompile(`(?:^|\s)(\w+)\s*=`)
+
+// checkIndented finds the settings that a leading space has joined to the previous one, as happens when only the # of "# name = value"
+// is deleted.
+func (c *checker) checkIndented(written postfix.WrittenSettings) {
+	names := c.parameterNames()
+	for _, setting := range written {
+		// Inline tables and milters have assignments of their own, in braces.
+		afterBraces := setting.Value[strings.LastIndexByte(setting.Value, '}')+1:]
+		for _, match := range assignment.FindAllStringSubmatch(afterBraces, -1) {
+			if name := match[1]; setting.Service == "" && slices.Contains(names, name) {
+				message := fmt.Sprintf("Postfix takes the setting of %s for a part of the value of %s", name, setting.Name)
+				c.remark(setting, message, "start a line with "+name+", without white space before it")
+			}
 		}
 	}
 }

@@ -114,7 +114,6 @@ func TestOffline_OpenRelay(t *testing.T) {
 		{mainCF: "mynetworks = 23.0.0.0/8"},
 		{mainCF: "mynetworks = 0.0.0.0/0\ninet_interfaces = loopback-only"},
 		{mainCF: "mynetworks = 0.0.0.0/0\ndefault_transport = discard"},
-		{mainCF: "mynetworks = 0.0.0.0/0\nsmtpd_sender_restrictions = check_policy_service inet:127.0.0.1:9"},
 		{masterCF: "127.0.0.1:10025" + trustAll},
 		{masterCF: "10.0.0.1:2525" + trustAll},
 		{masterCF: "2525" + trustAll + " -o smtpd_tls_security_level=encrypt -o smtpd_tls_req_ccert=yes"},
@@ -122,6 +121,24 @@ func TestOffline_OpenRelay(t *testing.T) {
 		{mainCF: before("check_sender_access hash:TABLE"), table: "b.test permit_auth_destination"},
 		{mainCF: before("check_sender_access hash:TABLE"), table: "# nocheck: open-relay\nb.test OK"},
 		{mainCF: before("check_client_access hash:TABLE"), table: "partner.test OK\n192.0.2 OK"},
+	})
+}
+
+func TestOffline_OpenRelayBehindPolicyService(t *testing.T) {
+	const (
+		policy      = "check_policy_service unix:private/policy"
+		greylisting = "\nsmtpd_recipient_restrictions = " + policy
+		senders     = "check_sender_access hash:TABLE, reject_unauth_destination"
+		open        = "open-relay"
+		warning     = "(open-relay)"
+	)
+	runCheckouts(t, []checkoutCase{
+		{mainCF: "mynetworks = cidr:TABLE" + greylisting, table: "0.0.0.0/0 REJECT", want: open, says: policy},
+		{mainCF: "smtpd_relay_restrictions = " + senders + greylisting, table: "b.test OK", want: open, says: "test-table:1"},
+		{mainCF: "smtpd_relay_restrictions = " + policy + ", " + senders, table: "b.test OK", want: warning},
+		{mainCF: "mynetworks = 0.0.0.0/0" + greylisting, want: warning, says: policy},
+		{mainCF: "mynetworks = 0.0.0.0/0" + greylisting + ", check_sender_access hash:TABLE", table: "b.test OK", want: warning},
+		{mainCF: greylisting},
 	})
 }
 
@@ -153,6 +170,8 @@ func TestOffline_Settings(t *testing.T) {
 	runCheckouts(t, []checkoutCase{
 		{mainCF: "virtual_alias_map = hash:TABLE", want: untidy, says: "did you mean virtual_alias_maps?"},
 		{masterCF: "2525 inet n - n - - smtpd -o { content_fliter = }", want: untidy, says: "master.cf:"},
+		{mainCF: "smtpd_banner = $myhostname\n relayhost = [b.test]", want: untidy, says: "start a line with relayhost"},
+		{mainCF: "mynetworks = 127.0.0.0/8 ::1/128", want: "invalid-config", says: "[::1]/128"},
 		{mainCF: "biff = no\nbiff = yes", want: untidy, says: "main.cf:7"},
 		{mainCF: "smtpd_helo_restrictions = permit, reject_invalid_helo_hostname", want: untidy, says: "main.cf:6"},
 		{mainCF: "mydestination = example.com", want: "domain-class-conflict", says: "main.cf:3"},
@@ -165,6 +184,7 @@ func TestOffline_Settings(t *testing.T) {
 		{mainCF: "my_host = [b.test]\nrelayhost = $my_host\nmailman_time_limit = 1h\nsmtpd_restriction_classes = staff\nstaff = permit"},
 		{mainCF: "smtpd_helo_restrictions = warn_if_reject reject, permit"},
 		{mainCF: "relay_domains = $mydestination"},
+		{mainCF: "smtp_generic_maps = inline:{ { relayhost = a@b.test } }\ndebugger_command = PATH=/bin gdb"},
 		{mainCF: "virtual_maps = hash:TABLE\nalias_database = hash:TABLE", table: "abuse: ann@example.com"},
 	})
 }

@@ -56,6 +56,11 @@ func (c *checker) auditServices(isWanted func(table string) bool) {
 	if len(relaying.open) > 0 || relaying.isUncertain || relaying.isGuess && dependsOnTables {
 		c.found.mayRelay = true
 	}
+	for _, answer := range relaying.delegated {
+		if isWanted(answer.blamed.table) {
+			c.found.addRemark(answer.problem.OnNodes(c.nodes()...))
+		}
+	}
 	for _, answer := range slices.Concat(relaying.open, c.askFlow(c.after, recipients)) {
 		if isWanted(answer.blamed.table) && c.ctx.Err() == nil {
 			c.reportCaused(answer.blamed, answer.problem, "")

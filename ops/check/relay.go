@@ -30,6 +30,9 @@ type relayVerdict struct {
 	openToAll   int  // the number of services that need no disguise
 	isUncertain bool // a policy service, or a file that cannot be read, decides for some service
 	isGuess     bool // see attempt
+
+	// delegated has the services that leave relay control to a policy service. The cause of each answer is the name of the service.
+	delegated badAnswers
 }
 
 // askRelaying tries to relay through each public service.
@@ -69,12 +72,18 @@ func (c *checker) tryRelaying(verdict *relayVerdict, tables Tables, service *con
 		if !c.leavesSite(first, service) || !c.leavesSite(c.try(tracer, service, d.mailFrom(pair[1])), service) {
 			continue
 		}
+		answer := c.describeOpenRelay(service, d, c.blameOpenRelay(first, tables, d))
 		// A spammer can pass the other conditions, such as DNS lists and mandatory TLS.
-		if slices.ContainsFunc(first.Conditions, isPolicyService) {
-			verdict.isUncertain = true
-			continue
+		if i := slices.IndexFunc(first.Conditions, isPolicyService); i >= 0 {
+			policy := first.Conditions[i].Check
+			if verdict.delegated.has(service.String()) || delegatesRelayControl(first, answer.blamed) {
+				verdict.isUncertain = true
+				verdict.delegated.add(describeDelegation(service, policy))
+				continue
+			}
+			answer.problem.Message += ", unless " + policy + " refuses it"
 		}
-		verdict.open.add(c.describeOpenRelay(service, d, c.blameOpenRelay(first, tables, d)))
+		verdict.open.add(answer)
 		return true
 	}
 	return false
@@ -82,6 +91,24 @@ func (c *checker) tryRelaying(verdict *relayVerdict, tables Tables, service *con
 
 func isPolicyService(condition route.Condition) bool {
 	return strings.HasPrefix(condition.Check, "check_policy_service")
+}
+
+// delegatesRelayControl reports whether a site may intend a policy service to decide who relays: the service is in the list for that
+// purpose, or the configuration itself lets strangers pass. Any other is taken for greylisting, SPF or a quota, which a spammer passes,
+// and so does not excuse an entry that opens the relay.
+func delegatesRelayControl(tried attempt, blamed entry) bool {
+	return blamed.table == "" || slices.ContainsFunc(tried.Conditions, func(condition route.Condition) bool {
+		return isPolicyService(condition) && condition.Parameter == "smtpd_relay_restrictions"
+	})
+}
+
+func describeDelegation(service *conf.Service, policy string) badAnswer {
+	problem := api.Problem{
+		Kind:    api.OpenRelay,
+		Message: fmt.Sprintf("the service %s relays mail to the outside for strangers, unless %s refuses it", service, policy),
+		Hint:    "if that is not its job, list only your own networks in mynetworks, and permit nobody else before reject_unauth_destination",
+	}
+	return badAnswer{problem: problem, cause: service.String()}
 }
 
 // leavesSite reports whether a message is queued for delivery to the outside. A test system may accept all mail, but keep or discard it.

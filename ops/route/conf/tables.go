@@ -95,7 +95,11 @@ func (s *Service) addTable(use TableUse, table string) {
 	typ, name, _ := strings.Cut(table, ":")
 	if typ == "" || name == "" {
 		message := fmt.Sprintf("%q in %s is not of the form type:name", table, parameter)
-		s.addFatal(parameter, message, "write the type before the name, and keep comments on lines of their own")
+		hint := "write the type before the name, and keep comments on lines of their own"
+		if strings.HasPrefix(table, "::") {
+			hint = "put an IPv6 address into brackets, as in [::1]/128"
+		}
+		s.addFatal(parameter, message, hint)
 		return
 	}
 
