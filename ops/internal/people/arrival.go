@@ -38,6 +38,9 @@ func (e Arrival) Plan(d *Directory) (Plan, error) {
 			return Plan{}, err
 		}
 	}
+	for _, address := range append([]string{e.Address}, e.Aliases...) {
+		p.spareNamesakes(p.namesakes(address))
+	}
 	if err := p.requireDeliverable(e.Address); err != nil {
 		return Plan{}, err
 	}
@@ -97,7 +100,7 @@ func (p arrivalPlanner) addAddress() error {
 	case hop.Mailbox == route.MailboxListed && isOwnMailbox && !isListedHere && !hop.HasOwnAlias():
 		// A directory or an account usually has the new mailbox first.
 		p.remark("The mailbox " + p.Address + " already exists. Make sure that it is this person's.")
-		return p.bypassCatchAll(p.Address)
+		return p.bypassBorrowedAlias(p.Address)
 	case p.isInUse(p.draft.Current, hop):
 		return errInUse(p.Address)
 	case !isOwnMailbox:
@@ -106,7 +109,7 @@ func (p arrivalPlanner) addAddress() error {
 		return api.Errorf(api.Refused, "no table that you may change can list the mailbox %s; create it first, or enter an address to deliver to",
 			p.Address)
 	default:
-		return p.bypassCatchAll(p.Address)
+		return p.bypassBorrowedAlias(p.Address)
 	}
 }
 

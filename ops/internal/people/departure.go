@@ -159,13 +159,23 @@ func (p *departurePlanner) leaveEntriesOfOthers() {
 		p.set(entry.Place, withValues(entry.Item, entry.Permanent.Value, rewriteList(entry.Temporary, p.replacing(heir))))
 	}
 
-	// Without its forward, a colleague's mail must reach the mailbox, and not a catch-all that the forward has hidden.
+	// Without its forward, a colleague's mail must reach the mailbox, and not a catch-all or an older alias that the forward has hidden.
 	for _, entry := range p.person.Colleagues {
 		address := p.addressOf(entry.Place)
-		if item := p.planned(entry.Place); item.Permanent.Value == nil && isDomainWide(p.hop(p.draft.Permanent, address).Key) {
+		if item := p.planned(entry.Place); item.Permanent.Value == nil && p.uncoversAlias(address) {
 			p.set(entry.Place, item.WithPermanent([]byte(address)))
 		}
 	}
+}
+
+// uncoversAlias reports whether the draft lets an entry that was hidden until now take the mail of a colleague's mailbox.
+func (p *departurePlanner) uncoversAlias(address string) bool {
+	hop := p.hop(p.draft.Permanent, address)
+	if isDomainWide(hop.Key) {
+		return true
+	}
+	leadsElsewhere := hop.Key != "" && !slices.Equal(hop.Next, []string{address})
+	return hop.Mailbox == route.MailboxListed && leadsElsewhere && !slices.Equal(hop.Next, p.usualHop(address).Next)
 }
 
 // deleteOwnEntries deletes the entries of all the person's addresses, except the aliases that go to the successor.
@@ -213,6 +223,10 @@ func (p *departurePlanner) applyOutcome(address string) error {
 		return api.Errorf(api.Refused, "the address %s is not in one of your domains, so it can only be removed from the lists", address)
 	}
 
+	if namesakes := slices.DeleteFunc(p.namesakes(address), p.person.has); len(namesakes) > 0 {
+		return p.applyOutcomeBeside(address, namesakes)
+	}
+
 	hasMovedReply := false
 	if p.Outcome == Moved {
 		hasMovedReply = p.addMovedReply(address)
@@ -239,6 +253,22 @@ func (p *departurePlanner) applyOutcome(address string) error {
 	default:
 		return nil
 	}
+}
+
+// applyOutcomeBeside is applyOutcome for an address with namesakes. It adds no refusal, because that would reject them too.
+func (p *departurePlanner) applyOutcomeBeside(address string, namesakes []string) error {
+	var err error
+	switch p.Outcome {
+	case Moved:
+		err = api.Errorf(api.Refused, "an answer with the new address would also reject the mail for %s; choose a forward instead", namesakes[0])
+	case Forward:
+		err = p.forward(address)
+	}
+	p.spareNamesakes(namesakes)
+	if p.arrives(address) || p.arrivesIndirectly(address) {
+		p.remark("An entry that rejects " + address + " would also reject " + namesakes[0] + ", so none is added.")
+	}
+	return err
 }
 
 // addMovedReply makes Postfix reject an address with the new one in its reply, and reports whether it could.
@@ -292,7 +322,7 @@ func (p *departurePlanner) arrivesIndirectly(address string) bool {
 // reportRemainders says what the departure cannot end.
 func (p *departurePlanner) reportRemainders() {
 	person := p.person
-	p.report.Remarks = person.Remarks
+	p.report.Remarks = append(p.report.Remarks, person.Remarks...)
 	for _, address := range person.Outside {
 		p.report.Staying = append(p.report.Staying, api.Place{Key: address})
 	}

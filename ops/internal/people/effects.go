@@ -95,7 +95,7 @@ func moves(shift api.Shift) bool {
 	return len(shift.Gains)+len(shift.Loses) > 0
 }
 
-// add queues an address, or @DOMAIN, together with its forms in alias domains.
+// add queues an address, or @DOMAIN, together with its namesakes and its forms in alias domains.
 func (c *comparison) add(address string) {
 	switch {
 	case c.seen[address] || !c.isGranted(address):
@@ -106,6 +106,9 @@ func (c *comparison) add(address string) {
 		c.pending = append(c.pending, address)
 		for _, form := range c.aliasDomainForms(address) {
 			c.add(form)
+		}
+		for _, namesake := range c.namesakes(address) {
+			c.add(namesake)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestEffects_OfDryRun(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.reset(t, "virtual team@x.test carol; virtual all@x.test team, boss")
+	s.reset(t, "users jo@x.test OK; users jo-ann@x.test OK; virtual team@x.test carol; virtual all@x.test team, boss")
 	for edit, want := range map[string]string{
 		"virtual team@x.test erin":        "all +[erin] -[carol]; team +[erin] -[carol]",
 		"virtual team@x.test carol, boss": "team +[boss] -[]",
@@ -22,6 +22,7 @@ func TestEffects_OfDryRun(t *testing.T) {
 		"virtual dd@x.test erin":          "dd +[erin] -[dave] takes-over",
 		"virtual erin@x.test ~erin, boss": "erin +[boss] -[] later [erin]",
 		"virtual eirn@x.test ~boss":       "eirn +[boss] -[] later [] temporary-address",
+		"virtual jo@x.test erin":          "jo-ann +[erin-ann] -[jo-ann]; jo +[erin] -[jo] takes-over",
 		"bcc erin@x.test boss":            "erin +[boss] -[]",
 		"users erin@x.test":               "erin +[] -[erin]",
 		"senders x.test REJECT":           "x.test +[] -[] blocks-domain",

@@ -33,6 +33,27 @@ func TestDeparture_Plan(t *testing.T) {
 			event:   reject,
 			edits:   "users carol@x.test; virtual a@x.test carol-ann",
 		},
+		"a namesake is not forwarded": {
+			entries: "users carol-ann@x.test OK; users carol-jo@x.test OK; virtual carol-jo@x.test boss",
+			event:   people.Departure{Address: carol, Outcome: people.Forward, Successor: erin, Until: nextWeek()},
+			edits:   "users carol@x.test; virtual carol@x.test ~erin@x.test; virtual carol-ann@x.test carol-ann@x.test",
+		},
+		"a namesake is not rejected": {
+			entries: "users carol-ann@x.test OK; users @x.test OK",
+			event:   reject,
+			edits:   "users carol@x.test",
+			report:  "carol-ann@x.test",
+		},
+		"a namesake has not moved": {
+			entries: "users carol-ann@x.test OK",
+			event:   people.Departure{Address: carol, Outcome: people.Moved, Successor: "c@far.test"},
+			refusal: api.Refused,
+		},
+		"a colleague with a hidden forward": {
+			entries: "virtual boss@x.test carol; virtual boss former@far.test",
+			event:   reject,
+			edits:   "users carol@x.test; virtual boss@x.test boss@x.test",
+		},
 		"colleagues": {
 			entries: `virtual boss@x.test carol; virtual root@mx.test carol; virtual kim@open.test carol;
 				virtual a@x.test boss, root@mx.test, kim@open.test`,
@@ -100,6 +121,11 @@ func TestArrival_Plan(t *testing.T) {
 			event:   people.Arrival{Address: kim},
 			edits:   "users kim@x.test OK; virtual kim@x.test kim@x.test; transport kim@x.test",
 		},
+		"a name that extends a forwarded one": {
+			entries: "virtual carol@x.test me@far.test",
+			event:   people.Arrival{Address: "carol-ann@x.test"},
+			edits:   "users carol-ann@x.test OK; virtual carol-ann@x.test carol-ann@x.test",
+		},
 		"a mailbox in a directory": {
 			event: people.Arrival{Address: "boss@x.test", Aliases: []string{kim}},
 			edits: "virtual kim@x.test boss@x.test",
@@ -124,6 +150,16 @@ func TestNameChange_Plan(t *testing.T) {
 			event:   rename,
 			edits: `users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual cleo@x.test cleo@x.test, me@far.test;
 				virtual a@x.test cleo+a@x.test, erin; logins cleo@x.test c1`,
+		},
+		"beside a namesake": {
+			entries: "users carol-ann@x.test OK",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual carol-ann@x.test carol-ann@x.test",
+		},
+		"to a double name": {
+			event: people.NameChange{Address: carol, NewAddress: "carol-orr@x.test"},
+			edits: `users carol@x.test; users carol-orr@x.test OK; virtual carol@x.test carol-orr@x.test;
+				virtual carol-orr@x.test carol-orr@x.test`,
 		},
 		"to an own alias": {
 			entries: "virtual cleo@x.test carol",

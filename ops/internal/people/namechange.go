@@ -52,6 +52,7 @@ func (e NameChange) Plan(d *Directory) (Plan, error) {
 		return Plan{}, err
 	}
 	for _, address := range []string{to, from} {
+		p.spareNamesakes(p.namesakes(address))
 		if err := p.requireDeliverable(address); err != nil {
 			return Plan{}, err
 		}
@@ -164,7 +165,7 @@ func (p *namePlanner) move() error {
 	if p.old.Mailbox != route.MailboxAbsent {
 		p.remark("The server that has the mailbox must accept " + p.to + " from now on.")
 	}
-	return p.bypassCatchAll(p.to)
+	return p.bypassBorrowedAlias(p.to)
 }
 
 // renamedIn returns an alias in which each spelling of the old address is replaced, with its extension kept.

@@ -71,10 +71,11 @@ func (p *planner) addAlias(key, value string) error {
 	return nil
 }
 
-// bypassCatchAll gives a mailbox an alias to itself if an alias for its whole domain would otherwise take its mail.
-func (p *planner) bypassCatchAll(address string) error {
+// bypassBorrowedAlias gives a mailbox an alias to itself if the alias of its whole domain, or of a shorter name, would take its mail.
+func (p *planner) bypassBorrowedAlias(address string) error {
 	hop := p.hop(p.draft.Permanent, address)
-	if !isDomainWide(hop.Key) || hop.KeepsUser {
+	isAliasDomain := isDomainWide(hop.Key) && hop.KeepsUser
+	if !usesBorrowedAlias(address, hop) || isAliasDomain {
 		return nil
 	}
 	return p.addAlias(address, address)
@@ -116,7 +117,7 @@ func (p *planner) deleteRefusals(address string) {
 	}
 
 	if len(refusals) == 0 && p.usualHop(address).Mailbox != route.MailboxAbsent {
-		return // A working mailbox may need its alias to itself; see bypassCatchAll.
+		return // A working mailbox may need its alias to itself; see bypassBorrowedAlias.
 	}
 	for _, alias := range p.entriesOf(p.ListTables, address) {
 		if string(alias.Permanent.Value) == address {
