@@ -133,6 +133,10 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 		}
 		parts = append(parts, part)
 	}
+	if len(parts) == 0 && isCacheChange(history, state, op.Index) {
+		return nil, fmt.Errorf("%w: change %d is an eviction or a write by Postfix, which cannot be undone; "+
+			"to revert a new limit, undo the \"table set\" itself", cluster.ErrRefused, op.Index)
+	}
 	if err := op.checkHistory(parts, history.CompleteSince()); err != nil {
 		return nil, err
 	}

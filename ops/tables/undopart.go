@@ -50,6 +50,17 @@ type tablePart struct {
 	completeAfter uint64 // the index after which the history of the table has no gaps
 }
 
+// isCacheChange reports whether the log entry at index has records that findPart leaves out.
+func isCacheChange(history *fsm.History, state *fsm.State, index uint64) bool {
+	for _, name := range history.Names() {
+		records, _ := history.Records(state, name)
+		if slices.ContainsFunc(records, func(r fsm.Record) bool { return r.Index == index && r.ByCache() }) {
+			return true
+		}
+	}
+	return false
+}
+
 // findPart returns what the log entry at index has done to a table. ok is false if it has not changed the table. Postfix's own writes to
 // a cache do not count.
 func findPart(history *fsm.History, state *fsm.State, name string, index uint64) (part tablePart, ok bool) {
