@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -31,11 +32,21 @@ func (p *Plan) obsoleteCopies() []sourceCopy {
 		}
 		for _, x := range record.Active() {
 			copies = slices.DeleteFunc(copies, func(c sourceCopy) bool {
-				return strings.HasSuffix(x.Original+source.CopySuffix, c.name.String())
+				return c.mayBeCopyOf(x.Original)
 			})
 		}
 	}
 	return copies
+}
+
+// mayBeCopyOf reports whether the copy may belong to a table of another instance. The parameters of that instance are not expanded, so
+// for a name such as mysql:$sql/alias.cf only the name of the file counts.
+func (c sourceCopy) mayBeCopyOf(original string) bool {
+	copyName := original + source.CopySuffix
+	if strings.Contains(original, "$") {
+		return strings.HasSuffix(copyName, filepath.Base(c.name.Map))
+	}
+	return strings.HasSuffix(copyName, c.name.String())
 }
 
 // removeSources adds the removal of the obsolete sources to the steps of the way back.

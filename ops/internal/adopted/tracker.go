@@ -161,12 +161,22 @@ func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 	if !f.isBaseUnsaved {
 		return nil
 	}
+	if base := f.findBase(table); base != nil {
+		if err := t.store.saveBase(f.Table, base); err != nil {
+			return err
+		}
+	}
 	f.isBaseUnsaved = false
+	return nil
+}
+
+// findBase returns the entries of the base, or nil if neither the table nor the file still has them.
+func (f *trackedFile) findBase(table *fsm.Table) *packed.Table {
 	if entries := table.Permanent(); f.isBase(entries) {
-		return t.store.saveBase(f.Table, entries)
+		return entries
 	}
 	if entries, err := ReadEntries(f.AdoptedFile); err == nil && f.isBase(entries) {
-		return t.store.saveBase(f.Table, entries)
+		return entries
 	}
 	return nil
 }
