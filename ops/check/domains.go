@@ -80,7 +80,7 @@ func (c *checker) recipientPerDomain() []string {
 	c.Batch(func() {
 		recipients = nil
 		for _, domain := range slices.Sorted(maps.Keys(addresses)) {
-			if !strings.HasPrefix(domain, "localhost") && c.ctx.Err() == nil && (isListed[domain] || c.hosts(domain)) {
+			if !isLocalhost(domain) && c.ctx.Err() == nil && (isListed[domain] || c.hosts(domain)) {
 				recipients = append(recipients, addresses[domain])
 			}
 		}
@@ -94,7 +94,13 @@ func (c *checker) hosts(domain string) bool {
 	return isKnown && class.Class != ""
 }
 
+// isLocalhost reports whether a domain is a name such as localhost or localhost.example.com.
+func isLocalhost(domain string) bool {
+	firstLabel, _, _ := strings.Cut(domain, ".")
+	return firstLabel == "localhost"
+}
+
 // isHostName reports whether a domain is a name of the host itself, in which its programs send mail.
 func (i *instance) isHostName(domain string) bool {
-	return strings.EqualFold(domain, i.config.Value("myhostname")) || strings.HasPrefix(domain, "localhost") || !strings.Contains(domain, ".")
+	return strings.EqualFold(domain, i.config.Value("myhostname")) || isLocalhost(domain) || !strings.Contains(domain, ".")
 }
