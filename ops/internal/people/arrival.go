@@ -185,7 +185,14 @@ func (p arrivalPlanner) addLogin() error {
 		return api.Errorf(api.Refused, "a login needs a table of senders and their logins that you may change, and there is none")
 	}
 	for _, address := range append([]string{p.Address}, p.Aliases...) {
-		p.set(api.Place{Table: table, Key: address}, dict.PlainItem([]byte(p.Login)))
+		// A mailbox that already exists may have logins, which keep their right.
+		at := api.Place{Table: table, Key: address}
+		entry := p.planned(at)
+		logins := dict.Words(string(entry.Permanent.Value))
+		if !slices.Contains(logins, p.Login) {
+			logins = append(logins, p.Login)
+			p.set(at, entry.WithPermanent([]byte(strings.Join(logins, ", "))))
+		}
 	}
 	return nil
 }

@@ -123,6 +123,8 @@ func (c *comparison) addKey(at api.Place) {
 		c.isPartial = true
 	case isUserAddress(at.Key):
 		c.add(at.Key)
+	case at.Key == "*" || strings.HasPrefix(at.Key, "."):
+		c.isPartial = true // A wildcard applies to more domains than can be traced.
 	case isDomainWide(at.Key):
 		c.addDomain(at.Key)
 	case !hasKeys(catalog.AddressKeys, catalog.UserKeys) || c.isHosted(at.Key):

@@ -116,6 +116,11 @@ func TestArrival_Plan(t *testing.T) {
 			edits: `users kim@x.test OK; virtual k@old.test kim@x.test; virtual a@x.test erin, kim@x.test;
 				logins kim@x.test kim; logins k@old.test kim`,
 		},
+		"a mailbox that has a login": {
+			entries: "logins boss@x.test assistant",
+			event:   people.Arrival{Address: "boss@x.test", Login: "boss"},
+			edits:   "logins boss@x.test assistant, boss",
+		},
 		"a closed address under a catch-all": {
 			entries: "virtual @x.test erin; transport kim@x.test error:gone",
 			event:   people.Arrival{Address: kim},
