@@ -139,7 +139,7 @@ func (s surface) addJSON(path string, v any) {
 func (s surface) addSource(t *testing.T) {
 	declarations := map[string]*regexp.Regexp{
 		"exit":      regexp.MustCompile(`\tExit\w+ += (\d+)`),
-		"field":     regexp.MustCompile(`json:"(\w+)`),
+		"field":     regexp.MustCompile(`(?:json|api):"(\w+)`),
 		"path":      regexp.MustCompile(`"([A-Z]+ /v1/[^"]*)":`),
 		"parameter": regexp.MustCompile(`(?:r\.Query\(|r\.Flag\(|r\.field\(|Query\(\)\.Get\(|(?:Param|Number|Option)\(r, )"(\w+)"`),
 	}
