@@ -35,7 +35,9 @@ BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X ma
 AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) $(SHARED_FLAGS)"
 # The race detector needs cgo. The tags keep Go's own lookup of hosts and users, which the programs are built with.
 # Pointers are not checked, because package unsafe serves only for raw system calls and the clock of the chaos tests.
-RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=false'
+# The arithmetic of TLS shares no memory. With the detector, handshakes would outlast the short timeouts of the test clusters.
+RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=false' \
+               $(foreach math,edwards25519/... mlkem,'-gcflags=crypto/internal/fips140/$(math)=-d=checkptr=0 -dwarf=false -race=false')
 # This is "go test" with a summary of the tests that were left out.
 TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)'
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
