@@ -8,11 +8,12 @@ import (
 // newStalenessGuard returns the guard for the open node.
 func (a *agent) newStalenessGuard() *staleness.Guard {
 	return staleness.New(staleness.Config{
-		Node:    a.node.Node,
-		Postfix: &a.postfix,
-		Stalls:  a.sources.Stalls,
-		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
-		Policy:  func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
+		Node:           a.node.Node,
+		Postfix:        &a.postfix,
+		Stalls:         a.sources.Stalls,
+		IsSynchronized: a.sources.IsSynchronized,
+		Mirrors:        func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
+		Policy:         func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
 	})
 }
 

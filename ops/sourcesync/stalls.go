@@ -37,6 +37,17 @@ func (s *Syncer) Stalls() []Stall {
 	return *c.stalls.Load()
 }
 
+// IsSynchronized reports whether some node has a source or a watched file for a table. It does not block.
+func (s *Syncer) IsSynchronized(table string) bool {
+	c := s.coordinator.Load()
+	if c == nil {
+		return false
+	}
+	known := c.site.Load()
+	_, hasSource := known.sources[table]
+	return hasSource || len(known.watchers[table]) > 0
+}
+
 // A symptom is a reason to doubt that a table is current. The zero value means that there is none.
 type symptom struct {
 	reason string // see Stall.Reason

@@ -52,6 +52,9 @@ type Config struct {
 	// Stalls returns the tables whose source or watched file does not deliver. It is called for each miss, so it must be cheap.
 	Stalls func() []api.StaleTable
 
+	// IsSynchronized reports whether a table has a source or a watched file on some node. It must not block.
+	IsSynchronized func(table string) bool
+
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
 
@@ -64,6 +67,7 @@ type Guard struct {
 	config       Config
 	plans        atomic.Pointer[plans]
 	recentStalls atomic.Pointer[[]api.StaleTable] // see stallLinger
+	resync       resyncWindow
 	prepareCh    chan prepareRequest
 }
 
@@ -72,6 +76,9 @@ func New(config Config) *Guard {
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
 	g.recentStalls.Store(new([]api.StaleTable))
+	if isRestart := len(config.Node.FSM().State().Tables()) > 0; isRestart {
+		g.resync.open()
+	}
 	return g
 }
 
@@ -86,13 +93,17 @@ func (g *Guard) Run(ctx context.Context) {
 		current := g.config.Stalls()
 		g.recentStalls.Store(new(slices.Concat(current, previous)))
 		previous = current
+
+		if _, isCutOff := g.outage(); !isCutOff {
+			g.resync.closeIfDue()
+		}
 	})
 }
 
 // Of reports whether a raft table may lack recent changes, why, and since when.
 func (g *Guard) Of(table string) (state api.StaleTable, isStale bool) {
 	// The outage comes first, because such a node does not know the state of the sources either.
-	if outage, isCutOff := g.config.Node.Outage(); isCutOff {
+	if outage, isCutOff := g.outage(); isCutOff {
 		return api.StaleTable{Table: table, Reason: outage.Reason, Since: outage.Since}, true
 	}
 	for _, stalls := range [][]api.StaleTable{g.config.Stalls(), *g.recentStalls.Load()} {
@@ -103,6 +114,15 @@ func (g *Guard) Of(table string) (state api.StaleTable, isStale bool) {
 		}
 	}
 	return api.StaleTable{}, false
+}
+
+// outage returns the node's outage, and keeps the resync window open while there is one.
+func (g *Guard) outage() (outage cluster.Outage, isCutOff bool) {
+	outage, isCutOff = g.config.Node.Outage()
+	if isCutOff {
+		g.resync.open()
+	}
+	return outage, isCutOff
 }
 
 // firstStale is Of for the first stale one among some tables.
@@ -116,8 +136,8 @@ func (g *Guard) firstStale(tables []string) (state api.StaleTable, isStale bool)
 }
 
 func (g *Guard) areAllCurrent() bool {
-	_, isCutOff := g.config.Node.Outage()
-	return !isCutOff && len(g.config.Stalls()) == 0 && len(*g.recentStalls.Load()) == 0
+	_, isCutOff := g.outage()
+	return !isCutOff && !g.resync.isOpen() && len(g.config.Stalls()) == 0 && len(*g.recentStalls.Load()) == 0
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
@@ -139,5 +159,5 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
 	}
-	return nil
+	return g.checkResync(dependsOn)
 }

@@ -29,13 +29,14 @@ type relay struct {
 	tables.Node
 	guard *staleness.Guard
 
-	isCutOff   bool
+	isCutOff   atomic.Bool
+	hasSource  bool // for the table recipients
 	incomplete error
 	stalls     atomic.Pointer[[]api.StaleTable]
 }
 
 func (r *relay) Outage() (cluster.Outage, bool) {
-	if r.isCutOff {
+	if r.isCutOff.Load() {
 		return cluster.Outage{Reason: "the cable is cut", Since: time.Now()}, true
 	}
 	return r.Node.Outage()
@@ -53,11 +54,12 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	host := &postfix.Host{}
 	host.Configure(postfix.Settings{ConfigDir: dir})
 	r.guard = staleness.New(staleness.Config{
-		Node:    r,
-		Postfix: host,
-		Stalls:  func() []api.StaleTable { return *r.stalls.Load() },
-		Mirrors: func() map[string]string { return nil },
-		Policy:  func() staleness.Policy { return policy },
+		Node:           r,
+		Postfix:        host,
+		Stalls:         func() []api.StaleTable { return *r.stalls.Load() },
+		IsSynchronized: func(table string) bool { return r.hasSource && table == "recipients" },
+		Mirrors:        func() map[string]string { return nil },
+		Policy:         func() staleness.Policy { return policy },
 	})
 	var running sync.WaitGroup
 	running.Go(func() { r.guard.Run(t.Context()) })
@@ -119,11 +121,25 @@ func TestGuard_Stall(t *testing.T) {
 	testkit.Eventually(t, "the recovery", func() error { return r.miss("recipients", "@relay.test") })
 }
 
+// TestGuard_AfterOutage ensures that a deferred recipient is not rejected between the end of an outage and the next sync.
+func TestGuard_AfterOutage(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.hasSource = true
+	testkit.Eventually(t, "the end of the restart", func() error { return r.miss("recipients", "@relay.test") })
+
+	r.isCutOff.Store(true)
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.isCutOff.Store(false)
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.expect(t, "aliases", "@alias.test", nil)
+}
+
 // TestGuard_LockedOut ensures that a node which knows that it lacks changes answers harmless misses only in tables whose uses it knows.
 func TestGuard_LockedOut(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
-	r.isCutOff = true
+	r.isCutOff.Store(true)
 	r.incomplete = errLockedOut
 	r.expect(t, "recipients", "ann+x@relay.test", nil)
 	r.expect(t, "transport", "relay.test", nil)
@@ -142,7 +158,7 @@ func TestGuard_WithoutRule(t *testing.T) {
 		"stale_recipients = reject": startRelay(t, siteConfig(t), staleness.Reject),
 		"cannot read main.cf":       startRelay(t, t.TempDir(), staleness.Defer),
 	} {
-		r.isCutOff = true
+		r.isCutOff.Store(true)
 		r.expect(t, "recipients", "@relay.test", nil)
 		r.expectWarning(t, warning)
 		r.incomplete = errLockedOut
@@ -155,7 +171,7 @@ func TestGuard_FollowsMainCF(t *testing.T) {
 	t.Parallel()
 	dir := siteConfig(t)
 	r := startRelay(t, dir, staleness.Defer)
-	r.isCutOff = true
+	r.isCutOff.Store(true)
 	addLine := func(line string) {
 		edited := opstest.PostfixConfig(t, opstest.SiteMainCF+line+"\n", "")
 		if err := os.Rename(filepath.Join(edited, "main.cf"), filepath.Join(dir, "main.cf")); err != nil {
