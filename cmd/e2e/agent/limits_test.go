@@ -43,7 +43,7 @@ func aliasLine(number int) string {
 
 // TestLimits_Requests ensures that no request of a token takes the agent down.
 func TestLimits_Requests(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	t.Parallel()
 	a := startCappedAgent(t, memoryCap())
 	a.importText("virtual", "all@example.com "+strings.Repeat("x", largeAlias)+"\n")

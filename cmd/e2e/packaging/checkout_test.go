@@ -70,6 +70,7 @@ func (c checkout) install(args string, env ...string) {
 // TestPackage_Installation ensures that all packages can be staged, and that the .deb can be installed, upgraded, downgraded and
 // purged beside a running Postfix.
 func TestPackage_Installation(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	c := newCheckout(t)
 	c.run("make build && sh .ci/staged bin")
