@@ -26,10 +26,10 @@ func TestMakeRunDir(t *testing.T) {
 		t.Errorf("everybody may write: %v", err)
 	}
 	os.Chmod(dir, 0o755)
-	if err := os.Chown(dir, 65534, -1); errors.Is(err, os.ErrPermission) {
+	if err := os.Chown(dir, 54321, -1); errors.Is(err, os.ErrPermission) {
 		t.Skip("only root can give a directory away")
 	}
-	if err := makeRunDir(dir); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") ||
+	if err := makeRunDir(dir); err == nil || !strings.Contains(err.Error(), "belongs to user 54321") ||
 		!strings.Contains(err.Error(), "runuser -u") {
 		t.Errorf("another user's: %v", err)
 	}
