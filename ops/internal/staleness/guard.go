@@ -44,10 +44,13 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields are required.
+// Config is the configuration of a Guard. All fields but IsRestart are required.
 type Config struct {
 	Node    Node
 	Postfix *postfix.Host
+
+	// IsRestart says that the relay has had tables before this run of the agent, even if the node was reset since.
+	IsRestart bool
 
 	// Stalls returns the tables whose source or watched file does not deliver. It is called for each miss, so it must be cheap.
 	Stalls func() []api.StaleTable
@@ -76,7 +79,7 @@ func New(config Config) *Guard {
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
 	g.recentStalls.Store(new([]api.StaleTable))
-	if isRestart := len(config.Node.FSM().State().Tables()) > 0; isRestart {
+	if config.IsRestart {
 		g.resync.open()
 	}
 	return g

@@ -56,6 +56,7 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	r.guard = staleness.New(staleness.Config{
 		Node:           r,
 		Postfix:        host,
+		IsRestart:      true,
 		Stalls:         func() []api.StaleTable { return *r.stalls.Load() },
 		IsSynchronized: func(table string) bool { return r.hasSource && table == "recipients" },
 		Mirrors:        func() map[string]string { return nil },
