@@ -89,11 +89,18 @@ func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 		}
 		own.schedule(began.start, interval)
 		next := began.start.Add(interval)
-		if err != nil && api.Classify(err).Reason == api.ReasonProblems {
-			c.waitForImport(ctx, versions, next)
-		} else {
+		if err == nil {
 			task.Sleep(ctx, time.Until(next))
+			continue
 		}
+
+		// The pause after a failure can be long, which is safe only while the table counts as stale. So it ends when a manual sync has
+		// succeeded. Problems may also be gone after the import of another table.
+		hasProblems := api.Classify(err).Reason == api.ReasonProblems
+		pauseUntil(ctx, next, func() bool {
+			return !own.hasFailed() || hasProblems && !maps.Equal(c.importedVersions(), versions)
+		})
+		own.expectSyncNow()
 	}
 }
 
@@ -109,14 +116,13 @@ func (c *Coordinator) importedVersions() map[string]uint64 {
 	return versions
 }
 
-// waitForImport waits until importedVersions changes, or until a deadline. Another import may remove the problems of a refused sync, or
-// commit it too.
-func (c *Coordinator) waitForImport(ctx context.Context, versions map[string]uint64, deadline time.Time) {
+// pauseUntil waits until a deadline, or until mayRetry returns true. It asks as often as a source may be read.
+func pauseUntil(ctx context.Context, deadline time.Time, mayRetry func() bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for ctx.Err() == nil {
 		task.Sleep(ctx, minAdaptiveInterval)
-		if !maps.Equal(c.importedVersions(), versions) {
+		if mayRetry() {
 			return
 		}
 	}

@@ -23,6 +23,7 @@ type ownSource struct {
 	state     sourceReport
 	progress  progress
 	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
+	allowance time.Duration   // how long that sync may take
 	readTimes []time.Duration // of the latest reads, oldest first
 }
 
@@ -124,7 +125,22 @@ func (o *ownSource) schedule(start time.Time, interval time.Duration) {
 	defer o.mu.Unlock()
 	o.progress.Every = dict.FormatDuration(interval)
 	took := time.Since(start)
-	o.dueBy = start.Add(max(interval, took) + 2*took + overdueMargin)
+	o.allowance = 2*took + overdueMargin
+	o.dueBy = start.Add(max(interval, took) + o.allowance)
+}
+
+// expectSyncNow records that the next sync begins now, which may be earlier than scheduled.
+func (o *ownSource) expectSyncNow() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.dueBy = time.Now().Add(o.allowance)
+}
+
+// hasFailed reports whether the last recorded sync has failed.
+func (o *ownSource) hasFailed() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.Failure != nil
 }
 
 // forgetSyncs is called while another node is the reader, because nothing would correct the outcome of this node's last sync.

@@ -126,7 +126,7 @@ func (s *site) checkDuringFailure(added []recipient) {
 	began := time.Now()
 	for _, r := range s.relays {
 		for _, to := range added {
-			r.stopsRejecting(to)
+			r.stopsRejecting(to, began)
 		}
 	}
 	s.t.Logf("    no relay rejects the %d new recipients after %.1f s", len(added), time.Since(began).Seconds())

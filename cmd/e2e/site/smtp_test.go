@@ -96,10 +96,15 @@ func (r *relay) delivers(recipients []recipient) {
 }
 
 // stopsRejecting waits until the relay accepts or defers a recipient.
-func (r *relay) stopsRejecting(to recipient) {
+func (r *relay) stopsRejecting(to recipient, added time.Time) {
 	r.t.Helper()
 	await(r.t, "a new recipient is accepted or deferred", func() error {
+		// The promised 15 s are checked on the simulated clock. This wider limit catches a timer that waits for a whole minute.
+		age := time.Since(added)
 		_, err := r.send(to)
+		if replyCode(err)/100 == 5 && age > testkit.Patience {
+			r.t.Fatalf("%s still rejects %s after %v: %v", r.name, to.address, age, err)
+		}
 		if replyCode(err)/100 != 4 {
 			return err
 		}
