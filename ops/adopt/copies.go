@@ -57,7 +57,7 @@ func (u copyUpdate) summary() string {
 func (r *Relay) updateCopies(ctx context.Context, updates []copyUpdate) error {
 	var failures []string
 	for _, u := range updates {
-		r.config.OnStage("take over the edit of " + u.original.Map)
+		r.config.OnStage("carry over the edit of " + u.original.Map)
 		if err := r.updateCopy(ctx, u); err != nil {
 			failures = append(failures, fmt.Sprintf("the edit of %s was not taken over: %v", u.original.Map, err))
 		}

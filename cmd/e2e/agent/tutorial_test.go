@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/testkit"
@@ -45,22 +47,41 @@ func TestTutorial(t *testing.T) {
 	d := startDemo(t, clitest.ShortDir(t), nil, "--nodes", "3", "--base-port", strconv.Itoa(testkit.FreePorts(t, 13)))
 
 	for _, step := range steps {
-		if step.command[0] == "kill" {
-			pid, _ := strconv.Atoi(regexp.MustCompile(`n2 +pid (\d+)`).FindStringSubmatch(d.process.Out.String())[1])
+		switch {
+		case step.command[0] == "kill":
+			node := strings.TrimPrefix(step.command[2], "PID_OF_")
+			pid, _ := strconv.Atoi(regexp.MustCompile(node + ` +pid (\d+)`).FindStringSubmatch(d.process.Out.String())[1])
 			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
-			continue
-		}
-		result := d.Run(append(step.command[1:], "--timeout", testkit.Patience.String())...)
-		if result.Code != 0 && len(step.output) == 0 {
-			t.Fatalf("%q has failed: %+v", step.command, result)
-		}
-		for _, line := range step.output {
-			pattern := strings.ReplaceAll(regexp.QuoteMeta(line), `\.\.\.`, ".*")
-			if !regexp.MustCompile("(?m)^" + pattern + "$").MatchString(result.Err + result.Out) {
-				t.Fatalf("%q has not printed %q: %+v", step.command, line, result)
+		case step.command[1] == "status":
+			// The reader is told to repeat this command until it warns.
+			pace := time.Tick(500 * time.Millisecond)
+			testkit.Eventually(t, "the status is that of the tutorial", func() error {
+				<-pace
+				return step.run(t, d)
+			})
+		default:
+			if err := step.run(t, d); err != nil {
+				t.Fatal(err)
 			}
 		}
 	}
+}
+
+// run runs the command, and returns an error unless it prints what the tutorial shows.
+func (s tutorialStep) run(t *testing.T, d demo) error {
+	process := clitest.StartChild(t, nil, append(s.command[1:], "--run-dir", d.RunDir, "--timeout", testkit.Patience.String())...)
+	code := process.Exit()
+	printed := process.Out.String()
+	if code != 0 && len(s.output) == 0 {
+		return fmt.Errorf("%q has failed: %s", s.command, printed)
+	}
+	for _, line := range s.output {
+		pattern := strings.ReplaceAll(regexp.QuoteMeta(line), `\.\.\.`, ".*")
+		if !regexp.MustCompile("(?m)^" + pattern + "$").MatchString(printed) {
+			return fmt.Errorf("%q has not printed %q: %s", s.command, line, printed)
+		}
+	}
+	return nil
 }

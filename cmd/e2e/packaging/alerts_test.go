@@ -2,6 +2,7 @@ package packaging
 
 import (
 	"encoding/json"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -10,22 +11,37 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 )
 
-// testWithPromtool runs a file of unit tests for Prometheus rules.
-func testWithPromtool(t *testing.T, file string) {
+// runPromtool returns the output of a command that must succeed.
+func runPromtool(t *testing.T, args ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skipf("needs promtool: %v", err)
 	}
-	output, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput()
+	output, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput()
 	if err != nil {
-		t.Errorf("promtool test rules: %v\n%s", err, output)
+		t.Errorf("promtool %s: %v\n%s", args, err, output)
 	}
+	return string(output)
 }
 
 // TestAlerts ensures that each alert fires for its fault, and that none fires for a healthy cluster.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	testWithPromtool(t, "../../../ops/dist/prometheus/postraft.rules.test.yml")
+	runPromtool(t, "test", "rules", "../../../ops/dist/prometheus/postraft.rules.test.yml")
+}
+
+// TestAlerts_ManualLoadsThem ensures that the Prometheus configuration in the manual is valid, and loads every rule.
+func TestAlerts_ManualLoadsThem(t *testing.T) {
+	t.Parallel()
+	_, example, _ := strings.Cut(distFile(t, "../docs/monitoring.md"), "```yaml\n")
+	example, _, _ = strings.Cut(example, "```")
+	rules := distFile(t, "prometheus/postraft.rules.yml")
+	dir := t.TempDir()
+	clitest.WriteFile(t, filepath.Join(dir, "prometheus.yml"), []byte(example))
+	clitest.WriteFile(t, filepath.Join(dir, "postraft.rules.yml"), []byte(rules))
+
+	output := runPromtool(t, "check", "config", filepath.Join(dir, "prometheus.yml"))
+	clitest.Has(t, output, fmt.Sprintf("%d rules found", strings.Count(rules, "- alert:")))
 }
 
 // These types are the parts of promtool's test files that TestDashboard_OnlyAgents writes.
@@ -84,5 +100,5 @@ func TestDashboard_OnlyAgents(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "dashboard.yml")
 	clitest.WriteFile(t, path, encoded)
-	testWithPromtool(t, path)
+	runPromtool(t, "test", "rules", path)
 }

@@ -75,7 +75,8 @@ var relaySections = map[section]string{
 	{page: readme, heading: "Try it"}:                      "readme_deploy",
 	{page: readme, heading: "How it works"}:                "readme_use",
 	{page: installation, heading: "Install the package"}:   "install_package",
-	{page: installation, heading: "Installation"}:          "set_up",
+	{page: installation, heading: "Set up the nodes"}:      "set_up",
+	{page: installation, heading: "Migrate the relays"}:    "migrate",
 	{page: installation, heading: "Check the result"}:      "check_result",
 	{page: installation, heading: "Other ways to install"}: "without_systemd",
 }
