@@ -45,3 +45,32 @@ func TestSettings_MarshalAPI(t *testing.T) {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
+
+// TestSettingsChange_Overflow ensures that a huge number of milliseconds does not wrap around to a valid duration.
+func TestSettingsChange_Overflow(t *testing.T) {
+	for _, number := range []string{"18446744083710", "-18446744063710"} { // Both would wrap around to ten seconds.
+		var change SettingsChange
+		if err := change.UnmarshalAPI([]byte(`{"expire_after_ms":` + number + `}`)); err != nil {
+			t.Fatal(err)
+		}
+		if got := (Settings{}).With(change); got.Check(TypeHash) == nil {
+			t.Errorf("%s ms are accepted as %v", number, got.ExpireAfter)
+		}
+	}
+}
+
+// TestSettings_UnknownAndNull ensures that only a change refuses an unknown setting, and that null changes nothing.
+func TestSettings_UnknownAndNull(t *testing.T) {
+	newer := []byte(`{"max_entries":3,"future":1}`)
+	var settings Settings
+	if err := settings.UnmarshalAPI(newer); err != nil || settings.MaxEntries != 3 {
+		t.Errorf("the settings of a newer release are read as %+v, %v", settings, err)
+	}
+	var change SettingsChange
+	if err := change.UnmarshalAPI(newer); err == nil {
+		t.Error("a change accepts an unknown setting")
+	}
+	if err := change.UnmarshalAPI([]byte(`{"Max_Entries": null }`)); err != nil || change != (SettingsChange{}) {
+		t.Errorf("null is read as %+v, %v", change, err)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"postraft/dict/internal/colname"
 )
 
 // maxListedColumns limits the columns that a report names. A full export of Active Directory has about 150.
@@ -72,4 +74,10 @@ func quoteCells(cells []string) string {
 		quoted = append(quoted, "...")
 	}
 	return strings.Join(quoted, ", ")
+}
+
+// areNumberedAlike reports whether two columns have names such as "Member 1" and "Member 2".
+func (s sheet) areNumberedAlike(a, b int) bool {
+	stem := colname.Stem(s.header.cell(a))
+	return stem != "" && stem == colname.Stem(s.header.cell(b))
 }

@@ -21,9 +21,15 @@ func (f *file) withLDAP(ctx context.Context, use func(*ldapConn) error) error {
 	if strings.EqualFold(f.settings["bind"], "sasl") {
 		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
 	}
-	return f.withSession(ctx, func(s session) (bool, error) {
+	return f.withSession(ctx, func(s session) (canRepeat bool, err error) {
 		defer context.AfterFunc(ctx, s.close)() // A search has no limit of its own.
-		return false, use(&ldapConn{file: f, conn: s.(ldapSession).conn})
+		conn := &ldapConn{
+			file: f,
+			conn: s.(ldapSession).conn,
+		}
+		err = use(conn)
+		// No other server may be tried after an error, because use may already have passed on some entries.
+		return false, err
 	})
 }
 
