@@ -26,7 +26,9 @@ const (
 // The ways in which a request fails. A Handler returns one of these errors, and Ask returns it to the caller.
 var (
 	// ErrNotDone says that the request certainly had no effect. The caller may send it again, also to another node.
-	ErrNotDone = errors.New("request not executed")
+	//
+	// Its text does not claim that, because the error of a retry is quoted in the message for a command whose outcome is unknown.
+	ErrNotDone = errors.New("temporarily unavailable")
 
 	// ErrUnknown says that the request may have had an effect.
 	ErrUnknown = errors.New("outcome unknown")
@@ -132,7 +134,9 @@ func (p *Port) tryAsk(ctx context.Context, address string, idle chan *client, ki
 	}
 	c.release(p.idleTo(address))
 	if failure := outcomes[a.outcome]; failure != nil {
-		return nil, fmt.Errorf("%w: %s", failure, strings.TrimPrefix(string(a.body), failure.Error()+": "))
+		cause := strings.TrimPrefix(string(a.body), failure.Error()+": ")
+		cause = strings.ReplaceAll(cause, "request not executed: ", "") // This is the text of ErrNotDone up to version 1.2.
+		return nil, fmt.Errorf("%w: %s", failure, cause)
 	}
 	return a.body, nil
 }

@@ -3,6 +3,8 @@ package attempt_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"postraft/cluster/internal/attempt"
@@ -42,5 +44,16 @@ func TestHistory_Reason(t *testing.T) {
 	history.Record(ctx, ctx.Err())
 	if got := history.Reason(); !errors.Is(got, peer.ErrRefused) {
 		t.Errorf("reason %v, want %v", got, peer.ErrRefused)
+	}
+}
+
+// TestHistory_UnknownThenNotDone ensures that the message for an unknown outcome does not also deny that the command was executed.
+func TestHistory_UnknownThenNotDone(t *testing.T) {
+	var history attempt.History
+	history.Record(t.Context(), peer.ErrUnknown)
+	history.Record(t.Context(), fmt.Errorf("%w: no leader is known", peer.ErrNotDone))
+	message := history.Failure(peer.ErrNotDone).Error()
+	if !strings.Contains(message, "unknown") || !strings.Contains(message, "no leader") || strings.Contains(message, "not executed") {
+		t.Errorf("the message is %q", message)
 	}
 }
