@@ -122,7 +122,7 @@ func (l *leader) faultOf(id string, unheard bool) string {
 	case s.behind > maxLag:
 		return fmt.Sprintf("%s is %d entries behind", name, s.behind)
 	}
-	return l.clockFault(id, s.clocks)
+	return describeClockFault(id, s.clocks.wall, l.peekAgreedTime())
 }
 
 // describeLeaderFault says that a server gets no answers from the leader. link describes the cause.

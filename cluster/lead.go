@@ -62,7 +62,7 @@ func (n *Node) lead(ctx context.Context) {
 		term:         n.raft.CurrentTerm(),
 		health:       map[string]*serverHealth{},
 		silentBefore: n.report.Load().Silent,
-		time:         clock.Epoch(n.agreed.Load()),
+		time:         clock.Epoch(n.epoch.Load()),
 	}
 	if l.commitFirst(ctx) == nil {
 		n.disk.SetClusterID(cmp.Or(n.disk.ClusterID(), rand.Text()))

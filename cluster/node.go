@@ -46,7 +46,7 @@ type Node struct {
 	watched atomic.Pointer[[]WatchedFile] // of this node
 
 	leaderIndex *leaderIndex // for CatchUp
-	agreed      atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it
+	epoch       atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.

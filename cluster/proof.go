@@ -28,7 +28,7 @@ type notice struct {
 	Proof   freshness.Proof
 
 	Progress freshness.Progress `json:"progress,omitzero"` // of the leader
-	Time     agreedTime         `json:"time,omitzero"`
+	Time     runEpoch           `json:"time,omitzero"`
 
 	CheckRoom bool `json:"check_room,omitempty"` // the server is to test whether its disk is full; see leader.examine
 }
@@ -92,7 +92,8 @@ func urgentServers(health map[string]*serverHealth, voters []string) (ids []stri
 func (l *leader) askServer(ctx context.Context, id string, s *serverHealth) {
 	commit := l.raft.CommitIndex()
 	told := l.makeNotice(ctx, id, s)
-	l.addTime(&told, l.healthOf(id).clocks)
+	agreed := l.updateAgreedTime()
+	told.setTime(agreed, l.uptime(), l.healthOf(id).clocks)
 	payload, _ := json.Marshal(told) // cannot fail
 	asked := time.Now()
 	var a answer[peerStatus]

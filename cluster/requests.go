@@ -88,7 +88,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 // takeNotice takes the notice in a leader's status request.
 func (n *Node) takeNotice(from string, told notice) {
 	n.disk.SetClusterID(told.Cluster)
-	n.takeAgreedTime(told.Time)
+	n.setEpoch(told.Time)
 	if !told.Now.IsZero() {
 		n.lookups.setLeaderTime(told.Now)
 	}
