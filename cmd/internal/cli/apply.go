@@ -50,7 +50,7 @@ and exits 1. The limits of "postraft table import" apply too.`,
 	}
 	a.addWaitAllFlag(cmd)
 	addDryRunFlag(cmd, &c.dryRun)
-	cmd.Flags().BoolVar(&c.force, "force", false, "revert the changes of others, and override what table import --force overrides")
+	cmd.Flags().BoolVar(&c.force, "force", false, "revert what others have changed since the last apply, and apply despite "+forceImportHelp)
 	return cmd
 }
 

@@ -48,6 +48,7 @@ type commandError struct {
 	command  string
 	argument string // the first one, if there is any
 	err      error
+	hint     string // what the user has probably meant; may be empty
 }
 
 func (e *commandError) Error() string {
@@ -84,7 +85,7 @@ func describeError(cmd *cobra.Command, err error) (message string, code int) {
 	if described.Next == "" {
 		described.Next = defaultAdvice(described.Kind)
 	}
-	return "postraft: " + failure.withSubject(described.Error()), exitCode(described.Kind)
+	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.hint), exitCode(described.Kind)
 }
 
 func describeUsageError(cmd *cobra.Command, err error) string {

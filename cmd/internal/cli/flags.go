@@ -16,6 +16,13 @@ const (
 	aliasesTypeHelp = "; " + dict.TypeAliases + " parses the text as postalias(1) does"
 )
 
+// These are fragments of the help for --force, which names every guard that it overrides.
+const (
+	forceProblemsHelp = "make the change even if it would break mail and the table has --on-problem refuse"
+	forceImportHelp   = "the table's --max-removal and --on-problem refuse, empty keys or values, keys that look like rules, " +
+		"an empty text, or a source whose next sync reverts the change"
+)
+
 // addLocalFlag adds --local to a command that reads tables.
 func (a *app) addLocalFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.local, "local", false,
@@ -36,7 +43,7 @@ func addNoFoldFlag(cmd *cobra.Command, noFold *bool) {
 // addOverrideSourceFlag adds --force to a command that changes a table without limits of its own.
 func addOverrideSourceFlag(cmd *cobra.Command, force *bool) {
 	cmd.Flags().BoolVar(force, "force", false,
-		"make the change despite --on-problem refuse, or in a table that is synchronized from a source, which reverts it")
+		forceProblemsHelp+", or if the table is synchronized from a source, whose next sync reverts it")
 }
 
 func addDryRunFlag(cmd *cobra.Command, dryRun *bool) {

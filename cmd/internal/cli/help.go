@@ -17,6 +17,22 @@ const (
 	flagIndent    = 28 // where the description of a flag starts
 )
 
+// rootHelpEnd is the last part of "postraft --help".
+const rootHelpEnd = `
+"postraft agent" runs on each host. The other commands talk to the agent on this
+host, or with --api to one on another host.
+
+Exit codes:
+  0   success
+  1   not found, differences found, or changed by somebody else
+  64  usage error, or the operation was refused or not confirmed
+  65  invalid input, or the table does not exist
+  69  the agent is unreachable
+  70  internal error
+  75  temporary failure, or the tables are full
+  77  permission denied
+  78  configuration error`
+
 // printHelp replaces cobra's help, which does not wrap lines and prints "[=true|false]" after every switch.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
@@ -28,19 +44,22 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	} else {
 		fmt.Fprintf(out, "  %s\n", cmd.UseLine())
 	}
-	if cmd.HasExample() {
-		fmt.Fprintf(out, "\nExamples:\n%s\n", cmd.Example)
-	}
 
 	printCommands(out, cmd, &cobra.Group{Title: "Commands:"})
 	for _, group := range cmd.Groups() {
 		printCommands(out, cmd, group)
+	}
+	if cmd.HasExample() {
+		fmt.Fprintf(out, "\nExamples:\n%s\n", cmd.Example)
 	}
 	printFlags(out, "Flags:", cmd.LocalFlags())
 	printFlags(out, "Global Flags:", cmd.InheritedFlags())
 
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(out, "\nRun \"%s COMMAND --help\" for more information about a command.\n", cmd.CommandPath())
+	}
+	if !cmd.HasParent() {
+		fmt.Fprintln(out, rootHelpEnd)
 	}
 }
 

@@ -12,11 +12,7 @@ import (
 
 // allCommands returns a command and all its descendants.
 func allCommands(cmd *cobra.Command) []*cobra.Command {
-	commands := []*cobra.Command{cmd}
-	for _, sub := range cmd.Commands() {
-		commands = append(commands, allCommands(sub)...)
-	}
-	return commands
+	return append(descendants(cmd), cmd)
 }
 
 // TestHelp ensures that the help of every command has an example and all flags, and names no Go types.
@@ -46,5 +42,15 @@ func TestHelp(t *testing.T) {
 				t.Errorf("the help of %s lacks the command %s", cmd.CommandPath(), sub.Name())
 			}
 		}
+	}
+}
+
+// TestHelp_Order ensures that the help starts with the daily commands, has the rare ones last, and ends with the exit codes.
+func TestHelp_Order(t *testing.T) {
+	var out bytes.Buffer
+	Run(t.Context(), []string{"--help"}, Config{Stdout: &out, Stderr: &out})
+	order := regexp.MustCompile(`(?s)\n  put .*\n  init .*\n  recover .*\nFlags:.*\nExit codes:\n(  \d[^\n]*\n)+$`)
+	if !order.Match(out.Bytes()) {
+		t.Errorf("the help is:\n%s", &out)
 	}
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -91,6 +92,7 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 		c.printEvents(history)
 	default:
 		c.printVersions(history)
+		c.pointToEntryChanges(ctx)
 	}
 	return nil
 }
@@ -154,5 +156,23 @@ func (c *historyCommand) printVersions(history tables.History) {
 			textOrDash(version.Way), formatAuthor(version.Node, cmp.Or(version.Token, version.User)))
 	}
 	c.printGrid(g)
+	if len(history.Versions) == 0 {
+		c.printf("table restore can bring back what the table was at any index from %d on", history.From)
+		return
+	}
 	c.printf("table restore can bring these back, and what the table was at any index from %d on", history.From)
+}
+
+// pointToEntryChanges says where to find the latest change of the table, if that was to a single entry and so made no version.
+// It writes to standard error, because scripts read the list of versions.
+func (c *historyCommand) pointToEntryChanges(ctx context.Context) {
+	latest, err := c.client().Changes(ctx, tables.Filter{Table: c.filter.Table, Limit: 1})
+	if err != nil {
+		return // The versions are the result, and are complete without this note.
+	}
+	if len(latest) == 0 || len(latest[0].Key) == 0 {
+		return
+	}
+	fmt.Fprintf(c.config.Stderr, "postraft: changes of single entries, such as change %d, are not versions; "+
+		"list them with: postraft history %s --limit 20\n", latest[0].Index, c.filter.Table)
 }

@@ -57,6 +57,7 @@ Without --force, an import is refused if it would:
   - add entries with an empty key or value;
   - fill a hash table with lines that look like rules (use --type for those);
   - create a table from a text with neither entries nor comments;
+  - break mail, if the table has --on-problem refuse;
   - change a table that is synchronized from a source, whose next sync
     reverts the import.
 
@@ -79,9 +80,7 @@ old or its new content, and it is safe to import again.`,
 	c.flags.StringVar(&c.options.Type, "type", dict.TypeHash, "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
 	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
 	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
-	c.flags.BoolVar(&c.options.Force, "force", false,
-		"import despite --max-removal, --on-problem refuse, empty keys or values, keys that look like rules, an empty text, "+
-			"or a source that will revert it")
+	c.flags.BoolVar(&c.options.Force, "force", false, "import despite "+forceImportHelp)
 	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }

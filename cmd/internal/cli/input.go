@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"postraft/cmd/internal/cli/hint"
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
@@ -34,7 +36,8 @@ func (a *app) openInput(name string) (*input, error) {
 	switch {
 	case err == nil && info.IsDir():
 		file.Close()
-		return nil, api.Errorf(api.BadData, "%s is a directory", name)
+		return nil, api.Errorf(api.BadData, "%s is a directory", name).
+			Advise("name a file; a directory of table files is loaded with: postraft apply DIR")
 	case err == nil && info.Mode().IsRegular():
 		return &input{ReadCloser: file, size: info.Size()}, nil
 	default:
@@ -58,9 +61,20 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 	}
 	defer in.Close()
 
+	head, reader, err := peek(in, hint.HeadSize)
+	if err != nil {
+		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
+	}
+	if advice := hint.ForBinaryFile(name, head); advice != "" {
+		return tablefile.File{}, api.Errorf(api.BadData, "%s: %s", describeInput(name), advice).Advise("nothing was changed")
+	}
+	if warning := hint.ForQueryFile(head); warning != "" {
+		a.warnf("%s: %s", describeInput(name), warning)
+	}
+
 	text.Clock = a.client().Clock(ctx)
 	bar := a.startProgress("reading "+describeInput(name), in.size, countBytes)
-	file, err := tablefile.Load(io.TeeReader(in, bar), name, tableType, text, format)
+	file, err := tablefile.Load(io.TeeReader(reader, bar), name, tableType, text, format)
 	bar.finish()
 
 	reading := api.ReadingOf(file)
@@ -74,6 +88,19 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
 	}
 	return file, nil
+}
+
+// peek returns up to size bytes from the start of r, and a reader for all of r. Unlike bufio.Reader.Peek, it never causes a read after the
+// end, for which a terminal would wait for a second Ctrl-D.
+func peek(r io.Reader, size int) (head []byte, whole io.Reader, err error) {
+	head, err = io.ReadAll(io.LimitReader(r, int64(size)))
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(head) < size {
+		return head, bytes.NewReader(head), nil
+	}
+	return head, io.MultiReader(bytes.NewReader(head), r), nil
 }
 
 // invalidTextError adds the name of the file, and the flag that might help, to a parse error.

@@ -51,7 +51,8 @@ func newKeyringSubcommand(a *app, operation, use, short string) *cobra.Command {
 	}
 	if c.takesKey() {
 		cmd.Args = exactArgs(1)
-		cmd.Flags().BoolVar(&c.force, "force", false, "proceed even if a member is unreachable or would be cut off")
+		cmd.Flags().BoolVar(&c.force, "force", false,
+			"change the keys even if another member is unreachable, or would be cut off from the cluster by the change")
 	}
 	return cmd
 }

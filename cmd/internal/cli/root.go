@@ -17,9 +17,6 @@ import (
 const (
 	defaultTimeout = 10 * time.Second
 
-	// maxTypos is the edit distance within which a command is suggested for an unknown one.
-	maxTypos = 2
-
 	// completionTimeout is short, because the user's shell hangs meanwhile.
 	completionTimeout = time.Second
 )
@@ -33,21 +30,7 @@ func NewRootCommand(config Config) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "postraft",
 		Short: "Replicated lookup tables for Postfix",
-		Long: `postraft keeps Postfix lookup tables in the memory of every mail host, replicated with Raft.
-
-"postraft agent" runs on each host. The other commands talk to the agent on this host, or with --api to one on another host.
-
-Exit codes:
-
-  0   success
-  1   not found, differences found, or changed by somebody else
-  64  usage error, or the operation was refused or not confirmed
-  65  invalid input, or the table does not exist
-  69  the agent is unreachable
-  70  internal error
-  75  temporary failure, or the tables are full
-  77  permission denied
-  78  configuration error`,
+		Long:  `postraft keeps Postfix lookup tables in the memory of every mail host, replicated with Raft.`,
 		Example: `  postraft status
   postraft table import virtual_alias /etc/postfix/virtual
   postraft get virtual_alias info@example.com`,
@@ -69,19 +52,19 @@ Exit codes:
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root.PersistentFlags())
 
-	addGroup(root, "cluster", "Node and cluster:",
-		newInitCommand(a), newInviteCommand(a),
-		newStatusCommand(a), newMembersCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a),
-		newTransferLeaderCommand(a), newTokenCommand(a))
-	addGroup(root, "table", "Tables:",
-		newTableCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a),
-		newWatchCommand(a), newHistoryCommand(a), newUndoCommand(a), newFindCommand(a), newReplaceCommand(a),
-		newApplyCommand(a), newBanCommand(a), newUnbanCommand(a),
-		newSourceCommand(a), newSnapshotCommand(a), newAdoptCommand(a), newRouteCommand(a), newCheckCommand(a))
-	addGroup(root, "run", "Operation:",
-		newAgentCommand(a), newDevCommand(a), newKeygenCommand(a), newKeyringCommand(a), newRecoverCommand(a),
-		newVersionCommand(a))
-	addBuiltinCommands(root, "run")
+	root.SetFlagErrorFunc(explainFlagError)
+
+	addGroup(root, "daily", "Daily work:",
+		newStatusCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a), newFindCommand(a),
+		newReplaceCommand(a), newHistoryCommand(a), newUndoCommand(a), newRouteCommand(a), newCheckCommand(a), newTableCommand(a))
+	addGroup(root, "setup", "Setup and maintenance:",
+		newInitCommand(a), newInviteCommand(a), newAdoptCommand(a), newMembersCommand(a), newApplyCommand(a),
+		newSourceCommand(a), newSnapshotCommand(a), newTokenCommand(a), newDevCommand(a))
+	addGroup(root, "advanced", "Advanced and rarely needed:",
+		newAgentCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a), newTransferLeaderCommand(a),
+		newRecoverCommand(a), newKeygenCommand(a), newKeyringCommand(a), newBanCommand(a), newUnbanCommand(a),
+		newWatchCommand(a), newVersionCommand(a))
+	addBuiltinCommands(root, "advanced")
 	return root
 }
 
@@ -181,6 +164,7 @@ func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cob
 		failure := &commandError{command: commandName(cmd), err: err}
 		if len(args) > 0 {
 			failure.argument = args[0]
+			failure.hint = a.argumentHint(cmd, args, err)
 		}
 		return failure
 	}
@@ -204,18 +188,10 @@ func rangeArgs(minimum, maximum int) cobra.PositionalArgs {
 			return unknownCommandError(cmd, args[0])
 		}
 		if len(args) < minimum || len(args) > maximum {
-			return fmt.Errorf("wrong number of arguments (%d); usage: %s", len(args), strings.TrimSuffix(cmd.UseLine(), " [flags]"))
+			return argumentCountError(cmd, args)
 		}
 		return nil
 	}
-}
-
-func unknownCommandError(parent *cobra.Command, name string) error {
-	parent.SuggestionsMinimumDistance = maxTypos
-	if similar := parent.SuggestionsFor(name); len(similar) > 0 {
-		return fmt.Errorf("unknown command %q (did you mean %s?)", name, strings.Join(similar, " or "))
-	}
-	return fmt.Errorf("unknown command %q", name)
 }
 
 // completeTable completes the first argument of a command with the names of the tables.
@@ -223,15 +199,20 @@ func (a *app) completeTable(cmd *cobra.Command, args []string, _ string) ([]stri
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
+	return a.knownTables(cmd.Context()), cobra.ShellCompDirectiveNoFileComp
+}
+
+// knownTables returns the names of this node's tables for a completion or a hint. It returns none unless the agent answers promptly.
+func (a *app) knownTables(ctx context.Context) []string {
 	agent := a.client().WithTimeout(completionTimeout)
 	agent.Local = true
-	tables, err := agent.Tables(cmd.Context())
+	tables, err := agent.Tables(ctx)
 	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+		return nil
 	}
 	var names []string
 	for _, table := range tables {
 		names = append(names, table.Name)
 	}
-	return names, cobra.ShellCompDirectiveNoFileComp
+	return names
 }

@@ -30,7 +30,7 @@ type retireCommand struct {
 func (c *retireCommand) addFlags(cmd *cobra.Command) {
 	addYesFlag(cmd, &c.yes)
 	addDryRunFlag(cmd, &c.dryRun)
-	cmd.Flags().BoolVar(&c.force, "force", false, "make the change despite --on-problem refuse")
+	cmd.Flags().BoolVar(&c.force, "force", false, forceProblemsHelp+"; this does not replace --yes")
 }
 
 func newTableDropCommand(a *app) *cobra.Command {

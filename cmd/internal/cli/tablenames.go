@@ -24,21 +24,29 @@ func withBareTableNames(cmd *cobra.Command, args []string) []string {
 		trimFlag(flag)
 	}
 
-	forTables := []string{"TABLE"}
-	if cmd.HasParent() && cmd.Parent().Name() == "table" {
-		forTables = append(forTables, "NAME", "OLD", "NEW")
-	}
-	placeholders := strings.Fields(cmd.Use)[1:]
 	args = slices.Clone(args)
 	for i := range args {
-		if i >= len(placeholders) && !strings.HasSuffix(cmd.Use, "...]") {
-			break
-		}
-		if slices.Contains(forTables, strings.Trim(placeholders[min(i, len(placeholders)-1)], "[].")) {
+		if isTableArgument(cmd, i) {
 			args[i] = bareTableName(args[i])
 		}
 	}
 	return args
+}
+
+// isTableArgument reports whether the usage line of a command has a table at a position, which counts from 0.
+func isTableArgument(cmd *cobra.Command, position int) bool {
+	placeholders := strings.Fields(cmd.Use)[1:]
+	if position >= len(placeholders) && !strings.HasSuffix(cmd.Use, "...]") {
+		return false
+	}
+	switch strings.Trim(placeholders[min(position, len(placeholders)-1)], "[].") {
+	case "TABLE":
+		return true
+	case "NAME", "OLD", "NEW":
+		return cmd.HasParent() && cmd.Parent().Name() == "table"
+	default:
+		return false
+	}
 }
 
 // trimFlag changes a flag of strings, whose methods cannot fail.

@@ -72,7 +72,7 @@ func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
 	if len(args) == 2 || len(args) == 0 && c.index != 0 {
 		return nil
 	}
-	return errors.New("want TABLE KEY, or --index N, or both")
+	return errors.New("want TABLE KEY, or --index N, or both; find the change and its index with: postraft history")
 }
 
 func (c *undoCommand) run(ctx context.Context, args []string) error {

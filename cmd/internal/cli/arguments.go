@@ -1,0 +1,77 @@
+package cli
+
+// This file finds the hint for a command that has run and failed because an argument is of the wrong kind, such as an address where a
+// table belongs. It runs only after a failure, so it can neither slow down nor reject a command that works.
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/hint"
+	"postraft/dict"
+	"postraft/ops/api"
+)
+
+// argumentHint returns the hint for the failure of a command with at least one argument, or "" if the arguments do not explain it.
+func (a *app) argumentHint(cmd *cobra.Command, args []string, err error) string {
+	if isSilent(err) {
+		return ""
+	}
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		return fileHint(cmd, args, pathErr)
+	}
+
+	kind := api.Classify(err).Kind
+	isMissing := kind == api.NotFound || kind == api.NoTable
+	isInvalid := kind == api.BadData || kind == api.Usage
+	switch {
+	case isMissing && commandName(cmd) == "remove":
+		return hint.RemoveIsForNodes
+	case !isTableArgument(cmd, 0):
+		return ""
+	case isMissing, isInvalid && dict.CheckTableName(args[0]) != nil:
+		return a.tableHint(cmd, args)
+	case isInvalid && cmd.Flags().Changed("type"):
+		return hint.ForTableType(cmd.Flag("type").Value.String())
+	default:
+		return ""
+	}
+}
+
+// tableHint returns the hint for a first argument that should name a table.
+func (a *app) tableHint(cmd *cobra.Command, args []string) string {
+	tables := a.knownTables(cmd.Context())
+	switch {
+	case slices.Contains(tables, args[0]):
+		return "" // Something else is missing, such as the key.
+	case len(args) > 1 && !isTableArgument(cmd, 1) && slices.Contains(tables, bareTableName(args[1])):
+		return "the table comes first: " + usageOf(cmd)
+	}
+	advice := hint.ForTable(args[0], usageOf(cmd), tables)
+	if advice == "" && commandName(cmd) == "put" {
+		return "create a new one with: postraft table create NAME"
+	}
+	return advice
+}
+
+// fileHint returns the hint for a file that cannot be opened.
+func fileHint(cmd *cobra.Command, args []string, err *fs.PathError) string {
+	if errors.Is(err, syscall.ENOTDIR) && commandName(cmd) == "apply" {
+		return "for a single file, use: postraft table import NAME FILE"
+	}
+	if !errors.Is(err, fs.ErrNotExist) || !isTableArgument(cmd, 0) {
+		return ""
+	}
+	if advice := hint.ForMissingFile(err.Path); advice != "" {
+		return advice
+	}
+	if _, statErr := os.Stat(args[0]); statErr == nil {
+		return "the table comes first, and then the file: " + usageOf(cmd)
+	}
+	return ""
+}

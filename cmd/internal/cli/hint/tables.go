@@ -1,0 +1,84 @@
+package hint
+
+import (
+	"net/netip"
+	"path"
+	"strings"
+)
+
+// These are the table types of Postfix that raft tables replace under another name.
+const (
+	indexedTypes  = "btree cdb dbm lmdb sdbm texthash"
+	databaseTypes = "ldap mysql pgsql sqlite"
+)
+
+// ForTable returns the hint for an argument that should be one of the tables, but is not. usage is the usage line of the command.
+func ForTable(typed, usage string, tables []string) string {
+	keyHint := "this looks like a key, but the table comes first: " + usage + "; " + howToFind
+	if isAddress(typed) {
+		return keyHint
+	}
+	if similar := similarTables(typed, tables); len(similar) > 0 {
+		return DidYouMean(similar)
+	}
+	switch {
+	case strings.ContainsAny(typed, ":/"), strings.HasSuffix(typed, ".db"):
+		return `a table has a plain name such as "virtual", without a type or a path: ` + usage + "; see: postraft table list"
+	case strings.Contains(typed, "."): // This is probably a domain.
+		return keyHint
+	case strings.HasSuffix(typed, "_maps"):
+		return "this looks like a parameter of main.cf; see its tables with: postconf " + typed
+	default:
+		return ""
+	}
+}
+
+// isAddress reports whether a text is a mail address, an IP address or a network.
+func isAddress(text string) bool {
+	host, _, _ := strings.Cut(text, "/")
+	_, err := netip.ParseAddr(host)
+	return err == nil || strings.Contains(text, "@")
+}
+
+// similarTables finds the table "virtual" for "virtaul", "hash:/etc/postfix/virtual", "virtual.db" and "virtual_alias_maps".
+func similarTables(typed string, tables []string) []string {
+	const maxSuggestions = 3
+	file := typed[strings.LastIndexAny(typed, ":/")+1:]
+	name := strings.TrimSuffix(file, path.Ext(file))
+	var similar []string
+	for _, table := range tables {
+		if Resembles(name, table) || strings.HasPrefix(name, table+"_") {
+			similar = append(similar, table)
+		}
+	}
+	return similar[:min(len(similar), maxSuggestions)]
+}
+
+// ForTableType returns the hint for a table type that only Postfix has.
+func ForTableType(tableType string) string {
+	switch {
+	case isOneOf(tableType, indexedTypes):
+		return "use --type hash for every table of fixed keys"
+	case isOneOf(tableType, databaseTypes):
+		return howToAddSource
+	default:
+		return ""
+	}
+}
+
+// ForMissingFile returns the hint for a file that is named as in main.cf, such as "hash:/etc/postfix/virtual".
+func ForMissingFile(name string) string {
+	tableType, file, hasType := strings.Cut(strings.TrimPrefix(name, "proxy:"), ":")
+	switch {
+	case !hasType:
+		return ""
+	case isOneOf(tableType, databaseTypes):
+		return howToAddSource
+	case isOneOf(tableType, "cidr regexp pcre"):
+		return "name the file without its type: " + file + "; a new table needs --type " + tableType
+	case tableType == "hash", isOneOf(tableType, indexedTypes):
+		return "name the file without its type: " + file
+	default:
+		return ""
+	}
+}
