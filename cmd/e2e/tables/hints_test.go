@@ -87,7 +87,6 @@ var firstDayHints = map[int]map[string]string{
 		"table import t FILE.db":                         "postmap -s hash:",
 		"table import t FILE.db --lenient --format text": "postmap -s hash:",
 		"table diff virtual FILE.db":                     "postmap -s hash:",
-		"table import t .":                               "postraft apply",
 		"apply FILE":                                     "table import",
 	},
 	cli.ExitNotFound: {

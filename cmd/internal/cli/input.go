@@ -36,8 +36,7 @@ func (a *app) openInput(name string) (*input, error) {
 	switch {
 	case err == nil && info.IsDir():
 		file.Close()
-		return nil, api.Errorf(api.BadData, "%s is a directory", name).
-			Advise("name a file; a directory of table files is loaded with: postraft apply DIR")
+		return nil, api.Errorf(api.BadData, "%s is a directory", name)
 	case err == nil && info.Mode().IsRegular():
 		return &input{ReadCloser: file, size: info.Size()}, nil
 	default:

@@ -95,7 +95,9 @@ every node.`,
 		RunE:              a.runE(c.run),
 	}
 	addDryRunFlag(cmd, &c.options.DryRun)
-	cmd.Flags().BoolVar(&c.options.Force, "force", false, "synchronize even if that deletes more entries than --max-removal allows")
+	cmd.Flags().BoolVar(&c.options.Force, "force", false,
+		"synchronize despite the table's --max-removal and --on-problem refuse, empty keys or values, or keys that look like rules; "+
+			"also delete the entries that are held because the database may lag, and do not warn of the deletions")
 	return cmd
 }
 
