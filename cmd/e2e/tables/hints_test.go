@@ -79,6 +79,7 @@ var firstDayHints = map[int]map[string]string{
 		"get virtaul a":                                  "mean \"virtual\"",
 		"get transport_maps a":                           "postconf",
 		"put senders a b":                                "table create",
+		"table import hash:virtual2 FILE":                "plain name",
 		"table create hash:senders":                      "plain name",
 		"table create t --type lmdb":                     "--type hash",
 		"table import FILE virtual":                      "comes first",

@@ -52,6 +52,10 @@ func (a *app) tableHint(cmd *cobra.Command, args []string) string {
 	case len(args) > 1 && !isTableArgument(cmd, 1) && slices.Contains(tables, bareTableName(args[1])):
 		return "the table comes first: " + usageOf(cmd)
 	}
+	switch commandName(cmd) {
+	case "table create", "table import", "table watch-file", "table drop":
+		tables = nil // The name may be meant as a new one, and a wrong guess would lead the user to replace or drop another table.
+	}
 	advice := hint.ForTable(args[0], usageOf(cmd), tables)
 	if advice == "" && commandName(cmd) == "put" {
 		return "create a new one with: postraft table create NAME"

@@ -12,7 +12,7 @@ const (
 	howToGet       = "look up a key with: postraft get TABLE KEY"
 	howToFind      = "search all tables with: postraft find TEXT"
 	howToList      = `"postraft table list" lists the tables, and "postraft list TABLE" the entries of one`
-	howToImport    = "load a file with: postraft table import NAME FILE"
+	howToImport    = "create or replace a table from a file with: postraft table import NAME FILE"
 	howToExport    = "write a table to a file with: postraft table export NAME >FILE"
 	howToBackUp    = "back up all tables with: postraft snapshot save FILE"
 	howToAddNode   = `to add a node, run "postraft invite" on a member, and "postraft init --join FILE" on the new host`
