@@ -114,6 +114,9 @@ func (p *Plan) revertMention(place *Place, m *maincf.Mention, text string, alias
 		return nil
 
 	case p.isStamp(text):
+		if m.Compound != nil && m.Compound.Text == stamp.Shielded(m.Text) {
+			m = m.Compound
+		}
 		next := len(place.raw) - len(strings.TrimLeft(place.raw[m.To:], dict.Separators))
 		p.leave[place] = append(p.leave[place], maincf.Replacement{From: m.From, To: next})
 		return nil

@@ -305,7 +305,7 @@ func (p *Plan) decide() {
 		if p.excludeMirror(t) {
 			continue
 		}
-		if stamp.Is(t.Name.String()) || lagfilter.IsFile(t.Name.String()) {
+		if name := t.Name.String(); stamp.Is(name) || name == stamp.Shield || lagfilter.IsFile(name) {
 			t.exclude("postraft maintains it for a mirror", "")
 			continue
 		}

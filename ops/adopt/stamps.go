@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/ops/internal/catalog"
@@ -44,6 +45,9 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 		if reader.Service == u.Place.Service && !isListMember(reader.expanded, t.Name.String()) {
 			return t.Mirror
 		}
+	}
+	if name := p.stampOf(t); name != "" && strings.HasSuffix(u.Place.Param, "body_checks") {
+		return stamp.Shielded(name) + "," + t.Mirror
 	}
 	return p.stampedMirror(t)
 }

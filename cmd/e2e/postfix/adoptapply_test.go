@@ -202,7 +202,7 @@ func TestAdoptApply(t *testing.T) {
 	mirrors := filepath.Join(r.agent.dir, "data-mirrors")
 	migrated := r.files()
 	wantAll(t, migrated, "virtual_alias_maps = proxy:raft:virtual", "relay_recipient_maps = proxy:raft:recipients",
-		"alias_maps = proxy:raft:aliases", "-o alias_maps=lmdb:"+mirrors, ".stamp,regexp:"+mirrors, ".stamp,cidr:"+mirrors, agentSettings+"# Written")
+		"alias_maps = proxy:raft:aliases", "-o alias_maps=lmdb:"+mirrors, ".stamp},regexp:"+mirrors, ".stamp,cidr:"+mirrors, agentSettings+"# Written")
 	if strings.Contains(migrated, "proxy_read_maps") {
 		t.Errorf("an approval is left:\n%s", migrated)
 	}

@@ -26,6 +26,15 @@ func Path(mirrorPath string) string {
 	return mirrorPath + suffix
 }
 
+// Shield is a table that has nothing that Postfix would look up.
+const Shield = "inline:{stamp=stamp}"
+
+// Shielded returns a table that opens a stamp, but never looks into it, because a pipemap ends at its first miss. A lookup in a
+// database locks and unlocks its file, which for each line of each message would cost a relay a tenth of its throughput.
+func Shielded(stamp string) string {
+	return "pipemap:{" + Shield + "," + stamp + "}"
+}
+
 // FileSuffixes returns what can follow the Path in the name of a stamp's file, depending on the type of the database.
 func FileSuffixes() []string {
 	return []string{".db", ".lmdb", ".cdb"}

@@ -5,17 +5,18 @@ import "testing"
 // TestIsMissing ensures that only a stamp which the reader opens before the mirror replaces a reload.
 func TestIsMissing(t *testing.T) {
 	for value, want := range map[string]bool{
-		"":                                 false,
-		"cidr:/m2, cidr:/other/m":          false,
-		"hash:/m.stamp,cidr:/m":            false,
-		"permit lmdb:/m.stamp,\n !cidr:/m": false,
-		"cidr:/m":                          true,
-		"127.0.0.1 /m":                     true,
-		"cidr:/m hash:/m.stamp":            true,
-		"hash:/n.stamp cidr:/m":            true,
-		"texthash:/m.stamp cidr:/m":        true,
-		"hash:/m.stamp proxy:cidr:/m":      true,
-		"pipemap:{cidr:/m,static:permit}":  true,
+		"":                                     false,
+		"cidr:/m2, cidr:/other/m":              false,
+		"hash:/m.stamp,cidr:/m":                false,
+		"permit lmdb:/m.stamp,\n !cidr:/m":     false,
+		Shielded("hash:/m.stamp") + ",cidr:/m": false,
+		"cidr:/m":                              true,
+		"127.0.0.1 /m":                         true,
+		"cidr:/m hash:/m.stamp":                true,
+		"hash:/n.stamp cidr:/m":                true,
+		"texthash:/m.stamp cidr:/m":            true,
+		"hash:/m.stamp proxy:cidr:/m":          true,
+		"pipemap:{cidr:/m,static:permit}":      true,
 	} {
 		if got := IsMissing(value, "cidr:/m"); got != want {
 			t.Errorf("IsMissing(%q) = %v", value, got)
