@@ -29,7 +29,7 @@ func newTableSetCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set NAME",
 		Short: "Change the settings of a table",
-		Long: `Changes the given settings of a table on all nodes. The value "off" clears a setting. When --expire-after is set, existing
+		Long: `Changes the given settings of a table on all nodes. The value "off" clears a duration or --max-entries. When --expire-after is set, existing
 entries count as written at that moment. "postraft table info" shows the current settings.
 
 --max-entries and --expire-after delete entries. Unless the table is a cache, its --max-removal and --on-problem apply to that,
