@@ -15,7 +15,8 @@ import (
 
 // outsideDomain stands for the domains that the site has never heard of.
 const (
-	outsideDomain  = "any-outside-domain.example"
+	outsideLabel   = "any-outside-domain"
+	outsideDomain  = outsideLabel + ".example"
 	outsideAddress = anyLocalPart + "@" + outsideDomain
 )
 

@@ -1,7 +1,7 @@
 // Package check finds the faults in lookup tables that make mail bounce, wait or escape a rule.
 //
 // [Site.Review] reports the problems that a change would introduce, and [Site.Audit] all that exist. Both work on
-// immutable versions of the tables, and know nothing about clusters.
+// immutable versions of the tables, and know nothing about clusters. [Site.ReviewFully] makes the two agree (compare.go).
 //
 // # Method
 //
@@ -126,13 +126,18 @@ type Change struct {
 
 // Review returns the problems that a change introduces. When ctx ends, it counts the remaining entries as unchecked.
 func (s *Site) Review(ctx context.Context, change Change) Report {
+	found := s.review(ctx, change)
+	found.group()
+	return found.finish()
+}
+
+func (s *Site) review(ctx context.Context, change Change) *findings {
 	found := newFindings(s, maxChangeProblems)
 	for _, inst := range s.instances {
 		c := newChecker(ctx, inst, found, change.Before, change.After)
 		c.review(change)
 	}
-	found.group()
-	return found.finish()
+	return found
 }
 
 // Audit returns all problems of the named raft tables. Without names it covers the whole site, with the configurations and the
@@ -177,13 +182,19 @@ func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table str
 	for _, skipped := range files.skipped {
 		found.add(skipped)
 	}
-	for _, inst := range withFiles.instances {
-		c := newChecker(ctx, inst, found, nil, files.besides(tables))
-		c.files = files
+	withFiles.auditInstances(ctx, found, files, tables, isWanted)
+	found.report.Checked = found.coverage()
+	found.report.Problems = oncePerLine(found.report.Problems)
+	return found.finish()
+}
+
+// auditInstances checks the services and the wanted tables of each instance.
+func (s *Site) auditInstances(ctx context.Context, found *findings, loaded *files, tables Tables, isWanted func(table string) bool) {
+	for _, inst := range s.instances {
+		c := newChecker(ctx, inst, found, nil, loaded.besides(tables))
+		c.files = loaded
 		c.audit(isWanted)
 	}
-	found.report.Checked = found.coverage()
-	return found.finish()
 }
 
 // canSee reports whether the caller may see an entry.

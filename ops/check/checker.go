@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -36,6 +37,15 @@ type entry struct {
 
 	isCovered bool // the value is a permanent one that a temporary value hides
 	isNetwork bool // the rule has been put into a cidr table on its own
+}
+
+// entryOf returns the entry that results from the change of a fixed key. The value of a deleted entry is empty.
+func entryOf(table string, change fsm.Change) entry {
+	e := entry{table: table, key: string(change.Key), value: string(change.New)}
+	if change.Old != nil {
+		e.origin = modified
+	}
+	return e
 }
 
 func (e entry) isRule() bool {
@@ -111,6 +121,7 @@ func (c *checker) review(change Change) {
 		case hasSameText(c.before(table), c.after(table)):
 			c.reviewNetworks(table, change.Entries[table])
 		case dict.IsPattern(c.after(table).Type):
+			c.found.isUnusual = true
 			c.reviewRules(table, c.before(table), c.after(table))
 		default:
 			c.reviewEntries(table, change.Entries[table])
@@ -137,6 +148,10 @@ func (c *checker) audit(isWanted func(table string) bool) {
 	for _, table := range tables {
 		c.auditTable(table)
 	}
+	if archive := c.config.Value(alwaysBCC); archive != "" && isWanted("") && c.found.site.sees == nil {
+		c.enqueue(candidate{entry: entry{key: alwaysBCC}, kind: recipientList, members: archive})
+		c.flush()
+	}
 	c.auditStanding(tables)
 	c.checkHosted()
 	c.reportUndecided()
@@ -145,22 +160,18 @@ func (c *checker) audit(isWanted func(table string) bool) {
 // reviewEntries checks the changes of a table with fixed keys.
 func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
 	uses := c.uses[table]
+	count := 0
 	for change := range changes {
 		if c.mustStop() {
 			c.found.report.Unchecked++
 			continue
 		}
-		e := entry{
-			table: table,
-			key:   string(change.Key),
-			value: string(change.New),
-		}
-		if change.Old != nil {
-			e.origin = modified
-		}
+		e := entryOf(table, change)
 		c.noteChange(e, uses)
 		c.noteExposure(e, uses)
 		c.noteQuestionsForKey(e, uses)
+		count++
+		c.found.isUnusual = c.found.isUnusual || count > maxExactTraces || !c.isRoutine(change, uses)
 
 		if change.New == nil {
 			c.noteRemovedCause(e, uses)
@@ -182,6 +193,7 @@ func hasSameText(before, after *fsm.Table) bool {
 func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
 	for change := range changes {
 		c.noteQuestionsForNetwork(string(change.Key))
+		c.found.isUnusual = c.found.isUnusual || !isRefusal(string(change.New))
 		if change.New != nil && !c.mustStop() {
 			// A new network is the first line of the table.
 			e := entry{table: table, key: string(change.Key), value: string(change.New), line: 1, isNetwork: true}
@@ -352,6 +364,11 @@ func (c *checker) addConfigProblem(table string, problem conf.Problem) {
 	kind := api.ProblemKind(problem.Kind)
 	prefix := c.config.Dir() + ": "
 	reported := api.Problem{Kind: kind, Table: table, Message: prefix + problem.Message, Hint: problem.Hint}
+	if problem.Line > 0 {
+		reported.File = filepath.Join(c.config.Dir(), "master.cf")
+		reported.Line = problem.Line
+		reported.Message = problem.Message
+	}
 	position := slices.IndexFunc(c.found.report.Problems, func(p api.Problem) bool {
 		return table != "" && p.Table == table && p.Kind == kind && strings.HasPrefix(p.Message, prefix)
 	})

@@ -149,8 +149,8 @@ func (c *checker) checkDependents() {
 				return
 			}
 		}
-		if archive := c.config.Value("always_bcc"); archive != "" && sought.isNamedIn([]byte(archive)) {
-			c.enqueue(candidate{entry: entry{key: "always_bcc", origin: unchanged}, kind: recipientList, members: archive})
+		if archive := c.config.Value(alwaysBCC); archive != "" && sought.isNamedIn([]byte(archive)) {
+			c.enqueue(candidate{entry: entry{key: alwaysBCC, origin: unchanged}, kind: recipientList, members: archive})
 		}
 		c.flush()
 	}

@@ -39,6 +39,7 @@ type disguise struct {
 	helo       string
 	clientName string
 	localPart  string // of the outside recipient, for a key such as postmaster@
+	suffix     string // of the outside recipient's domain, such as com
 
 	table string // that has suggested the disguise; empty if main.cf has the table inline
 }
@@ -50,7 +51,7 @@ func (d disguise) mailFrom(ip string) route.Mail {
 		Client: cmp.Or(d.clientName, stranger.Helo) + "[" + ip + "]",
 		Helo:   cmp.Or(d.helo, stranger.Helo),
 		From:   cmp.Or(d.sender, stranger.From),
-		To:     cmp.Or(d.localPart, anyLocalPart) + "@" + outsideDomain,
+		To:     cmp.Or(d.localPart, anyLocalPart) + "@" + outsideLabel + "." + cmp.Or(d.suffix, "example"),
 	}
 }
 
@@ -69,6 +70,8 @@ func (d disguise) String() string {
 		return " that greets as " + shorten(d.helo)
 	case d.clientName != "":
 		return " without a hostname"
+	case d.suffix != "":
+		return " that writes to any domain under ." + d.suffix
 	case d.localPart != "":
 		return " that writes to " + shorten(d.localPart) + " in any domain"
 	default:
@@ -97,6 +100,24 @@ func (c *checker) disguises() []disguise {
 	senders := slices.DeleteFunc(slices.Clone(all), func(d disguise) bool { return d.sender == "" })
 	greetings := slices.DeleteFunc(slices.Clone(all), func(d disguise) bool { return d.helo == "" })
 	return slices.Concat(all, c.withExistingSenders(senders), combine(senders, greetings))
+}
+
+// publicSuffixes are common names under which anybody can register a domain. A site may well own all of another, such as lan.
+var publicSuffixes = strings.Fields(`com net org edu gov info biz io co me eu at au be br ca ch cn cz de dk es fi fr in it jp kr mx nl no nz
+	pl pt ru se ua uk us za ac.uk co.uk org.uk co.jp co.nz co.za com.au com.br com.cn`)
+
+// suffixDisguises returns a disguise for each public suffix that relay_domains matches as a whole, as after the typing error "example,com".
+func (c *checker) suffixDisguises() []disguise {
+	var disguises []disguise
+	c.Batch(func() {
+		disguises = nil
+		for _, suffix := range publicSuffixes {
+			if class, _ := c.tracer.Classify(outsideLabel + "." + suffix); class.Class == relayDomains {
+				disguises = append(disguises, disguise{suffix: suffix})
+			}
+		}
+	})
+	return disguises
 }
 
 // forgeableUses returns the access tables through which a forged name could open the relay, once for each restriction that uses them.

@@ -2,14 +2,12 @@ package check_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/check"
 )
@@ -142,52 +140,6 @@ func TestAudit_ByEffect(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", lines, got, want)
 		}
 	}
-}
-
-// TestReview_AgreesWithAudit ensures that a change of a sound site has problems exactly if an audit finds some after it.
-func TestReview_AgreesWithAudit(t *testing.T) {
-	t.Parallel()
-	for seed := range testkit.Size[uint64](8, 100) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		opened, tables := hosting().open(t)
-		var history []string
-		for range 20 {
-			write := randomWrite(random)
-			change := changeOf(t, tables, write)
-			reviewed := summarize(opened.Review(t.Context(), change))
-			audited := summarize(opened.Audit(t.Context(), change.After, nil))
-			if (reviewed == "") != (audited == "") {
-				t.Errorf("%q after %q: the review finds %q, but the audit %q", write, history, reviewed, audited)
-			}
-			if audited == "" {
-				name, _, _ := strings.Cut(write, " ")
-				tables[name] = change.After(name)
-				history = append(history, write)
-			}
-		}
-	}
-}
-
-// randomWrite returns a write or a deletion for the hosting site; see changeOf.
-func randomWrite(random *rand.Rand) string {
-	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
-	domain := pick("mail.example", "empty.example", "all.example")
-	address := pick("amy@", "cid@") + domain
-	target := pick(address, "ben@mail.example", "cid@mail.example", "friend@far.test")
-	return pick(
-		"mailboxes "+address+" x",
-		"mailboxes "+address+pick(" x", ""),
-		"aliases "+address+pick(" "+address, " "+target, ""),
-		"aliases @"+domain+pick(" "+target, ""),
-		"aliases old@partner.test new@partner.test",
-		"canonical former@"+domain+" "+target,
-		"bcc "+address+" "+target,
-		"transport "+domain+pick(" retry:later", " error:closed", " lmtp:inet:store", ""),
-		"relocated @"+domain+pick(" far.test", ""),
-		"blocked "+domain+pick(" REJECT", " insiders", ""),
-		"senders "+pick("<>", "far.test")+pick(" REJECT", " OK"),
-		"networks "+pick("0.0.0.0/0", "192.0.2.0/24")+" REJECT",
-	)
 }
 
 func TestReview_GroupsByCause(t *testing.T) {

@@ -86,18 +86,25 @@ func (s *Site) loadFiles(loaded *files) *Site {
 		withFiles := inst.Instance
 		if inst.ReadSource != nil {
 			loaded.loadAll(inst)
-			withFiles.RaftTable = func(table string) string {
-				if name := dict.TrimProxy(table); loaded.byTable[name] != nil {
-					return name
-				}
-				return inst.RaftTable(table)
-			}
+			withFiles = loaded.addTo(withFiles)
 		}
 		instances = append(instances, withFiles)
 	}
 	site := NewSite(instances, nil)
 	site.sources = s.sources
 	return site
+}
+
+// addTo returns an instance for which the loaded tables count as raft tables.
+func (f *files) addTo(inst Instance) Instance {
+	raftTable := inst.RaftTable
+	inst.RaftTable = func(table string) string {
+		if name := dict.TrimProxy(table); f.byTable[name] != nil {
+			return name
+		}
+		return raftTable(table)
+	}
+	return inst
 }
 
 func (f *files) loadAll(inst *instance) {
@@ -184,6 +191,23 @@ func lineProblem(table, path string, line dict.Problem) api.Problem {
 		Message: "Postfix ignores this line: " + line.Text,
 		Hint:    "correct or delete it",
 	}
+}
+
+// oncePerLine drops the parser's complaint about a line whose key is reported too, with better advice.
+func oncePerLine(problems api.Problems) api.Problems {
+	type location struct {
+		file string
+		line int
+	}
+	hasBadKey := map[location]bool{}
+	for _, problem := range problems {
+		if problem.Kind == api.IneffectiveKey && problem.File != "" {
+			hasBadKey[location{file: problem.File, line: problem.Line}] = true
+		}
+	}
+	return slices.DeleteFunc(problems, func(problem api.Problem) bool {
+		return problem.Key == "" && hasBadKey[location{file: problem.File, line: problem.Line}]
+	})
 }
 
 func (f *files) skip(inst *instance, u use, reason error, hint string) {

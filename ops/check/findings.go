@@ -65,13 +65,25 @@ type findings struct {
 	madeUp   []string // addresses that stand for a domain
 
 	// These say what an audit has covered.
-	entries  map[string]int // by table
-	domains  map[string]bool
-	mayRelay bool // some service relays for strangers, or is not known to refuse them
+	entries   map[string]int // by table
+	domains   map[string]bool
+	mayRelay  bool // some service relays for strangers, or is not known to refuse them
+	openToAll int  // see relayVerdict
+
+	// These say what a review has left to Site.ReviewFully.
+	isUnusual    bool            // some part of the change is not routine; see routine.go
+	exposingKeys map[string]bool // under which a catch-all would reach an address of the change; see standing.go
 }
 
 func newFindings(site *Site, limit int) *findings {
-	return &findings{site: site, limit: limit, positions: map[problemID]int{}, entries: map[string]int{}, domains: map[string]bool{}}
+	return &findings{
+		site:         site,
+		limit:        limit,
+		positions:    map[problemID]int{},
+		entries:      map[string]int{},
+		domains:      map[string]bool{},
+		exposingKeys: map[string]bool{},
+	}
 }
 
 // add records a problem. If it is known already, only its relays are added.
@@ -94,6 +106,29 @@ func (f *findings) addCaused(problem api.Problem, cause string) {
 	default:
 		f.positions[id] = hidden
 		f.report.Hidden++
+	}
+}
+
+// adopt records a problem that was found with an operator's view. Its text may quote any entry, so a restricted caller only gets a count.
+func (f *findings) adopt(problem api.Problem, cause string) {
+	switch _, isKnown := f.positions[idOf(problem)]; {
+	case f.isFull():
+		f.report.Unchecked++
+	case f.site.sees == nil || isKnown:
+		f.addCaused(problem, cause)
+	default:
+		f.positions[idOf(problem)] = hidden
+		f.report.Hidden++
+	}
+}
+
+// removeIf takes back the problems that satisfy a condition. Nothing can be added afterwards.
+func (f *findings) removeIf(condition func(api.Problem) bool) {
+	for i, problem := range slices.Backward(f.report.Problems) {
+		if condition(problem) {
+			f.report.Problems = slices.Delete(f.report.Problems, i, i+1)
+			f.causes = slices.Delete(f.causes, i, i+1)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/stamp"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -152,6 +153,20 @@ func (i *instance) addUse(table string, added use) {
 	if !isKnown {
 		i.uses[table] = append(i.uses[table], added)
 	}
+}
+
+// localUses returns the uses of the tables that are files outside postraft, once for each parameter and restriction.
+func (i *instance) localUses() []use {
+	var uses []use
+	for _, service := range i.config.UsedServices() {
+		for _, table := range service.Tables() {
+			isLocal := hasSourceText(table.Table) && i.RaftTable(table.Table) == "" && !stamp.Is(table.Table)
+			if isLocal && !slices.ContainsFunc(uses, func(u use) bool { return u.TableUse == table }) {
+				uses = append(uses, newUse(table, service))
+			}
+		}
+	}
+	return uses
 }
 
 // tableNames returns the sorted names of the raft tables that the daemons open.

@@ -115,6 +115,9 @@ func paddingFlaw(key string) flaw {
 // and the rest.
 var strayPrefix = regexp.MustCompile(`(?i)^((?:mailto|smtp|sip|rfc822|https?|from|to|connect|ipv6)[:;]/*)(.*[@.:].*)$`)
 
+// addressList matches an address that is followed by the separator of a list or of CSV.
+var addressList = regexp.MustCompile(`^[^"]*@[^"]*[,;]`)
+
 // syntaxFlaw checks for a key in the syntax of another kind of table.
 func syntaxFlaw(key string) flaw {
 	if parts := strayPrefix.FindStringSubmatch(key); parts != nil {
@@ -130,6 +133,10 @@ func syntaxFlaw(key string) flaw {
 		return flaw{why: "only a regexp or pcre table understands a regular expression", hint: "put it into such a table"}
 	case hasPunctuation && !strings.Contains(stem, ":"):
 		return flaw{why: "the punctuation at its end is part of the key", hint: "write " + shorten(stem)}
+	case strings.Contains(key, "@@"):
+		return flaw{why: "it has @ twice", hint: "write " + shorten(strings.ReplaceAll(key, "@@", "@"))}
+	case addressList.MatchString(key):
+		return flaw{why: "a comma or a semicolon is part of the key", hint: "give each address its own entry, with white space before the value"}
 	case strings.HasSuffix(key, ".") && len(key) > 1:
 		return flaw{why: "Postfix looks up names and networks without a dot at the end", hint: "write " + shorten(strings.TrimRight(key, "."))}
 	default:

@@ -38,6 +38,9 @@ func (c *checker) auditMainCF() {
 	c.checkRepeated(written)
 	c.checkUnused(written)
 	c.checkIndented(written)
+	c.checkComments(written)
+	c.checkReferences(written)
+	c.checkMilters(written)
 	c.checkUnreachable(written)
 	c.checkLiteralDomains(written)
 	c.checkOriginFile(written)
@@ -101,6 +104,53 @@ func (c *checker) checkIndented(written postfix.WrittenSettings) {
 				message := fmt.Sprintf("Postfix takes the setting of %s for a part of the value of %s", name, setting.Name)
 				c.remark(setting, message, "start a line with "+name+", without white space before it")
 			}
+		}
+	}
+}
+
+// checkComments finds a comment after a value. Postfix knows only comments that fill a line.
+func (c *checker) checkComments(written postfix.WrittenSettings) {
+	for _, setting := range written {
+		if slices.ContainsFunc(dict.Words(setting.Value), func(word string) bool { return strings.HasPrefix(word, "#") }) {
+			c.remark(setting, "the text from # onward is part of the value of "+setting.Name, "put a comment on a line of its own")
+		}
+	}
+}
+
+// checkReferences finds a misspelt $name. Other undefined names may be macros such as $user, or be left empty on purpose.
+func (c *checker) checkReferences(written postfix.WrittenSettings) {
+	names := c.parameterNames()
+	for _, setting := range written {
+		for _, name := range maincf.References(setting.Value) {
+			if slices.Contains(names, name) || slices.ContainsFunc(written, func(other postfix.Setting) bool { return other.Name == name }) {
+				continue
+			}
+			if closest := closestWord(name, names); closest != "" && isSurelyMistyped(name, closest) {
+				c.remark(setting, fmt.Sprintf("$%s in %s is not defined, and so is empty", name, setting.Name), "did you mean $"+closest+"?")
+			}
+		}
+	}
+}
+
+// checkMilters finds a milter without the type of its socket. Postfix then stops all mail of the service, or lets it pass unfiltered.
+func (c *checker) checkMilters(written postfix.WrittenSettings) {
+	for _, service := range c.smtpServices() {
+		server := service.Server()
+		for _, milter := range dict.Words(server.Value("smtpd_milters")) {
+			typ, _, _ := strings.Cut(milter, ":")
+			if typ == "inet" || typ == "unix" || typ == "local" || strings.HasPrefix(milter, "{") {
+				continue
+			}
+			at := written.Find("smtpd_milters", server.String())
+			problem := api.Problem{
+				Kind:    api.InvalidConfig,
+				File:    at.File,
+				Line:    at.Line,
+				Message: fmt.Sprintf("%q in smtpd_milters is not the address of a milter, so mail is stopped or stays unfiltered", shorten(milter)),
+				Hint:    "write inet:host:port or unix:path",
+			}
+			c.found.add(problem.OnNodes(c.nodes()...))
+			break
 		}
 	}
 }

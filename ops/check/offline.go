@@ -210,7 +210,7 @@ func (o *Offline) Audit(ctx context.Context, names []string) (api.Review, error)
 			review.Problems = append(review.Problems, problem)
 		}
 	}
-	review.Problems = slices.Concat(review.Problems, o.withoutUnknown(report.Problems), o.unreadRaftTables())
+	review.Problems = oncePerLine(slices.Concat(review.Problems, o.withoutUnknown(report.Problems), o.unreadRaftTables()))
 	review.Remarks = report.Remarks
 	for _, name := range o.plain.unknown {
 		review.Remarks = append(review.Remarks, NotChecked("", name+" cannot be read here", `run "postraft check" on the relay`))

@@ -223,7 +223,8 @@ func (p *plainFiles) assumingAccounts(tracer route.Tracer) route.Tracer {
 		switch {
 		case bareName(query.Table) != accountTable:
 			return lookup(query)
-		case strings.Contains(query.Key, "@"):
+		case strings.ContainsAny(query.Key, "@#=/|"):
+			// No account has such a name. It is a comment, a file or a command in a table that takes only addresses.
 			return route.Answer{}, nil
 		case query.Key != "root" && query.Key != "postmaster":
 			p.noteUnknown("the relay's user accounts")

@@ -47,12 +47,13 @@ func (c *checker) auditServices(isWanted func(table string) bool) {
 	c.found.countDomains(recipients)
 	recipients = recipients[:min(len(recipients), maxAuditedDomains)]
 
-	var disguises []disguise
+	disguises := c.suffixDisguises()
 	dependsOnTables := c.tablesCanOpenRelay()
 	if dependsOnTables {
-		disguises = c.disguises()
+		disguises = append(disguises, c.disguises()...)
 	}
 	relaying := c.askRelaying(c.after, disguises)
+	c.found.openToAll += relaying.openToAll
 	if len(relaying.open) > 0 || relaying.isUncertain || relaying.isGuess && dependsOnTables {
 		c.found.mayRelay = true
 	}
@@ -63,7 +64,7 @@ func (c *checker) auditServices(isWanted func(table string) bool) {
 	}
 	for _, answer := range slices.Concat(relaying.open, c.askFlow(c.after, recipients)) {
 		if isWanted(answer.blamed.table) && c.ctx.Err() == nil {
-			c.reportCaused(answer.blamed, answer.problem, "")
+			c.reportCaused(answer.blamed, answer.problem, answer.cause)
 		}
 	}
 }
@@ -71,14 +72,21 @@ func (c *checker) auditServices(isWanted func(table string) bool) {
 // questionsDue says which answers a change may have altered. Most changes, such as a new alias or a ban, alter none, and must stay fast.
 type questionsDue struct {
 	relaying bool
+	suffixes bool // relay_domains may have gained one of publicSuffixes
 	flow     bool
 	permits  []entry // the first written entries of access tables that may permit
 }
 
 // reviewServices asks the questions that are due, and reports the bad answers that the change introduces.
 func (c *checker) reviewServices() {
+	var disguises []disguise
+	if c.due.suffixes {
+		disguises = c.suffixDisguises()
+	}
 	if c.due.relaying && c.tablesCanOpenRelay() {
-		disguises := c.disguises()
+		disguises = append(disguises, c.disguises()...)
+	}
+	if len(disguises) > 0 {
 		if after := c.askRelaying(c.after, disguises); len(after.open) > 0 {
 			before := c.askRelaying(c.before, disguises)
 			// Closing a relay for all but a few senders is an improvement, which must not be refused.
@@ -110,6 +118,9 @@ func (c *checker) reportNew(after, before badAnswers) {
 
 // noteQuestionsForKey records the questions that a changed fixed key raises. The value of a deleted entry is empty.
 func (c *checker) noteQuestionsForKey(e entry, uses []use) {
+	if hasParameter(uses, relayDomains) && slices.Contains(publicSuffixes, strings.TrimPrefix(e.key, ".")) {
+		c.due.suffixes = true
+	}
 	if e.key == "*" && hasRole(uses, catalog.Transport) {
 		c.due.relaying = true
 		c.due.flow = true
@@ -149,6 +160,7 @@ func (c *checker) noteQuestionsForRules(table string) {
 		return
 	}
 	c.due.relaying = true
+	c.due.suffixes = c.due.suffixes || hasParameter(uses, relayDomains)
 	if c.after(table).Type != dict.TypeCIDR || hasRole(uses, catalog.Networks) {
 		c.due.flow = true
 	}

@@ -114,7 +114,7 @@ func describeDelegation(service *conf.Service, policy string) badAnswer {
 // leavesSite reports whether a message is queued for delivery to the outside. A test system may accept all mail, but keep or discard it.
 func (c *checker) leavesSite(tried attempt, service *conf.Service) bool {
 	return slices.ContainsFunc(tried.Destinations, func(dest route.Destination) bool {
-		if !strings.HasSuffix(dest.Address, "@"+outsideDomain) || dest.Status == route.StatusBounced || dest.Cause == route.CauseHeld {
+		if !strings.Contains(dest.Address, "@"+outsideLabel+".") || dest.Status == route.StatusBounced || dest.Cause == route.CauseHeld {
 			return false
 		}
 		goesToFilter := dest.Transport == service.Server().Value("content_filter")
@@ -146,7 +146,7 @@ func (c *checker) describeOpenRelay(service *conf.Service, d disguise, blamed en
 	switch {
 	case hasRole(c.uses[blamed.table], catalog.Networks):
 		problem.Hint = "remove the entry: mynetworks trusts every client that its table matches, whatever the value"
-	case hasParameter(c.uses[blamed.table], relayDomains):
+	case hasParameter(c.uses[blamed.table], relayDomains) || d.suffix != "":
 		problem.Hint = "let relay_domains match only your own domains"
 	case blamed.table == "" && d == disguise{}:
 		problem.Hint = "list only your own networks in mynetworks, and permit nobody else before reject_unauth_destination"

@@ -121,7 +121,8 @@ func (v version) table(name string) *fsm.Table {
 // parseTable parses the text of a table. The name determines the type.
 func parseTable(t *testing.T, name, text string) *fsm.Table {
 	t.Helper()
-	typ, isPattern := map[string]string{"networks": dict.TypeCIDR, "headers": dict.TypePCRE, "outbound": dict.TypePCRE}[name]
+	types := map[string]string{"networks": dict.TypeCIDR, "headers": dict.TypePCRE, "outbound": dict.TypePCRE, "patterns": dict.TypePCRE}
+	typ, isPattern := types[name]
 	if !isPattern {
 		typ = dict.TypeHash
 	}
@@ -140,36 +141,46 @@ func parseTable(t *testing.T, name, text string) *fsm.Table {
 type site struct {
 	params params
 	more   texts                        // further lines of the tables
+	files  texts                        // the local tables, by path
 	sees   func(table, key string) bool // see check.NewSite
 }
 
 // open returns the site and its tables.
 func (s site) open(t *testing.T) (*check.Site, version) {
 	t.Helper()
-	names := slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(baseTexts())), maps.Keys(s.more)))))
+	tables := version{}
+	for _, name := range s.tableNames() {
+		tables[name] = parseTable(t, name, baseTexts()[name]+"\n"+s.more[name])
+	}
+	return check.NewSite([]check.Instance{s.instance(t)}, s.sees), tables
+}
+
+func (s site) tableNames() []string {
+	all := baseTexts()
+	maps.Copy(all, s.more)
+	return slices.Sorted(maps.Keys(all))
+}
+
+func (s site) instance(t *testing.T) check.Instance {
+	t.Helper()
 	parameters := baseParams()
-	parameters["proxy_read_maps"] = "proxy:raft:" + strings.Join(names, " proxy:raft:")
+	parameters["proxy_read_maps"] = "proxy:raft:" + strings.Join(s.tableNames(), " proxy:raft:")
 	maps.Copy(parameters, s.params)
-	config, err := conf.Load(conf.Source{Dir: "/etc/postfix", Parameters: parameters, MasterCF: masterCF})
+	config, err := conf.Load(conf.Source{Dir: "/nonexistent/postfix", Parameters: parameters, MasterCF: masterCF})
 	if err != nil {
 		t.Fatal(err)
 	}
-	instance := check.Instance{
+	return check.Instance{
 		Tracer: route.Tracer{
-			Config: config,
-			Lookup: lookUpOther,
-			Exists: func(string) bool { return true },
+			Config:   config,
+			Lookup:   s.files.lookUp,
+			ReadFile: s.files.read,
+			Exists:   func(string) bool { return true },
 		},
 		RaftTable: raftTable,
 		Mentions:  func() map[string]string { return nil },
 		Batch:     func(work func()) { work() },
 	}
-
-	tables := version{}
-	for _, name := range names {
-		tables[name] = parseTable(t, name, baseTexts()[name]+"\n"+s.more[name])
-	}
-	return check.NewSite([]check.Instance{instance}, s.sees), tables
 }
 
 // raftTable implements check.Instance.RaftTable. local(8) does not use proxymap for its aliases, so they are a mirror.
@@ -187,12 +198,26 @@ func raftTable(table string) string {
 	return name
 }
 
-// lookUpOther answers for the tables outside postraft, which are empty.
-func lookUpOther(query route.Query) (route.Answer, error) {
+// lookUp answers for the tables outside postraft. One without a file is empty.
+func (files texts) lookUp(query route.Query) (route.Answer, error) {
 	if query.Table == unreadableTable {
 		return route.Answer{}, errors.New("permission denied")
 	}
+	for line := range strings.Lines(files[strings.TrimPrefix(query.Table, "texthash:")]) {
+		if value, isFound := strings.CutPrefix(line, query.Key+" "); isFound {
+			return route.Answer{Found: true, Value: strings.TrimSpace(value)}, nil
+		}
+	}
 	return route.Answer{}, nil
+}
+
+func (files texts) read(path string) ([]byte, error) {
+	return []byte(files[path]), nil
+}
+
+func (files texts) readSource(table string) (check.Source, error) {
+	_, path, _ := strings.Cut(table, ":")
+	return check.Source{Path: path, Text: []byte(files[path])}, nil
 }
 
 // changeOf returns the change for the write "TABLE KEY VALUE", or the deletion "TABLE KEY". For a pattern table, KEY VALUE

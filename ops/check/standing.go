@@ -108,17 +108,25 @@ func (c *checker) noteExposure(e entry, uses []use) {
 	if localPart == "" || domain == "" {
 		return
 	}
-	isNewMailbox := e.origin == added && hasRole(uses, catalog.Recipients)
-	losesOwnEntry := e.value == "" && actsOnRecipients(uses)
-	mayBeExposed := isNewMailbox || losesOwnEntry
-	if !mayBeExposed || len(c.standingCausesFor(domain)) == 0 {
-		return
+	switch {
+	case e.origin == added && hasRole(uses, catalog.Recipients):
+		if len(c.standingCausesFor(domain)) > 0 {
+			c.exposed.addresses = append(c.exposed.addresses, sample{entry: e})
+		}
+	case e.value == "" && actsOnRecipients(uses):
+		if len(c.standingCausesFor(domain)) > 0 {
+			c.exposeMailboxOf(e.key)
+		}
+	case e.value != "" && hasRole(uses, catalog.Aliases):
+		if slices.ContainsFunc(c.standingCausesFor(domain), c.outranksAliases) {
+			c.exposed.addresses = append(c.exposed.addresses, sample{entry: e})
+		}
 	}
-	if isNewMailbox {
-		c.exposed.addresses = append(c.exposed.addresses, sample{entry: e})
-	} else {
-		c.exposeMailboxOf(e.key)
-	}
+}
+
+// outranksAliases reports whether a cause can harm an address that has an alias of its own. A catch-all or a default route cannot.
+func (c *checker) outranksAliases(standing cause) bool {
+	return !hasRole(c.uses[standing.table], catalog.Aliases, catalog.Transport) || c.refusesMail(standing.value)
 }
 
 // exposeMailboxOf records an address as exposed, provided that a table of recipients lists it.
@@ -136,6 +144,9 @@ func (c *checker) standingCausesFor(domain string) []cause {
 	causes, isKnown := c.exposed.causes[domain]
 	if isKnown {
 		return causes
+	}
+	for _, key := range keysForDomain(domain) {
+		c.found.exposingKeys[key] = true
 	}
 	for _, name := range c.tableNames() {
 		if !actsOnRecipients(c.uses[name]) || c.after(name) == nil {

@@ -13,6 +13,7 @@ const (
 	myDestination       = "mydestination"
 	virtualAliasDomains = "virtual_alias_domains"
 	relayDomains        = "relay_domains"
+	alwaysBCC           = "always_bcc"
 )
 
 // domainClasses are the parameters that list the domains of an address class, in the order in which Postfix tries them.

@@ -16,7 +16,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -39,7 +38,7 @@ func TestEffects_LikePostfix(t *testing.T) {
 	e.lab.client.OnReview = func(review api.Review) { e.review = review }
 
 	const changesPerSite = 20
-	total := testkit.Size(changesPerSite, 1000)
+	total := numberOfCases(t, changesPerSite)
 	for i := uint64(0); e.seen["changes"] < total; i++ {
 		e.site.resetSound(rand.New(rand.NewPCG(seed, i)))
 		for name := range e.site.tables {
@@ -179,7 +178,7 @@ func (e *experiment) sendToAll(addresses []string) map[string]arrival {
 	}
 	e.awaitQueue()
 
-	fates := e.lab.fates()
+	fates := e.fatesOfRound()
 	arrivals := map[string]arrival{}
 	for address, reply := range replies {
 		f := fates[e.messageID(address)]

@@ -47,7 +47,7 @@ func TestProblems_LikePostfix(t *testing.T) {
 	e.lab.client.OnReview = func(review api.Review) { e.review = review }
 
 	const changesPerSite = 20
-	total := testkit.Size(changesPerSite, 1000)
+	total := numberOfCases(t, changesPerSite)
 	for i := uint64(0); e.seen["changes"] < total && !t.Failed(); i++ {
 		e.startSite(rand.New(rand.NewPCG(seed, i)))
 		before := e.sendAll()
@@ -208,7 +208,7 @@ func (e *experiment) sendAll() map[string]experience {
 	}
 	e.awaitQueue()
 
-	fates := e.lab.fates()
+	fates := e.fatesOfRound()
 	experiences := map[string]experience{}
 	for key, reply := range replies {
 		switch reply[0] {
@@ -257,7 +257,7 @@ func (e *experiment) awaitQueue() {
 	})
 
 	// postlogd(8) writes lines in the order of their arrival.
-	marker := fmt.Sprintf("end of round %d.", e.round)
+	marker := endOfRound(e.round)
 	_, err := proxy.RunPostfix(l.t.Context(), l.path("etc"), "postlog", nil, nil, marker)
 	must(l.t, err)
 	testkit.Eventually(l.t, "the marker", func() error {
@@ -266,4 +266,22 @@ func (e *experiment) awaitQueue() {
 		}
 		return nil
 	})
+}
+
+func endOfRound(round int) string {
+	return fmt.Sprintf("end of round %d.", round)
+}
+
+// fatesOfRound returns the fates of the latest messages. Parsing the whole log in each round would take quadratic time.
+func (e *experiment) fatesOfRound() map[string]*fate {
+	log := e.lab.log()
+	start := max(strings.LastIndex(log, endOfRound(e.round-1)), 0)
+	return e.lab.fatesIn(log[start:])
+}
+
+// numberOfCases returns the size of an experiment. PROBLEM_CASES overrides it.
+func numberOfCases(t *testing.T, quick int) int {
+	count, err := strconv.Atoi(cmp.Or(os.Getenv("PROBLEM_CASES"), strconv.Itoa(testkit.Size(quick, 1000))))
+	must(t, err)
+	return count
 }

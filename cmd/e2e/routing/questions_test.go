@@ -50,7 +50,7 @@ func TestQuestions_LikePostfix(t *testing.T) {
 	s.lab.client.OnReview = func(review api.Review) { s.review = review }
 
 	const changesPerSite = 12
-	total := testkit.Size(60, 1000)
+	total := numberOfCases(t, 60)
 	for i := uint64(0); s.seen["cases"] < total && !t.Failed(); i++ {
 		s.start(rand.New(rand.NewPCG(seed, i)))
 		s.compare()
@@ -191,7 +191,7 @@ func (s *survey) deliver(mails []route.Mail) []bool {
 		s.lab.send(question{Mail: mail, port: "25"}, s.messageID(strconv.Itoa(i)), false)
 	}
 	s.awaitQueue()
-	fates := s.lab.fates()
+	fates := s.fatesOfRound()
 	arrived := make([]bool, len(mails))
 	for i, mail := range mails {
 		f := fates[s.messageID(strconv.Itoa(i))]

@@ -142,7 +142,11 @@ type fate struct {
 
 // fates returns what has become of the messages so far, by Message-ID.
 func (l *lab) fates() map[string]*fate {
-	log := l.log()
+	return l.fatesIn(l.log())
+}
+
+// fatesIn is like fates, for the messages in a part of the log.
+func (l *lab) fatesIn(log string) map[string]*fate {
 	fates := make(map[string]*fate)
 	byQueueID := make(map[string]*fate)
 	firstQueueID := make(map[*fate]string)

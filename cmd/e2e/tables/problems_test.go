@@ -209,3 +209,26 @@ func TestProblems_WithoutPostfix(t *testing.T) {
 		t.Errorf("check must not pass without having checked anything: %+v", r)
 	}
 }
+
+// TestProblems_LocalTables ensures that a change is refused for what check would then report in a table that is not a raft table.
+func TestProblems_LocalTables(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat("/usr/sbin/postconf"); err != nil {
+		t.Skip("needs Postfix")
+	}
+	dir := clitest.ShortDir(t)
+	writeOldFile(t, dir+"/virtual", "desk@example.com ann@example.com\n@example.org all@far.test\n")
+	local := strings.NewReplacer("proxy:raft:aliases", "texthash:"+dir+"/virtual", "= example.com", "= example.com example.org")
+	writeOldFile(t, dir+"/main.cf", local.Replace(mailSiteMainCF))
+	writeOldFile(t, dir+"/master.cf", mailSiteMasterCF+"smtp unix - - n - - smtp\n")
+	n := clitest.StartAgent(t, "--postfix-config", dir)
+	n.OK("table", "create", "recipients")
+	n.OK("table", "set", "recipients", "--on-problem", "refuse")
+	n.OK("put", "recipients", "ann@example.com", "OK")
+
+	for command, place := range map[string]string{"delete recipients ann@example.com": "virtual:1", "put recipients bob@example.org OK": "virtual:2"} {
+		if r := n.Run(strings.Fields(command)...); r.Code != cli.ExitData || !strings.Contains(r.Err, place) {
+			t.Errorf("%s: %+v", command, r)
+		}
+	}
+}

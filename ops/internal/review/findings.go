@@ -76,7 +76,7 @@ func (c *Change) examine(ctx context.Context, plan *tables.Plan) findings {
 		defer timer.Stop()
 	}
 	draft := newDraft(plan, c.policy.examined)
-	found.report = relays.reviewDraft(traceCtx, draft)
+	found.report = c.reviewDraft(traceCtx, relays.Site, draft)
 	found.report.Problems = namingRelays(found.report.Problems, found.view)
 	if c.request.DryRun {
 		found.routes = c.previewRoutes(ctx, found, draft.immediateChange())
@@ -86,15 +86,30 @@ func (c *Change) examine(ctx context.Context, plan *tables.Plan) findings {
 }
 
 // reviewDraft returns the problems that a plan causes at once, and those that it causes when temporary values expire.
-func (o *openedSite) reviewDraft(ctx context.Context, d *draft) check.Report {
-	report := o.Review(ctx, d.immediateChange())
+func (c *Change) reviewDraft(ctx context.Context, relays *check.Site, d *draft) check.Report {
+	review := relays.Review
+	if c.policy.refusingTable != "" {
+		review = relays.ReviewFully
+	}
+	report := review(ctx, d.immediateChange())
+	if !c.viewer.HasAllRights() {
+		report = hidingLocalTables(report)
+	}
 	deferred := d.deferredChange()
 	if len(deferred.Entries) == 0 {
 		return report
 	}
-	later := o.Review(ctx, deferred)
+	later := relays.Review(ctx, deferred)
 	report.Problems = check.Merge(report.Problems, later.Problems)
 	report.Hidden += later.Hidden
 	report.Unchecked += later.Unchecked
+	return report
+}
+
+// hidingLocalTables only counts the problems in a relay's files, whose entries a token may not list.
+func hidingLocalTables(report check.Report) check.Report {
+	total := len(report.Problems)
+	report.Problems = slices.DeleteFunc(report.Problems, func(problem api.Problem) bool { return problem.File != "" })
+	report.Hidden += total - len(report.Problems)
 	return report
 }

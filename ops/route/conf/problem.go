@@ -28,6 +28,9 @@ type Problem struct {
 	Message   string      `json:"message"`             // a clause that says what is wrong
 	Hint      string      `json:"hint"`                // a clause that says what to do
 
+	// Line is the number of a malformed line in master.cf, or 0.
+	Line int `json:"line,omitempty"`
+
 	// Fatal is true if the service cannot start. Other problems affect only the mail that reaches the faulty setting.
 	Fatal bool `json:"fatal"`
 }

@@ -204,7 +204,9 @@ func (c *Config) parseMasterCF(text string) {
 		fields := splitFields(string(line.Text))
 		fault := checkFields(fields)
 		if fault != "" {
-			c.master.addFatal("", fmt.Sprintf("the entry in line %d of master.cf %s", line.Line, fault), "see master(5)")
+			message := fmt.Sprintf("the entry in line %d of master.cf %s", line.Line, fault)
+			hint := "give it the eight fields of master(5), or indent it if it continues the previous line"
+			c.master.add(Problem{Kind: InvalidConfig, Message: message, Hint: hint, Line: line.Line, Fatal: true})
 			continue
 		}
 		c.addService(fields)

@@ -1,0 +1,89 @@
+package check
+
+// A change of a raft table can harm mail through a table that has stayed on the relay: a catch-all in /etc/postfix/virtual takes the mail
+// of a new mailbox. Lookups alone do not show which entry is to blame, so this file fetches the text of such tables for Site.ReviewFully.
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"postraft/dict"
+)
+
+// addLocalExposure adds what the catch-alls in local tables do to the addresses of a change. See standing.go.
+func (s *Site) addLocalExposure(ctx context.Context, change Change, found *findings) {
+	if len(found.exposingKeys) == 0 {
+		return
+	}
+	whole, loaded := s.withLocalTables(func(inst *instance, u use) bool {
+		return actsOnRecipients([]use{u}) && inst.mayHaveKey(u.Table, found.exposingKeys)
+	})
+	if len(loaded.byTable) == 0 {
+		return
+	}
+	exposed := newFindings(whole, maxChangeProblems)
+	for _, inst := range whole.instances {
+		c := newChecker(ctx, inst, exposed, loaded.besides(change.Before), loaded.besides(change.After))
+		c.files = loaded
+		for table, entries := range change.Entries {
+			for changed := range entries {
+				c.noteExposure(entryOf(table, changed), c.uses[table])
+			}
+		}
+		c.reviewExposure()
+	}
+	for _, problem := range exposed.report.Problems.Faults() {
+		found.adopt(problem, "")
+	}
+}
+
+// withLocalTables returns the site as an operator sees it, with those local tables that have a wanted use. A table whose text the relay
+// does not hand out is still queried key by key.
+func (s *Site) withLocalTables(isWanted func(*instance, use) bool) (*Site, *files) {
+	loaded := newFiles()
+	for _, inst := range s.instances {
+		reading := *inst
+		reading.ReadSource = inst.readPublicSource
+		for _, u := range inst.localUses() {
+			if isWanted(inst, u) && loaded.byTable[dict.TrimProxy(u.Table)] == nil {
+				loaded.load(&reading, u)
+			}
+		}
+	}
+	if len(loaded.byTable) == 0 && s.sees == nil {
+		return s, loaded
+	}
+	var instances []Instance
+	for _, inst := range s.instances {
+		instances = append(instances, loaded.addTo(inst.Instance))
+	}
+	return NewSite(instances, nil), loaded
+}
+
+// readPublicSource returns the text of a local table, if every user of the relay may read it.
+func (i *instance) readPublicSource(table string) (Source, error) {
+	if i.Tracer.ReadFile == nil {
+		return Source{}, errors.ErrUnsupported
+	}
+	_, path, _ := strings.Cut(dict.TrimProxy(table), ":")
+	text, err := i.Tracer.ReadFile(path)
+	return Source{Path: path, Text: text}, err
+}
+
+// mayHaveKey reports whether a local table could match one of some keys. That is much faster than loading it.
+func (i *instance) mayHaveKey(table string, keys map[string]bool) bool {
+	if typ, _, _ := strings.Cut(dict.TrimProxy(table), ":"); dict.IsPattern(typ) {
+		return true
+	}
+	source, err := i.readPublicSource(table)
+	if err != nil {
+		return false
+	}
+	for line := range strings.Lines(string(source.Text)) {
+		if end := strings.IndexAny(line, dict.Blanks); end > 0 && keys[strings.ToLower(line[:end])] {
+			return true
+		}
+	}
+	return false
+}

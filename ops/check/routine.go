@@ -1,0 +1,64 @@
+package check
+
+// Most changes add a mailbox, write an alias or ban a client. Such a write is routine: its effects end at addresses that a review traces
+// anyway, so it need not wait for an audit of the site (compare.go). Whatever this file does not recognize is unusual, and is audited.
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/fsm"
+	"postraft/ops/internal/catalog"
+	"postraft/ops/route"
+)
+
+// isRoutine reports whether the change of a fixed key is routine in all uses of its table.
+func (c *checker) isRoutine(change fsm.Change, uses []use) bool {
+	key := string(change.Key)
+	switch {
+	case change.New == nil:
+		return false
+	case actsOnRecipients(uses) && !hasRole(uses, catalog.Aliases):
+		return false
+	case hasRole(uses, catalog.Access):
+		return isRefusal(string(change.New)) && !c.due.flow
+	case takesAddresses(uses):
+		return isOrdinaryAddress(key) && !c.namesForeignAlias(string(change.Old)) && !c.hasBrokenTransport()
+	default:
+		// The remaining tables of domains and networks decide for others. A TLS policy or a login concerns only its own key.
+		return !hasRole(uses, catalog.Domains, catalog.Networks)
+	}
+}
+
+// namesForeignAlias reports whether a member is an alias in a domain that is not hosted. Such an alias is a problem once nothing leads there.
+func (c *checker) namesForeignAlias(members string) bool {
+	if !strings.Contains(members, "@") {
+		return false
+	}
+	tables := c.fixedTables(catalog.Aliases)
+	return slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
+		_, domain := splitAddress(member)
+		hasAlias := func(table string) bool { return c.hasKey(table, member) || c.hasKey(table, "@"+domain) }
+		return slices.ContainsFunc(tables, hasAlias) && !c.hosts(domain)
+	})
+}
+
+// hasBrokenTransport reports whether main.cf names a transport for incoming mail that cannot work. That shows only once a domain has an
+// address for which mail is accepted.
+func (c *checker) hasBrokenTransport() bool {
+	return slices.ContainsFunc([]string{"virtual_transport", "relay_transport", "local_transport"}, func(parameter string) bool {
+		transport, nexthop, _ := strings.Cut(c.config.Value(parameter), ":")
+		service := c.config.Transport(transport)
+		if service == nil {
+			return transport != ""
+		}
+		switch daemon := service.Command(); {
+		case nexthop == "" || daemon != "smtp" && daemon != "lmtp":
+			return false
+		case route.CheckNextHop(daemon, nexthop) != nil:
+			return true
+		default:
+			return daemon == "smtp" && c.config.LoopsBack(nexthop)
+		}
+	})
+}
