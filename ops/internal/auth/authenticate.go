@@ -58,14 +58,14 @@ func (v Verifier) Authenticate(ctx context.Context, secret string) (Caller, erro
 // AuthenticatePerson returns the caller for a person whom a reverse proxy has authenticated. The person has the rights of the token of
 // that name. A mail address also matches in lower case, because login services keep it as it was typed.
 func (v Verifier) AuthenticatePerson(ctx context.Context, name string) (Caller, error) {
-	needsNoSecret := func(storedToken) bool { return true }
+	needsNoSecret := func(stored storedToken) bool { return !stored.NeedsSecret }
 	caller, err := v.verifyToken(ctx, name, needsNoSecret)
 	if errors.Is(err, ErrWrongToken) && strings.Contains(name, "@") && IsTokenName(name) && name != strings.ToLower(name) {
 		caller, err = v.verifyToken(ctx, strings.ToLower(name), needsNoSecret)
 	}
 	switch {
 	case errors.Is(err, ErrWrongToken):
-		return Caller{}, Denied("you are logged in as %.200q, but no token has that name", name).Because(api.ReasonInvalidToken)
+		return Caller{}, Denied("you are logged in as %.200q, but no token has that name as its login", name).Because(api.ReasonInvalidToken)
 	case api.HasKind(err, api.NoToken):
 		// Asking for a token would not help, because the proxy's word counts.
 		return Caller{}, Denied("%v", err).Because(api.ReasonInvalidToken)

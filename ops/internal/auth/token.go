@@ -14,7 +14,7 @@ import (
 )
 
 // A storedToken is a value in dict.TokenTable, in JSON. Snapshots and other releases have it too, so its fields must not change,
-// and a new one may only grant a right.
+// and it must be safe for an older release to ignore a new one.
 type storedToken struct {
 	Name    string    `json:"name"`
 	Tables  []string  `json:"tables"`
@@ -26,6 +26,10 @@ type storedToken struct {
 	By      string    `json:"by,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
 	Hash    []byte    `json:"hash,omitempty"` // of the secret
+
+	// NeedsSecret is true if the name is not a login for a proxy, because its creator had no authority over that name. An older
+	// release accepts the login, as it always has.
+	NeedsSecret bool `json:"needs_secret,omitempty"`
 }
 
 // public returns what a client may see of the token.
@@ -77,8 +81,10 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 	if err := r.RequireCovered(token); err != nil {
 		return "", nil, err
 	}
-	// Behind a proxy, the name of a token is the login of whoever has that address.
-	if strings.Contains(token.Name, "@") && r.IsForeignAddress(token.Name) {
+	// Behind a proxy, the name of a token is the login of whoever has that name. A bare name such as "ceo" belongs to no domain, so the
+	// administrator of one can give it to a script, but cannot make it a login.
+	isForeignName := r.IsForeignAddress(token.Name)
+	if isForeignName && strings.Contains(token.Name, "@") {
 		return "", nil, Denied("the token %s can name a token only after an address of %s", r.Name(), strings.Join(r.Domains(), ", "))
 	}
 	expires, err := r.limitExpiry(token.Expires)
@@ -97,6 +103,8 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 		Created: r.node.Now().UTC().Truncate(time.Second),
 		By:      r.Name(),
 		Expires: expires,
+
+		NeedsSecret: isForeignName,
 	}
 	stored.Hash = stored.hashOf(secret)
 	value, err = json.Marshal(stored)

@@ -3,6 +3,7 @@ package server
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -65,4 +66,20 @@ func TestProxyLogin_NeedsProofAndToken(t *testing.T) {
 		t.Error("a short secret is accepted")
 	}
 	r.wants(403, "secret of the proxy", "GET", "/v1/tables", "", anna...)
+}
+
+// TestProxyLogin_BareNameOfDelegate ensures that the administrator of a domain can name a script's token freely, but creates logins only
+// within the domain.
+func TestProxyLogin_BareNameOfDelegate(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) { opts.Proxy = newProxyLogin(t) })
+	delegate := r.as(local, api.Token{Name: "shop", Admin: true, Domains: []string{"shop.example"}})
+	r.wants(200, "", "GET", "/v1/tables", "", asPerson("shop")...)
+	for name, status := range map[string]int{"ceo": 403, "shop.example": 403, "kim@shop.example": 200} {
+		_, reply, _ := delegate.do("POST", "/v1/tokens", `{"name":"`+name+`","domains":["shop.example"]}`)
+		secret := name + regexp.MustCompile(`\.[A-Z2-7]{26,}`).FindString(reply)
+		delegate.wants(200, "", "PATCH", "/v1/tokens/"+name, `{"admin":true}`)
+		r.wants(200, "", "GET", "/v1/tables", "", "Authorization", "Bearer "+secret)
+		r.wants(status, "", "GET", "/v1/tables", "", asPerson(name)...)
+	}
 }
