@@ -3,6 +3,7 @@ package routing
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -19,6 +21,11 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+)
+
+const (
+	consoleAddress    = "127.0.0.1:7953"
+	postmasterAddress = "postmaster@corp.test"
 )
 
 // deliveries has the sorted final recipients of a real message for each address.
@@ -31,10 +38,10 @@ type staffTrial struct {
 	mail deliveries // as last observed
 }
 
-// TestPeople_LikePostfix ensures for arrivals, changes of name and departures on untidy sites that
+// TestPeople_LikePostfix ensures for holidays, arrivals, changes of name and departures on untidy sites that
 //
 //   - Postfix delivers exactly what the preview has said, now and after the expiry;
-//   - nobody else loses mail, and a successor inherits no list;
+//   - nobody else loses mail, and a successor inherits no list, except one in a file that the preview has named;
 //   - a person who has left gets nothing.
 //
 // PEOPLE_SEED chooses other sites.
@@ -43,10 +50,13 @@ func TestPeople_LikePostfix(t *testing.T) {
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PEOPLE_SEED"), "1"), 10, 64)
 	must(t, err)
-	e := &experiment{lab: newLab(t), seen: map[string]int{}}
+	e := &experiment{lab: newLab(t, "--api", consoleAddress), seen: map[string]int{}}
+	token, err := e.lab.client.CreateToken(t.Context(), api.Token{Name: "desk", Write: true})
+	must(t, err)
 	for i := range testkit.Size[uint64](2, 20) {
 		trial := &staffTrial{experiment: e, staffSite: newStaffSite(rand.New(rand.NewPCG(seed, i)))}
 		trial.setUp()
+		trial.takeHoliday(token)
 		events := []func(){trial.arrive, trial.changeName, trial.depart, trial.depart}
 		for _, position := range trial.random.Perm(len(events)) {
 			events[position]()
@@ -66,17 +76,36 @@ func (s *staffTrial) setUp() {
 	for _, file := range []string{"aliases", "mailboxes"} {
 		s.lab.write(file, s.texts[file])
 	}
+	s.lab.configure(staffMainCF, "25 inet n - n - - smtpd\n")
+	s.lab.startPostfix()
 	s.observe()
 }
 
-// observe sends a message to every address. It restarts Postfix first, because smtpd(8) caches transports.
-func (s *staffTrial) observe() {
-	s.lab.reset()
-	s.lab.configure(staffMainCF, "25 inet n - n - - smtpd\n")
+// restartPostfix empties the cache of transports in smtpd(8). It leaves main.cf alone, so that the agent need not read it again.
+func (s *staffTrial) restartPostfix() {
+	s.lab.stopPostfix()
+	must(s.lab.t, os.Truncate(s.lab.path("log"), 0))
 	s.lab.startPostfix()
+}
+
+// observe sends a message to every address.
+func (s *staffTrial) observe() {
 	s.mail = deliveries{}
 	for address, got := range s.sendToAll(s.addresses()) {
 		s.mail[address] = slices.Sorted(maps.Keys(got.copies))
+	}
+}
+
+// takeHoliday forwards the mail for the short name in the console, and then restores the aliases.
+func (s *staffTrial) takeHoliday(token string) {
+	traveller, namesake := s.shortName.mailbox+"@corp.test", s.namesake()+"@corp.test"
+	s.submitForm(token, "/tables/virtual/forward", "to=heir@far.test&until=2099-01-08&address="+traveller)
+	arrivals := s.sendToAll([]string{traveller, namesake})
+	for address, want := range map[string]string{traveller: "heir@far.test", namesake: namesake} {
+		if got := slices.Sorted(maps.Keys(arrivals[address].copies)); !slices.Equal(got, []string{want}) {
+			s.lab.t.Errorf("during the holiday of %s, mail for %s goes to %v", traveller, address, got)
+		}
+		s.lab.postraft("", "delete", "virtual", address)
 	}
 }
 
@@ -94,6 +123,9 @@ func (s *staffTrial) arrive() {
 
 func (s *staffTrial) changeName() {
 	person, name := s.anybody(), s.newName("user")
+	if s.random.IntN(3) == 0 {
+		person = s.shortName
+	}
 	old := person.mailbox + "@corp.test"
 	person.names = append(person.names, name)
 	if !strings.Contains(s.texts["mailboxes"], old) {
@@ -114,9 +146,15 @@ func (s *staffTrial) depart() {
 	person := s.anybody()
 	s.staff = slices.DeleteFunc(s.staff, func(other *employee) bool { return other == person })
 	outcome := s.oneOf(`"reject"`, `"moved","successor":"heir@far.test"`, `"forward","successor":"heir@far.test","until":"7d"`)
-	before, preview := s.carryOut(person, "departure", fmt.Sprintf(`{"address":"%s@corp.test","outcome":%s}`, person.mailbox, outcome))
+	before, dryRun := s.carryOut(person, "departure", fmt.Sprintf(`{"address":"%s@corp.test","outcome":%s}`, person.mailbox, outcome))
 	for address, got := range s.mail {
+		name, _, _ := strings.Cut(address, "@")
+		if !person.has(address) && slices.Contains(dryRun.Staying, api.Place{Key: name + "@corp.test"}) {
+			s.seen["lists in a file"]++
+			continue
+		}
 		isInherited := person.has(address) && strings.Contains(outcome, "forward")
+		isInherited = isInherited || name == "postmaster" && slices.ContainsFunc(before[address], isHeir)
 		isLost := !person.has(address) && len(before[address]) > 0 && len(got) == 0
 		if isLost || slices.ContainsFunc(got, person.has) || slices.ContainsFunc(got, isHeir) != isInherited {
 			s.lab.t.Errorf("after %s has left with %s, mail for %s goes to %v", person.mailbox, outcome, address, got)
@@ -129,7 +167,10 @@ func (s *staffTrial) depart() {
 		s.lab.postraft("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
 	}
 	s.observe()
-	s.compare(before, preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
+	s.compare(before, dryRun.Preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
+	if got := s.mail[postmasterAddress]; person.has(postmasterAddress) && !slices.ContainsFunc(got, isHeir) {
+		s.lab.t.Errorf("after the forward for %s has expired, mail for the postmaster goes to %v", person.mailbox, got)
+	}
 }
 
 func isHeir(address string) bool {
@@ -137,10 +178,13 @@ func isHeir(address string) bool {
 }
 
 // carryOut previews an event, makes it, and compares the mail with the preview.
-func (s *staffTrial) carryOut(person *employee, event, body string) (before deliveries, preview *api.Preview) {
+func (s *staffTrial) carryOut(person *employee, event, body string) (before deliveries, dryRun api.PersonReply) {
 	s.seen[event]++
-	dryRun := s.post(event+"?dry_run", body)
+	dryRun = s.post(event+"?dry_run", body)
 	s.post(event+"?digest="+dryRun.Digest, body)
+	if event == "departure" {
+		s.restartPostfix() // No other event changes a transport here.
+	}
 	before = s.mail
 	s.observe()
 	s.compare(before, dryRun.Preview, func(effect api.Effect) api.Shift { return effect.Now })
@@ -160,7 +204,7 @@ func (s *staffTrial) carryOut(person *employee, event, body string) (before deli
 	if s.lab.t.Failed() {
 		s.lab.t.Logf("the event was %s %s", event, body)
 	}
-	return before, dryRun.Preview
+	return before, dryRun
 }
 
 // compare ensures that the mail has changed as a preview says, and not at all for the addresses that it omits.
@@ -201,4 +245,29 @@ func (s *staffTrial) post(event, body string) api.PersonReply {
 	var reply api.PersonReply
 	must(t, json.Unmarshal(text, &reply))
 	return reply
+}
+
+// submitForm ensures that the console saves a form without a question.
+func (s *staffTrial) submitForm(token, path, fields string) {
+	t := s.lab.t
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // The certificate is not what is being tested.
+		DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return s.lab.network.dial(netip.MustParseAddr("127.0.0.1"), consoleAddress)
+		},
+	}
+	request, err := http.NewRequest(http.MethodPost, "https://"+consoleAddress+path, strings.NewReader(fields))
+	must(t, err)
+	request.Header.Set("Authorization", "Bearer "+token)
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	request.Header.Set("Origin", "https://"+consoleAddress)
+	response, err := transport.RoundTrip(request)
+	must(t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	must(t, err)
+	if response.StatusCode != http.StatusSeeOther {
+		t.Fatalf("%s %s: %s", path, fields, page)
+	}
 }

@@ -11,7 +11,7 @@ import (
 const staffMainCF = `
 myorigin = corp.test
 mydestination =
-recipient_delimiter = +
+recipient_delimiter = +-
 relay_domains = corp.test
 relayhost = [127.0.0.1]:2526
 virtual_alias_domains = old.test
@@ -28,6 +28,10 @@ type staffSite struct {
 
 	staff []*employee
 	lists []string
+
+	// shortName is an employee with a namesake, such as user0 beside user0-ann. Postfix cannot reject one of them alone, so neither departs.
+	shortName *employee
+
 	names []string // all that have ever existed
 }
 
@@ -51,7 +55,25 @@ func newStaffSite(random *rand.Rand) *staffSite {
 		s.addEntry("virtual", list, strings.Join(members, ", "))
 		s.lists = append(s.lists, list)
 	}
+
+	// No other entry names the remaining addresses.
+	s.addEntry("aliases", s.newName("filed"), s.spelling(s.anybody().mailbox)+", "+s.anybody().mailbox+", friend@far.test")
+
+	postmaster := s.anybody()
+	postmaster.names = append(postmaster.names, "postmaster")
+	s.addEntry("virtual", "postmaster", postmaster.mailbox)
+
+	// An alias or a blind copy of the short name would apply to the namesake from the start.
+	name := s.newName("user")
+	s.shortName = &employee{mailbox: name, names: []string{name}}
+	s.addEntry("recipients", name, "OK")
+	s.addEntry(s.oneOf("recipients", "mailboxes"), s.namesake(), "OK")
+	s.names = append(s.names, "postmaster", s.namesake())
 	return s
+}
+
+func (s *staffSite) namesake() string {
+	return s.shortName.names[0] + "-ann"
 }
 
 func (s *staffSite) addEmployee() {
@@ -77,7 +99,11 @@ func (s *staffSite) addEmployee() {
 }
 
 func (s *staffSite) addEntry(table, name, value string) {
-	s.texts[table] += name + "@corp.test " + value + "\n"
+	key := name + "@corp.test"
+	if table == "aliases" {
+		key = s.oneOf(key, name)
+	}
+	s.texts[table] += key + " " + value + "\n"
 }
 
 func (s *staffSite) newName(kind string) string {

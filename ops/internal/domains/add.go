@@ -5,6 +5,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/role"
 	"postraft/ops/tables"
 )
 
@@ -46,6 +47,9 @@ func (s Site) ChecksRelayRecipients() bool {
 
 // Add returns the edits that add a domain in each of its spellings. Permanent entries that already exist are kept.
 func (s Site) Add(a Addition) ([]tables.Edit, error) {
+	if a.Postmaster != "" && !role.IsAddress(a.Postmaster) {
+		return nil, api.Errorf(api.BadData, "%.100q is not an email address; enter it as name@example.com", a.Postmaster)
+	}
 	var wanted []wantedEntry
 	for _, spelling := range Spellings(a.Domain) {
 		if class := s.Classify(spelling); class == Foreign || class == Unknown || !s.isListed(spelling, class) {

@@ -51,14 +51,23 @@ type Directory struct {
 	// LocalDomain is a domain in mydestination, which completes the key of a local alias. It may be empty.
 	LocalDomain string
 
-	// OutsideKeys returns what is known of the keys in the tables of aliases that cannot be searched: files, SQL, LDAP and rules. It is nil
+	// OutsideAliases returns the known keys in the tables of aliases that cannot be searched: files, SQL, LDAP and rules. It is nil
 	// if there are no such tables, or if they are to be left out.
-	OutsideKeys func() []string
+	OutsideAliases func() Listing
+
+	// OutsideMailboxes does the same for the tables of mailboxes. It is nil if no relay has Postfix, and cheap after the first call.
+	OutsideMailboxes func() Listing
 
 	// These cache the results of mentioning, outsideAliases and aliasDomainForms.
 	mentions     map[string][]Entry
 	outside      *outsideIndex
 	aliasDomains map[string][]string
+}
+
+// A Listing has the keys of some tables.
+type Listing struct {
+	Keys      []string
+	IsPartial bool // a table cannot be listed, such as a database or a private file
 }
 
 // A Version returns the value that Postfix is to find for a folded key of a hash table, or nil.

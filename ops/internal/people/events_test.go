@@ -81,6 +81,41 @@ func TestDeparture_Plan(t *testing.T) {
 			edits:   "users dave@x.test; virtual a@x.test erin; transport dave@x.test error:5.1.1 User unknown",
 			report:  "Key:filed@x.test",
 		},
+		"a list in the local aliases": {
+			entries: "users fred@x.test OK",
+			event:   people.Departure{Address: "fred@x.test", Outcome: people.Reject},
+			edits:   "users fred@x.test",
+			report:  "Key:crew@mx.test",
+		},
+		"an included list": {
+			entries: "users gina@x.test OK",
+			event:   people.Departure{Address: "gina@x.test", Outcome: people.Reject},
+			edits:   "users gina@x.test",
+			report:  "Key:guild@mx.test",
+		},
+		"a bare key in a file": {
+			entries: "users ida@x.test OK",
+			event:   people.Departure{Address: "ida@x.test", Outcome: people.Reject},
+			edits:   "users ida@x.test",
+			report:  "Key:bare@x.test",
+		},
+		"sender logins": {
+			entries: "logins carol@x.test u7; logins a@x.test erin, U7; logins b@x.test carol; logins c@x.test u77",
+			event:   reject,
+			edits:   "users carol@x.test",
+			report:  "send as a@x.test, b@x.test, carol@x.test.",
+		},
+		"the postmaster with a successor": {
+			entries: "virtual postmaster@x.test carol; virtual a@x.test postmaster@x.test, dave",
+			event:   people.Departure{Address: carol, Outcome: people.Reject, Successor: erin},
+			edits:   "users carol@x.test; virtual postmaster@x.test erin@x.test",
+		},
+		"the abuse desk without a successor": {
+			entries: "virtual abuse@x.test carol",
+			event:   reject,
+			edits:   "users carol@x.test; virtual abuse@x.test",
+			report:  "Nobody is left to get the mail for abuse@x.test",
+		},
 		"an inherited forward": {
 			entries: "virtual gone@x.test ~carol",
 			event:   people.Departure{Address: carol, Outcome: people.Forward, Successor: erin, Until: nextWeek()},
@@ -122,9 +157,19 @@ func TestArrival_Plan(t *testing.T) {
 			edits:   "logins boss@x.test assistant, boss",
 		},
 		"a closed address under a catch-all": {
-			entries: "virtual @x.test erin; transport kim@x.test error:gone",
+			entries: "virtual @x.test erin; transport kim@x.test error:5.1.1 User unknown",
 			event:   people.Arrival{Address: kim},
 			edits:   "users kim@x.test OK; virtual kim@x.test kim@x.test; transport kim@x.test",
+		},
+		"a blocked mailbox": {
+			entries: "transport boss@x.test error:5.7.1 Suspended",
+			event:   people.Arrival{Address: "boss@x.test"},
+			refusal: api.Refused,
+		},
+		"a temporary block": {
+			entries: "transport kim@x.test ~retry:",
+			event:   people.Arrival{Address: kim},
+			refusal: api.Refused,
 		},
 		"a name that extends a forwarded one": {
 			entries: "virtual carol@x.test me@far.test",
@@ -161,6 +206,17 @@ func TestNameChange_Plan(t *testing.T) {
 			event:   rename,
 			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual carol-ann@x.test carol-ann@x.test",
 		},
+		"a blocked sender": {
+			entries: "senders carol@x.test REJECT",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; senders cleo@x.test REJECT",
+			report:  "copies that block",
+		},
+		"a blocked mailbox": {
+			entries: "transport carol@x.test error:5.7.1 Suspended",
+			event:   rename,
+			refusal: api.Refused,
+		},
 		"to a double name": {
 			event: people.NameChange{Address: carol, NewAddress: "carol-orr@x.test"},
 			edits: `users carol@x.test; users carol-orr@x.test OK; virtual carol@x.test carol-orr@x.test;
@@ -179,5 +235,39 @@ func TestNameChange_Plan(t *testing.T) {
 		"before the directory": {event: people.NameChange{Address: "boss@x.test", NewAddress: cleo}, edits: "virtual cleo@x.test boss@x.test"},
 		"to a colleague":       {event: people.NameChange{Address: carol, NewAddress: erin}, refusal: api.Exists},
 		"nobody":               {event: people.NameChange{Address: "carl@x.test", NewAddress: cleo}, refusal: api.NotFound},
+	})
+}
+
+// A holiday is an event that forwards an address to Erin.
+type holiday string
+
+func (address holiday) Plan(d *people.Directory) (people.Plan, error) {
+	return d.PlanForward(parseEdits("virtual " + string(address) + " ~erin")[0]), nil
+}
+
+// TestDirectory_PlanForward ensures that a holiday forward takes no namesake's mail, or says that it may.
+func TestDirectory_PlanForward(t *testing.T) {
+	checkPlans(t, map[string]planCase{
+		"a namesake": {
+			entries: "users carol-ann@x.test OK; users carol-jo@open.test OK",
+			event:   holiday(carol),
+			edits:   "virtual carol@x.test ~erin; virtual carol-ann@x.test carol-ann@x.test",
+			report:  "Remarks:[]",
+		},
+		"a namesake with a bare alias": {
+			entries: "users carol-ann@x.test OK; virtual carol-ann dave",
+			event:   holiday(carol),
+			edits:   "virtual carol@x.test ~erin; virtual carol-ann@x.test dave@x.test",
+		},
+		"a namesake in a file": {
+			event: holiday("hugo@x.test"),
+			edits: "virtual hugo@x.test ~erin; virtual hugo-ann@x.test hugo-ann@x.test",
+		},
+		"a file that the token cannot see": {
+			domains: []string{"x.test"},
+			event:   holiday(carol),
+			edits:   "virtual carol@x.test ~erin",
+			report:  "Not all mailboxes can be listed",
+		},
 	})
 }

@@ -57,6 +57,7 @@ func (e NameChange) Plan(d *Directory) (Plan, error) {
 			return Plan{}, err
 		}
 	}
+	p.reportUnlistedNamesakes(from)
 	plan := p.finish()
 	if len(plan.Edits) == 0 {
 		return Plan{}, api.Errorf(api.Exists, "the address %s already leads to this person, and the mailbox cannot be renamed here", to)
@@ -128,7 +129,7 @@ func (p *namePlanner) canMove() bool {
 }
 
 // copySettings gives the new address the transport, blind copies, access rules and logins of the old one. That one keeps them, because
-// Postfix applies most of them before it expands an alias.
+// Postfix applies most of them before it expands an alias. A block is copied too, or a change of name would be a way around it.
 func (p *namePlanner) copySettings() {
 	byAddress := []catalog.KeyForm{catalog.AddressKeys, catalog.RecipientKeys, catalog.SenderKeys, catalog.TransportKeys}
 	settings := p.tablesWhere(func(use catalog.Use) bool { return slices.Contains(byAddress, catalog.Of(use).Keys) })
@@ -137,7 +138,16 @@ func (p *namePlanner) copySettings() {
 		at := api.Place{Table: entry.Table, Key: p.to}
 		if !slices.Contains(moving, entry.Table) && p.planned(at).Current().Value == nil {
 			p.set(at, entry.Item)
+			p.reportBlock(entry)
 		}
+	}
+}
+
+// reportBlock adds a remark if a setting of the old address stops mail.
+func (p *namePlanner) reportBlock(setting Entry) {
+	value := setting.Current().Value
+	if refusingAction.Match(value) || isDeliberateBlock(value) {
+		p.remark("The table " + setting.Table + " blocks " + p.from + ". A change of name copies that block to " + p.to + ".")
 	}
 }
 

@@ -3,7 +3,6 @@ package people
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -90,7 +89,9 @@ func (p *planner) reopen(address string) (route.Hop, error) {
 	if p.Classify(domainOf(address)) == domains.Foreign {
 		return route.Hop{}, api.Errorf(api.BadData, "the relays take no mail for %s; check its spelling, or add the domain first", domainOf(address))
 	}
-	p.deleteRefusals(address)
+	if err := p.deleteRefusals(address); err != nil {
+		return route.Hop{}, err
+	}
 
 	hop := p.hop(p.draft.Current, address)
 	if hop.Mailbox == route.MailboxUnknown {
@@ -102,28 +103,6 @@ func (p *planner) reopen(address string) (route.Hop, error) {
 		hop.Mailbox = route.MailboxAbsent
 	}
 	return hop, nil
-}
-
-// deleteRefusals deletes the entries with which a Departure rejects an address: a relocation, an error transport, and an alias to itself.
-func (p *planner) deleteRefusals(address string) {
-	refusals := p.entriesOf(p.Tables[domains.RelocatedMaps], address)
-	for _, entry := range p.entriesOf(p.Tables[domains.TransportMaps], address) {
-		if strings.HasPrefix(string(entry.Permanent.Value), "error:") {
-			refusals = append(refusals, entry)
-		}
-	}
-	for _, entry := range refusals {
-		p.set(entry.Place, dict.Item{})
-	}
-
-	if len(refusals) == 0 && p.usualHop(address).Mailbox != route.MailboxAbsent {
-		return // A working mailbox may need its alias to itself; see bypassBorrowedAlias.
-	}
-	for _, alias := range p.entriesOf(p.ListTables, address) {
-		if string(alias.Permanent.Value) == address {
-			p.set(alias.Place, alias.WithPermanent(nil))
-		}
-	}
 }
 
 func errCannotTell(address string) error {

@@ -83,12 +83,13 @@ func (d *Directory) outsideAliases() *outsideIndex {
 		return d.outside
 	}
 	d.outside = &outsideIndex{}
-	if d.OutsideKeys == nil {
+	if d.OutsideAliases == nil {
 		return d.outside
 	}
 
-	addresses := d.OutsideKeys()
-	skipsTable := false
+	listed := d.OutsideAliases()
+	addresses := listed.Keys
+	skipsTable := listed.IsPartial
 	for _, table := range d.ForwardingTables() {
 		if d.Size(table) > maxSweptEntries {
 			skipsTable = true
@@ -120,6 +121,7 @@ func (d *Directory) lookUpOutside(pending []string) *outsideIndex {
 			index.isPartial = true
 		}
 		if d.isOutside(hop) {
+			hop.Next = append(hop.Next, d.includedMembers(hop)...)
 			for _, next := range hop.Next {
 				stem := d.stemOf(next)
 				index.byStem[stem] = append(index.byStem[stem], hop)
@@ -129,6 +131,16 @@ func (d *Directory) lookUpOutside(pending []string) *outsideIndex {
 	}
 	index.isPartial = index.isPartial || len(pending) > 0
 	return index
+}
+
+// includedMembers returns the final recipients of a local alias that names a file, as "staff: :include:/etc/staff" does. A hop has only
+// the path, whereas a trace reads the file.
+func (d *Directory) includedMembers(hop route.Hop) []string {
+	isPath := func(recipient string) bool { return strings.Contains(recipient, "/") }
+	if !hop.IsLocal || !slices.ContainsFunc(hop.Next, isPath) {
+		return nil
+	}
+	return reached(d.Tracer(Draft(nil).Permanent).Destinations(hop.Address))
 }
 
 // isOutside reports whether the entry of a hop is in a table that cannot be searched.

@@ -2,6 +2,7 @@ package people_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,15 +16,16 @@ import (
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
+	"postraft/proxy"
 )
 
-// mainCF describes an untidy site. {dir} has two tables outside postraft.
+// mainCF describes an untidy site. {dir} has the tables outside postraft.
 const mainCF = `compatibility_level = 3.6
 myhostname = mx.test
 myorigin = x.test
 mydestination = mx.test, localhost
 recipient_delimiter = +-
-alias_maps = inline:{admin=carol@x.test}
+alias_maps = inline:{admin=carol@x.test}, hash:{dir}/local
 local_recipient_maps = unix:passwd.byname $alias_maps
 relay_domains = x.test
 virtual_alias_domains = old.test
@@ -48,11 +50,20 @@ type site struct {
 
 func newSite(t testing.TB) site {
 	dir := opstest.ShortDir(t)
-	opstest.WriteOldFile(t, filepath.Join(dir, "aliases"), "dd@x.test dave@x.test\nfiled@x.test dave, erin\n", 0o644)
-	opstest.WriteOldFile(t, filepath.Join(dir, "users"), "boss@x.test OK\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "aliases"), "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "users"), "boss@x.test OK\nhugo-ann@x.test OK\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "members"), "gina@x.test\nerin@x.test\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "local"), "crew: fred, erin\nguild: :include:"+dir+"/members\n", 0o644)
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
 	masterCF := opstest.SiteMasterCF + "local unix - n n - - local\n"
 	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)})
+	configDir := opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)
+	if stderr, err := proxy.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
+		t.Fatalf("postalias: %v: %s", err, stderr)
+	}
+	host.Configure(postfix.Settings{ConfigDir: configDir})
 	return site{service.New(service.Config{Node: opstest.NewNode(t, nil).Node, Sources: noSources{}, Postfix: host})}
 }
 

@@ -26,7 +26,7 @@ import (
 
 // A remote is what somebody on another host sees of an agent.
 type remote struct {
-	t     *testing.T
+	t     testing.TB
 	url   string
 	http  *http.Client
 	token string
@@ -35,7 +35,7 @@ type remote struct {
 }
 
 // serveRemote starts a server for a node, and returns a client on its host and one elsewhere.
-func serveRemote(t *testing.T, n tables.Node, edit func(*serverOptions)) (*localClient, *remote) {
+func serveRemote(t testing.TB, n tables.Node, edit func(*serverOptions)) (*localClient, *remote) {
 	t.Helper()
 	files := testkit.NewCA(t).Issue("n1", nil)
 	certificate := apicert.Certificate{Cert: files.Cert, Key: files.Key}
@@ -87,7 +87,7 @@ func (r *remote) wants(status int, text, method, path, body string, header ...st
 	return received
 }
 
-func token(t *testing.T, c *localClient, want api.Token) string {
+func token(t testing.TB, c *localClient, want api.Token) string {
 	t.Helper()
 	text, err := c.CreateToken(t.Context(), want)
 	if err != nil {

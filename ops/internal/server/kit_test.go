@@ -21,6 +21,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/staleness"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
@@ -36,6 +37,7 @@ type serverOptions struct {
 	Silence   time.Duration
 	Requests  auth.RequestLimits
 	Proxy     *ProxyLogin
+	Staleness *staleness.Guard
 }
 
 // A localClient is a client on the admin socket.
@@ -45,7 +47,7 @@ type localClient struct {
 }
 
 // serverConfig returns the configuration of a server for a node. edit may be nil.
-func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config {
+func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config {
 	opts := serverOptions{Logger: slog.New(slog.DiscardHandler)}
 	if edit != nil {
 		edit(&opts)
@@ -65,6 +67,7 @@ func serverConfig(t *testing.T, n tables.Node, edit func(*serverOptions)) Config
 			Postfix: opts.Postfix,
 
 			RequestLimits: opts.Requests,
+			Staleness:     opts.Staleness,
 		}),
 	}
 }
@@ -76,7 +79,7 @@ func serveLocal(t *testing.T, n tables.Node, edit func(*serverOptions)) *localCl
 }
 
 // serveWith also serves other hosts, if remote is not nil.
-func serveWith(t *testing.T, n tables.Node, remote net.Listener, edit func(*serverOptions)) *localClient {
+func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serverOptions)) *localClient {
 	t.Helper()
 	config := serverConfig(t, n, edit)
 	s, err := Listen(config)

@@ -117,3 +117,37 @@ func TestAPI_MisspeltParameters(t *testing.T) {
 		}
 	}
 }
+
+// TestValidation_ConsoleAndAPI ensures that the API warns of the flaw about which the console asks, and still makes the change.
+func TestValidation_ConsoleAndAPI(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	const complaint = "is not an email address"
+	r.send(422, complaint, "/tables/aliases/entry", "key", "a@example.com", "value", "kim@elsewhere")
+	warningOf := func(method, path, body string) string {
+		return r.wants(200, "", method, path, body).Get(api.WarningHeader)
+	}
+	for door, warning := range map[string]string{
+		"entry":   warningOf("PUT", entryPath("aliases", "a@example.com"), `{"value":"kim@elsewhere"}`),
+		"batch":   warningOf("POST", "/v1/batch", `{"changes":[{"table":"aliases","key":"b@example.com","value":"kim@elsewhere"}]}`),
+		"import":  warningOf("PUT", "/v1/tables/aliases?merge", "c@example.com kim@elsewhere\n"),
+		"replace": warningOf("POST", "/v1/replace?dry_run", `{"old":"bob@example.com","new":"kim@elsewhere"}`),
+	} {
+		if !strings.Contains(warning, complaint) {
+			t.Errorf("%s: the warning is %q", door, warning)
+		}
+	}
+	if warning := warningOf("PUT", entryPath("aliases", "a@example.com"), `{"value":"kim@elsewhere, root"}`); warning != "" {
+		t.Errorf("an old flaw or a bare name gets the warning %q", warning)
+	}
+}
+
+// TestConsole_HolidaySparesNamesake ensures that the forward for bob@ does not apply to his colleague bob-lee@.
+func TestConsole_HolidaySparesNamesake(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDeskWith(t, "recipient_delimiter = -")
+	r.put("recipients", "bob-lee@example.com", "OK")
+	r.send(303, "Saved.", "/tables/aliases/forward", "address", "bob@example.com", "to", anna, "until", "2099-01-08")
+	r.shows(true, "Accepted for "+anna, "/?address=bob@example.com")
+	r.shows(true, "Accepted for bob-lee@example.com", "/?address=bob-lee@example.com")
+}

@@ -28,7 +28,7 @@ func (r *remote) logIn(secret string) string {
 }
 
 // resolve returns the path and query to which a link on a page leads.
-func resolve(t *testing.T, page, link string) string {
+func resolve(t testing.TB, page, link string) string {
 	t.Helper()
 	base, err := url.Parse(page)
 	if err != nil {

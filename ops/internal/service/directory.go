@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"iter"
-	"slices"
 	"time"
 
 	"postraft/dict"
@@ -89,30 +88,7 @@ func (s *Session) connect(directory *people.Directory, relay *hostingRelay) {
 		}
 	}
 
-	var outside []string
-	for _, parameter := range []string{domains.AliasMaps, "alias_maps", "canonical_maps", "recipient_canonical_maps"} {
-		for _, table := range dict.Words(config.Value(parameter)) {
-			if _, isSearchable := directory.Uses[relay.setup.RaftTableBehind(table)]; !isSearchable {
-				outside = append(outside, table)
-			}
-		}
-	}
-	// A restricted caller may not see the entries of such tables.
-	if len(outside) == 0 || s.rights.IsRestricted() {
-		return
-	}
-	directory.OutsideKeys = func() []string {
-		var keys []string
-		for _, table := range outside {
-			// Most types cannot be listed. Their entries are found through the lists that name them.
-			listed, _ := relay.reader.Addresses(table, nil)
-			keys = append(keys, listed...)
-		}
-		if directory.LocalDomain == "" {
-			return keys
-		}
-		return slices.Concat([]string{"root@" + directory.LocalDomain, "postmaster@" + directory.LocalDomain}, keys)
-	}
+	s.connectOutsideTables(directory, relay)
 }
 
 // tracerAt returns the caller's tracer for a version of the hash tables. It reads the table behind a mirror, which may lag.

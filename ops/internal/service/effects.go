@@ -56,7 +56,7 @@ func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptio
 	defer cancel()
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
 		if !opts.followsOutsideAliases {
-			directory.OutsideKeys = nil
+			directory.OutsideAliases = nil
 		}
 		preview.Effects, preview.MoreEffects = directory.Effects(ctx, draft)
 		return nil

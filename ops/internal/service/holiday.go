@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/auth"
 	"postraft/ops/internal/domains"
+	"postraft/ops/internal/people"
 	"postraft/ops/internal/role"
 	"postraft/ops/tables"
 )
@@ -22,8 +23,22 @@ type Holiday struct {
 	Details  tables.Details
 }
 
-// PlanHoliday returns the edit for Batch that starts a holiday forward.
-func (s *Session) PlanHoliday(ctx context.Context, holiday Holiday) (tables.Edit, error) {
+// PlanHoliday returns the edits for Batch that start a holiday forward; see people.Directory.PlanForward.
+func (s *Session) PlanHoliday(ctx context.Context, holiday Holiday) (people.Plan, error) {
+	forward, err := s.holidayAlias(ctx, holiday)
+	if err != nil {
+		return people.Plan{}, err
+	}
+	var plan people.Plan
+	err = s.WithPeople(ctx, func(directory *people.Directory) error {
+		plan = directory.PlanForward(forward)
+		return nil
+	})
+	return plan, err
+}
+
+// holidayAlias returns the edit that writes the temporary alias.
+func (s *Session) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, error) {
 	if err := s.Require(auth.WriteTable, holiday.Table); err != nil {
 		return tables.Edit{}, err
 	}

@@ -19,8 +19,8 @@ func TestPlanHoliday_KeepsCopy(t *testing.T) {
 	} {
 		holiday := Holiday{Table: "aliases", Address: address, To: "bob@example.com", KeepCopy: true}
 		holiday.Details.Expires = time.Now().Add(time.Hour)
-		if edit, err := s.PlanHoliday(t.Context(), holiday); err != nil || string(edit.Value) != want {
-			t.Errorf("%s: got %s, %v; want %s", address, edit.Value, err, want)
+		if plan, err := s.PlanHoliday(t.Context(), holiday); err != nil || string(plan.Edits[0].Value) != want {
+			t.Errorf("%s: got %+v, %v; want %s", address, plan.Edits, err, want)
 		}
 	}
 }

@@ -55,6 +55,9 @@ type Result struct {
 	// Warnings reports what will overwrite the change later, what delays its effect, and whether it evicts entries.
 	Warnings []api.Warning
 
+	// Validation has the entries whose syntax looks wrong. Warnings summarizes it.
+	Validation Validation
+
 	// Review has the problems that the change introduces.
 	Review api.Review
 
@@ -93,6 +96,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 		}
 		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
 		result.Warnings = s.cachedRejectionsOf(ctx, plan)
+		result.Validation = s.validate(ctx, plan, opts)
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -121,6 +125,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	} else {
 		result.Review = problems.Committed(executed.Tables)
 	}
+	result.Warnings = append(result.Warnings, result.Validation.warnings(result.Review.Problems)...)
 	return result, nil
 }
 

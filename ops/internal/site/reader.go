@@ -157,6 +157,15 @@ func (r *Reader) Addresses(table string, domains []string) ([]string, error) {
 	return reply.Addresses, reply.Failure.err()
 }
 
+// Keys returns the keys of a table that is a file, or is compiled from one. Beside an error, it may return some of them.
+func (r *Reader) Keys(table string) ([]string, error) {
+	reply, err := r.ask(request{Addresses: table, AllKeys: true})
+	if err != nil {
+		return nil, err
+	}
+	return reply.Addresses, reply.Failure.err()
+}
+
 // ask sends a request to the first member that answers.
 func (r *Reader) ask(req request) (answer, error) {
 	for len(r.untried) > 0 && r.ctx.Err() == nil {

@@ -45,6 +45,9 @@ type request struct {
 	File      string        `json:"file,omitempty"`
 	Addresses string        `json:"addresses,omitempty"` // a table, whose keys in Domains are wanted
 	Domains   []string      `json:"domains,omitempty"`
+
+	// AllKeys extends Addresses to every key, such as the names in /etc/aliases. An older relay ignores it.
+	AllKeys bool `json:"all_keys,omitempty"`
 }
 
 // An answer has the field for its request.
@@ -181,6 +184,9 @@ func answerAbout(ctx context.Context, instance *postfix.Instance, req request) a
 	case req.File != "":
 		reply.File, err = postfix.ReadPublicRecipients(req.File)
 		reply.Failure = failureOf(err)
+	case req.AllKeys:
+		reply.Addresses, err = listKeys(instance, req.Addresses)
+		reply.Failure = failureOf(err)
 	case req.Addresses != "":
 		reply.Addresses, err = listAddresses(instance, req.Addresses, req.Domains)
 		reply.Failure = failureOf(err)
@@ -232,8 +238,8 @@ func lookUpAll(ctx context.Context, instance *postfix.Instance, queries []route.
 	return answers
 }
 
-// listAddresses returns some keys of a table that are addresses in the given domains or their subdomains. No domains means any.
-func listAddresses(instance *postfix.Instance, table string, domains []string) ([]string, error) {
+// readPublicSource returns the source text of a table whose keys other nodes may list. It is empty for a pattern table.
+func readPublicSource(instance *postfix.Instance, table string) ([]byte, error) {
 	const readableByOthers = 0o004
 	if !sharedTables(instance.Config)[dict.TrimProxy(conf.TrimDebug(table))] {
 		return nil, errNotForOthers
@@ -249,6 +255,36 @@ func listAddresses(instance *postfix.Instance, table string, domains []string) (
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode()&readableByOthers == 0 {
 		return nil, fmt.Errorf("%s is private", path)
+	}
+	return text, nil
+}
+
+// listKeys returns the keys of a table. If there are too many, it returns the first ones and an error.
+func listKeys(instance *postfix.Instance, table string) ([]string, error) {
+	text, err := readPublicSource(instance, table)
+	if err != nil {
+		return nil, err
+	}
+	options := dict.SourceOptions{Lenient: true, Verbatim: true, Aliases: dict.IsAliasText(bytes.NewReader(text))}
+	content, _, err := dict.LoadSource(bytes.NewReader(text), options)
+	if err != nil {
+		return nil, err
+	}
+	var keys []string
+	for key := range content.All() {
+		if len(keys) == maxListedInAll {
+			return keys, fmt.Errorf("it has more than %d keys", maxListedInAll)
+		}
+		keys = append(keys, string(key))
+	}
+	return keys, nil
+}
+
+// listAddresses returns some keys of a table that are addresses in the given domains or their subdomains. No domains means any.
+func listAddresses(instance *postfix.Instance, table string, domains []string) ([]string, error) {
+	text, err := readPublicSource(instance, table)
+	if err != nil {
+		return nil, err
 	}
 	content, _, err := dict.LoadSource(bytes.NewReader(text), dict.SourceOptions{Lenient: true, Verbatim: true})
 	if err != nil {

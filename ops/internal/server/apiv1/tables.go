@@ -86,6 +86,11 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 		return api.ImportReply{}, err
 	}
 
+	for _, warning := range result.Warnings {
+		if warning.Kind == api.WarnFlawedEntry || warning.Kind == api.WarnCachedRejection {
+			r.SetWarnings([]api.Warning{warning})
+		}
+	}
 	setImportETag(r, result.Import.Version)
 	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading, Review: result.Review}, nil
 }

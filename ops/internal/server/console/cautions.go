@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"slices"
 
 	"postraft/ops/api"
@@ -17,6 +18,28 @@ func (v *review) askAbout(cautions ...api.Caution) {
 			}
 		}
 		v.warnIfAny(question)
+	}
+}
+
+// askAboutFlaws adds a warning for the entries whose syntax looks wrong. A form in which people type keys or values calls it after
+// addOutcome.
+func (v *review) askAboutFlaws() {
+	question := &warning{
+		Field:   "sure",
+		Title:   "This input looks wrong",
+		Confirm: "Save it as it is",
+		More:    v.validation.Unlisted,
+	}
+	for _, flaw := range v.validation.Flaws {
+		item := fmt.Sprintf("“%.100s” %s.", flaw.Text, flaw.Complaint)
+		if !v.IsSingle {
+			item = fmt.Sprintf("%.100s: %s", flaw.Key, item)
+		}
+		question.add(item)
+	}
+	if len(question.Items) > 0 {
+		// This warning comes first, because a typing error often explains the others.
+		v.Warnings = slices.Insert(v.Warnings, 0, question)
 	}
 }
 

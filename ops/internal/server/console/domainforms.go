@@ -72,9 +72,6 @@ func (p *newDomainPage) parse(r *request) error {
 	if !slices.ContainsFunc(p.Addable, func(offered domainClass) bool { return offered.Class == p.Class }) {
 		return wording.FormError("Choose the kind of domain.")
 	}
-	if p.Postmaster != "" && !role.IsAddress(p.Postmaster) {
-		return wording.QuotedError(p.Postmaster, notAnAddress)
-	}
 	if p.Class != domains.Relay && (p.NextHop != "" || p.AnyRecipient) {
 		return wording.FormError("Only a relay domain has a next hop, or accepts any address. Choose that kind, or clear these fields.")
 	}

@@ -234,15 +234,11 @@ func (f *entryForm) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	if f.write.Value != nil {
-		stored := r.Session.Item(r.Table, f.write.Key)
-		changes := []fsm.Change{{Key: f.write.Key, Old: stored.Current().Value, New: f.write.Value}}
-		if f.write.Permanent != nil {
-			changes = append(changes, fsm.Change{Key: f.write.Key, Old: stored.Permanent.Value, New: []byte(*f.write.Permanent)})
-		}
-		f.warnIfAny(f.implausibleWarning(changes...))
 		f.warnIfAny(f.onlyTemporaryWarning(r))
 	}
-	return &f.review, f.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
+	err = f.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
+	f.askAboutFlaws()
+	return &f.review, err
 }
 
 // onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.

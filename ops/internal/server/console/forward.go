@@ -3,11 +3,9 @@ package console
 import (
 	"fmt"
 
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
-	"postraft/ops/tables"
 )
 
 // forwardPage is the form for a holiday forward: a temporary alias, after which the address works as before.
@@ -50,19 +48,26 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	holiday := service.Holiday{Table: r.Table, Address: p.Address, To: p.To, KeepCopy: p.KeepCopy, Details: details}
-	edit, err := r.Session.PlanHoliday(r.Context(), holiday)
+	plan, err := r.Session.PlanHoliday(r.Context(), holiday)
 	if err != nil {
 		return nil, err
 	}
-	current, err := p.previewEdits(r, []tables.Edit{edit}, string(edit.Key), string(edit.Value), p.Until, string(p.Zone))
+	edit := plan.Edits[0]
+	current, err := p.previewEdits(r, plan.Edits, string(edit.Key), string(edit.Value), p.Until, string(p.Zone))
 	if err != nil {
 		return nil, err
 	}
 
 	p.IsSingle = true
 	p.askAbout(api.TemporaryAddress)
+	p.askAboutFlaws()
+	p.warnIfAny(&warning{
+		Field:   "namesakes",
+		Title:   "This forward may also take a colleague's mail",
+		Items:   plan.Remarks,
+		Confirm: "Forward the mail anyway",
+	})
 	item := r.Session.Item(edit.Table, edit.Key)
-	p.warnIfAny(p.implausibleWarning(fsm.Change{Key: edit.Key, Old: item.Current().Value, New: edit.Value}))
 	if item.IsTemporary() && p.Entries > 0 {
 		p.Warnings = append(p.Warnings, &warning{
 			Field:   "replace",

@@ -70,7 +70,9 @@ func (p *importPage) preview(r *request) (*review, error) {
 		})
 		result.Refusal = nil
 	}
-	return &p.review, p.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
+	err = p.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
+	p.askAboutFlaws()
+	return &p.review, err
 }
 
 // isSafetyLimit reports whether forcing an import overcomes its refusal, which may be nil.
@@ -81,7 +83,6 @@ func isSafetyLimit(refusal error) bool {
 // addChanges sorts the changes of a dry run into the lists of the preview, and returns the keys of Newer.
 func (p *importPage) addChanges(r *request, result service.Result) (newerKeys [][]byte) {
 	revertsNewer := p.newerTest(r)
-	implausible := &warning{Field: "sure", Title: "These entries look wrong", Confirm: "Import these entries as they are"}
 	for _, change := range result.Preview {
 		list := &p.Changed
 		switch {
@@ -94,15 +95,7 @@ func (p *importPage) addChanges(r *request, result service.Result) (newerKeys []
 			list = &p.Added
 		}
 		list.add(r, r.Table, changeOfEntry(r, r.Table, change), previewSize)
-
-		if change.New == nil || p.Rules {
-			continue
-		}
-		if err := p.checkPlausible(change); err != nil {
-			implausible.add(fmt.Sprintf("%.100s: %v", change.Key, err))
-		}
 	}
-	p.warnIfAny(implausible)
 	return newerKeys
 }
 

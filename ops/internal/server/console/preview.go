@@ -10,6 +10,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service"
 )
 
 // Every form that changes entries goes through previewOrCommit. A change takes two requests: the first shows a preview, and the second
@@ -50,6 +51,8 @@ type review struct {
 	Effects     []api.Effect
 	MoreEffects bool
 	Remarks     []string
+
+	validation service.Validation // see askAboutFlaws
 }
 
 // A warning is one reason to think twice. It has a checkbox of its own, so that confirming it confirms nothing else.

@@ -104,6 +104,7 @@ func (v *review) addOutcome(r *request, result service.Result, surprising ...api
 		r.problems = faults
 		return result.Refusal
 	}
+	v.validation = result.Validation
 	if preview := result.Review.Preview; preview != nil {
 		v.Effects = preview.Effects
 		v.MoreEffects = preview.MoreEffects

@@ -1,12 +1,10 @@
 package console
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/fsm"
 	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
@@ -108,8 +106,7 @@ type tableContext struct {
 	Cautions   []string // say what would overwrite a change, and whether the table is stale
 	CanForward bool     // it may offer a holiday forward, which a sync leaves in place
 
-	values catalog.Grammar
-	roles  *site.Roles
+	roles *site.Roles
 }
 
 func newTableContext(r *request) tableContext {
@@ -119,7 +116,6 @@ func newTableContext(r *request) tableContext {
 		Rules:      dict.IsPattern(r.Session.TypeOf(r.Table)),
 		CanWrite:   r.Session.CheckWritable(r.Table) == nil,
 		CanForward: r.Session.CheckTemporaryWritable(r.Table) == nil,
-		values:     roles.Of(r.Table).Values,
 		roles:      roles,
 	}
 	table.HasEntries = !table.Rules
@@ -150,84 +146,4 @@ func (t tableContext) parseValue(text string) string {
 		return strings.Join(role.SplitRecipients(text), ", ")
 	}
 	return strings.TrimSpace(text)
-}
-
-// checkPlausible returns a wording.FormError if a new or changed entry does not seem to suit the table's role. The person can
-// override that. What the entry already contained is not checked again.
-func (t tableContext) checkPlausible(change fsm.Change) error {
-	key := string(change.Key)
-	if change.Old == nil && !t.isPlausibleKey(key) {
-		return wording.QuotedError(key, "does not look like an address or name that Postfix would look up.")
-	}
-	// In a virtual alias table, a bare domain only declares that domain, and its value is ignored.
-	if t.values == catalog.AddressList && role.IsDomain(key) {
-		return nil
-	}
-
-	newParts := t.splitValue(string(change.New))
-	oldParts := t.splitValue(string(change.Old))
-	slices.Sort(oldParts)
-	for _, part := range newParts {
-		if _, existed := slices.BinarySearch(oldParts, part); existed {
-			continue
-		}
-		if complaint := t.complaintAbout(part); complaint != "" {
-			return wording.QuotedError(part, complaint)
-		}
-	}
-	return nil
-}
-
-// implausibleWarning lists what checkPlausible objects to.
-func (t tableContext) implausibleWarning(changes ...fsm.Change) *warning {
-	w := &warning{Field: "sure", Title: "This entry looks wrong", Confirm: "Save it as it is"}
-	for _, change := range changes {
-		if err := t.checkPlausible(change); err != nil {
-			w.add(err.Error())
-		}
-	}
-	return w
-}
-
-func (t tableContext) isPlausibleKey(key string) bool {
-	if strings.ContainsAny(key, " \t") && !strings.Contains(key, `"`) {
-		return false
-	}
-	return t.values != catalog.AddressList || role.IsDomain(key) || role.IsAddress(key)
-}
-
-// splitValue returns the parts of a value that are checked separately.
-func (t tableContext) splitValue(value string) []string {
-	if t.Purpose.List {
-		return role.SplitRecipients(value)
-	}
-	return []string{value}
-}
-
-const notAnAddress = "is not an email address. Enter it as name@example.com."
-
-// complaintAbout returns what is wrong with one part of a value, as the end of a sentence, or "" if nothing is.
-func (t tableContext) complaintAbout(part string) string {
-	switch t.values {
-	case catalog.AddressList, catalog.OneAddress:
-		if !role.IsAddress(part) {
-			return notAnAddress
-		}
-	case catalog.LocalTargets:
-		if !role.IsLocalRecipient(part) {
-			return notAnAddress
-		}
-	case catalog.AccessAction:
-		if strings.Trim(part, "0123456789") == "" {
-			return "accepts the mail, like any number on its own. To reject mail, add a message after the number."
-		}
-		if !role.IsAction(part, t.roles.RestrictionClasses) {
-			return "is not an action that Postfix knows. Use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address."
-		}
-	case catalog.TransportNextHop, catalog.TransportOrDunno:
-		if !role.IsTransport(part) {
-			return "is not a transport. Enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25."
-		}
-	}
-	return ""
 }

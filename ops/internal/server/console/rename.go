@@ -1,7 +1,6 @@
 package console
 
 import (
-	"postraft/fsm"
 	"postraft/ops/api"
 )
 
@@ -40,7 +39,7 @@ func (p *renamePage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.warnIfAny(p.implausibleWarning(fsm.Change{Key: addition.Key, New: addition.Value}))
+	p.askAboutFlaws()
 	p.askAbout(api.TakesOver, api.BlocksDomain)
 	return current, nil
 }

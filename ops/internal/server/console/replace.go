@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/url"
 
-	"postraft/ops/internal/role"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -57,14 +56,6 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	}
 	p.Seen = result.PreviewDigest()
 	p.Skipped = result.Replaced.Skipped
-	if !p.Remove && !role.IsAddress(p.New) {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "sure",
-			Title:   "The replacement looks wrong",
-			Items:   []string{wording.QuotedError(p.New, notAnAddress).Error()},
-			Confirm: "Use it as it is",
-		})
-	}
 
 	for table, change := range changedEntries(r, result) {
 		if change.New == nil {
@@ -84,7 +75,9 @@ func (p *replacePage) preview(r *request) (*review, error) {
 			p.Difference.add(r, table, change, previewSize)
 		}
 	}
-	return &p.review, p.addOutcome(r, result)
+	err = p.addOutcome(r, result)
+	p.askAboutFlaws()
+	return &p.review, err
 }
 
 func (p *replacePage) commit(r *request) (response, error) {

@@ -1,0 +1,69 @@
+package people
+
+import (
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/route"
+)
+
+// An alias such as jobs@ that leads only to a departing person normally ends with them. This file decides which of those aliases pass to
+// the successor instead: the ones that the caller has chosen, and the ones that a domain must not lose.
+
+// isRequiredAddress reports whether every domain must accept an address; see RFC 5321, section 4.5.1, and RFC 2142.
+func isRequiredAddress(address string) bool {
+	return userOf(address) == "postmaster" || userOf(address) == "abuse"
+}
+
+// decideHandOver completes HandOver, and takes those aliases out of the person's addresses.
+func (p *departurePlanner) decideHandOver() error {
+	if p.heir() != "" {
+		p.handOverRequiredAddresses()
+	}
+	if err := p.checkHandOver(); err != nil {
+		return err
+	}
+	// Once jobs@ is the successor's, a list that names it no longer concerns the person. So the search is repeated.
+	id := p.person.judge.identity
+	id.handedOver = p.HandOver
+	p.person = p.find(id)
+	return nil
+}
+
+// heir returns who takes over the person's duties, or "". With the outcome Moved, Successor is the person's own new address, which must not
+// get the mail of their previous employer.
+func (e Departure) heir() string {
+	if e.Outcome == Moved {
+		return ""
+	}
+	return e.Successor
+}
+
+func (p *departurePlanner) handOverRequiredAddresses() {
+	for _, alias := range slices.Concat(p.person.Others, p.person.Colleagues) {
+		if !isRequiredAddress(alias.Key) || !p.Writable(alias.Table) || slices.Contains(p.HandOver, alias.Key) {
+			continue
+		}
+		if p.usualHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
+			continue // The mail returns to that mailbox.
+		}
+		p.HandOver = distinct(p.HandOver, []string{alias.Key})
+		p.remark("Every domain needs the address " + alias.Key + ", so it passes to " + p.Successor + " permanently.")
+	}
+}
+
+// checkHandOver returns an error unless the successor is somebody else, and gets something that the person can give.
+func (p *departurePlanner) checkHandOver() error {
+	for _, key := range p.HandOver {
+		if !slices.Contains(p.person.Transferable(), key) {
+			return api.Errorf(api.BadData, "%.100q cannot be handed over: it is no further alias that leads only to this person", key)
+		}
+	}
+	if p.Successor != "" && p.person.has(p.Successor) {
+		return api.Errorf(api.BadData, "the successor cannot be %s, because that is an address of the same person", p.Successor)
+	}
+	if p.Successor != "" && !p.needsSuccessor() && len(p.person.StandsIn) == 0 {
+		return api.Errorf(api.BadData, "the successor would get nothing; choose a forward, hand an address over, or clear that field")
+	}
+	return nil
+}

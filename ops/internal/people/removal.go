@@ -1,0 +1,102 @@
+package people
+
+import (
+	"slices"
+
+	"postraft/dict"
+	"postraft/ops/route"
+)
+
+// This file takes a departing person out of the existing entries. Each group of Person has its rule:
+//
+//	Lists, Copies   lose the person as a recipient
+//	Colleagues      get their mail in their own mailbox again
+//	StandsIn        pass to the successor until they expire
+//	Others          are deleted, or handed over
+//	Forwards        are deleted, like the mailbox and any other entry under one of the person's addresses
+
+// removePerson applies these rules. The deletions come last, because a blind copy can have the person as both key and recipient.
+func (p *departurePlanner) removePerson() {
+	for _, entry := range slices.Concat(p.person.Lists, p.person.Colleagues, p.person.Copies) {
+		p.set(entry.Place, withValues(entry.Item, p.replacedIn(entry.Permanent, ""), p.replacedIn(entry.Temporary, "")))
+	}
+	for _, forward := range p.person.StandsIn {
+		p.passToHeir(forward)
+	}
+	for _, forward := range p.person.Colleagues {
+		p.returnToMailbox(forward)
+	}
+	for _, alias := range p.person.Others {
+		p.handOverOrDelete(alias)
+	}
+	for _, entry := range slices.Concat(p.person.Forwards, p.entriesKeyedByPerson()) {
+		p.set(entry.Place, dict.Item{})
+	}
+}
+
+// replacedIn returns a list with another address in the place of the person. An empty replacement only removes the person.
+func (p *departurePlanner) replacedIn(list dict.Layer, replacement string) []byte {
+	return rewriteList(list, func(recipient string) string {
+		if p.person.has(recipient) {
+			return replacement
+		}
+		return recipient
+	})
+}
+
+// passToHeir redirects somebody's temporary forward to the person.
+func (p *departurePlanner) passToHeir(forward Entry) {
+	heir := p.heir()
+	if heir == p.addressOf(forward.Place) {
+		heir = "" // Nobody stands in for themselves.
+	}
+	p.set(forward.Place, withValues(forward.Item, forward.Permanent.Value, p.replacedIn(forward.Temporary, heir)))
+}
+
+// returnToMailbox makes sure that a colleague gets their own mail once their forward is deleted. If that forward has hidden a catch-all or an
+// older alias, an alias to itself keeps hiding it.
+func (p *departurePlanner) returnToMailbox(forward Entry) {
+	address := p.addressOf(forward.Place)
+	item := p.planned(forward.Place)
+	if item.Permanent.Value == nil && p.uncoversAlias(address) {
+		p.set(forward.Place, item.WithPermanent([]byte(address)))
+	}
+}
+
+// uncoversAlias reports whether the draft lets an entry that was hidden until now take the mail of a colleague's mailbox.
+func (p *departurePlanner) uncoversAlias(address string) bool {
+	hop := p.hop(p.draft.Permanent, address)
+	if isDomainWide(hop.Key) {
+		return true
+	}
+	leadsElsewhere := hop.Key != "" && !slices.Equal(hop.Next, []string{address})
+	return hop.Mailbox == route.MailboxListed && leadsElsewhere && !slices.Equal(hop.Next, p.usualHop(address).Next)
+}
+
+func (p *departurePlanner) handOverOrDelete(alias Entry) {
+	if slices.Contains(p.HandOver, alias.Key) {
+		p.set(alias.Place, withValues(alias.Item, []byte(p.Successor), p.replacedIn(alias.Temporary, p.Successor)))
+		return
+	}
+	p.set(alias.Place, dict.Item{})
+	p.report.Ending = distinct(p.report.Ending, []string{alias.Key})
+}
+
+// entriesKeyedByPerson returns the entries whose key is one of the person's addresses, such as a mailbox or a transport.
+func (p *departurePlanner) entriesKeyedByPerson() []Entry {
+	var own []Entry
+	for _, address := range p.person.allAddresses() {
+		for _, entry := range p.entriesFor(distinct(p.AllTables(), p.ListTables), address) {
+			// A bare key also serves other local domains, in which the same name can be somebody else.
+			if p.person.has(p.addressOf(entry.Place)) {
+				own = append(own, entry)
+			}
+		}
+	}
+	for _, entry := range p.person.Copies {
+		if p.person.has(p.addressOf(entry.Place)) {
+			own = append(own, entry)
+		}
+	}
+	return own
+}
