@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"postraft/ops/internal/lagfilter"
 )
 
 // Configuration management restores main.cf and master.cf from its templates at the next run. This file recognizes such files, and
@@ -87,11 +89,22 @@ func (p *Plan) migratedPlaces(c change) []string {
 		names = append(names, a.Place)
 	}
 	for _, place := range p.actual.places {
-		if strings.Contains(place.raw, raftPrefix) {
+		if p.dependsOnAgent(place) {
 			names = append(names, place.String())
 		}
 	}
 	return names
+}
+
+// dependsOnAgent reports whether a place names a raft table, a mirror or the filter for a lagging mirror. The record lacks the places
+// that were set by hand.
+func (p *Plan) dependsOnAgent(place *Place) bool {
+	for _, m := range p.Options.Mirrors {
+		if strings.Contains(place.raw, m.Target) {
+			return true
+		}
+	}
+	return strings.Contains(place.raw, raftPrefix) || strings.Contains(place.raw, lagfilter.FileName)
 }
 
 // addTemplate adds the warnings about managed files to the steps, and with them the lines for the templates.

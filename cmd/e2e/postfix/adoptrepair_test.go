@@ -165,6 +165,18 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 	r.wantRcpt("a@sender.test", "habit@alias.test", "250")
 }
 
+// TestAdoptTemplate_WithoutRecord ensures that the lines for templates include the mirrors that no migration has recorded, such as those
+// set up by hand. Without its mirror, local(8) defers all mail.
+func TestAdoptTemplate_WithoutRecord(t *testing.T) {
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.apply("", "--yes --only virtual --only aliases", 0)
+	record := r.path("postraft.adopted")
+	r.write(record, regexp.MustCompile(`.*aliases.*\n`).ReplaceAllString(r.read(record), ""))
+	wantAll(t, r.agent.must("", "adopt", "--lines", "template", "--config-dir", r.config()),
+		"\nalias_maps = proxy:raft:aliases\n", "-o alias_maps=")
+}
+
 // TestAdoptApply_CopiedConfiguration ensures that --config-dir decides which instance is edited, whatever its main.cf says.
 func TestAdoptApply_CopiedConfiguration(t *testing.T) {
 	t.Parallel()
