@@ -20,7 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The agent on {{ $labels.instance }} is unreachable'
-          description: 'Mail that needs a raft table is deferred on that host. Run systemctl status postraft there.'
+          description: 'That host gets no changes, and defers unknown recipients, or all mail if it has no standby. Run systemctl status postraft there.'
 
       - alert: PostraftNotReady
         expr: postraft_ready == 0
