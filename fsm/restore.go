@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -15,7 +16,11 @@ import (
 // A Snapshot is the content of a snapshot whose checksums and digests were right.
 type Snapshot struct {
 	SnapshotHeader
-	State    *State
+	State *State
+
+	// Sources names the source of each table that had one, such as "mysql:/etc/postraft/virtual.cf". Only snapshot files record that.
+	Sources map[string]string
+
 	sessions map[ID]session
 	stages   map[ID]*stage
 	history  history.Decoded // empty unless it was asked for
@@ -106,6 +111,8 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 	err = in.Head(&head, func(appendix io.Reader) {
 		if wantHistory(head.Index) {
 			s.history = history.Decode(appendix, head.Index)
+		} else {
+			s.Sources = readSources(appendix)
 		}
 	})
 	if err != nil {
@@ -130,6 +137,15 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 		return nil, err
 	}
 	return s, nil
+}
+
+// readSources returns the sources in a fileAppendix, or nil if the appendix is empty or a history. The frame's checksum detects damage.
+func readSources(appendix io.Reader) map[string]string {
+	var decoded fileAppendix
+	if err := json.NewDecoder(appendix).Decode(&decoded); err != nil {
+		return nil
+	}
+	return decoded.Sources
 }
 
 func readStage(in *snapshot.Reader, head stageHead) (*stage, error) {

@@ -11,6 +11,7 @@ import (
 
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
+	"postraft/fsm/internal/wire"
 )
 
 // A snapshotHead lists the content of a snapshot. It is also what nodes compare, see Checkpoint.
@@ -82,6 +83,17 @@ func addStage(body *snapshot.Body, id ID, s *stage) stageHead {
 // WriteSnapshot writes the tables of s to out. It needs little memory, whatever the size of the tables. Index and Term
 // of header are ignored: those of s are written.
 func WriteSnapshot(out io.Writer, s *State, header SnapshotHeader) error {
+	return WriteSnapshotWithSources(out, s, header, nil)
+}
+
+// A fileAppendix follows the head of a snapshot file, where raft's own snapshots have the history. Releases up to 1.2 skip it, whereas
+// they would refuse a new field in the head.
+type fileAppendix struct {
+	Sources map[string]string
+}
+
+// WriteSnapshotWithSources is like WriteSnapshot, and also records Snapshot.Sources.
+func WriteSnapshotWithSources(out io.Writer, s *State, header SnapshotHeader, sources map[string]string) error {
 	header.Index = s.Index
 	header.Term = s.Term
 	head := snapshotHead{SnapshotHeader: header}
@@ -89,7 +101,11 @@ func WriteSnapshot(out io.Writer, s *State, header SnapshotHeader) error {
 	for name, t := range state.Sorted(s) {
 		head.Tables = append(head.Tables, body.AddTable(name, t))
 	}
-	return snapshot.Write(out, head, nil, &body)
+	var appendix snapshot.Appendix
+	if len(sources) > 0 {
+		appendix = func(emit func([]byte)) { emit(wire.JSON(fileAppendix{Sources: sources})) }
+	}
+	return snapshot.Write(out, head, appendix, &body)
 }
 
 // Snapshot implements raft.FSM. It fails if this node could not apply an entry: raft counts that entry as applied, so

@@ -97,7 +97,7 @@ func (a *agent) createJobs() {
 			Dir:      a.settings.snapshotDir,
 			Every:    a.settings.snapshotEvery,
 			Keep:     a.settings.snapshotKeep,
-			Source:   a.node,
+			Source:   snapshotSource{node: a.node, service: a.service},
 			Logger:   a.log,
 			Warnings: a.warnings,
 		}

@@ -14,7 +14,8 @@ import (
 // source that no node defines.
 //
 // Every node repeats the newest registration of each table in its own record, so a registration lasts as long as any node does. It ends
-// only by a deliberate step: "source forget", dropping the table, or giving the table a watched file instead.
+// only by a deliberate step: "source forget", dropping the table, or giving the table a watched file instead. A snapshot file
+// carries the registrations to a cluster that is rebuilt from it.
 
 // A registration says that a table has a source. One that has ended is kept with an empty Source, so that a node which was down at the
 // time cannot bring the older one back.
@@ -82,8 +83,43 @@ func (c *Coordinator) vanishedFaults(known *site) []fault {
 
 func vanishedError(table string) *api.Error {
 	return api.Errorf(api.Config, "no node defines this source any more").
-		Advise("restore its source line in postraft.cf and reload that agent, or run postraft adopt --apply if that had added it; "+
+		Advise("restore its source line in postraft.cf and reload that agent, or run postraft adopt --apply on a relay where that had added it; "+
 			"to keep the table without a source, run: postraft source forget %s", table)
+}
+
+// Registered implements service.Sources.
+func (s *Syncer) Registered() map[string]string {
+	c := s.coordinator.Load()
+	if c == nil {
+		return nil
+	}
+	known := c.site.Load()
+	sources := c.vanishedSources(known)
+	for table, shared := range known.sources {
+		sources[table] = shared.describe().Source
+	}
+	return sources
+}
+
+// Remember implements service.Sources. Whatever the cluster knows about the table takes precedence, including a source that has ended.
+func (s *Syncer) Remember(table, source string) bool {
+	c := s.coordinator.Load()
+	if _, isDefined := s.SourceOf(table); isDefined || c == nil {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.records.read()
+	if _, wasRegistered := known.registrations[table]; wasRegistered || len(known.watchers[table]) > 0 {
+		return false
+	}
+	known.registrations[table] = registration{Generation: 1, Source: source}
+	if err := c.postLocked(known); err != nil {
+		s.config.Logger.Error("cannot register the source of a restored table", "table", table, "err", err)
+		return false
+	}
+	return true
 }
 
 // Forget implements service.Sources.

@@ -47,6 +47,7 @@ type LoadSnapshot struct {
 	Memory *budget.Reservation
 
 	restored    []string
+	sources     map[string]string     // of the restored tables that had one
 	content     map[string]*fsm.Table // verified, by table name
 	writeOrders map[string][][]byte   // keys of each cache, least recently written first
 }
@@ -59,6 +60,11 @@ func (op *LoadSnapshot) Targets() []Target {
 // Restored returns the sorted names of the tables that the operation takes from the snapshot.
 func (op *LoadSnapshot) Restored() []string {
 	return op.restored
+}
+
+// Sources returns the sources that the restored tables had when the snapshot was saved, by table.
+func (op *LoadSnapshot) Sources() map[string]string {
+	return op.sources
 }
 
 func (op *LoadSnapshot) request() Request {
@@ -79,6 +85,7 @@ func (op *LoadSnapshot) validate() error {
 	slices.Sort(names)
 	op.restored = slices.Compact(names)
 
+	op.sources = map[string]string{}
 	op.content = map[string]*fsm.Table{}
 	op.writeOrders = map[string][][]byte{}
 	for _, name := range op.restored {
@@ -91,6 +98,9 @@ func (op *LoadSnapshot) validate() error {
 		}
 		op.content[name] = table
 		op.writeOrders[name] = snapshot.WriteOrder(name)
+		if source := snapshot.Sources[name]; source != "" {
+			op.sources[name] = source
+		}
 	}
 	return nil
 }

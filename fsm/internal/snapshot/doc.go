@@ -4,8 +4,8 @@
 //
 //	length uint32 (of the payload)  payload  CRC-32C uint32 (of length and payload)
 //
-// The first frame has the head in JSON, and may continue with an appendix, which is the history. The other frames are the blocks of
-// the tables that the head lists, in that order.
+// The first frame has the head in JSON, and may continue with an appendix: the history, or in a snapshot file the tables' sources.
+// The other frames are the blocks of the tables that the head lists, in that order.
 //
 // An older version would take what it cannot read for a damaged snapshot. So a change here also needs a new dataFormat of the
 // agent.

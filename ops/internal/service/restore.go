@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/auth"
 	"postraft/ops/tables"
 )
@@ -39,7 +42,36 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 			}
 		}
 	}
+	if !opts.DryRun {
+		result.Warnings = append(result.Warnings, s.service.rememberSources(op.Sources())...)
+	}
 	return result, nil
+}
+
+// rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns a warning for each.
+func (s *Service) rememberSources(sources map[string]string) []api.Warning {
+	var warnings []api.Warning
+	for _, table := range slices.Sorted(maps.Keys(sources)) {
+		if !s.sources.Remember(table, sources[table]) {
+			continue
+		}
+		warnings = append(warnings, api.Warning{
+			Kind:  api.WarnSourceOwned,
+			Table: table,
+			Text: fmt.Sprintf("table %s was synchronized from %s, and is stale until a node defines its source again; "+
+				"to keep the table without a source, run: postraft source forget %[1]s", table, sources[table]),
+		})
+	}
+	return warnings
+}
+
+// SaveSnapshot writes a snapshot of all tables to w, with the names of their sources.
+func (s *Service) SaveSnapshot(_ context.Context, w io.Writer) error {
+	state, err := s.node.State()
+	if err != nil {
+		return fmt.Errorf("save snapshot: %w", err)
+	}
+	return fsm.WriteSnapshotWithSources(w, state, s.node.SnapshotHeader(), s.sources.Registered())
 }
 
 // SaveSnapshot writes a snapshot of all tables to w.
@@ -47,7 +79,7 @@ func (s *Session) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
-	return s.node.SaveSnapshot(ctx, w)
+	return s.service.SaveSnapshot(ctx, w)
 }
 
 // SaveFormat0Snapshot writes a snapshot in the format of the versions before 1.0. It includes every

@@ -52,6 +52,13 @@ type Sources interface {
 	// Forget ends a source that no node defines any more. The table keeps its entries.
 	Forget(table string) error
 
+	// Registered returns the source of each table that has one, whether or not a node still defines it.
+	Registered() map[string]string
+
+	// Remember registers the source that a restored table had, unless the cluster knows better. It reports whether it has done so. The
+	// table is then stale until a node defines a source for it, or until Forget.
+	Remember(table, source string) bool
+
 	// LeaderStates returns the state of all sources in the cluster.
 	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
 

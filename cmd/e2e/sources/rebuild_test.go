@@ -1,0 +1,60 @@
+package sources
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/dict/testkit"
+)
+
+// TestSource_RebuiltCluster ensures that a table does not freeze unnoticed in a cluster that was rebuilt without its source.
+func TestSource_RebuiltCluster(t *testing.T) {
+	t.Parallel()
+	dir := clitest.ShortDir(t)
+	lost := clitest.StartAgent(t, "--source", "s={command:/bin/echo k v}", "--snapshot-dir", dir, "--snapshot-every", "1s")
+	lost.Finds("s", "k", "v")
+	lost.OK("table", "create", "plain")
+	backup := filepath.Join(dir, "backup")
+	lost.OK("snapshot", "save", backup)
+
+	const advice = "postraft source forget s"
+	rebuilt := clitest.StartAgent(t)
+	restoresSilently := func(flags ...string) {
+		t.Helper()
+		r := rebuilt.Run(append([]string{"snapshot", "restore", backup}, flags...)...)
+		if r.Code != 0 || strings.Contains(r.Err+rebuilt.OK("status"), advice) {
+			t.Fatalf("a restore with %q fails or misses the source: %+v", flags, r)
+		}
+	}
+	restoresSilently("--dry-run")
+	restoresSilently("--table", "plain")
+
+	if r := rebuilt.Run("snapshot", "restore", backup); r.Code != 0 || !strings.Contains(r.Err, advice) {
+		t.Fatalf("the restore does not warn of the missing source: %+v", r)
+	}
+	testkit.Eventually(t, "the table is stale", func() error {
+		if out := rebuilt.OK("status"); !strings.Contains(out, "table s is stale") {
+			return errors.New(out)
+		}
+		return nil
+	})
+
+	// A source that was ended on purpose does not return with an older file.
+	rebuilt.OK("source", "forget", "s")
+	restoresSilently()
+
+	testkit.Eventually(t, "an automatic snapshot file is saved", func() error {
+		files, _ := filepath.Glob(filepath.Join(dir, "*.snapshot"))
+		if len(files) == 0 {
+			return errors.New("no file was saved")
+		}
+		backup = files[0]
+		return nil
+	})
+	if r := clitest.StartAgent(t).Run("snapshot", "restore", backup); !strings.Contains(r.Err, advice) {
+		t.Errorf("the restore of an automatic file does not warn of the missing source: %+v", r)
+	}
+}

@@ -1,0 +1,24 @@
+package agent
+
+import (
+	"context"
+	"io"
+
+	"postraft/cluster"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+)
+
+// A snapshotSource is the agent's autosave.Source. It saves through the service, because the node does not know which tables have sources.
+type snapshotSource struct {
+	node    tables.Node
+	service *service.Service
+}
+
+func (s snapshotSource) Status() cluster.Status {
+	return s.node.Status()
+}
+
+func (s snapshotSource) SaveSnapshot(ctx context.Context, w io.Writer) error {
+	return s.service.SaveSnapshot(ctx, w)
+}
