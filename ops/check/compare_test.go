@@ -68,6 +68,16 @@ func TestReviewFully_FirstMailboxBehindBrokenTransport(t *testing.T) {
 	}
 }
 
+func TestAudit_OverlappingCatchAlls(t *testing.T) {
+	t.Parallel()
+	s := mixedSite()
+	s.more["patterns"] = "/@all.example$/ friend@far.test"
+	s.more["mailboxes"] += "\namy@all.example x"
+	if got := summarize(s.audit(t)); got != "mail-diverted /@all.example$/" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestReviewFully_RestrictedCaller(t *testing.T) {
 	t.Parallel()
 	s := mixedSite()

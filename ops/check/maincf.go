@@ -122,7 +122,9 @@ func (c *checker) checkReferences(written postfix.WrittenSettings) {
 	names := c.parameterNames()
 	for _, setting := range written {
 		for _, name := range maincf.References(setting.Value) {
-			if slices.Contains(names, name) || slices.ContainsFunc(written, func(other postfix.Setting) bool { return other.Name == name }) {
+			isWritten := slices.ContainsFunc(written, func(other postfix.Setting) bool { return other.Name == name })
+			isForShell := name == strings.ToUpper(name) // as $EXTENSION is in mailbox_command
+			if slices.Contains(names, name) || isWritten || isForShell {
 				continue
 			}
 			if closest := closestWord(name, names); closest != "" && isSurelyMistyped(name, closest) {

@@ -196,6 +196,7 @@ func TestOffline_Settings(t *testing.T) {
 		{mainCF: "my_host = [b.test]\nrelayhost = $my_host\nmailman_time_limit = 1h\nsmtpd_restriction_classes = staff\nstaff = permit"},
 		{mainCF: "smtpd_helo_restrictions = warn_if_reject reject, permit"},
 		{mainCF: "relay_domains = $mydestination"},
+		{mainCF: `mailbox_command = procmail -a "$EXTENSION"`},
 		{mainCF: "smtp_generic_maps = inline:{ { relayhost = a@b.test } }\ndebugger_command = PATH=/bin gdb"},
 		{mainCF: "virtual_maps = hash:TABLE\nalias_database = hash:TABLE", table: "abuse: ann@example.com"},
 	})
@@ -217,7 +218,9 @@ func TestOffline_Checkout(t *testing.T) {
 }
 
 func TestOffline_SyntaxErrors(t *testing.T) {
-	for text, line := range map[string]int{"biff = no\nbiff\n": 2, "\ufeffbiff = no\n": 1, "\xff\xfeb\x00=\x00": 1, "b\x00=\x00": 1} {
+	for text, line := range map[string]int{
+		"# Ours\rbiff = no\r": 1, "biff = no\nbiff\n": 2, "\ufeffbiff = no\n": 1, "\xff\xfeb\x00=\x00": 1, "b\x00=\x00": 1,
+	} {
 		dir := t.TempDir()
 		writeFiles(t, dir, texts{"main.cf": text})
 		_, err := check.OpenOffline(t.Context(), check.OfflineDirs{Config: dir})

@@ -31,7 +31,14 @@ type exposure struct {
 func (c *checker) auditStanding(tables []string) {
 	c.judgeStanding(c.causes, nil)
 	for _, table := range tables {
-		c.judgeStanding(c.standingRules(table), nil)
+		rules := c.standingRules(table)
+		removed := rules
+		if len(rules) > 0 && hasRole(c.uses[table], catalog.Aliases) {
+			// A rule takes precedence over an entry for the domain. If that stayed in the baseline, each would hide the harm of the other.
+			masked := slices.DeleteFunc(slices.Clone(c.causes), func(fixed cause) bool { return fixed.domain == "" || c.lostDomains[fixed.domain] })
+			removed = slices.Concat(rules, masked)
+		}
+		c.checkEffects(comparison{causes: rules, baseline: c.tablesWithout(removed), isStanding: true})
 	}
 }
 

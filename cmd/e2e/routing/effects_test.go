@@ -86,6 +86,9 @@ func (e *experiment) upload(name string) {
 
 // tryWish makes a change, judges its review, and reverts it if it is harmful. It returns where mail goes afterwards.
 func (e *experiment) tryWish(w wish, before map[string]arrival) map[string]arrival {
+	if w.edit.table == "bcc" && before[w.edit.key].fails {
+		return before // Postfix rejects the address, so no message could show what becomes of its copy.
+	}
 	edits, revert := e.site.apply([]edit{w.edit})
 	if len(edits) == 0 || e.site.mailbox() == "" {
 		e.revert(revert)

@@ -92,6 +92,8 @@ func checkEncoding(file, text string) error {
 		return &ConfigError{File: file, Line: 1, Err: errors.New("the file is in UTF-16, but Postfix reads only ASCII and UTF-8")}
 	case strings.HasPrefix(text, "\ufeff"):
 		return &ConfigError{File: file, Line: 1, Err: errors.New("the file starts with a byte order mark, which Postfix takes for text")}
+	case strings.Contains(strings.TrimSpace(text), "\r") && !strings.Contains(text, "\n"):
+		return &ConfigError{File: file, Line: 1, Err: errors.New("the lines end with a carriage return alone, so Postfix reads them as one")}
 	default:
 		return nil
 	}
