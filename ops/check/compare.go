@@ -18,13 +18,8 @@ import (
 	"postraft/ops/api"
 )
 
-const (
-	// maxComparedEntries is the size up to which an audit takes a fraction of a second.
-	maxComparedEntries = 20_000
-
-	// comparisonBudget keeps a slow SQL or LDAP table, which an audit asks about every alias, from blocking all changes.
-	comparisonBudget = 3 * time.Second
-)
+// maxComparedEntries is the size up to which an audit takes a fraction of a second.
+const maxComparedEntries = 20_000
 
 // ReviewFully is like Review, but also reports what only an audit of the whole site would newly find after the change.
 func (s *Site) ReviewFully(ctx context.Context, change Change) Report {
@@ -58,8 +53,12 @@ func (s *Site) countEntries(tables Tables) int {
 
 // addNewlyAudited takes steps 2 and 3.
 func (s *Site) addNewlyAudited(ctx context.Context, change Change, found *findings) {
-	ctx, cancel := context.WithTimeout(ctx, comparisonBudget)
-	defer cancel()
+	// An audit asks SQL and LDAP tables about every alias. If those are slow, time must remain to commit the change.
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		limited, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+		ctx = limited
+	}
 	whole, loaded := s.withLocalTables(func(_ *instance, u use) bool { return u.isChecked() })
 	audit := func(tables Tables) *findings {
 		audited := newFindings(whole, maxAuditProblems)

@@ -3,6 +3,7 @@ package check_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ func mixedSite() site {
 	s := hosting()
 	s.params["virtual_alias_maps"] = "proxy:raft:aliases proxy:raft:patterns texthash:/local/virtual"
 	s.params["smtpd_relay_restrictions"] = "permit_mynetworks check_sender_access texthash:/local/senders reject_unauth_destination"
+	s.params["virtual_alias_recursion_limit"] = "20" // A trace follows each loop this far.
 	s.more["patterns"] = "/^nobody@/ friend@far.test"
 	s.more["hosted"] += "\nfile.example OK"
 	s.more["mailboxes"] += "\ndan@mail.example x"
@@ -90,35 +92,41 @@ func TestReviewFully_RestrictedCaller(t *testing.T) {
 }
 
 // TestReviewFully_AgreesWithAudit ensures that a change of a sound site has every problem that an audit finds after it. It may have a
-// further one only if a trace shows that mail which used to be accepted now fares differently.
+// further one only if a trace shows that mail which used to be deliverable now fares differently.
 func TestReviewFully_AgreesWithAudit(t *testing.T) {
 	t.Parallel()
 	for seed := range testkit.Size[uint64](5, 100) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		s := mixedSite()
-		opened, tables := s.open(t)
-		instance := s.instance(t)
-		instance.ReadSource = s.files.readSource
-		auditor := check.NewSite([]check.Instance{instance}, nil)
-		var history []string
-		for range 20 {
-			write := randomWrite(random)
-			change := changeOf(t, tables, write)
-			reviewed := opened.ReviewFully(t.Context(), change).Problems.Faults()
-			audited := auditor.Audit(t.Context(), change.After, nil).Problems.Faults()
-			for _, missed := range problemsNotIn(audited, reviewed) {
-				t.Errorf("%q after %q: only the audit finds %v", write, history, missed)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			compareRandomChanges(t, rand.New(rand.NewPCG(seed, 0)))
+		})
+	}
+}
+
+func compareRandomChanges(t *testing.T, random *rand.Rand) {
+	s := mixedSite()
+	opened, tables := s.open(t)
+	instance := s.instance(t)
+	instance.ReadSource = s.files.readSource
+	auditor := check.NewSite([]check.Instance{instance}, nil)
+	var history []string
+	for range 20 {
+		write := randomWrite(random)
+		change := changeOf(t, tables, write)
+		reviewed := opened.ReviewFully(t.Context(), change).Problems.Faults()
+		audited := auditor.Audit(t.Context(), change.After, nil).Problems.Faults()
+		for _, missed := range problemsNotIn(audited, reviewed) {
+			t.Errorf("%q after %q: only the audit finds %v", write, history, missed)
+		}
+		for _, extra := range problemsNotIn(reviewed, audited) {
+			if !redirectsWorkingMail(t, instance, change, extra) {
+				t.Errorf("%q after %q: only the review finds %v", write, history, extra)
 			}
-			for _, extra := range problemsNotIn(reviewed, audited) {
-				if !redirectsWorkingMail(t, instance, change, extra) {
-					t.Errorf("%q after %q: only the review finds %v", write, history, extra)
-				}
-			}
-			if len(reviewed)+len(audited) == 0 {
-				name, _, _ := strings.Cut(write, " ")
-				tables[name] = change.After(name)
-				history = append(history, write)
-			}
+		}
+		if len(reviewed)+len(audited) == 0 {
+			name, _, _ := strings.Cut(write, " ")
+			tables[name] = change.After(name)
+			history = append(history, write)
 		}
 	}
 }
@@ -133,7 +141,7 @@ func problemsNotIn(problems, others api.Problems) api.Problems {
 	})
 }
 
-// redirectsWorkingMail reports whether a problem names an address whose mail was accepted before a change, and fares differently after it.
+// redirectsWorkingMail reports whether a problem names an address that was deliverable before a change, and fares differently after it.
 func redirectsWorkingMail(t *testing.T, instance check.Instance, change check.Change, problem api.Problem) bool {
 	t.Helper()
 	if problem.Kind != api.MailLost && problem.Kind != api.MailDiverted {
@@ -150,8 +158,12 @@ func redirectsWorkingMail(t *testing.T, instance check.Instance, change check.Ch
 		}
 		return result
 	}
-	before := trace(change.Before)
-	return before.Result == route.Accepted && before.Verdict != trace(change.After).Verdict
+	before := instance.TracerAt(change.Before).Destinations(address)
+	after := instance.TracerAt(change.After).Destinations(address)
+	wasDeliverable := slices.ContainsFunc(before, func(dest route.Destination) bool { return dest.Status != route.StatusBounced })
+	_, domain, _ := strings.Cut(address, "@")
+	hosted, _ := instance.TracerAt(change.After).Classify(domain)
+	return wasDeliverable && (hosted.Class == "" || !reflect.DeepEqual(before, after) || trace(change.Before).Verdict != trace(change.After).Verdict)
 }
 
 // randomWrite returns a write or a deletion for mixedSite; see changeOf.

@@ -124,6 +124,7 @@ type instance struct {
 	Instance
 	config *conf.Config
 	uses   map[string][]use // by raft table
+	names  []string         // the sorted keys of uses
 }
 
 func newInstance(described Instance) *instance {
@@ -141,6 +142,7 @@ func newInstance(described Instance) *instance {
 			}
 		}
 	}
+	inst.names = slices.Sorted(maps.Keys(inst.uses))
 	return inst
 }
 
@@ -171,7 +173,7 @@ func (i *instance) localUses() []use {
 
 // tableNames returns the sorted names of the raft tables that the daemons open.
 func (i *instance) tableNames() []string {
-	return slices.Sorted(maps.Keys(i.uses))
+	return slices.Clone(i.names)
 }
 
 // parameterThatNeeds returns a parameter whose lookups fail without a raft table, or "" if there is none.

@@ -35,7 +35,7 @@ func (c *checker) auditStanding(tables []string) {
 		removed := rules
 		if len(rules) > 0 && hasRole(c.uses[table], catalog.Aliases) {
 			// A rule takes precedence over an entry for the domain. If that stayed in the baseline, each would hide the harm of the other.
-			masked := slices.DeleteFunc(slices.Clone(c.causes), func(fixed cause) bool { return fixed.domain == "" || c.lostDomains[fixed.domain] })
+			masked := slices.DeleteFunc(slices.Clone(c.causes), func(fixed cause) bool { return c.lostDomains[fixed.domain] })
 			removed = slices.Concat(rules, masked)
 		}
 		c.checkEffects(comparison{causes: rules, baseline: c.tablesWithout(removed), isStanding: true})
@@ -152,7 +152,8 @@ func (c *checker) standingCausesFor(domain string) []cause {
 	if isKnown {
 		return causes
 	}
-	for _, key := range keysForDomain(domain) {
+	keys := keysForDomain(domain)
+	for _, key := range keys {
 		c.found.exposingKeys[key] = true
 	}
 	for _, name := range c.tableNames() {
@@ -162,7 +163,7 @@ func (c *checker) standingCausesFor(domain string) []cause {
 		if dict.IsPattern(c.after(name).Type) {
 			causes = append(causes, c.domainWideRules(name, domain)...)
 		} else {
-			causes = append(causes, c.domainWideEntries(name, domain)...)
+			causes = append(causes, c.domainWideEntries(name, keys)...)
 		}
 	}
 	c.exposed.causes[domain] = causes
@@ -178,11 +179,11 @@ func (c *checker) domainWideRules(table, domain string) []cause {
 	return slices.DeleteFunc(c.standingRules(table), func(rule cause) bool { return rule.line != line })
 }
 
-// domainWideEntries returns the entries of a hash table that apply to all addresses of a domain.
-func (c *checker) domainWideEntries(name, domain string) []cause {
+// domainWideEntries returns the entries of a hash table that are causes, among the keysForDomain.
+func (c *checker) domainWideEntries(name string, keys []string) []cause {
 	table := c.after(name)
 	var causes []cause
-	for _, key := range keysForDomain(domain) {
+	for _, key := range keys {
 		value, exists := table.Get([]byte(key))
 		e := entry{table: name, key: key, value: string(value)}
 		if exists && c.concernsDomain(e, c.uses[name]) {
