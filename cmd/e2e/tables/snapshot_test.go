@@ -65,7 +65,8 @@ func TestSnapshot_Commands(t *testing.T) {
 		n.Fails(cli.ExitData, []string{"snapshot restore " + path, "invalid snapshot", "nothing was changed"}, "snapshot", "restore", path)
 	}
 	n.Fails(cli.ExitData, []string{"nosuch"}, "snapshot", "restore", file, "--table", "nosuch")
-	for _, args := range [][]string{{"table", "import", "a", dir}, {"table", "diff", "a", dir}, {"snapshot", "inspect", dir}} {
+	n.Fails(cli.ExitData, []string{dir + " is a directory; ", "postraft apply DIR\n"}, "table", "import", "a", dir)
+	for _, args := range [][]string{{"table", "diff", "a", dir}, {"snapshot", "inspect", dir}} {
 		n.Fails(cli.ExitData, []string{dir + " is a directory\n"}, args...)
 	}
 	n.Fails(cli.ExitData, []string{"/nonexistent"}, "snapshot", "inspect", "/nonexistent")

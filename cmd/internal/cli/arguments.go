@@ -36,11 +36,18 @@ func (a *app) argumentHint(cmd *cobra.Command, args []string, err error) string 
 		return ""
 	case isMissing, isInvalid && dict.CheckTableName(args[0]) != nil:
 		return a.tableHint(cmd, args)
+	case isInvalid && commandName(cmd) == "table import" && namesDirectory(args[len(args)-1]):
+		return hint.ImportIsForOneFile
 	case isInvalid && cmd.Flags().Changed("type"):
 		return hint.ForTableType(cmd.Flag("type").Value.String())
 	default:
 		return ""
 	}
+}
+
+func namesDirectory(arg string) bool {
+	info, err := os.Stat(arg)
+	return err == nil && info.IsDir()
 }
 
 // tableHint returns the hint for a first argument that should name a table.

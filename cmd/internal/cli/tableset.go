@@ -29,8 +29,9 @@ func newTableSetCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set NAME",
 		Short: "Change the settings of a table",
-		Long: `Changes the given settings of a table on all nodes. The value "off" clears a duration or --max-entries. When --expire-after is set, existing
-entries count as written at that moment. "postraft table info" shows the current settings.
+		Long: `Changes the given settings of a table on all nodes. The value "off" clears a duration or --max-entries; to lift
+--max-removal, set it to 100%. When --expire-after is set, existing entries count as written at that moment.
+"postraft table info" shows the current settings.
 
 --max-entries and --expire-after delete entries. Unless the table is a cache, its --max-removal and --on-problem apply to that,
 and "postraft undo --index" restores the entries and the previous limit.`,
@@ -160,7 +161,7 @@ func (f *settingFlags) setMaxEntries(text string) error {
 func (f *settingFlags) setMaxRemoval(text string) error {
 	percent, err := strconv.Atoi(strings.TrimSuffix(text, "%"))
 	if err != nil || percent < 1 || percent > 100 {
-		return errors.New("want a percentage from 1% to 100%")
+		return errors.New("want a percentage from 1% to 100%; 100% lifts the limit")
 	}
 	f.change.MaxRemoval = &percent
 	return nil

@@ -5,6 +5,9 @@ import "strings"
 // RemoveIsForNodes is the hint for a "postraft remove" that does not name a node.
 const RemoveIsForNodes = "this command removes a node; " + howToDelete
 
+// ImportIsForOneFile is the hint for a "postraft table import" that is given a directory or several files.
+const ImportIsForOneFile = "import one file at a time, or a directory with: postraft apply DIR"
+
 // These hints answer several mistakes.
 const (
 	howToDelete    = `"postraft delete TABLE KEY" deletes one entry, and "postraft table drop NAME" a whole table`
@@ -135,7 +138,7 @@ func ForArgumentCount(command string, count int) string {
 	case command == "delete" && count == 1:
 		return howToDelete + "; " + howToFind
 	case command == "table import" && count == 1:
-		return `name both the table and the file, or "-" for standard input`
+		return `name both the table and the file, or "-" for standard input; for a directory, use: postraft apply DIR`
 	default:
 		return forSurplusArguments(command)
 	}
@@ -168,7 +171,7 @@ func forSurplusArguments(command string) string {
 	case "table export":
 		return howToExport
 	case "table import":
-		return "import one file at a time, or a directory with: postraft apply DIR"
+		return ImportIsForOneFile
 	case "table list":
 		return howToList
 	case "table set":
