@@ -100,7 +100,7 @@ func (v Validator) complaintAbout(part string) string {
 			return notAnAddress
 		}
 	case catalog.AccessAction:
-		if strings.Trim(part, "0123456789") == "" {
+		if part != "" && strings.Trim(part, "0123456789") == "" {
 			return "accepts the mail, like any number on its own; to reject mail, add a message after the number"
 		}
 		if !IsAction(part, v.RestrictionClasses) {

@@ -2,6 +2,7 @@ package role
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"postraft/fsm"
@@ -41,5 +42,14 @@ func TestValidator_Flaws(t *testing.T) {
 		if old := validator.Flaws(change); len(old) > 0 {
 			t.Errorf("%s %s: an unchanged entry has the flaws %v", c.key, c.value, old)
 		}
+	}
+}
+
+// TestValidator_EmptyAction ensures that an emptied value is not described as a number that accepts mail.
+func TestValidator_EmptyAction(t *testing.T) {
+	change := fsm.Change{Key: []byte("x.test"), Old: []byte("OK"), New: []byte{}}
+	flaws := Validator{Values: catalog.AccessAction}.Flaws(change)
+	if len(flaws) != 1 || !strings.Contains(flaws[0].Complaint, "is not an action") {
+		t.Errorf("got %v, want one complaint about an unknown action", flaws)
 	}
 }
