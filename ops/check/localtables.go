@@ -11,7 +11,11 @@ import (
 	"postraft/dict"
 )
 
-// addLocalExposure adds what the catch-alls in local tables do to the addresses of a change. See standing.go.
+// addLocalExposure adds what the catch-alls in local tables do to the addresses of a change. A change "exposes" an address
+// by bringing it within reach of an existing entry, as the new mailbox ann@example.com is to the alias @example.com; see standing.go.
+//
+// The review has already judged the catch-alls in raft tables. This function loads only the local tables that may have such a key, and
+// repeats that step with them.
 func (s *Site) addLocalExposure(ctx context.Context, change Change, found *findings) {
 	if len(found.exposingKeys) == 0 {
 		return
@@ -43,15 +47,18 @@ func (s *Site) addLocalExposure(ctx context.Context, change Change, found *findi
 func (s *Site) withLocalTables(isWanted func(*instance, use) bool) (*Site, *files) {
 	loaded := newFiles()
 	for _, inst := range s.instances {
-		reading := *inst
-		reading.ReadSource = inst.readPublicSource
+		// Problems quote entries, so this copy of the instance reads only files that are no secret.
+		publicOnly := *inst
+		publicOnly.ReadSource = inst.readPublicSource
 		for _, u := range inst.localUses() {
-			if isWanted(inst, u) && loaded.byTable[dict.TrimProxy(u.Table)] == nil {
-				loaded.load(&reading, u)
+			isLoaded := loaded.byTable[dict.TrimProxy(u.Table)] != nil
+			if !isLoaded && isWanted(inst, u) {
+				loaded.load(&publicOnly, u)
 			}
 		}
 	}
-	if len(loaded.byTable) == 0 && s.sees == nil {
+	seesEverything := s.sees == nil
+	if len(loaded.byTable) == 0 && seesEverything {
 		return s, loaded
 	}
 	var instances []Instance

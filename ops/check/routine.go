@@ -17,12 +17,16 @@ func (c *checker) isRoutine(change fsm.Change, uses []use) bool {
 	key := string(change.Key)
 	switch {
 	case change.New == nil:
+		// Any other entry may have relied on a deleted one.
 		return false
 	case actsOnRecipients(uses) && !hasRole(uses, catalog.Aliases):
+		// A transport or a relocation for ann@ also affects every alias that leads to her.
 		return false
 	case hasRole(uses, catalog.Access):
+		// A ban cannot open the relay. It is routine unless it might stop ordinary mail too; see questionsDue.
 		return isRefusal(string(change.New)) && !c.due.flow
 	case takesAddresses(uses):
+		// An alias or a mailbox for user@domain is routine, unless writing it exposes a problem elsewhere.
 		return isOrdinaryAddress(key) && !c.namesForeignAlias(string(change.Old)) && !c.hasBrokenTransport()
 	default:
 		// The remaining tables of domains and networks decide for others. A TLS policy or a login concerns only its own key.
@@ -46,19 +50,23 @@ func (c *checker) namesForeignAlias(members string) bool {
 // hasBrokenTransport reports whether main.cf names a transport for incoming mail that cannot work. That shows only once a domain has an
 // address for which mail is accepted.
 func (c *checker) hasBrokenTransport() bool {
-	return slices.ContainsFunc([]string{"virtual_transport", "relay_transport", "local_transport"}, func(parameter string) bool {
-		transport, nexthop, _ := strings.Cut(c.config.Value(parameter), ":")
-		service := c.config.Transport(transport)
-		if service == nil {
-			return transport != ""
-		}
-		switch daemon := service.Command(); {
-		case nexthop == "" || daemon != "smtp" && daemon != "lmtp":
-			return false
-		case route.CheckNextHop(daemon, nexthop) != nil:
-			return true
-		default:
-			return daemon == "smtp" && c.config.LoopsBack(nexthop)
-		}
-	})
+	return slices.ContainsFunc([]string{"virtual_transport", "relay_transport", "local_transport"}, c.namesBrokenTransport)
+}
+
+// namesBrokenTransport reports whether a parameter names a service that master.cf lacks, or a next hop that is malformed or loops back.
+func (c *checker) namesBrokenTransport(parameter string) bool {
+	transport, nexthop, _ := strings.Cut(c.config.Value(parameter), ":")
+	service := c.config.Transport(transport)
+	if service == nil {
+		return transport != ""
+	}
+	daemon := service.Command()
+	connectsToNextHop := daemon == "smtp" || daemon == "lmtp"
+	if nexthop == "" || !connectsToNextHop {
+		return false
+	}
+	if route.CheckNextHop(daemon, nexthop) != nil {
+		return true
+	}
+	return daemon == "smtp" && c.config.LoopsBack(nexthop)
 }
