@@ -51,7 +51,7 @@ func (s *Site) countEntries(tables Tables) int {
 	return count
 }
 
-// addNewlyAudited takes steps 2 and 3.
+// addNewlyAudited audits the site after and before a change (step 2), and adds the difference to found.
 func (s *Site) addNewlyAudited(ctx context.Context, change Change, found *findings) {
 	// An audit asks SQL and LDAP tables about every alias. If those are slow, time must remain to commit the change.
 	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
@@ -76,7 +76,11 @@ func (s *Site) addNewlyAudited(ctx context.Context, change Change, found *findin
 		found.add(NotChecked("", why, `run "postraft check"`))
 		return
 	}
+	s.mergeAudits(found, before, after)
+}
 
+// mergeAudits adds to found the problems that only the later of two audits has (step 3).
+func (s *Site) mergeAudits(found, before, after *findings) {
 	existing := before.identities()
 	newKinds := map[api.ProblemKind]bool{}
 	for i, problem := range after.report.Problems {
@@ -87,9 +91,14 @@ func (s *Site) addNewlyAudited(ctx context.Context, change Change, found *findin
 			newKinds[problem.Kind] = true
 		}
 	}
+	if s.sees != nil {
+		return // The audit may blame an entry that this caller cannot see, so the review's findings stay.
+	}
+
+	// The review and the audit can blame different entries for one problem. Only the audit's version is kept.
 	found.removeIf(func(problem api.Problem) bool {
 		_, isAudited := after.positions[idOf(problem)]
-		return newKinds[problem.Kind] && !isAudited && s.sees == nil
+		return newKinds[problem.Kind] && !isAudited
 	})
 }
 
