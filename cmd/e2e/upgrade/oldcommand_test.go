@@ -62,6 +62,7 @@ func TestUpgrade_OldCommand(t *testing.T) {
 func replay(t *testing.T, node *clitest.Node, recording string, varying []string) {
 	indexes := map[string]string{} // the raft indexes of this run, by those of the recorded one
 	for line := range bytes.Lines(clitest.ReadFile(t, recording)) {
+		line = bytes.ReplaceAll(line, []byte(nodeDirMark), []byte(node.Dir))
 		var e exchange
 		if err := json.Unmarshal(line, &e); err != nil {
 			t.Fatal(err)

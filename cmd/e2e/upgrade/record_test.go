@@ -19,6 +19,9 @@ import (
 
 // This file records what the command of this version asks, and what its agent answers. Only "make testdata" uses it.
 
+// nodeDirMark stands for the temporary directory of the agent in a recording.
+const nodeDirMark = "NODE_DIR"
+
 // A recorder stands between the command and an agent.
 type recorder struct {
 	node *clitest.Node
@@ -51,7 +54,7 @@ func record(t *testing.T, node *clitest.Node, script string) []byte {
 	}
 	server.Shutdown(t.Context())
 	serving.Wait()
-	return r.log.Bytes()
+	return bytes.ReplaceAll(r.log.Bytes(), []byte(node.Dir), []byte(nodeDirMark))
 }
 
 // begin names the command of the next requests, and returns the index of the latest change.

@@ -107,6 +107,7 @@ func writeTestdata(t *testing.T, to string) {
 	n.OK("put", "clients", "198.51.100.0/24", "REJECT", "--note", "listed")
 	n.OK("table", "set", "clients", "--on-problem", "ignore")
 	n.OK("token", "create", "desk", "--write", "--domain", "example.com", "--table", "virtual")
+	deploy(t, n.CLI, "deployed_early")
 	n.Child.End(syscall.SIGTERM)
 	n.OK("recover", "--data-dir", filepath.Join(n.Dir, "data"), "--name", "n1", "--yes") // makes a snapshot
 	n = clitest.StartAgentIn(t, n.Dir)
@@ -124,6 +125,7 @@ func writeTestdata(t *testing.T, to string) {
 	n.RunIn("key,value,note\nnoted@example.com,alice,imported\n", "table", "import", "virtual", "-", "--merge", "--format", "csv")
 	n.OK("replace", "alice", "ann")
 	n.OK("table", "set", "virtual", "--on-problem", "refuse")
+	deploy(t, n.CLI, "deployed_late")
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -164,4 +166,14 @@ func ask(t *testing.T, status map[string]any, secret string, kind byte, payload 
 	if _, err := port.Ask(t.Context(), to, kind, payload); err != nil {
 		t.Errorf("request %d: %v", kind, err)
 	}
+}
+
+// deploy applies a table and then changes it, so that it has a stored base that differs from its entries.
+func deploy(t *testing.T, node clitest.CLI, table string) {
+	dir := t.TempDir()
+	clitest.WriteFile(t, filepath.Join(dir, table), []byte("key applied\n"))
+	if result := node.Run("apply", dir); result.Code != cli.ExitOK {
+		t.Fatalf("apply %s: %+v", table, result)
+	}
+	node.OK("put", table, "key", "changed")
 }
