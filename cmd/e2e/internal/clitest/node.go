@@ -103,7 +103,8 @@ func (n *Node) Send(req *http.Request) *http.Response {
 // WarnsOfFile waits until the status has a warning of a watched file with this text, or no such warning if text is empty.
 func (n *Node) WarnsOfFile(text string) {
 	n.CLI.t.Helper()
-	testkit.Eventually(n.CLI.t, "the warning of the file: "+text, func() error {
+	// The agent may first have to parse many megabytes, under the race detector.
+	testkit.Within(n.CLI.t, testkit.LongPatience, "the warning of the file: "+text, func() error {
 		out := n.OK("status")
 		if strings.Contains(out, "WARNING: watch_file: ") != (text != "") || !strings.Contains(out, text) {
 			return fmt.Errorf("%s", out)
