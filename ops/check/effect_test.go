@@ -83,6 +83,8 @@ func TestReview_ByEffect(t *testing.T) {
 		"canonical a@mail.example no@mail.example":    "unknown-recipient a@mail.example",
 		"bcc amy@mail.example a@far.test, b@far.test": "invalid-value amy@mail.example",
 		"mailboxes new@all.example x":                 "mail-diverted @all.example",
+		"aliases @new.example amy@far.test":           "domain-not-hosted @new.example",
+		"aliases @partner.test @successor.test":       "",
 		"aliases info@mial.example amy@far.test":      "domain-not-hosted info@mial.example",
 		"senders <> REJECT":                           "mail-lost <>",
 

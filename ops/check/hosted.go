@@ -25,6 +25,8 @@ type domainUse struct {
 	values  []string // of those keys
 	count   int
 	isAlias bool // all are virtual aliases
+
+	hasCatchAll bool // one entry sends all its mail to fixed addresses, unlike "@old.example @new.example"
 }
 
 // noteDomain records the domain of an added entry.
@@ -44,6 +46,9 @@ func (c *checker) noteDomain(e entry, uses []use) {
 	}
 	domain.count++
 	domain.isAlias = domain.isAlias && isAlias
+	if at == 0 && !strings.HasPrefix(e.value, "@") {
+		domain.hasCatchAll = true
+	}
 	if len(domain.keys) < maxExamples {
 		domain.keys = append(domain.keys, e.key)
 		domain.values = append(domain.values, e.value)
@@ -87,6 +92,9 @@ func (c *checker) rewrittenDomains(foreign []string) map[string]bool {
 	rewritten := map[string]bool{}
 	c.Batch(func() {
 		for _, name := range foreign {
+			if c.domains[name].hasCatchAll {
+				continue // A catch-all is almost always meant for incoming mail, so somebody has forgotten to list its domain.
+			}
 			members := route.ParseAddresses(strings.ToLower(strings.Join(c.domains[name].values, ",")))
 			rewritten[name] = !slices.ContainsFunc(members, func(member string) bool {
 				_, domain := splitAddress(member)
