@@ -50,8 +50,8 @@ SCENARIOS   ?= 2000
 BENCH       ?=
 
 .DEFAULT_GOAL := build
-.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user race long vet lint \
-  staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
+.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare race long \
+  vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
@@ -67,6 +67,7 @@ help:
 	@echo 'test-long  run the long tests'
 	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
 	@echo 'test-user  as root, run make test as the user nobody'
+	@echo 'test-bare  the same, as on a host without Postfix and the other servers'
 	@echo 'site-test  send mail through a site under random faults for DURATION (default 1h); SEED repeats a run'
 	@echo 'exports  update the list of exported Go names that the next release will promise'
 	@echo 'testdata record the data and the interfaces of VERSION for the upgrade tests'
@@ -142,6 +143,9 @@ test-race: postfix
 
 test-user: postfix
 	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)'
+
+test-bare:
+	@sh .ci/without-servers sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)'
 
 site-test: postfix
 	@LONG=1 SITE_DURATION=$(DURATION) SITE_SEED=$(SEED) $(AS_BUILT) $(GO) test -v -count=1 -timeout 0 ./cmd/e2e/site

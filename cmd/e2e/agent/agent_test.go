@@ -169,8 +169,12 @@ func TestAgent_Refused(t *testing.T) {
 	defer taken.Close()
 	c.Failed(run("--secret-file", secret, "--bind", taken.Addr().String()), cli.ExitConfig,
 		[]string{"address already in use", "check with postraft status", "--bind"})
+	missing := "/nonexistent"
+	if !clitest.HasPostfix() {
+		missing = "postconf"
+	}
 	c.Failed(run("--secret-file", secret, "--postfix-config", "/nonexistent", "--proxymap-socket", filepath.Join(dir, "s")),
-		cli.ExitConfig, []string{"/nonexistent"})
+		cli.ExitConfig, []string{missing})
 	c.Failed(run("--voters", "x"), cli.ExitUsage, []string{"--voters", "want a number"})
 	n := clitest.StartAgent(t)
 	c.Failed(run("--secret-file", secret, "--run-dir", n.RunDir), cli.ExitConfig, []string{"another process is listening"})

@@ -144,7 +144,11 @@ func TestStartChecks_Agree(t *testing.T) {
 		}
 		must(fault.revert())
 	}
-	if r := node.Run("check"); r.Code != cli.ExitOK {
+	check := []string{"check"}
+	if !clitest.HasPostfix() {
+		check = append(check, "--ignore", "unchecked")
+	}
+	if r := node.Run(check...); r.Code != cli.ExitOK {
 		t.Errorf("without a fault, check gives %+v", r)
 	}
 }

@@ -200,9 +200,12 @@ func TestProblems_WithoutPostfix(t *testing.T) {
 		{"put aliases c@example.com d@example.com", 0},
 		{"delete aliases a@example.com --dry-run", 1},
 	} {
-		r := n.Run(strings.Fields(step.args)...)
-		if r.Code != 0 || strings.Count(r.Err, "could not check") != step.notices {
-			t.Errorf("%s gives %+v, want %d notices", step.args, r, step.notices)
+		// n.Run would hide the notice on a host that has no Postfix at all.
+		command := clitest.StartChild(t, nil, append(strings.Fields(step.args), "--run-dir", n.RunDir)...)
+		code := command.Exit()
+		output := command.Out.String()
+		if code != 0 || strings.Count(output, "could not check") != step.notices {
+			t.Errorf("%s exits %d with %q, want %d notices", step.args, code, output, step.notices)
 		}
 	}
 	if r := n.Run("check"); r.Code != 1 || !strings.HasSuffix(r.Out, "[unchecked]\n") {

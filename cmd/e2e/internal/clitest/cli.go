@@ -40,7 +40,7 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 		Version: "unknown",
 		Commit:  "unknown",
 	})
-	r := Result{code, out.String(), err.String()}
+	r := Result{Code: code, Out: out.String(), Err: withoutHostWarning(err.String())}
 	if args[0] == "agent" { // it logs there as well
 		var lines []string
 		for line := range strings.Lines(r.Err) {
