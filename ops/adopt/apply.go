@@ -178,7 +178,7 @@ func (r *Relay) companionsAfter(c change) rollout.Files {
 	return files
 }
 
-// removingStages returns the stage that removes what Postfix no longer needs, if that is anything.
+// removingStages returns the stages that remove what Postfix no longer needs, if that is anything.
 func (r *Relay) removingStages(plan *Plan, c change) []rollout.Stage {
 	if !plan.isLeave() {
 		return nil
@@ -200,15 +200,19 @@ func (r *Relay) removingStages(plan *Plan, c change) []rollout.Stage {
 		return nil
 	}
 
+	if r.agent.unreachable == nil {
+		stage.Reload = r.config.Agent.Reload
+	}
+
+	// The record forgets a mirror only after the agent has. A run that follows an interrupted one would otherwise take that mirror for
+	// one of the operator's own, and leave it.
 	record := c.record.Clone()
 	for _, m := range plan.obsoleteMirrors() {
 		delete(record.Mirrors, m.Target)
 	}
-	r.addRecord(stage.Files, record)
-	if r.agent.unreachable == nil {
-		stage.Reload = r.config.Agent.Reload
-	}
-	return []rollout.Stage{stage}
+	recording := rollout.Stage{Name: "record the removal", Files: rollout.Files{}}
+	r.addRecord(recording.Files, record)
+	return []rollout.Stage{stage, recording}
 }
 
 // addRecord adds the record to the files of a stage. A relay that was never migrated needs none to say that it has left.
