@@ -71,7 +71,9 @@ func (d desk) mistypeHoliday() {
 func (d desk) forwardToSuccessor() {
 	d.addAnna()
 	d.press("Departing user").keys("Address", "anna.berg@alias.test").keys("Reject it", kb.ArrowDown).keys("Successor", "bob@alias.test")
-	d.keys("Last day", "01012099").press("Preview changes").keys("jobs@", " ").press("Preview changes").press("Remove anna").wants("Saved.")
+	d.keys("Last day", "01012099").press("Preview changes")
+	d.reach("Successor") // The focus is now on the preview, where a link has the same name as the check box.
+	d.keys("jobs@", " ").press("Preview changes").press("Remove anna").wants("Saved.")
 	d.postfixGets("anna.berg", "bob@alias.test")
 	d.relay.must("", "delete", "virtual", "anna.berg@alias.test", "--temporary")
 	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
