@@ -48,11 +48,13 @@ func FreePorts(t testing.TB, count int) int {
 
 // reservePort locks the file of a port until the test ends. It returns false if another test has the port, or it is in use.
 func reservePort(t testing.TB, dir string, port int) bool {
-	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(port)), os.O_RDWR|os.O_CREATE, 0o666)
+	// The file may be left from another user's tests. Reading is enough for flock(2).
+	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(port)), os.O_RDONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
 	if err != nil {
 		return false
 	}
 	t.Cleanup(func() { f.Close() })
+	f.Chmod(0o644) // This overrides the umask, and fails harmlessly for another user's file.
 	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
 		return false
 	}
