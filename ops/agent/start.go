@@ -167,7 +167,6 @@ func (a *agent) serve(ctx context.Context) {
 	for _, job := range a.jobs {
 		a.tasks.Go(func() { job(ctx) })
 	}
-	a.startEssential(a.apiServer.Serve)
 
 	caughtUpCh := a.waitForCatchUp(ctx)
 	a.startEssential(func() error {
@@ -175,6 +174,8 @@ func (a *agent) serve(ctx context.Context) {
 		return a.frontEnds.Run(ctx, a.handoff)
 	})
 	a.serveSockets(ctx, caughtUpCh)
+	// Scripts start Postfix as soon as the status is good, so Postfix's sockets must exist before the API answers.
+	a.startEssential(a.apiServer.Serve)
 
 	a.serveRemoteAPI(ctx)
 	a.maintainVersionFile(ctx)
