@@ -49,6 +49,23 @@ func twoDomains(t *testing.T) (n tables.Node, all, own *remote) {
 	return n, all, &remote{t: t, url: all.url, http: all.http, token: secret}
 }
 
+// TestDomains_PageOfImport ensures that the page of an import has only the token's keys, whether or not they have changed since.
+func TestDomains_PageOfImport(t *testing.T) {
+	t.Parallel()
+	n, all, own := twoDomains(t)
+	all.wants(200, "", "PUT", "/v1/tables/new", "kept@example.com 1\nedited@example.com 1\nkept@example.org 1\nedited@example.org 1\n")
+	imported, _ := n.FSM().State().Table("new")
+	all.wants(200, "", "PUT", "/v1/tables/new/entries/edited@example.com", `{"value":"2"}`)
+	all.wants(200, "", "PUT", "/v1/tables/new/entries/edited@example.org", `{"value":"2"}`)
+
+	_, page, _ := own.do("GET", fmt.Sprint("/change?index=", imported.Version), "")
+	for _, user := range []string{"kept", "edited"} {
+		if !strings.Contains(page, user+"@example.com") || strings.Contains(page, user+"@example.org") {
+			t.Errorf("want %s only in example.com: %s", user, page)
+		}
+	}
+}
+
 // TestDomains_EveryEndpoint ensures that no endpoint and no page shows or changes a key of another domain, or a rule.
 func TestDomains_EveryEndpoint(t *testing.T) {
 	testkit.Slow(t)

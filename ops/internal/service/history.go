@@ -83,20 +83,23 @@ func (s *Session) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 // in no particular order. It yields nothing if the history no longer knows them.
 func (s *Session) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
-		for change := range wholeTableChanges(s.node.FSM(), record) {
-			if s.rights.CanSeeKey(record.Table, change.Key) && !yield(change) {
+		if !s.rights.CanSeeTable(record.Table) {
+			return
+		}
+		for change := range wholeTableChanges(s.node.FSM(), record, s.node.Owner(record.Table)) {
+			if !yield(change) {
 				return
 			}
 		}
 	}
 }
 
-// wholeTableChanges yields the difference between a table before and after the change in a record.
+// wholeTableChanges yields the difference between a table before and after the change in a record, for the keys that owns accepts.
 //
 // Reconstructing the table as of the record would mean undoing every later change, which takes 0.3 s for
 // 100,000 of them. Instead, for each key that was changed later, the first such change supplies the value
 // that the record left. All other keys are compared with a recent version, which is cheap to get.
-func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Change] {
+func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord, owns func(key []byte) bool) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		state := machine.State()
 		laterRecords, completeSince := machine.History().Since(state, record.Table, record.Index)
@@ -111,7 +114,7 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 				break
 			}
 			recentIndex = later.Index
-			if changedLater[string(later.Key)] {
+			if !owns(later.Key) || changedLater[string(later.Key)] {
 				continue
 			}
 			changedLater[string(later.Key)] = true
@@ -126,7 +129,7 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord) iter.Seq[fsm.Ch
 			return
 		}
 		for change := range fsm.DiffItems(record.Before, recent) {
-			if !changedLater[string(change.Key)] && !yield(change) {
+			if owns(change.Key) && !changedLater[string(change.Key)] && !yield(change) {
 				return
 			}
 		}

@@ -17,6 +17,7 @@ func (s *Session) MayUndo(ctx context.Context, index uint64) bool {
 	if !s.rights.IsRestricted() {
 		return true
 	}
+	everyKey := func([]byte) bool { return true }
 	state := s.node.FSM().State()
 	history := s.node.FSM().History()
 	for _, table := range history.Names() {
@@ -31,7 +32,7 @@ func (s *Session) MayUndo(ctx context.Context, index uint64) bool {
 			case record.Index > index || record.ByCache():
 			case !record.Whole:
 				changes = append(changes, record.Change)
-			case !s.mayRevert(ctx, table, wholeTableChanges(s.node.FSM(), record.In(table))):
+			case !s.mayRevert(ctx, table, wholeTableChanges(s.node.FSM(), record.In(table), everyKey)):
 				return false
 			}
 		}
