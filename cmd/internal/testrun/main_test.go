@@ -55,7 +55,7 @@ func TestRunner(t *testing.T) {
 		"skips in CI":       {runner: runner{forbidSkips: true}, args: "-run Root", want: "needs root", wantError: true},
 		"a long test in CI": {runner: runner{forbidSkips: true}, args: "-run Long", want: "is long\n    sample: TestLong\n"},
 		"only long tests":   {runner: runner{onlyLong: true}, want: "\n1 passed, 0 failed, 0 skipped\n"},
-		"a failure":         {args: "-run Pass|Fail", want: "wrong answer", wantError: true},
+		"a failure":         {args: "-run Pass|Fail", want: "wrong answer\n\n1 passed, 1 failed", wantError: true},
 		"a crash":           {args: "-run Crash", want: "last words", wantError: true},
 		"a build error":     {args: "./broken", want: "undefined: missing", wantError: true},
 	} {

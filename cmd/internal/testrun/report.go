@@ -36,6 +36,7 @@ type report struct {
 	running map[testID][]byte // the output so far
 	skipped map[testID]string // the reason
 	failed  []testID
+	causes  []string // the first message of each failed test
 	passed  int
 }
 
@@ -96,6 +97,9 @@ func (r *report) endTest(test testID, verdict string) {
 		}
 	case "fail":
 		r.failed = append(r.failed, test)
+		if len(messages) > 0 {
+			r.causes = append(r.causes, test.Test+": "+strings.TrimSpace(messages[0][0]))
+		}
 		fmt.Fprint(r.out, output)
 		// The logs of servers bury the messages of a test, so their first lines are repeated.
 		const screenLines = 40
@@ -140,6 +144,10 @@ func (r *report) printSummary() {
 	}
 	if len(r.failed) > 0 {
 		r.printGroup("FAILED", r.failed)
+	}
+	// The end of a long log may be all that a reader gets.
+	for _, cause := range r.causes {
+		fmt.Fprintf(r.out, "        %.300s\n", cause)
 	}
 	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 }
