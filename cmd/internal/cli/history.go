@@ -157,7 +157,7 @@ func (c *historyCommand) printVersions(history tables.History) {
 	}
 	c.printGrid(g)
 	if len(history.Versions) == 0 {
-		c.printf("table restore can bring back what the table was at any index from %d on", history.From)
+		c.printf("table restore can return the table to any index from %d on", history.From)
 		return
 	}
 	c.printf("table restore can bring these back, and what the table was at any index from %d on", history.From)
