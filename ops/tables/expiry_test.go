@@ -32,15 +32,30 @@ func measure(done func() bool, action func()) latencies {
 	return all
 }
 
-// TestExpiry_Many ensures that entries which expire in the same second are all gone soon, and that lookups and writes go on
-// meanwhile. Only the long run has the full size and checks the times.
+// TestExpiry_Many ensures that entries which expire in the same second are all removed, and that lookups and writes go on
+// meanwhile.
 func TestExpiry_Many(t *testing.T) {
 	testkit.Slow(t)
-	size := testkit.Size(5000, 100_000)
+	expireTogether(t, testkit.Size(5000, 100_000), testkit.Size(2*time.Second, 8*time.Second))
+}
+
+// BenchmarkExpiry_Many fails if the expiry of 100,000 entries is slow, or delays writes.
+func BenchmarkExpiry_Many(b *testing.B) {
+	for b.Loop() {
+		took, writeDelay := expireTogether(b, 100_000, 8*time.Second)
+		if took > 2*time.Second || writeDelay > 25*time.Millisecond {
+			b.Errorf("the expiry took %v, and delayed the median write by %v", took, writeDelay)
+		}
+	}
+}
+
+// expireTogether imports entries with one lifetime, and reads and writes until they are gone. It returns how long their removal took,
+// and what it added to the median write.
+func expireTogether(t testing.TB, size int, lifetime time.Duration) (took, writeDelay time.Duration) {
 	// Further nodes would compete for the same processors.
 	leader := on(newCluster(t, 1).Leader())
 
-	expires := time.Now().Add(testkit.Size(2*time.Second, 8*time.Second)).Truncate(time.Second)
+	expires := time.Now().Add(lifetime).Truncate(time.Second)
 	var text strings.Builder
 	text.WriteString("key,value,expires\n")
 	for i := range size {
@@ -72,14 +87,12 @@ func TestExpiry_Many(t *testing.T) {
 		})
 	}()
 	during := measure(isOver, write)
-	took := time.Since(expires)
+	took = time.Since(expires)
 	lookup := <-lookupCh
 
 	if got := currentTable(leader).Len(); got != size/2+1 {
 		t.Errorf("%d entries are left, want %d", got, size/2+1)
 	}
 	t.Logf("%d entries expired in %v\nwrites before: %v\nwrites meanwhile: %v\nlookups: %v", size, took, before, during, lookup)
-	if testkit.Size(false, true) && (took > 2*time.Second || during.median() > before.median()+25*time.Millisecond) {
-		t.Error("the expiry is too slow, or delays writes")
-	}
+	return took, during.median() - before.median()
 }

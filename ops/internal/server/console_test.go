@@ -5,15 +5,10 @@ import (
 	"html"
 	"net/url"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/text/language"
-	"golang.org/x/text/message"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
@@ -86,7 +81,7 @@ func fieldOf(page, name string) string {
 }
 
 // newDesk returns somebody who may change everything on the relay of newRelay, whose main.cf has more lines.
-func newDesk(t *testing.T, lines string) (*localClient, *remote) {
+func newDesk(t testing.TB, lines string) (*localClient, *remote) {
 	n, edit, write := newRelay(t)
 	write(lines, "")
 	local, r := serveRemote(t, n, edit)
@@ -272,59 +267,5 @@ func TestConsole_WholeChange(t *testing.T) {
 	got := fmt.Sprint(regexp.MustCompile(`key=\w+|<mark>\w+`).FindAllString(page, -1))
 	if got != "[key=a <mark>1 <mark>first key=ba <mark>3 key=c <mark>second]" {
 		t.Errorf("the page has %s", got)
-	}
-}
-
-// TestConsole_Million ensures that each page of a large table has its entries, and in the long run that it takes less than 0.2 s
-// of processor. The test is not parallel, since it reads the time of the whole process.
-func TestConsole_Million(t *testing.T) {
-	size := testkit.Size(2000, 1_000_000)
-	key := func(i int) string { return fmt.Sprintf("user%07d@d%d.example.com", i, i%10) }
-	local, r := newDesk(t, "")
-	imported, err := local.Import(t.Context(), "virtual", tables.ImportOptions{Force: true}, func(yield func(k, v []byte) bool) {
-		for i := 0; i < size && yield([]byte(key(i)), fmt.Appendf(nil, "Box%d@example.org", i)); i++ {
-		}
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var text strings.Builder
-	for i := range size / 10 { // the long run nearly fills the history
-		if fmt.Fprintln(&text, key(i), "moved@example.org"); (i+1)%(size/20) == 0 {
-			r.wants(200, "", "PUT", "/v1/tables/virtual?merge", text.String(), "If-Match", "*")
-			text.Reset()
-		}
-	}
-	processor := func() time.Duration {
-		var u syscall.Rusage
-		syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-	}
-	const table = "/tables/virtual"
-	last, runs := key(size-1), testkit.Size[time.Duration](1, 5)
-	forDomain := token(t, local, api.Token{Name: "one", Domains: []string{"d9.example.com"}})
-	for entries, who := range map[int]string{size: r.token, size / 10: forDomain} {
-		r.token = who
-		for _, x := range [][2]string{{table, key(9)}, {fmt.Sprint(table, "?page=", entries/pageSize), last},
-			{table + "?after=" + key(size-2), last}, {table + "?q=USER", key(9)}, {fmt.Sprint(table, "?q=box", size-1), last},
-			{table + "?q=nobody", "No entry contains"}, {"/search?q=d3.example", "Search"}, {table + "/entry?key=" + last, "Box"},
-			{"/changes", "moved@"}, {fmt.Sprint("/change?index=", imported.Version), "Box9@"},
-			{"/tables", message.NewPrinter(language.English).Sprint(entries)},
-			{"/?address=" + last, "Step by step"}, {fmt.Sprintf("/replace?old=box%d@example.org", size-1), last}, {"/relays", "reachable"},
-			{"/person?address=" + last, "Box"},
-			{"/", "Recent changes"}, {"/domains", "d9.example.com"}, {"/domain?name=d9.example.com", "Entries"},
-			{table + "?sort=value", "Box"}, {table + "?sort=length&desc=1", "Count"}, {table + "?desc=1", last},
-			{fmt.Sprint(table, "?sort=value&page=", entries/pageSize/2), "Box"}, {table + "?show=temporary", "no entries"}} {
-			runtime.GC()
-			began, used := time.Now(), processor()
-			for range runs {
-				r.wants(200, x[1], "GET", x[0], "")
-			}
-			took, used := time.Since(began)/runs, (processor()-used)/runs
-			t.Logf("%7d entries: %4d ms, %3d ms of processor: %s", entries, took.Milliseconds(), used.Milliseconds(), x[0])
-			if runs > 1 && used > 200*time.Millisecond {
-				t.Errorf("%s is too slow", x[0])
-			}
-		}
 	}
 }

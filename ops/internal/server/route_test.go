@@ -46,7 +46,7 @@ smtp inet n - y - - smtpd `
 
 // newRelay returns a node with the tables of relayCF, and a function that writes that main.cf with more lines, and a master.cf
 // with options for the SMTP server.
-func newRelay(t *testing.T) (n tables.Node, edit func(*serverOptions), write func(lines, options string)) {
+func newRelay(t testing.TB) (n tables.Node, edit func(*serverOptions), write func(lines, options string)) {
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
