@@ -182,17 +182,16 @@ func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table str
 	for _, skipped := range files.skipped {
 		found.add(skipped)
 	}
-	withFiles.auditInstances(ctx, found, files, tables, isWanted)
+	withFiles.auditInstances(ctx, found, tables, isWanted)
 	found.report.Checked = found.coverage()
 	found.report.Problems = oncePerLine(found.report.Problems)
 	return found.finish()
 }
 
 // auditInstances checks the services and the wanted tables of each instance.
-func (s *Site) auditInstances(ctx context.Context, found *findings, loaded *files, tables Tables, isWanted func(table string) bool) {
+func (s *Site) auditInstances(ctx context.Context, found *findings, tables Tables, isWanted func(table string) bool) {
 	for _, inst := range s.instances {
-		c := newChecker(ctx, inst, found, nil, loaded.besides(tables))
-		c.files = loaded
+		c := newChecker(ctx, inst, found, nil, inst.addFilesTo(tables))
 		c.audit(isWanted)
 	}
 }

@@ -73,7 +73,6 @@ type checker struct {
 	domains     map[string]*domainUse // of the added addresses; see checkHosted
 	undecided   map[string]undecided  // by table
 	listings    map[string]*fsm.Table // see listingOf
-	files       *files                // nil unless this is an audit
 
 	strangerLines map[string][]int                 // by table; see mayMatchEverybody
 	daemonFaults  map[*conf.Service][]conf.Problem // see daemonProblem

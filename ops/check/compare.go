@@ -7,7 +7,7 @@ package check
 //  2. Audit the site after the change and before it, together with the local tables of its relays.
 //  3. Add the problems that only the later audit has, and let them replace those that the review has blamed on another entry.
 //
-// An audit takes time in proportion to the site. So it is spared a routine change (routine.go), and a site beyond maxComparedEntries.
+// An audit takes time in proportion to the site. So it is skipped for a routine change (routine.go), and beyond maxComparedEntries.
 
 import (
 	"context"
@@ -59,10 +59,10 @@ func (s *Site) addNewlyAudited(ctx context.Context, change Change, found *findin
 		defer cancel()
 		ctx = limited
 	}
-	whole, loaded := s.withLocalTables(func(_ *instance, u use) bool { return u.isChecked() })
+	whole := s.withFiles(s.loadLocalTables(func(_ *instance, u use) bool { return u.isChecked() }))
 	audit := func(tables Tables) *findings {
 		audited := newFindings(whole, maxAuditProblems)
-		whole.auditInstances(ctx, audited, loaded, tables, func(string) bool { return true })
+		whole.auditInstances(ctx, audited, tables, func(string) bool { return true })
 		return audited
 	}
 

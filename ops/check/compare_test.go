@@ -57,6 +57,23 @@ func TestReviewFully_DistantEffects(t *testing.T) {
 	}
 }
 
+// TestReviewFully_FilesOfEachRelay ensures that relays with different settings are judged by their own files, even under the same path.
+func TestReviewFully_FilesOfEachRelay(t *testing.T) {
+	t.Parallel()
+	plain := mixedSite()
+	plain.files["/local/virtual"] = "new@file.example new@file.example\n@file.example all@far.test"
+	_, tables := plain.open(t)
+	opened := check.NewSite([]check.Instance{plain.instance(t), mixedSite().instance(t)}, nil)
+	for write, want := range map[string]string{
+		"mailboxes dan@mail.example":   "unknown-recipient desk@mail.example",
+		"mailboxes new@file.example x": "mail-diverted @file.example",
+	} {
+		if got := summarize(opened.ReviewFully(t.Context(), changeOf(t, tables, write))); got != want {
+			t.Errorf("%s: got %q, want %q", write, got, want)
+		}
+	}
+}
+
 func TestReviewFully_FirstMailboxBehindBrokenTransport(t *testing.T) {
 	t.Parallel()
 	s := site{

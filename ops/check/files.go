@@ -69,42 +69,55 @@ func newFiles() *files {
 	return &files{byTable: map[string]*file{}}
 }
 
-// besides returns the loaded tables together with the raft tables.
-func (f *files) besides(tables Tables) Tables {
+// addFilesTo returns the raft tables together with the instance's loaded files.
+func (i *instance) addFilesTo(tables Tables) Tables {
 	return func(name string) *fsm.Table {
-		if loaded := f.byTable[name]; loaded != nil {
+		if loaded := i.files[name]; loaded != nil {
 			return loaded.table
 		}
 		return tables(name)
 	}
 }
 
-// loadFiles loads the tables outside postraft that have a role, and returns the site in which they count as raft tables.
+// loadFiles loads the tables outside postraft that have a role, and returns the site in which they count as raft tables. The instances
+// that can read their files are those of this host, so they share what is loaded.
 func (s *Site) loadFiles(loaded *files) *Site {
-	var instances []Instance
+	byInstance := instanceFiles{}
 	for _, inst := range s.instances {
-		withFiles := inst.Instance
 		if inst.ReadSource != nil {
 			loaded.loadAll(inst)
-			withFiles = loaded.addTo(withFiles)
+			byInstance[inst] = loaded.byTable
 		}
-		instances = append(instances, withFiles)
+	}
+	return s.withFiles(byInstance)
+}
+
+// instanceFiles has the loaded tables of some instances, by their type:path.
+type instanceFiles map[*instance]map[string]*file
+
+// withFiles returns the site as an operator sees it, where the loaded tables of each instance count as raft tables.
+func (s *Site) withFiles(loaded instanceFiles) *Site {
+	if len(loaded) == 0 && s.sees == nil {
+		return s
+	}
+	var instances []Instance
+	for _, inst := range s.instances {
+		own := loaded[inst]
+		extended := inst.Instance
+		extended.RaftTable = func(table string) string {
+			if name := dict.TrimProxy(table); own[name] != nil {
+				return name
+			}
+			return inst.RaftTable(table)
+		}
+		instances = append(instances, extended)
 	}
 	site := NewSite(instances, nil)
 	site.sources = s.sources
-	return site
-}
-
-// addTo returns an instance for which the loaded tables count as raft tables.
-func (f *files) addTo(inst Instance) Instance {
-	raftTable := inst.RaftTable
-	inst.RaftTable = func(table string) string {
-		if name := dict.TrimProxy(table); f.byTable[name] != nil {
-			return name
-		}
-		return raftTable(table)
+	for i, inst := range s.instances {
+		site.instances[i].files = loaded[inst]
 	}
-	return inst
+	return site
 }
 
 func (f *files) loadAll(inst *instance) {

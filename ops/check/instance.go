@@ -125,6 +125,9 @@ type instance struct {
 	config *conf.Config
 	uses   map[string][]use // by raft table
 	names  []string         // the sorted keys of uses
+
+	// files has the local tables that count as raft tables. See Site.withFiles.
+	files map[string]*file
 }
 
 func newInstance(described Instance) *instance {

@@ -20,16 +20,16 @@ func (s *Site) addLocalExposure(ctx context.Context, change Change, found *findi
 	if len(found.exposingKeys) == 0 {
 		return
 	}
-	whole, loaded := s.withLocalTables(func(inst *instance, u use) bool {
+	loaded := s.loadLocalTables(func(inst *instance, u use) bool {
 		return actsOnRecipients([]use{u}) && inst.mayHaveKey(u.Table, found.exposingKeys)
 	})
-	if len(loaded.byTable) == 0 {
+	if len(loaded) == 0 {
 		return
 	}
+	whole := s.withFiles(loaded)
 	exposed := newFindings(whole, maxChangeProblems)
 	for _, inst := range whole.instances {
-		c := newChecker(ctx, inst, exposed, loaded.besides(change.Before), loaded.besides(change.After))
-		c.files = loaded
+		c := newChecker(ctx, inst, exposed, inst.addFilesTo(change.Before), inst.addFilesTo(change.After))
 		for table, entries := range change.Entries {
 			for changed := range entries {
 				c.noteExposure(entryOf(table, changed), c.uses[table])
@@ -42,30 +42,26 @@ func (s *Site) addLocalExposure(ctx context.Context, change Change, found *findi
 	}
 }
 
-// withLocalTables returns the site as an operator sees it, with those local tables that have a wanted use. A table whose text the relay
-// does not hand out is still queried key by key.
-func (s *Site) withLocalTables(isWanted func(*instance, use) bool) (*Site, *files) {
-	loaded := newFiles()
+// loadLocalTables loads the local tables that have a wanted use. Each instance gets its own, because one path can have different
+// content on two relays. A table whose text the relay does not hand out is still queried key by key.
+func (s *Site) loadLocalTables(isWanted func(*instance, use) bool) instanceFiles {
+	byInstance := instanceFiles{}
 	for _, inst := range s.instances {
 		// Problems quote entries, so this copy of the instance reads only files that are no secret.
 		publicOnly := *inst
 		publicOnly.ReadSource = inst.readPublicSource
+		loaded := newFiles()
 		for _, u := range inst.localUses() {
 			isLoaded := loaded.byTable[dict.TrimProxy(u.Table)] != nil
 			if !isLoaded && isWanted(inst, u) {
 				loaded.load(&publicOnly, u)
 			}
 		}
+		if len(loaded.byTable) > 0 {
+			byInstance[inst] = loaded.byTable
+		}
 	}
-	seesEverything := s.sees == nil
-	if len(loaded.byTable) == 0 && seesEverything {
-		return s, loaded
-	}
-	var instances []Instance
-	for _, inst := range s.instances {
-		instances = append(instances, loaded.addTo(inst.Instance))
-	}
-	return NewSite(instances, nil), loaded
+	return byInstance
 }
 
 // readPublicSource returns the text of a local table, if every user of the relay may read it.

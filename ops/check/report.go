@@ -53,10 +53,7 @@ func (c *checker) sharesHost() bool {
 
 // sourceOf returns the file that a table was loaded from, or nil.
 func (c *checker) sourceOf(table string) *file {
-	if c.files == nil {
-		return nil
-	}
-	return cmp.Or(c.files.byTable[table], c.found.site.sources[table])
+	return cmp.Or(c.files[table], c.found.site.sources[table])
 }
 
 // accepts reports whether an entry has "nocheck: KIND" in its note, or in the comment above it.
