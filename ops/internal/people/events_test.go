@@ -242,7 +242,9 @@ func TestNameChange_Plan(t *testing.T) {
 type holiday string
 
 func (address holiday) Plan(d *people.Directory) (people.Plan, error) {
-	return d.PlanForward(parseEdits("virtual " + string(address) + " ~erin")[0]), nil
+	forward := parseEdits("virtual " + string(address) + " ~erin")[0]
+	forward.Expires = forward.Expires.AddDate(0, 0, -1) // The holiday ends before the temporary values of the site.
+	return d.PlanForward(forward), nil
 }
 
 // TestDirectory_PlanForward ensures that a holiday forward takes no namesake's mail, or says that it may.
@@ -258,6 +260,18 @@ func TestDirectory_PlanForward(t *testing.T) {
 			entries: "users carol-ann@x.test OK; virtual carol-ann dave",
 			event:   holiday(carol),
 			edits:   "virtual carol@x.test ~erin; virtual carol-ann@x.test dave@x.test",
+		},
+		"the shorter holiday of a namesake": {
+			entries: "users carol-ann@x.test OK; virtual carol@x.test ~dave; virtual carol-ann@x.test ~carol-ann",
+			event:   holiday("carol-ann@x.test"),
+			edits:   "virtual carol-ann@x.test ~erin",
+			report:  "follows the forward of carol@x.test",
+		},
+		"the same above a permanent alias": {
+			entries: "users carol-ann@x.test OK; virtual carol@x.test ~dave; virtual carol-ann@x.test carol-ann",
+			event:   holiday("carol-ann@x.test"),
+			edits:   "virtual carol-ann@x.test ~erin",
+			report:  "Remarks:[]",
 		},
 		"a namesake in a file": {
 			event: holiday("hugo@x.test"),

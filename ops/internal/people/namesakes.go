@@ -112,6 +112,7 @@ func (d *Directory) PlanForward(forward tables.Edit) Plan {
 			p.spareFromForward(namesake, forward)
 		}
 		p.reportUnlistedNamesakes(address)
+		p.reportLongerForward(address, forward)
 		delete(p.draft, at) // The caller's edit also has the note.
 	}
 	plan := p.finish()
@@ -132,6 +133,19 @@ func (p *planner) spareFromForward(namesake string, forward tables.Edit) {
 		p.draft[at] = item.PutTemporary([]byte(recipients), forward.Expires)
 	} else if item.Expires.Before(forward.Expires) {
 		p.remark("The mail for " + namesake + " follows this forward once its own has expired.")
+	}
+}
+
+// reportLongerForward adds a remark if an address is the namesake of somebody whose forward lasts longer. The new forward replaces the
+// temporary alias that has protected the address so far.
+func (p *planner) reportLongerForward(address string, forward tables.Edit) {
+	shortName := p.withoutExtension(address)
+	other := p.planned(api.Place{Table: forward.Table, Key: shortName})
+	if !other.Expires.After(forward.Expires) || !slices.Contains(p.namesakes(shortName), address) {
+		return
+	}
+	if p.protectiveAlias(address) != "" {
+		p.remark("Once this forward has expired, the mail for " + address + " follows the forward of " + shortName + ".")
 	}
 }
 
