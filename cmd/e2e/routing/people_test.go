@@ -180,7 +180,14 @@ func isHeir(address string) bool {
 // carryOut previews an event, makes it, and compares the mail with the preview.
 func (s *staffTrial) carryOut(person *employee, event, body string) (before deliveries, dryRun api.PersonReply) {
 	s.seen[event]++
-	dryRun = s.post(event+"?dry_run", body)
+	// A preview has a time limit, which a busy machine can reach.
+	testkit.Within(s.lab.t, testkit.LongPatience, "the preview is complete", func() error {
+		dryRun = s.post(event+"?dry_run", body)
+		if dryRun.Preview.MoreEffects {
+			return fmt.Errorf("not all addresses were traced for %s %s", event, body)
+		}
+		return nil
+	})
 	s.post(event+"?digest="+dryRun.Digest, body)
 	if event == "departure" {
 		s.restartPostfix() // No other event changes a transport here.
