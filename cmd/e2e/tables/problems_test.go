@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -234,4 +235,39 @@ func TestProblems_LocalTables(t *testing.T) {
 			t.Errorf("%s: %+v", command, r)
 		}
 	}
+}
+
+// TestProblems_UndoOfRestore ensures that the commands which a restore prints revert it, although its tables depend on each other.
+func TestProblems_UndoOfRestore(t *testing.T) {
+	t.Parallel()
+	n := startMailSite(t, clitest.ShortDir(t))
+	n.OK("table", "create", "aliases")
+	n.OK("table", "set", "aliases", "--on-problem", "refuse")
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	n.OK("snapshot", "save", snapshot)
+	n.OK("put", "recipients", "eve@example.com", "OK")
+	n.OK("put", "aliases", "info@example.com", "eve@example.com")
+
+	restoreAndUndo := func() {
+		t.Helper()
+		restored := n.Run("snapshot", "restore", snapshot)
+		commands := regexp.MustCompile(`(?m)^  postraft (.*)`).FindAllStringSubmatch(restored.Err, -1)
+		if restored.Code != 0 || len(commands) == 0 {
+			t.Fatalf("restore: %+v", restored)
+		}
+		for _, command := range commands {
+			if undone := n.Run(strings.Fields(command[1])...); undone.Code != 0 {
+				t.Fatalf("%s: %+v", command[1], undone)
+			}
+		}
+		clitest.Has(t, n.OK("get", "aliases", "info@example.com"), "eve@example.com")
+		n.OK("get", "recipients", "eve@example.com")
+	}
+	restoreAndUndo()
+
+	// The restore drops this table, so each table gets its own command.
+	n.OK("table", "create", "newer")
+	n.OK("put", "newer", "key", "value")
+	restoreAndUndo()
+	n.OK("get", "newer", "key")
 }

@@ -96,13 +96,10 @@ func (c *snapshotRestoreCommand) printRestored(report api.RestoreReport) {
 		}
 	}
 
-	var undo []string
 	for _, table := range report.Changes {
 		fmt.Fprintln(c.config.Stderr, describeRestoredTable(table))
-		if command := undoCommandFor(table, report.Index); command != "" {
-			undo = append(undo, command)
-		}
 	}
+	undo := undoCommands(report)
 	if len(undo) > 0 {
 		fmt.Fprintln(c.config.Stderr, "To undo this restore:")
 	}
@@ -121,6 +118,29 @@ func describeRestoredTable(table tables.RestoredTable) string {
 	default:
 		return text
 	}
+}
+
+// undoCommands returns the commands that revert a restore. Tables depend on each other, so one command reverts them all where it can.
+func undoCommands(report api.RestoreReport) []string {
+	var commands []string
+	hasSameTables := true
+	for _, table := range report.Changes {
+		hasSameTables = hasSameTables && !table.Created && !table.Dropped
+		if command := undoCommandFor(table, report.Index); command != "" {
+			commands = append(commands, command)
+		}
+	}
+	if len(commands) <= 1 {
+		return commands
+	}
+	if hasSameTables {
+		return []string{fmt.Sprintf("postraft undo --index %d", report.Index)}
+	}
+	// The states between these commands may have problems, for which the first of them would be refused.
+	for i := range commands {
+		commands[i] += " --force"
+	}
+	return commands
 }
 
 // undoCommandFor returns the command that reverts the restore of one table, or "" if its entries are unchanged.
