@@ -28,7 +28,7 @@ func pageSize(r *gate.Request) (int, error) {
 func requiredNumber(r *gate.Request, name string) (uint64, error) {
 	number, err := strconv.ParseUint(r.Query(name), 10, 64)
 	if err != nil {
-		return 0, api.Errorf(api.Usage, "%s: want a number", name)
+		return 0, api.Errorf(api.Usage, "%s: want a number in the URL, as in ?%s=7", name, name)
 	}
 	return number, nil
 }
