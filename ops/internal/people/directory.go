@@ -31,6 +31,9 @@ type Directory struct {
 	// Uses has what the relays use each hash table for.
 	Uses map[string][]catalog.Use
 
+	// HasHiddenTables is true if the relays use a hash table that the caller may not read.
+	HasHiddenTables bool
+
 	// Size returns the number of entries in a table.
 	Size func(table string) int
 

@@ -176,6 +176,12 @@ func TestArrival_Plan(t *testing.T) {
 			event:   people.Arrival{Address: "carol-ann@x.test"},
 			edits:   "users carol-ann@x.test OK; virtual carol-ann@x.test carol-ann@x.test",
 		},
+		"closed in a table that the token cannot see": {
+			entries: "transport kim@x.test error:5.1.1 User unknown",
+			tables:  []string{"users", "virtual"},
+			event:   people.Arrival{Address: kim},
+			refusal: api.Refused,
+		},
 		"a mailbox in a directory": {
 			event: people.Arrival{Address: "boss@x.test", Aliases: []string{kim}},
 			edits: "virtual kim@x.test boss@x.test",
@@ -216,6 +222,25 @@ func TestNameChange_Plan(t *testing.T) {
 			entries: "transport carol@x.test error:5.7.1 Suspended",
 			event:   rename,
 			refusal: api.Refused,
+		},
+		"a transport": {
+			entries: "transport carol@x.test smtp:[other]",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; transport cleo@x.test smtp:[other]",
+		},
+		"a transport that the token cannot see": {
+			entries: "transport carol@x.test smtp:[other]",
+			tables:  []string{"users", "virtual"},
+			event:   rename,
+			edits:   "virtual cleo@x.test carol@x.test",
+			report:  "becomes an alias",
+		},
+		"a blind copy that the token cannot see": {
+			entries: "bcc carol@x.test erin@x.test",
+			tables:  []string{"users", "virtual"},
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test",
+			report:  "are not copied",
 		},
 		"to a double name": {
 			event: people.NameChange{Address: carol, NewAddress: "carol-orr@x.test"},

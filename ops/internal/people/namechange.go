@@ -14,7 +14,7 @@ import (
 // A NameChange gives a person another address. Afterwards, mail for both addresses reaches the person.
 //
 // Usually the entries move to the new address, and the old one becomes its alias. But a mailbox cannot move if it is a UNIX account, or
-// is listed in a table that the caller cannot change. Then the new address becomes an alias of the old one.
+// has its entry or its transport in a table that the caller cannot change. Then the new address becomes an alias of the old one.
 type NameChange struct {
 	Address    string `json:"address"`
 	NewAddress string `json:"new_address"`
@@ -42,7 +42,7 @@ func (e NameChange) Plan(d *Directory) (Plan, error) {
 		return Plan{}, err
 	}
 	p.copySettings()
-	if p.canMove() {
+	if p.canMove() && p.keepsTransport() {
 		err = p.move()
 	} else {
 		p.remark("The mailbox or forward of " + from + " cannot be renamed here, so the new address becomes an alias for it.")
@@ -128,6 +128,36 @@ func (p *namePlanner) canMove() bool {
 	}
 }
 
+// keepsTransport reports whether the old address has no transport of its own, or the draft gives the same one to the new address. It asks
+// all tables, because a transport in a file or a hidden table cannot be copied, and the mail would then go to another server.
+func (p *namePlanner) keepsTransport() bool {
+	if p.Tracer == nil {
+		return true
+	}
+	var isKept bool
+	p.Batch(func() {
+		tracer := p.Tracer(p.draft.Permanent)
+		old, isOldKnown := ownTransport(tracer, p.from)
+		next, _ := ownTransport(tracer, p.to)
+		isKept = isOldKnown && (old == "" || old == next)
+	})
+	return isKept
+}
+
+// ownTransport returns the value that transport_maps has for exactly this address, or "".
+func ownTransport(tracer route.Tracer, address string) (transport string, isKnown bool) {
+	for _, table := range dict.Words(tracer.Config.Value(domains.TransportMaps)) {
+		answer, err := tracer.Lookup(route.Query{Table: table, Key: address})
+		if err != nil {
+			return "", false
+		}
+		if answer.Found {
+			return answer.Value, true
+		}
+	}
+	return "", true
+}
+
 // copySettings gives the new address the transport, blind copies, access rules and logins of the old one. That one keeps them, because
 // Postfix applies most of them before it expands an alias. A block is copied too, or a change of name would be a way around it.
 func (p *namePlanner) copySettings() {
@@ -140,6 +170,9 @@ func (p *namePlanner) copySettings() {
 			p.set(at, entry.Item)
 			p.reportBlock(entry)
 		}
+	}
+	if p.HasHiddenTables {
+		p.remark("Blind copies, access rules and logins in tables that you may not read are not copied to the new address.")
 	}
 }
 

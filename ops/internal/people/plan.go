@@ -118,8 +118,13 @@ func (p *planner) requireDeliverable(address string) error {
 	if p.Tracer == nil {
 		return nil
 	}
+	// An entry that the caller cannot see can stop the mail too. The error reveals no more than a message to that address would.
 	var reached []string
-	p.Batch(func() { reached = reachedFromInside(p.Tracer(p.draft.Permanent), address) })
+	p.Batch(func() {
+		tracer := p.Tracer(p.draft.Permanent)
+		tracer.Hidden = nil
+		reached = reachedFromInside(tracer, address)
+	})
 	if len(reached) == 0 {
 		return api.Errorf(api.Refused, "the mail for %s would reach no mailbox; check where it is delivered, or ask your mail administrator", address)
 	}

@@ -120,6 +120,7 @@ func describeEdits(edits []tables.Edit) []string {
 type planCase struct {
 	entries string
 	domains []string // of the token
+	tables  []string // of the token
 	event   people.Event
 
 	edits   string
@@ -132,7 +133,7 @@ func checkPlans(t *testing.T, cases map[string]planCase) {
 	s := newSite(t)
 	for name, c := range cases {
 		s.reset(t, c.entries)
-		session := s.Session(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains}))
+		session := s.Session(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains, Tables: c.tables}))
 		var plan people.Plan
 		err := session.WithPeople(t.Context(), func(directory *people.Directory) error {
 			var err error

@@ -59,6 +59,11 @@ func (s *Session) newDirectory(ctx context.Context, found domains.Site) *people.
 			return items
 		},
 	}
+	for _, table := range state.Tables() {
+		if !s.rights.CanSeeTable(table.Name) && len(relays.Uses(table.Name)) > 0 && table.Type == dict.TypeHash {
+			directory.HasHiddenTables = true
+		}
+	}
 	roles := relays.Roles(state)
 	for _, table := range s.TableNames() {
 		if s.TypeOf(table) != dict.TypeHash {
