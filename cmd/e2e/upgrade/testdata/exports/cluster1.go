@@ -22,6 +22,8 @@ func _() {
 	_ = cluster.Config{Advertise: new(cluster.Config).Advertise}
 	var _ *map[cluster.Topic]cluster.Answerer = &new(cluster.Config).Answerers
 	_ = cluster.Config{Answerers: new(cluster.Config).Answerers}
+	var _ *func(ctx context.Context, applied *fsm.State, index uint64) (behind int) = &new(cluster.Config).AwaitMirrors
+	_ = cluster.Config{AwaitMirrors: new(cluster.Config).AwaitMirrors}
 	var _ *string = &new(cluster.Config).Bind
 	_ = cluster.Config{Bind: new(cluster.Config).Bind}
 	var _ *int = &new(cluster.Config).BootstrapExpect
@@ -86,7 +88,18 @@ func _() {
 	_ = cluster.Config{WatchedFiles: new(cluster.Config).WatchedFiles}
 	var _ *string = &new(cluster.Config).Zone
 	_ = cluster.Config{Zone: new(cluster.Config).Zone}
+	var _ cluster.Contact
+	var _ map[cluster.Contact]bool
+	var _ *error = &new(cluster.Contact).Disk
+	_ = cluster.Contact{Disk: new(cluster.Contact).Disk}
+	var _ *bool = &new(cluster.Contact).IsLeader
+	_ = cluster.Contact{IsLeader: new(cluster.Contact).IsLeader}
+	var _ *string = &new(cluster.Contact).Leader
+	_ = cluster.Contact{Leader: new(cluster.Contact).Leader}
+	var _ *time.Duration = &new(cluster.Contact).Staleness
+	_ = cluster.Contact{Staleness: new(cluster.Contact).Staleness}
 	const _ time.Duration = cluster.DefaultLeaveTimeout
+	var _ *error = &cluster.ErrCannotCatchUp
 	var _ *error = &cluster.ErrClosed
 	var _ *error = &cluster.ErrInUse
 	var _ *error = &cluster.ErrLastMember
@@ -109,6 +122,15 @@ func _() {
 	const _ = cluster.EventVoterReplaced
 	const _ = cluster.Failed
 	var _ cluster.Handler
+	var _ cluster.Inventory
+	var _ map[cluster.Inventory]bool
+	var _ *int = &new(cluster.Inventory).Entries
+	_ = cluster.Inventory{Entries: new(cluster.Inventory).Entries}
+	var _ *int = &new(cluster.Inventory).Tables
+	_ = cluster.Inventory{Tables: new(cluster.Inventory).Tables}
+	var _ func() bool = (*cluster.Inventory)(nil).IsEmpty
+	var _ func() string = (*cluster.Inventory)(nil).String
+	var _ func(tables []fsm.TableInfo) cluster.Inventory = cluster.InventoryOf
 	var _ cluster.Keys
 	var _ map[cluster.Keys]bool
 	var _ func() error = (*cluster.Keys)(nil).ReloadCertificates
@@ -128,6 +150,8 @@ func _() {
 	_ = cluster.Member{ID: new(cluster.Member).ID}
 	var _ *bool = &new(cluster.Member).Leader
 	_ = cluster.Member{Leader: new(cluster.Member).Leader}
+	var _ *int = &new(cluster.Member).MirrorsBehind
+	_ = cluster.Member{MirrorsBehind: new(cluster.Member).MirrorsBehind}
 	var _ *string = &new(cluster.Member).Name
 	_ = cluster.Member{Name: new(cluster.Member).Name}
 	var _ *string = &new(cluster.Member).Role
@@ -148,6 +172,7 @@ func _() {
 	var _ func(table string) error = (*cluster.Node)(nil).CheckServing
 	var _ func() = (*cluster.Node)(nil).Close
 	var _ func() string = (*cluster.Node)(nil).ClusterID
+	var _ func() cluster.Contact = (*cluster.Node)(nil).Contact
 	var _ func() <-chan struct{} = (*cluster.Node)(nil).Done
 	var _ func() error = (*cluster.Node)(nil).Err
 	var _ func() *fsm.FSM = (*cluster.Node)(nil).FSM
@@ -155,13 +180,16 @@ func _() {
 	var _ func() bool = (*cluster.Node)(nil).IsCatchingUp
 	var _ func(ctx context.Context, addresses []string) error = (*cluster.Node)(nil).Join
 	var _ func() cluster.Keys = (*cluster.Node)(nil).Keys
+	var _ func() time.Time = (*cluster.Node)(nil).LastContact
 	var _ func() <-chan struct{} = (*cluster.Node)(nil).LeaderChanged
 	var _ func() string = (*cluster.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*cluster.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*cluster.Node)(nil).LeaveUntilRestart
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*cluster.Node)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*cluster.Node)(nil).MembersAt
 	var _ func() string = (*cluster.Node)(nil).Name
 	var _ func() time.Time = (*cluster.Node)(nil).Now
+	var _ func() (cluster.Outage, bool) = (*cluster.Node)(nil).Outage
 	var _ func(ctx context.Context, name string) error = (*cluster.Node)(nil).Remove
 	var _ func() []cluster.Server = (*cluster.Node)(nil).Servers
 	var _ func(files []cluster.WatchedFile) = (*cluster.Node)(nil).SetWatchedFiles
@@ -177,6 +205,12 @@ func _() {
 	var _ func(limit time.Duration) time.Duration = (*cluster.Node)(nil).WriteWithin
 	var _ func(cfg cluster.Config) (*cluster.Node, error) = cluster.Open
 	var _ func(dir string, name string) (r *cluster.Recovery, err error) = cluster.OpenRecovery
+	var _ cluster.Outage
+	var _ map[cluster.Outage]bool
+	var _ *string = &new(cluster.Outage).Reason
+	_ = cluster.Outage{Reason: new(cluster.Outage).Reason}
+	var _ *time.Time = &new(cluster.Outage).Since
+	_ = cluster.Outage{Since: new(cluster.Outage).Since}
 	var _ cluster.Recovery
 	var _ *uint64 = &new(cluster.Recovery).Applied
 	_ = cluster.Recovery{Applied: new(cluster.Recovery).Applied}
@@ -268,6 +302,8 @@ func _() {
 	_ = cluster.Status{Name: new(cluster.Status).Name}
 	var _ *string = &new(cluster.Status).NotReady
 	_ = cluster.Status{NotReady: new(cluster.Status).NotReady}
+	var _ *[]string = &new(cluster.Status).Notes
+	_ = cluster.Status{Notes: new(cluster.Status).Notes}
 	var _ *bool = &new(cluster.Status).Ready
 	_ = cluster.Status{Ready: new(cluster.Status).Ready}
 	var _ **cluster.Refusal = &new(cluster.Status).Refusal

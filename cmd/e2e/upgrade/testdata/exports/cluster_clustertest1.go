@@ -42,6 +42,7 @@ func _() {
 	var _ func(table string) error = (*cluster_clustertest.Node)(nil).CheckServing
 	var _ func() = (*cluster_clustertest.Node)(nil).Close
 	var _ func() string = (*cluster_clustertest.Node)(nil).ClusterID
+	var _ func() cluster.Contact = (*cluster_clustertest.Node)(nil).Contact
 	var _ func(table string) = (*cluster_clustertest.Node)(nil).Create
 	var _ func(ctx context.Context, table string, key string) (found bool, err error) = (*cluster_clustertest.Node)(nil).Delete
 	var _ func() <-chan struct{} = (*cluster_clustertest.Node)(nil).Done
@@ -52,14 +53,17 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*cluster_clustertest.Node)(nil).Join
 	var _ func() cluster.Keys = (*cluster_clustertest.Node)(nil).Keys
 	var _ func() = (*cluster_clustertest.Node)(nil).Kill
+	var _ func() time.Time = (*cluster_clustertest.Node)(nil).LastContact
 	var _ func() <-chan struct{} = (*cluster_clustertest.Node)(nil).LeaderChanged
 	var _ func() string = (*cluster_clustertest.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*cluster_clustertest.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*cluster_clustertest.Node)(nil).LeaveUntilRestart
 	var _ func(table string, key string) (value []byte, found bool, err error) = (*cluster_clustertest.Node)(nil).Lookup
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*cluster_clustertest.Node)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*cluster_clustertest.Node)(nil).MembersAt
 	var _ func() string = (*cluster_clustertest.Node)(nil).Name
 	var _ func() time.Time = (*cluster_clustertest.Node)(nil).Now
+	var _ func() (cluster.Outage, bool) = (*cluster_clustertest.Node)(nil).Outage
 	var _ func(table string, key string, value string) = (*cluster_clustertest.Node)(nil).Put
 	var _ func(ctx context.Context, name string) error = (*cluster_clustertest.Node)(nil).Remove
 	var _ func() []cluster.Server = (*cluster_clustertest.Node)(nil).Servers

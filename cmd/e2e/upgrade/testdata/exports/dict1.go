@@ -261,7 +261,9 @@ func _() {
 	var _ func(typ string) error = (*dict.Settings)(nil).Check
 	var _ func() bool = (*dict.Settings)(nil).HasRemovalLimit
 	var _ func() bool = (*dict.Settings)(nil).IsCache
+	var _ func() (_ []byte, _ error) = (*dict.Settings)(nil).MarshalAPI
 	var _ func(removed int, entries int) (why string) = (*dict.Settings)(nil).TooMuchRemoved
+	var _ func(text []byte) error = (*dict.Settings)(nil).UnmarshalAPI
 	var _ func(c dict.SettingsChange) dict.Settings = (*dict.Settings)(nil).With
 	var _ func() time.Duration = (*dict.Settings)(nil).WriteWithin
 	var _ dict.SettingsChange
@@ -278,6 +280,7 @@ func _() {
 	_ = dict.SettingsChange{OnProblem: new(dict.SettingsChange).OnProblem}
 	var _ **time.Duration = &new(dict.SettingsChange).WriteDeadline
 	_ = dict.SettingsChange{WriteDeadline: new(dict.SettingsChange).WriteDeadline}
+	var _ func(text []byte) error = (*dict.SettingsChange)(nil).UnmarshalAPI
 	var _ dict.Source
 	var _ func() iter.Seq2[[]byte, []byte] = (*dict.Source)(nil).All
 	var _ func() []dict.Annotation = (*dict.Source)(nil).Annotations

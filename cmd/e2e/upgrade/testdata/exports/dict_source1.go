@@ -12,11 +12,22 @@ import (
 )
 
 func _() {
+	var _ dict_source.Copy
+	var _ map[dict_source.Copy]bool
+	var _ *string = &new(dict_source.Copy).Kind
+	_ = dict_source.Copy{Kind: new(dict_source.Copy).Kind}
+	var _ *string = &new(dict_source.Copy).Original
+	_ = dict_source.Copy{Original: new(dict_source.Copy).Original}
+	var _ func() bool = (*dict_source.Copy)(nil).IsOutdated
+	var _ func() (updated dict_source.Source, edited []string, err error) = (*dict_source.Copy)(nil).Update
+	const _ = dict_source.CopySuffix
 	var _ *error = &dict_source.ErrConfig
 	var _ *error = &dict_source.ErrData
 	var _ dict_source.Finder
 	var _ func(kind string, path string, copyPath string) (dict_source.Source, error) = dict_source.FromQuery
 	var _ func(text string) (dict_source.Source, error) = dict_source.Parse
+	var _ dict_source.Pool
+	var _ func(ctx context.Context) = (*dict_source.Pool)(nil).Run
 	var _ dict_source.Probe
 	var _ *[]string = &new(dict_source.Probe).Keys
 	_ = dict_source.Probe{Keys: new(dict_source.Probe).Keys}
@@ -25,6 +36,8 @@ func _() {
 	var _ dict_source.Reading
 	var _ *dict.Content = &new(dict_source.Reading).Content
 	_ = dict_source.Reading{Content: new(dict_source.Reading).Content}
+	var _ *string = &new(dict_source.Reading).Host
+	_ = dict_source.Reading{Host: new(dict_source.Reading).Host}
 	var _ *[]string = &new(dict_source.Reading).Notices
 	_ = dict_source.Reading{Notices: new(dict_source.Reading).Notices}
 	var _ *[]string = &new(dict_source.Reading).Remarks
@@ -46,6 +59,8 @@ func _() {
 	var _ map[dict_source.Source]bool
 	var _ **dict_budget.Reservation = &new(dict_source.Source).Memory
 	_ = dict_source.Source{Memory: new(dict_source.Source).Memory}
+	var _ **dict_source.Pool = &new(dict_source.Source).Pool
+	_ = dict_source.Source{Pool: new(dict_source.Source).Pool}
 	var _ *string = &new(dict_source.Source).Text
 	_ = dict_source.Source{Text: new(dict_source.Source).Text}
 	var _ func() bool = (*dict_source.Source)(nil).AsksForAll

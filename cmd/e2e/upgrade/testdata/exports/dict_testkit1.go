@@ -34,6 +34,7 @@ func _() {
 	var _ func(t *testing.T, test func(*testing.T)) = dict_testkit.InBubble
 	var _ func() bool = dict_testkit.IsSimulated
 	var _ func(promised time.Duration) time.Duration = dict_testkit.Limit
+	var _ func(t testing.TB) = dict_testkit.Long
 	const _ time.Duration = dict_testkit.LongPatience
 	var _ func(t testing.TB) string = dict_testkit.MemoryDir
 	var _ func(t testing.TB) *dict_testkit.CA = dict_testkit.NewCA

@@ -26,6 +26,13 @@ func _() {
 	const _ fsm.Action = fsm.ActionText
 	var _ func(entries iter.Seq2[[]byte, []byte]) iter.Seq[fsm.Change] = fsm.Additions
 	const _ fsm.Status = fsm.Applied
+	var _ fsm.Base
+	var _ map[fsm.Base]bool
+	var _ func() iter.Seq2[[]byte, dict.Item] = (*fsm.Base)(nil).Dated
+	_ = (*fsm.Base)(nil).Equal
+	var _ func() bool = (*fsm.Base)(nil).IsKnown
+	var _ func() *fsm_packed.Table = (*fsm.Base)(nil).Records
+	var _ func() string = (*fsm.Base)(nil).Signature
 	var _ func(b []byte) string = fsm.Base64IfBinary
 	var _ fsm.Body
 	var _ func(changes iter.Seq[fsm.Change]) iter.Seq[fsm.Change] = fsm.ByLayer
@@ -79,6 +86,7 @@ func _() {
 	_ = fsm.Create{Type: new(fsm.Create).Type}
 	var _ func(entry []byte) (c fsm.Command, err error) = fsm.DecodeCommand
 	var _ func(from *fsm_packed.Table, to *fsm_packed.Table) iter.Seq[fsm.Change] = fsm.Diff
+	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffForCounting
 	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffItems
 	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffMetadata
 	var _ func(entries *fsm_packed.Table, typ string, settings dict.Settings) *fsm.Table = fsm.DraftTable
@@ -127,6 +135,7 @@ func _() {
 	var _ fsm.FSM
 	var _ func(log *hashicorp_raft.Log) any = (*fsm.FSM)(nil).Apply
 	var _ func(logs []*hashicorp_raft.Log) []any = (*fsm.FSM)(nil).ApplyBatch
+	var _ func() bool = (*fsm.FSM)(nil).BaseUsed
 	var _ func() []fsm.Checkpoint = (*fsm.FSM)(nil).Checkpoints
 	var _ func() bool = (*fsm.FSM)(nil).CommitUsed
 	var _ func() error = (*fsm.FSM)(nil).Err
@@ -210,6 +219,7 @@ func _() {
 	var _ func() ([]byte, error) = (*fsm.Nested)(nil).MarshalJSON
 	var _ func(text []byte) error = (*fsm.Nested)(nil).UnmarshalJSON
 	var _ func(opts fsm.Options) *fsm.FSM = fsm.New
+	var _ func(stamp uint64, dated iter.Seq2[[]byte, dict.Item]) (*fsm.Base, error) = fsm.NewBase
 	var _ func(key []byte, before dict.Item, after dict.Item) fsm.Change = fsm.NewChange
 	var _ func(key []byte, value []byte) fsm.Entry = fsm.NewEntry
 	var _ func(key []byte, item dict.Item) fsm.Entry = fsm.NewItemEntry
@@ -329,6 +339,8 @@ func _() {
 	var _ *string = &new(fsm.Snapshot).Program
 	var _ *fsm.SnapshotHeader = &new(fsm.Snapshot).SnapshotHeader
 	_ = fsm.Snapshot{SnapshotHeader: new(fsm.Snapshot).SnapshotHeader}
+	var _ *map[string]string = &new(fsm.Snapshot).Sources
+	_ = fsm.Snapshot{Sources: new(fsm.Snapshot).Sources}
 	var _ **fsm.State = &new(fsm.Snapshot).State
 	_ = fsm.Snapshot{State: new(fsm.Snapshot).State}
 	var _ *uint64 = &new(fsm.Snapshot).Term
@@ -345,24 +357,12 @@ func _() {
 	_ = fsm.SnapshotHeader{Program: new(fsm.SnapshotHeader).Program}
 	var _ *uint64 = &new(fsm.SnapshotHeader).Term
 	_ = fsm.SnapshotHeader{Term: new(fsm.SnapshotHeader).Term}
+	var _ fsm.SortedEditor
+	var _ map[fsm.SortedEditor]bool
+	var _ func(key []byte) dict.Item = (*fsm.SortedEditor)(nil).Item
+	var _ func(key []byte, item dict.Item) = (*fsm.SortedEditor)(nil).Set
+	_ = (*fsm.SortedEditor)(nil).Table
 	var _ fsm.StageAbort
 	var _ map[fsm.StageAbort]bool
 	var _ *fsm.ID = &new(fsm.StageAbort).ID
-	_ = fsm.StageAbort{ID: new(fsm.StageAbort).ID}
-	var _ fsm.StageChunk
-	var _ *fsm.ID = &new(fsm.StageChunk).ID
-	_ = fsm.StageChunk{ID: new(fsm.StageChunk).ID}
-	var _ *uint64 = &new(fsm.StageChunk).Number
-	_ = fsm.StageChunk{Number: new(fsm.StageChunk).Number}
-	var _ *[]fsm.StagePart = &new(fsm.StageChunk).Parts
-	_ = fsm.StageChunk{Parts: new(fsm.StageChunk).Parts}
-	var _ fsm.StageCommit
-	var _ map[fsm.StageCommit]bool
-	var _ **uint64 = &new(fsm.StageCommit).CheckedVersion
-	_ = fsm.StageCommit{CheckedVersion: new(fsm.StageCommit).CheckedVersion}
-	var _ *bool = &new(fsm.StageCommit).DropOthers
-	_ = fsm.StageCommit{DropOthers: new(fsm.StageCommit).DropOthers}
-	var _ *fsm.ID = &new(fsm.StageCommit).ID
-	_ = fsm.StageCommit{ID: new(fsm.StageCommit).ID}
-	var _ *uint64 = &new(fsm.StageCommit).IfVersion
 }

@@ -13,6 +13,23 @@ import (
 )
 
 func _() {
+	_ = fsm.StageAbort{ID: new(fsm.StageAbort).ID}
+	var _ fsm.StageChunk
+	var _ *fsm.ID = &new(fsm.StageChunk).ID
+	_ = fsm.StageChunk{ID: new(fsm.StageChunk).ID}
+	var _ *uint64 = &new(fsm.StageChunk).Number
+	_ = fsm.StageChunk{Number: new(fsm.StageChunk).Number}
+	var _ *[]fsm.StagePart = &new(fsm.StageChunk).Parts
+	_ = fsm.StageChunk{Parts: new(fsm.StageChunk).Parts}
+	var _ fsm.StageCommit
+	var _ map[fsm.StageCommit]bool
+	var _ **uint64 = &new(fsm.StageCommit).CheckedVersion
+	_ = fsm.StageCommit{CheckedVersion: new(fsm.StageCommit).CheckedVersion}
+	var _ *bool = &new(fsm.StageCommit).DropOthers
+	_ = fsm.StageCommit{DropOthers: new(fsm.StageCommit).DropOthers}
+	var _ *fsm.ID = &new(fsm.StageCommit).ID
+	_ = fsm.StageCommit{ID: new(fsm.StageCommit).ID}
+	var _ *uint64 = &new(fsm.StageCommit).IfVersion
 	_ = fsm.StageCommit{IfVersion: new(fsm.StageCommit).IfVersion}
 	var _ *bool = &new(fsm.StageCommit).Merge
 	_ = fsm.StageCommit{Merge: new(fsm.StageCommit).Merge}
@@ -48,6 +65,7 @@ func _() {
 	var _ func(name string, after []byte) (key []byte, value []byte, found bool, err error) = (*fsm.State)(nil).Next
 	var _ func() int64 = (*fsm.State)(nil).Size
 	_ = (*fsm.State)(nil).Table
+	_ = (*fsm.State)(nil).TableInfo
 	_ = (*fsm.State)(nil).Tables
 	var _ fsm.Status
 	var _ map[fsm.Status]bool
@@ -66,18 +84,22 @@ func _() {
 	var _ func(key []byte) bool = (*fsm.Table)(nil).Aged
 	var _ func() iter.Seq2[[]byte, []byte] = (*fsm.Table)(nil).All
 	var _ func() iter.Seq2[[]byte, dict.Item] = (*fsm.Table)(nil).AnnotatedItems
+	_ = (*fsm.Table)(nil).Base
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).Blocks
 	var _ func() int64 = (*fsm.Table)(nil).Bytes
 	var _ func() time.Duration = (*fsm.Table)(nil).Clock
 	var _ func() fsm_packed.Digest = (*fsm.Table)(nil).ContentDigest
 	var _ func(next *fsm_packed.Table) (removed int, entries int) = (*fsm.Table)(nil).CountRemoved
 	var _ func() *fsm_packed.Cursor = (*fsm.Table)(nil).Cursor
+	_ = (*fsm.Table)(nil).Deployed
 	var _ func() fsm_packed.Digest = (*fsm.Table)(nil).Digest
 	_ = (*fsm.Table)(nil).DraftMerge
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).Drain
 	var _ func() *fsm_packed.Editor = (*fsm.Table)(nil).Edit
 	var _ func() int64 = (*fsm.Table)(nil).EditBytes
 	_ = (*fsm.Table)(nil).EditItems
+	_ = (*fsm.Table)(nil).EditSorted
+	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).EvictionOrder
 	var _ func(key []byte) time.Time = (*fsm.Table)(nil).Expiry
 	var _ func(key []byte) (value []byte, ok bool) = (*fsm.Table)(nil).Get
 	var _ func(now time.Time) bool = (*fsm.Table)(nil).HasExpired
@@ -110,6 +132,8 @@ func _() {
 	_ = fsm.TableCommit{Action: new(fsm.TableCommit).Action}
 	var _ **uint64 = &new(fsm.TableCommit).CheckedVersion
 	_ = fsm.TableCommit{CheckedVersion: new(fsm.TableCommit).CheckedVersion}
+	var _ *string = &new(fsm.TableCommit).IfBase
+	_ = fsm.TableCommit{IfBase: new(fsm.TableCommit).IfBase}
 	var _ *string = &new(fsm.TableCommit).IfPermanent
 	_ = fsm.TableCommit{IfPermanent: new(fsm.TableCommit).IfPermanent}
 	var _ *string = &new(fsm.TableCommit).IfText
@@ -188,8 +212,10 @@ func _() {
 	var _ func(typ string) error = (*fsm.TableSettings)(nil).Check
 	var _ func() bool = (*fsm.TableSettings)(nil).HasRemovalLimit
 	var _ func() bool = (*fsm.TableSettings)(nil).IsCache
+	var _ func() (_ []byte, _ error) = (*fsm.TableSettings)(nil).MarshalAPI
 	var _ func() ([]byte, error) = (*fsm.TableSettings)(nil).MarshalJSON
 	var _ func(removed int, entries int) (why string) = (*fsm.TableSettings)(nil).TooMuchRemoved
+	var _ func(text []byte) error = (*fsm.TableSettings)(nil).UnmarshalAPI
 	var _ func(text []byte) error = (*fsm.TableSettings)(nil).UnmarshalJSON
 	var _ func(c dict.SettingsChange) dict.Settings = (*fsm.TableSettings)(nil).With
 	var _ func() time.Duration = (*fsm.TableSettings)(nil).WriteWithin
@@ -199,6 +225,7 @@ func _() {
 	var _ func(item dict.Item) string = fsm.TagOf
 	var _ func(text string, inBase64 string) []byte = fsm.ToBytes
 	const _ fsm.Status = fsm.TooMuch
+	const _ = fsm.TypeBase
 	const _ = fsm.TypeItems
 	var _ func(records []fsm.Record, now *fsm.Table) *fsm.Table = fsm.Undo
 	const _ fsm.Status = fsm.VersionMismatch
@@ -209,6 +236,8 @@ func _() {
 	const _ = fsm.WayCommand
 	const _ = fsm.WayExpiry
 	const _ = fsm.WayImport
+	const _ = fsm.WayLimit
+	const _ = fsm.WayMerge
 	const _ = fsm.WayProxywrite
 	const _ = fsm.WayRename
 	const _ = fsm.WayRestore
@@ -228,4 +257,5 @@ func _() {
 	var _ *fsm.ID = &new(fsm.WriteID).Session
 	_ = fsm.WriteID{Session: new(fsm.WriteID).Session}
 	var _ func(out io.Writer, s *fsm.State, header fsm.SnapshotHeader) error = fsm.WriteSnapshot
+	var _ func(out io.Writer, s *fsm.State, header fsm.SnapshotHeader, sources map[string]string) error = fsm.WriteSnapshotWithSources
 }

@@ -17,7 +17,10 @@ func _() {
 	var _ func() fsm_packed.Digest = (*fsm_packed.Assembler)(nil).Digest
 	var _ func() int = (*fsm_packed.Assembler)(nil).Len
 	var _ func() *fsm_packed.Table = (*fsm_packed.Assembler)(nil).Table
-	var _ func(entries iter.Seq2[[]byte, []byte]) (_ *fsm_packed.Table, _ error) = fsm_packed.Build
+	var _ func(entries iter.Seq2[[]byte, []byte]) (*fsm_packed.Table, error) = fsm_packed.Build
+	var _ fsm_packed.Builder
+	var _ func(key []byte, value []byte) = (*fsm_packed.Builder)(nil).Add
+	var _ func() (*fsm_packed.Table, error) = (*fsm_packed.Builder)(nil).Table
 	var _ fsm_packed.Cursor
 	var _ func() (key []byte, value []byte, ok bool) = (*fsm_packed.Cursor)(nil).Next
 	var _ fsm_packed.Digest

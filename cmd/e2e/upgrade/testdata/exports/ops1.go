@@ -150,6 +150,7 @@ func _() {
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops.Client)(nil).Export
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops.Client)(nil).ExportWithNotes
 	var _ func(ctx context.Context, text string, names []string, emit func(ops_tables.Hit) error) error = (*ops.Client)(nil).Find
+	var _ func(ctx context.Context, table string) error = (*ops.Client)(nil).ForgetSource
 	var _ func(ctx context.Context, table string, key []byte, exact bool, consistent bool) (ops_tables.Explanation, error) = (*ops.Client)(nil).Get
 	var _ func(ctx context.Context, table string, key []byte) (ops_tables.History, error) = (*ops.Client)(nil).History
 	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (*ops.Client)(nil).Import
@@ -160,6 +161,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*ops.Client)(nil).Leave
 	var _ func(ctx context.Context, table string, keys [][]byte) ([]ops_api.Value, error) = (*ops.Client)(nil).Lookup
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops.Client)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.Client)(nil).MembersAt
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops.Client)(nil).RecordAdoptedFiles
@@ -195,6 +197,7 @@ func _() {
 	const _ ops_api.Kind = ops.Denied
 	var _ ops.Error
 	var _ map[ops.Error]bool
+	var _ **ops_api.Coverage = &new(ops.Error).Checked
 	var _ **ops_tables.Drift = &new(ops.Error).Drift
 	_ = ops.Error{Drift: new(ops.Error).Drift}
 	var _ *ops_api.Kind = &new(ops.Error).Kind
@@ -207,6 +210,7 @@ func _() {
 	var _ *ops_api.Problems = &new(ops.Error).Problems
 	var _ *ops_api.Reason = &new(ops.Error).Reason
 	_ = ops.Error{Reason: new(ops.Error).Reason}
+	var _ *ops_api.Problems = &new(ops.Error).Remarks
 	var _ *[]ops_tables.Reversal = &new(ops.Error).Reverts
 	var _ **ops_api.Review = &new(ops.Error).Review
 	_ = ops.Error{Review: new(ops.Error).Review}
@@ -215,6 +219,7 @@ func _() {
 	var _ *string = &new(ops.Error).Text
 	_ = ops.Error{Text: new(ops.Error).Text}
 	var _ *int = &new(ops.Error).Unchecked
+	var _ *[]string = &new(ops.Error).UnknownBase
 	var _ func(subject ops_api.Subject) *ops_api.Error = (*ops.Error)(nil).About
 	var _ func(format string, args ...any) *ops_api.Error = (*ops.Error)(nil).Advise
 	var _ func(reason ops_api.Reason) *ops_api.Error = (*ops.Error)(nil).Because
@@ -224,6 +229,10 @@ func _() {
 	var _ func(kind ops.Kind, format string, args ...any) *ops.Error = ops.Errorf
 	const _ ops_api.Kind = ops.Exists
 	var _ ops.FileWatch
+	var _ *string = &new(ops.FileWatch).AdoptedDigest
+	_ = ops.FileWatch{AdoptedDigest: new(ops.FileWatch).AdoptedDigest}
+	_ = &new(ops.FileWatch).AfterPoll
+	_ = ops.FileWatch{AfterPoll: new(ops.FileWatch).AfterPoll}
 	var _ **dict_budget.Budget = &new(ops.FileWatch).Budget
 	_ = ops.FileWatch{Budget: new(ops.FileWatch).Budget}
 	var _ *dict_tablefile.Options = &new(ops.FileWatch).Format
@@ -289,6 +298,7 @@ func _() {
 	_ = ops.Mirror{Target: new(ops.Mirror).Target}
 	_ = &new(ops.Mirror).Warnings
 	_ = ops.Mirror{Warnings: new(ops.Mirror).Warnings}
+	var _ func(ctx context.Context, applied *fsm.State, index uint64) bool = (*ops.Mirror)(nil).Await
 	var _ func(ctx context.Context) = (*ops.Mirror)(nil).Run
 	var _ func() ops_api.MirrorState = (*ops.Mirror)(nil).State
 	var _ func(ctx context.Context) error = (*ops.Mirror)(nil).Write
@@ -313,6 +323,7 @@ func _() {
 	var _ func(table string) error = (*ops.MirrorNode)(nil).CheckServing
 	var _ func() = (*ops.MirrorNode)(nil).Close
 	var _ func() string = (*ops.MirrorNode)(nil).ClusterID
+	var _ func() cluster.Contact = (*ops.MirrorNode)(nil).Contact
 	var _ func(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) = (*ops.MirrorNode)(nil).Diff
 	var _ func(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte], annotations []dict.Annotation) (iter.Seq[fsm.Change], error) = (*ops.MirrorNode)(nil).DiffAnnotated
 	var _ func() <-chan struct{} = (*ops.MirrorNode)(nil).Done
@@ -335,16 +346,19 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*ops.MirrorNode)(nil).Join
 	var _ func() cluster.Keys = (*ops.MirrorNode)(nil).Keys
 	var _ func(e ops_tables.Explanation) ops_tables.Event = (*ops.MirrorNode)(nil).LastChange
+	var _ func() time.Time = (*ops.MirrorNode)(nil).LastContact
 	var _ func() <-chan struct{} = (*ops.MirrorNode)(nil).LeaderChanged
 	var _ func() string = (*ops.MirrorNode)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*ops.MirrorNode)(nil).LeaveUntilRestart
 	var _ func(name string, listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).Matches
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops.MirrorNode)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.MirrorNode)(nil).MembersAt
 	var _ func() string = (*ops.MirrorNode)(nil).Name
 	var _ func(name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepper
 	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepperFor
 	var _ func() time.Time = (*ops.MirrorNode)(nil).Now
+	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
 	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops.MirrorNode)(nil).Page
@@ -352,6 +366,7 @@ func _() {
 	var _ func(name string, table *fsm.Table) fsm_packed.Digest = (*ops.MirrorNode)(nil).PartDigest
 	var _ func(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).PartEntries
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
+	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
 	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
@@ -366,19 +381,4 @@ func _() {
 	var _ func() fsm.SnapshotHeader = (*ops.MirrorNode)(nil).SnapshotHeader
 	var _ func() (*fsm.State, error) = (*ops.MirrorNode)(nil).State
 	var _ func() cluster.Status = (*ops.MirrorNode)(nil).Status
-	var _ func(name string, way fsm.Way) *ops_tables.Table = (*ops.MirrorNode)(nil).Table
-	var _ func() cluster.TableMemory = (*ops.MirrorNode)(nil).TableMemory
-	var _ func(status cluster.Status) []string = (*ops.MirrorNode)(nil).TableWarnings
-	var _ func(context.Context) ([]fsm.TableInfo, error) = (*ops.MirrorNode)(nil).Tables
-	var _ func(ctx context.Context, name string, opts ops_tables.ImportOptions, step ops_tables.Step) (ops_tables.ImportResult, error) = (*ops.MirrorNode)(nil).TakeStep
-	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).TransferLeader
-	var _ func(name string, wanted string) string = (*ops.MirrorNode)(nil).TypeOf
-	var _ func(ctx context.Context, table string, key []byte, index uint64) (ops_tables.Event, error) = (*ops.MirrorNode)(nil).Undo
-	var _ func(ctx context.Context, index uint64, guard ops_tables.Guard) (ops_tables.Undone, error) = (*ops.MirrorNode)(nil).UndoStep
-	var _ func() string = (*ops.MirrorNode)(nil).Version
-	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).WaitForTime
-	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).WaitReady
-	var _ func(ctx context.Context, table string, from *uint64, yield func(ops_tables.Event) error, idle func(at uint64) error) error = (*ops.MirrorNode)(nil).Watch
-	var _ func() []cluster.WatchedFile = (*ops.MirrorNode)(nil).WatchedFiles
-	var _ func(ctx context.Context, op fsm.Op) (fsm.Result, error) = (*ops.MirrorNode)(nil).Write
 }

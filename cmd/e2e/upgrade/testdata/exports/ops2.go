@@ -21,6 +21,21 @@ import (
 )
 
 func _() {
+	var _ func(name string, way fsm.Way) *ops_tables.Table = (*ops.MirrorNode)(nil).Table
+	var _ func() cluster.TableMemory = (*ops.MirrorNode)(nil).TableMemory
+	var _ func(status cluster.Status) []string = (*ops.MirrorNode)(nil).TableWarnings
+	var _ func(context.Context) ([]fsm.TableInfo, error) = (*ops.MirrorNode)(nil).Tables
+	var _ func(ctx context.Context, name string, opts ops_tables.ImportOptions, step ops_tables.Step) (ops_tables.ImportResult, error) = (*ops.MirrorNode)(nil).TakeStep
+	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).TransferLeader
+	var _ func(name string, wanted string) string = (*ops.MirrorNode)(nil).TypeOf
+	var _ func(ctx context.Context, table string, key []byte, index uint64) (ops_tables.Event, error) = (*ops.MirrorNode)(nil).Undo
+	var _ func(ctx context.Context, index uint64, guard ops_tables.Guard) (ops_tables.Undone, error) = (*ops.MirrorNode)(nil).UndoStep
+	var _ func() string = (*ops.MirrorNode)(nil).Version
+	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).WaitForTime
+	var _ func(ctx context.Context) error = (*ops.MirrorNode)(nil).WaitReady
+	var _ func(ctx context.Context, table string, from *uint64, yield func(ops_tables.Event) error, idle func(at uint64) error) error = (*ops.MirrorNode)(nil).Watch
+	var _ func() []cluster.WatchedFile = (*ops.MirrorNode)(nil).WatchedFiles
+	var _ func(ctx context.Context, op fsm.Op) (fsm.Result, error) = (*ops.MirrorNode)(nil).Write
 	var _ func(limit time.Duration) time.Duration = (*ops.MirrorNode)(nil).WriteWithin
 	var _ ops.MirrorSource
 	var _ ops.MirrorSource = (interface {
@@ -35,6 +50,8 @@ func _() {
 	_ = ops.MirrorState{Current: new(ops.MirrorState).Current}
 	var _ *string = &new(ops.MirrorState).Error
 	_ = ops.MirrorState{Error: new(ops.MirrorState).Error}
+	var _ *bool = &new(ops.MirrorState).Stale
+	_ = ops.MirrorState{Stale: new(ops.MirrorState).Stale}
 	var _ *string = &new(ops.MirrorState).Table
 	_ = ops.MirrorState{Table: new(ops.MirrorState).Table}
 	var _ *string = &new(ops.MirrorState).Target
@@ -55,6 +72,7 @@ func _() {
 	var _ func(front *proxy_master.FrontEnd) = (*ops.Postfix)(nil).AddFrontEnd
 	_ = (*ops.Postfix)(nil).Configure
 	var _ func(ctx context.Context) []string = (*ops.Postfix)(nil).Directories
+	var _ func(ctx context.Context, mirror string) (dirs []string, isComplete bool) = (*ops.Postfix)(nil).InstancesToReload
 	var _ func(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) = (*ops.Postfix)(nil).LoadedAt
 	_ = (*ops.Postfix)(nil).Open
 	_ = (*ops.Postfix)(nil).OpenDir
@@ -162,6 +180,8 @@ func _() {
 	_ = ops.SourceState{Source: new(ops.SourceState).Source}
 	var _ *string = &new(ops.SourceState).Table
 	_ = ops.SourceState{Table: new(ops.SourceState).Table}
+	var _ *bool = &new(ops.SourceState).Vanished
+	_ = ops.SourceState{Vanished: new(ops.SourceState).Vanished}
 	var _ ops.SourceTable
 	var _ map[ops.SourceTable]bool
 	var _ *time.Duration = &new(ops.SourceTable).Every
@@ -233,6 +253,7 @@ func _() {
 	_ = ops.Status{Missing: new(ops.Status).Missing}
 	var _ *string = &new(ops.Status).Name
 	var _ *string = &new(ops.Status).NotReady
+	var _ *[]string = &new(ops.Status).Notes
 	var _ *proxy.Counts = &new(ops.Status).Proxymap
 	_ = ops.Status{Proxymap: new(ops.Status).Proxymap}
 	var _ *bool = &new(ops.Status).Ready
@@ -243,6 +264,8 @@ func _() {
 	_ = ops.Status{Snapshots: new(ops.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops.Status).Sources
 	_ = ops.Status{Sources: new(ops.Status).Sources}
+	var _ *[]ops_api.StaleTable = &new(ops.Status).StaleTables
+	_ = ops.Status{StaleTables: new(ops.Status).StaleTables}
 	var _ *time.Duration = &new(ops.Status).Staleness
 	var _ *time.Time = &new(ops.Status).Started
 	var _ *string = &new(ops.Status).State

@@ -71,6 +71,8 @@ func _() {
 	_ = ops_adopt.Options{Apply: new(ops_adopt.Options).Apply}
 	var _ *bool = &new(ops_adopt.Options).Caches
 	_ = ops_adopt.Options{Caches: new(ops_adopt.Options).Caches}
+	var _ *[]string = &new(ops_adopt.Options).Except
+	_ = ops_adopt.Options{Except: new(ops_adopt.Options).Except}
 	var _ *bool = &new(ops_adopt.Options).Keep
 	_ = ops_adopt.Options{Keep: new(ops_adopt.Options).Keep}
 	var _ *string = &new(ops_adopt.Options).MirrorDir
@@ -87,6 +89,8 @@ func _() {
 	_ = ops_adopt.Options{Only: new(ops_adopt.Options).Only}
 	var _ *string = &new(ops_adopt.Options).Prefix
 	_ = ops_adopt.Options{Prefix: new(ops_adopt.Options).Prefix}
+	var _ *bool = &new(ops_adopt.Options).Repair
+	_ = ops_adopt.Options{Repair: new(ops_adopt.Options).Repair}
 	var _ *bool = &new(ops_adopt.Options).Replace
 	_ = ops_adopt.Options{Replace: new(ops_adopt.Options).Replace}
 	const _ ops_adopt.State = ops_adopt.OtherType
@@ -137,17 +141,20 @@ func _() {
 	var _ func(ctx context.Context, agent *ops_client.Client) = (*ops_adopt.Plan)(nil).RecordFiles
 	var _ func() []*ops_adopt.Table = (*ops_adopt.Plan)(nil).Shared
 	var _ func(ctx context.Context, tables []*ops_adopt.Table, c ops_adopt.StepsConfig) (*ops_adopt.Steps, error) = (*ops_adopt.Plan)(nil).Steps
+	var _ func(steps *ops_adopt.Steps) []string = (*ops_adopt.Plan)(nil).TemplateLines
 	var _ func() (bytes int64) = (*ops_adopt.Plan)(nil).TotalBytes
 	var _ func() []*ops_adopt.Table = (*ops_adopt.Plan)(nil).Verified
 	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Verify
 	var _ func(runDir string) error = (*ops_adopt.Plan)(nil).WriteCopies
 	var _ func(s string) string = ops_adopt.Quote
 	var _ func(ctx context.Context, postfix proxy.Postfix) (*ops_adopt.Settings, error) = ops_adopt.Read
+	var _ func(ctx context.Context, configDir string) (*ops_adopt.Settings, error) = ops_adopt.ReadInstance
 	var _ ops_adopt.Relay
 	var _ **ops_adopt.Settings = &new(ops_adopt.Relay).Settings
 	_ = ops_adopt.Relay{Settings: new(ops_adopt.Relay).Settings}
 	var _ *ops_api.Status = &new(ops_adopt.Relay).Status
 	_ = ops_adopt.Relay{Status: new(ops_adopt.Relay).Status}
+	var _ func() error = (*ops_adopt.Relay)(nil).AgentError
 	var _ func(ctx context.Context, plan *ops_adopt.Plan, steps *ops_adopt.Steps) (*ops_adopt.Outcome, error) = (*ops_adopt.Relay)(nil).Apply
 	var _ func() = (*ops_adopt.Relay)(nil).Close
 	var _ func(names map[string]string) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewLeave
@@ -212,14 +219,24 @@ func _() {
 	_ = ops_adopt.Steps{Back: new(ops_adopt.Steps).Back}
 	var _ *[]string = &new(ops_adopt.Steps).Change
 	_ = ops_adopt.Steps{Change: new(ops_adopt.Steps).Change}
+	var _ *[]string = &new(ops_adopt.Steps).FileEdits
+	_ = ops_adopt.Steps{FileEdits: new(ops_adopt.Steps).FileEdits}
 	var _ *[]string = &new(ops_adopt.Steps).FrontEnd
 	_ = ops_adopt.Steps{FrontEnd: new(ops_adopt.Steps).FrontEnd}
+	var _ *[]string = &new(ops_adopt.Steps).ListFiles
+	_ = ops_adopt.Steps{ListFiles: new(ops_adopt.Steps).ListFiles}
 	var _ *[]string = &new(ops_adopt.Steps).Notes
 	_ = ops_adopt.Steps{Notes: new(ops_adopt.Steps).Notes}
+	var _ *bool = &new(ops_adopt.Steps).Pending
+	_ = ops_adopt.Steps{Pending: new(ops_adopt.Steps).Pending}
 	var _ *[]string = &new(ops_adopt.Steps).PostraftCF
 	_ = ops_adopt.Steps{PostraftCF: new(ops_adopt.Steps).PostraftCF}
+	var _ *[]string = &new(ops_adopt.Steps).Template
+	_ = ops_adopt.Steps{Template: new(ops_adopt.Steps).Template}
 	var _ *string = &new(ops_adopt.Steps).Verify
 	_ = ops_adopt.Steps{Verify: new(ops_adopt.Steps).Verify}
+	var _ *[]string = &new(ops_adopt.Steps).Warnings
+	_ = ops_adopt.Steps{Warnings: new(ops_adopt.Steps).Warnings}
 	var _ func() bool = (*ops_adopt.Steps)(nil).IsEmpty
 	var _ ops_adopt.StepsConfig
 	var _ *[]ops_api.Alias = &new(ops_adopt.StepsConfig).Aliases
@@ -273,6 +290,8 @@ func _() {
 	const _ ops_adopt.State = ops_adopt.Unknown
 	var _ ops_adopt.Use
 	var _ map[ops_adopt.Use]bool
+	var _ *bool = &new(ops_adopt.Use).HasOwnList
+	_ = ops_adopt.Use{HasOwnList: new(ops_adopt.Use).HasOwnList}
 	var _ *string = &new(ops_adopt.Use).Inside
 	_ = ops_adopt.Use{Inside: new(ops_adopt.Use).Inside}
 	var _ *string = &new(ops_adopt.Use).MirrorBecause

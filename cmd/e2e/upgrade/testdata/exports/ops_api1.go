@@ -30,12 +30,16 @@ func _() {
 	var _ *string = &new(ops_api.AdoptedFile).Type
 	_ = ops_api.AdoptedFile{Type: new(ops_api.AdoptedFile).Type}
 	var _ ops_api.AgentConfiguration
+	var _ *string = &new(ops_api.AgentConfiguration).AdoptFile
+	_ = ops_api.AgentConfiguration{AdoptFile: new(ops_api.AgentConfiguration).AdoptFile}
 	var _ *string = &new(ops_api.AgentConfiguration).DataDir
 	_ = ops_api.AgentConfiguration{DataDir: new(ops_api.AgentConfiguration).DataDir}
 	var _ *string = &new(ops_api.AgentConfiguration).File
 	_ = ops_api.AgentConfiguration{File: new(ops_api.AgentConfiguration).File}
 	var _ *[]string = &new(ops_api.AgentConfiguration).Fixed
 	_ = ops_api.AgentConfiguration{Fixed: new(ops_api.AgentConfiguration).Fixed}
+	var _ *[]string = &new(ops_api.AgentConfiguration).UsedBy
+	_ = ops_api.AgentConfiguration{UsedBy: new(ops_api.AgentConfiguration).UsedBy}
 	var _ ops_api.Alias
 	var _ map[ops_api.Alias]bool
 	var _ *string = &new(ops_api.Alias).Name
@@ -48,22 +52,27 @@ func _() {
 	_ = ops_api.ApplyReply{Applied: new(ops_api.ApplyReply).Applied}
 	var _ *bool = &new(ops_api.ApplyReply).Changed
 	_ = ops_api.ApplyReply{Changed: new(ops_api.ApplyReply).Changed}
+	var _ **ops_api.Coverage = &new(ops_api.ApplyReply).Checked
 	var _ *ops_tables.Drift = &new(ops_api.ApplyReply).Drift
 	var _ *bool = &new(ops_api.ApplyReply).DryRun
 	_ = ops_api.ApplyReply{DryRun: new(ops_api.ApplyReply).DryRun}
+	var _ *[]ops_tables.HiddenChange = &new(ops_api.ApplyReply).Hidden
 	var _ *uint64 = &new(ops_api.ApplyReply).Index
+	var _ *int = &new(ops_api.ApplyReply).MoreHidden
 	var _ *int = &new(ops_api.ApplyReply).MoreReverts
 	var _ *[]string = &new(ops_api.ApplyReply).Notices
 	var _ **ops_api.Preview = &new(ops_api.ApplyReply).Preview
 	var _ *ops_api.Problems = &new(ops_api.ApplyReply).Problems
 	var _ *ops_api.Reading = &new(ops_api.ApplyReply).Reading
 	_ = ops_api.ApplyReply{Reading: new(ops_api.ApplyReply).Reading}
+	var _ *ops_api.Problems = &new(ops_api.ApplyReply).Remarks
 	var _ *[]ops_tables.Reversal = &new(ops_api.ApplyReply).Reverts
 	var _ *ops_api.Review = &new(ops_api.ApplyReply).Review
 	_ = ops_api.ApplyReply{Review: new(ops_api.ApplyReply).Review}
 	var _ *[]string = &new(ops_api.ApplyReply).Summary
 	var _ *[]ops_tables.AppliedTable = &new(ops_api.ApplyReply).Tables
 	var _ *int = &new(ops_api.ApplyReply).Unchecked
+	var _ *[]string = &new(ops_api.ApplyReply).UnknownBase
 	var _ *[]string = &new(ops_api.ApplyReply).Warnings
 	var _ *[]string = &new(ops_api.ApplyReply).WithoutFile
 	_ = ops_api.ApplyReply{WithoutFile: new(ops_api.ApplyReply).WithoutFile}
@@ -74,6 +83,7 @@ func _() {
 	var _ ops_api.BanReply
 	var _ *bool = &new(ops_api.BanReply).Changed
 	_ = ops_api.BanReply{Changed: new(ops_api.BanReply).Changed}
+	var _ **ops_api.Coverage = &new(ops_api.BanReply).Checked
 	var _ *int = &new(ops_api.BanReply).Lifted
 	_ = ops_api.BanReply{Lifted: new(ops_api.BanReply).Lifted}
 	var _ *[]string = &new(ops_api.BanReply).Notices
@@ -81,6 +91,7 @@ func _() {
 	var _ *ops_api.Problems = &new(ops_api.BanReply).Problems
 	var _ *bool = &new(ops_api.BanReply).Queued
 	_ = ops_api.BanReply{Queued: new(ops_api.BanReply).Queued}
+	var _ *ops_api.Problems = &new(ops_api.BanReply).Remarks
 	var _ *ops_api.Review = &new(ops_api.BanReply).Review
 	_ = ops_api.BanReply{Review: new(ops_api.BanReply).Review}
 	var _ *int = &new(ops_api.BanReply).Unchecked
@@ -125,11 +136,13 @@ func _() {
 	var _ ops_api.BatchReply
 	var _ *bool = &new(ops_api.BatchReply).Changed
 	_ = ops_api.BatchReply{Changed: new(ops_api.BatchReply).Changed}
+	var _ **ops_api.Coverage = &new(ops_api.BatchReply).Checked
 	var _ *uint64 = &new(ops_api.BatchReply).Index
 	_ = ops_api.BatchReply{Index: new(ops_api.BatchReply).Index}
 	var _ *[]string = &new(ops_api.BatchReply).Notices
 	var _ **ops_api.Preview = &new(ops_api.BatchReply).Preview
 	var _ *ops_api.Problems = &new(ops_api.BatchReply).Problems
+	var _ *ops_api.Problems = &new(ops_api.BatchReply).Remarks
 	var _ *ops_api.Review = &new(ops_api.BatchReply).Review
 	_ = ops_api.BatchReply{Review: new(ops_api.BatchReply).Review}
 	var _ *int = &new(ops_api.BatchReply).Unchecked
@@ -137,7 +150,10 @@ func _() {
 	var _ ops_api.BatchRequest
 	var _ *[]ops_api.BatchChange = &new(ops_api.BatchRequest).Changes
 	_ = ops_api.BatchRequest{Changes: new(ops_api.BatchRequest).Changes}
+	const _ ops_api.Caution = ops_api.BlocksDomain
 	const _ = ops_api.CSVMediaType
+	var _ ops_api.Caution
+	var _ map[ops_api.Caution]bool
 	var _ ops_api.CertificateState
 	var _ *time.Time = &new(ops_api.CertificateState).Expires
 	_ = ops_api.CertificateState{Expires: new(ops_api.CertificateState).Expires}
@@ -152,9 +168,11 @@ func _() {
 	var _ ops_api.ChangeReply
 	var _ *bool = &new(ops_api.ChangeReply).Changed
 	_ = ops_api.ChangeReply{Changed: new(ops_api.ChangeReply).Changed}
+	var _ **ops_api.Coverage = &new(ops_api.ChangeReply).Checked
 	var _ *[]string = &new(ops_api.ChangeReply).Notices
 	var _ **ops_api.Preview = &new(ops_api.ChangeReply).Preview
 	var _ *ops_api.Problems = &new(ops_api.ChangeReply).Problems
+	var _ *ops_api.Problems = &new(ops_api.ChangeReply).Remarks
 	var _ *ops_api.Review = &new(ops_api.ChangeReply).Review
 	_ = ops_api.ChangeReply{Review: new(ops_api.ChangeReply).Review}
 	var _ *int = &new(ops_api.ChangeReply).Unchecked
@@ -163,6 +181,16 @@ func _() {
 	var _ func(percent float64, entries int, changed int, removed int) error = ops_api.CheckChangeLimit
 	var _ func(err error) *ops_api.Error = ops_api.Classify
 	const _ ops_api.Kind = ops_api.Config
+	var _ ops_api.Coverage
+	var _ map[ops_api.Coverage]bool
+	var _ *int = &new(ops_api.Coverage).Domains
+	_ = ops_api.Coverage{Domains: new(ops_api.Coverage).Domains}
+	var _ *int = &new(ops_api.Coverage).Entries
+	_ = ops_api.Coverage{Entries: new(ops_api.Coverage).Entries}
+	var _ *bool = &new(ops_api.Coverage).NoOpenRelay
+	_ = ops_api.Coverage{NoOpenRelay: new(ops_api.Coverage).NoOpenRelay}
+	var _ *int = &new(ops_api.Coverage).Tables
+	_ = ops_api.Coverage{Tables: new(ops_api.Coverage).Tables}
 	const _ = ops_api.DefaultRunDir
 	const _ ops_api.Kind = ops_api.Denied
 	var _ ops_api.DiffReply
@@ -174,6 +202,17 @@ func _() {
 	var _ *[]string = &new(ops_api.DiffReply).Warnings
 	const _ ops_api.ProblemKind = ops_api.DomainClassConflict
 	const _ ops_api.ProblemKind = ops_api.DomainNotHosted
+	var _ ops_api.Effect
+	var _ *string = &new(ops_api.Effect).Address
+	_ = ops_api.Effect{Address: new(ops_api.Effect).Address}
+	var _ **ops_api.Shift = &new(ops_api.Effect).AfterExpiry
+	_ = ops_api.Effect{AfterExpiry: new(ops_api.Effect).AfterExpiry}
+	var _ *ops_api.Caution = &new(ops_api.Effect).Caution
+	_ = ops_api.Effect{Caution: new(ops_api.Effect).Caution}
+	var _ *ops_api.Shift = &new(ops_api.Effect).Now
+	_ = ops_api.Effect{Now: new(ops_api.Effect).Now}
+	var _ *bool = &new(ops_api.Effect).Unknown
+	_ = ops_api.Effect{Unknown: new(ops_api.Effect).Unknown}
 	const _ = ops_api.EntriesMediaType
 	var _ ops_api.EntryChange
 	var _ map[ops_api.EntryChange]bool
@@ -207,6 +246,7 @@ func _() {
 	var _ func(value []byte) string = ops_api.EntryETag
 	var _ ops_api.Error
 	var _ map[ops_api.Error]bool
+	var _ **ops_api.Coverage = &new(ops_api.Error).Checked
 	var _ **ops_tables.Drift = &new(ops_api.Error).Drift
 	_ = ops_api.Error{Drift: new(ops_api.Error).Drift}
 	var _ *ops_api.Kind = &new(ops_api.Error).Kind
@@ -219,6 +259,7 @@ func _() {
 	var _ *ops_api.Problems = &new(ops_api.Error).Problems
 	var _ *ops_api.Reason = &new(ops_api.Error).Reason
 	_ = ops_api.Error{Reason: new(ops_api.Error).Reason}
+	var _ *ops_api.Problems = &new(ops_api.Error).Remarks
 	var _ *[]ops_tables.Reversal = &new(ops_api.Error).Reverts
 	var _ **ops_api.Review = &new(ops_api.Error).Review
 	_ = ops_api.Error{Review: new(ops_api.Error).Review}
@@ -227,6 +268,7 @@ func _() {
 	var _ *string = &new(ops_api.Error).Text
 	_ = ops_api.Error{Text: new(ops_api.Error).Text}
 	var _ *int = &new(ops_api.Error).Unchecked
+	var _ *[]string = &new(ops_api.Error).UnknownBase
 	var _ func(subject ops_api.Subject) *ops_api.Error = (*ops_api.Error)(nil).About
 	var _ func(format string, args ...any) *ops_api.Error = (*ops_api.Error)(nil).Advise
 	var _ func(reason ops_api.Reason) *ops_api.Error = (*ops_api.Error)(nil).Because
@@ -247,6 +289,7 @@ func _() {
 	var _ ops_api.ImportReply
 	var _ *int = &new(ops_api.ImportReply).Added
 	var _ *int = &new(ops_api.ImportReply).Changed
+	var _ **ops_api.Coverage = &new(ops_api.ImportReply).Checked
 	var _ *bool = &new(ops_api.ImportReply).Differs
 	var _ *bool = &new(ops_api.ImportReply).DryRun
 	var _ *ops_tables.ImportResult = &new(ops_api.ImportReply).ImportResult
@@ -259,6 +302,7 @@ func _() {
 	var _ *ops_api.Reading = &new(ops_api.ImportReply).Reading
 	_ = ops_api.ImportReply{Reading: new(ops_api.ImportReply).Reading}
 	var _ *string = &new(ops_api.ImportReply).Refused
+	var _ *ops_api.Problems = &new(ops_api.ImportReply).Remarks
 	var _ *int = &new(ops_api.ImportReply).Removed
 	var _ *ops_api.Review = &new(ops_api.ImportReply).Review
 	_ = ops_api.ImportReply{Review: new(ops_api.ImportReply).Review}
@@ -281,6 +325,7 @@ func _() {
 	var _ func(ctx context.Context) ([]fsm.TableInfo, error) = (ops_api.Importer)(nil).Tables
 	const _ = ops_api.IndexHeader
 	const _ ops_api.ProblemKind = ops_api.IneffectiveKey
+	const _ ops_api.ProblemKind = ops_api.IneffectiveSetting
 	const _ ops_api.Kind = ops_api.Internal
 	const _ ops_api.ProblemKind = ops_api.InvalidAction
 	const _ ops_api.ProblemKind = ops_api.InvalidAddress
@@ -298,12 +343,15 @@ func _() {
 	const _ = ops_api.MaxHeaderBytes
 	const _ = ops_api.MaxPageSize
 	const _ time.Duration = ops_api.MaxTimeout
+	const _ ops_api.ProblemKind = ops_api.MigrationDrift
 	var _ ops_api.MirrorState
 	var _ map[ops_api.MirrorState]bool
 	var _ *bool = &new(ops_api.MirrorState).Current
 	_ = ops_api.MirrorState{Current: new(ops_api.MirrorState).Current}
 	var _ *string = &new(ops_api.MirrorState).Error
 	_ = ops_api.MirrorState{Error: new(ops_api.MirrorState).Error}
+	var _ *bool = &new(ops_api.MirrorState).Stale
+	_ = ops_api.MirrorState{Stale: new(ops_api.MirrorState).Stale}
 	var _ *string = &new(ops_api.MirrorState).Table
 	_ = ops_api.MirrorState{Table: new(ops_api.MirrorState).Table}
 	var _ *string = &new(ops_api.MirrorState).Target
@@ -319,52 +367,4 @@ func _() {
 	const _ ops_api.Kind = ops_api.NoTable
 	const _ ops_api.Kind = ops_api.NoToken
 	const _ ops_api.Kind = ops_api.NotFound
-	var _ ops_api.Preview
-	var _ *bool = &new(ops_api.Preview).AffectsMail
-	_ = ops_api.Preview{AffectsMail: new(ops_api.Preview).AffectsMail}
-	var _ *[]ops_api.PreviewEntry = &new(ops_api.Preview).Entries
-	_ = ops_api.Preview{Entries: new(ops_api.Preview).Entries}
-	var _ *int = &new(ops_api.Preview).MoreEntries
-	_ = ops_api.Preview{MoreEntries: new(ops_api.Preview).MoreEntries}
-	var _ *string = &new(ops_api.Preview).Refused
-	_ = ops_api.Preview{Refused: new(ops_api.Preview).Refused}
-	var _ *[]ops_api.PreviewRoute = &new(ops_api.Preview).Routes
-	_ = ops_api.Preview{Routes: new(ops_api.Preview).Routes}
-	var _ ops_api.PreviewEntry
-	var _ map[ops_api.PreviewEntry]bool
-	var _ *ops_api.EntryChange = &new(ops_api.PreviewEntry).EntryChange
-	_ = ops_api.PreviewEntry{EntryChange: new(ops_api.PreviewEntry).EntryChange}
-	var _ *string = &new(ops_api.PreviewEntry).Key
-	var _ *string = &new(ops_api.PreviewEntry).KeyBase64
-	var _ **string = &new(ops_api.PreviewEntry).New
-	var _ *string = &new(ops_api.PreviewEntry).NewBase64
-	var _ *time.Time = &new(ops_api.PreviewEntry).NewExpires
-	var _ *string = &new(ops_api.PreviewEntry).NewNote
-	var _ **string = &new(ops_api.PreviewEntry).Old
-	var _ *string = &new(ops_api.PreviewEntry).OldBase64
-	var _ *time.Time = &new(ops_api.PreviewEntry).OldExpires
-	var _ *string = &new(ops_api.PreviewEntry).OldNote
-	var _ *string = &new(ops_api.PreviewEntry).Table
-	_ = ops_api.PreviewEntry{Table: new(ops_api.PreviewEntry).Table}
-	var _ ops_api.PreviewRoute
-	var _ map[ops_api.PreviewRoute]bool
-	var _ *string = &new(ops_api.PreviewRoute).Address
-	_ = ops_api.PreviewRoute{Address: new(ops_api.PreviewRoute).Address}
-	var _ *string = &new(ops_api.PreviewRoute).After
-	_ = ops_api.PreviewRoute{After: new(ops_api.PreviewRoute).After}
-	var _ *string = &new(ops_api.PreviewRoute).Before
-	_ = ops_api.PreviewRoute{Before: new(ops_api.PreviewRoute).Before}
-	var _ ops_api.Problem
-	var _ map[ops_api.Problem]bool
-	var _ *int = &new(ops_api.Problem).Count
-	_ = ops_api.Problem{Count: new(ops_api.Problem).Count}
-	var _ *[]string = &new(ops_api.Problem).Examples
-	var _ *string = &new(ops_api.Problem).File
-	_ = ops_api.Problem{File: new(ops_api.Problem).File}
-	var _ *string = &new(ops_api.Problem).Hint
-	_ = ops_api.Problem{Hint: new(ops_api.Problem).Hint}
-	var _ *string = &new(ops_api.Problem).Key
-	_ = ops_api.Problem{Key: new(ops_api.Problem).Key}
-	var _ *ops_api.ProblemKind = &new(ops_api.Problem).Kind
-	_ = ops_api.Problem{Kind: new(ops_api.Problem).Kind}
 }

@@ -5,7 +5,6 @@ package main
 import (
 	io "io"
 	cluster "postraft/cluster"
-	cluster_peer "postraft/cluster/peer"
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
 	dict_tablefile "postraft/dict/tablefile"
@@ -17,6 +16,111 @@ import (
 )
 
 func _() {
+	const _ ops_api.ProblemKind = ops_api.OpenRelay
+	var _ ops_api.PersonReply
+	var _ *[]string = &new(ops_api.PersonReply).Accepted
+	var _ *ops_api.BatchReply = &new(ops_api.PersonReply).BatchReply
+	_ = ops_api.PersonReply{BatchReply: new(ops_api.PersonReply).BatchReply}
+	var _ *bool = &new(ops_api.PersonReply).Changed
+	var _ **ops_api.Coverage = &new(ops_api.PersonReply).Checked
+	var _ *string = &new(ops_api.PersonReply).Digest
+	_ = ops_api.PersonReply{Digest: new(ops_api.PersonReply).Digest}
+	var _ *[]string = &new(ops_api.PersonReply).Ending
+	var _ *uint64 = &new(ops_api.PersonReply).Index
+	var _ *[]string = &new(ops_api.PersonReply).Notices
+	var _ *ops_api.PersonReport = &new(ops_api.PersonReply).PersonReport
+	_ = ops_api.PersonReply{PersonReport: new(ops_api.PersonReply).PersonReport}
+	var _ **ops_api.Preview = &new(ops_api.PersonReply).Preview
+	var _ *ops_api.Problems = &new(ops_api.PersonReply).Problems
+	var _ *[]string = &new(ops_api.PersonReply).Remarks
+	var _ *ops_api.Review = &new(ops_api.PersonReply).Review
+	var _ *[]ops_api.Place = &new(ops_api.PersonReply).Staying
+	var _ *[]string = &new(ops_api.PersonReply).Targets
+	var _ *[]ops_api.PersonToken = &new(ops_api.PersonReply).Tokens
+	var _ *int = &new(ops_api.PersonReply).Unchecked
+	var _ *[]ops_api.Place = &new(ops_api.PersonReply).Undecided
+	var _ func() bool = (*ops_api.PersonReply)(nil).IsEmpty
+	var _ ops_api.PersonReport
+	var _ *[]string = &new(ops_api.PersonReport).Accepted
+	_ = ops_api.PersonReport{Accepted: new(ops_api.PersonReport).Accepted}
+	var _ *[]string = &new(ops_api.PersonReport).Ending
+	_ = ops_api.PersonReport{Ending: new(ops_api.PersonReport).Ending}
+	var _ *[]string = &new(ops_api.PersonReport).Remarks
+	_ = ops_api.PersonReport{Remarks: new(ops_api.PersonReport).Remarks}
+	var _ *[]ops_api.Place = &new(ops_api.PersonReport).Staying
+	_ = ops_api.PersonReport{Staying: new(ops_api.PersonReport).Staying}
+	var _ *[]string = &new(ops_api.PersonReport).Targets
+	_ = ops_api.PersonReport{Targets: new(ops_api.PersonReport).Targets}
+	var _ *[]ops_api.PersonToken = &new(ops_api.PersonReport).Tokens
+	_ = ops_api.PersonReport{Tokens: new(ops_api.PersonReport).Tokens}
+	var _ *[]ops_api.Place = &new(ops_api.PersonReport).Undecided
+	_ = ops_api.PersonReport{Undecided: new(ops_api.PersonReport).Undecided}
+	var _ ops_api.PersonToken
+	var _ map[ops_api.PersonToken]bool
+	var _ *bool = &new(ops_api.PersonToken).CanRevoke
+	_ = ops_api.PersonToken{CanRevoke: new(ops_api.PersonToken).CanRevoke}
+	var _ *string = &new(ops_api.PersonToken).Name
+	_ = ops_api.PersonToken{Name: new(ops_api.PersonToken).Name}
+	var _ *bool = &new(ops_api.PersonToken).Revoked
+	_ = ops_api.PersonToken{Revoked: new(ops_api.PersonToken).Revoked}
+	var _ ops_api.Place
+	var _ map[ops_api.Place]bool
+	var _ *string = &new(ops_api.Place).Key
+	_ = ops_api.Place{Key: new(ops_api.Place).Key}
+	var _ *string = &new(ops_api.Place).Table
+	_ = ops_api.Place{Table: new(ops_api.Place).Table}
+	var _ ops_api.Preview
+	var _ *bool = &new(ops_api.Preview).AffectsMail
+	_ = ops_api.Preview{AffectsMail: new(ops_api.Preview).AffectsMail}
+	var _ *[]ops_api.Effect = &new(ops_api.Preview).Effects
+	_ = ops_api.Preview{Effects: new(ops_api.Preview).Effects}
+	var _ *[]ops_api.PreviewEntry = &new(ops_api.Preview).Entries
+	_ = ops_api.Preview{Entries: new(ops_api.Preview).Entries}
+	var _ *bool = &new(ops_api.Preview).MoreEffects
+	_ = ops_api.Preview{MoreEffects: new(ops_api.Preview).MoreEffects}
+	var _ *int = &new(ops_api.Preview).MoreEntries
+	_ = ops_api.Preview{MoreEntries: new(ops_api.Preview).MoreEntries}
+	var _ *string = &new(ops_api.Preview).Refused
+	_ = ops_api.Preview{Refused: new(ops_api.Preview).Refused}
+	var _ *[]ops_api.PreviewRoute = &new(ops_api.Preview).Routes
+	_ = ops_api.Preview{Routes: new(ops_api.Preview).Routes}
+	var _ ops_api.PreviewEntry
+	var _ map[ops_api.PreviewEntry]bool
+	var _ *ops_api.EntryChange = &new(ops_api.PreviewEntry).EntryChange
+	_ = ops_api.PreviewEntry{EntryChange: new(ops_api.PreviewEntry).EntryChange}
+	var _ *string = &new(ops_api.PreviewEntry).Key
+	var _ *string = &new(ops_api.PreviewEntry).KeyBase64
+	var _ **string = &new(ops_api.PreviewEntry).New
+	var _ *string = &new(ops_api.PreviewEntry).NewBase64
+	var _ *time.Time = &new(ops_api.PreviewEntry).NewExpires
+	var _ *string = &new(ops_api.PreviewEntry).NewNote
+	var _ **string = &new(ops_api.PreviewEntry).Old
+	var _ *string = &new(ops_api.PreviewEntry).OldBase64
+	var _ *time.Time = &new(ops_api.PreviewEntry).OldExpires
+	var _ *string = &new(ops_api.PreviewEntry).OldNote
+	var _ *string = &new(ops_api.PreviewEntry).Table
+	_ = ops_api.PreviewEntry{Table: new(ops_api.PreviewEntry).Table}
+	var _ ops_api.PreviewRoute
+	var _ map[ops_api.PreviewRoute]bool
+	var _ *string = &new(ops_api.PreviewRoute).Address
+	_ = ops_api.PreviewRoute{Address: new(ops_api.PreviewRoute).Address}
+	var _ *string = &new(ops_api.PreviewRoute).After
+	_ = ops_api.PreviewRoute{After: new(ops_api.PreviewRoute).After}
+	var _ *string = &new(ops_api.PreviewRoute).Before
+	_ = ops_api.PreviewRoute{Before: new(ops_api.PreviewRoute).Before}
+	var _ ops_api.Problem
+	var _ map[ops_api.Problem]bool
+	var _ *int = &new(ops_api.Problem).Count
+	_ = ops_api.Problem{Count: new(ops_api.Problem).Count}
+	var _ *[]string = &new(ops_api.Problem).Examples
+	var _ *string = &new(ops_api.Problem).File
+	_ = ops_api.Problem{File: new(ops_api.Problem).File}
+	var _ *string = &new(ops_api.Problem).Hint
+	_ = ops_api.Problem{Hint: new(ops_api.Problem).Hint}
+	var _ *string = &new(ops_api.Problem).Key
+	_ = ops_api.Problem{Key: new(ops_api.Problem).Key}
+	var _ *ops_api.ProblemKind = &new(ops_api.Problem).Kind
+	_ = ops_api.Problem{Kind: new(ops_api.Problem).Kind}
 	var _ *int = &new(ops_api.Problem).Line
 	_ = ops_api.Problem{Line: new(ops_api.Problem).Line}
 	var _ *string = &new(ops_api.Problem).Message
@@ -125,6 +229,7 @@ func _() {
 	var _ ops_api.RestoreReport
 	var _ *[]ops_tables.RestoredTable = &new(ops_api.RestoreReport).Changes
 	_ = ops_api.RestoreReport{Changes: new(ops_api.RestoreReport).Changes}
+	var _ **ops_api.Coverage = &new(ops_api.RestoreReport).Checked
 	var _ *bool = &new(ops_api.RestoreReport).DryRun
 	_ = ops_api.RestoreReport{DryRun: new(ops_api.RestoreReport).DryRun}
 	var _ *uint64 = &new(ops_api.RestoreReport).Index
@@ -132,6 +237,7 @@ func _() {
 	var _ *[]string = &new(ops_api.RestoreReport).Notices
 	var _ **ops_api.Preview = &new(ops_api.RestoreReport).Preview
 	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Problems
+	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Remarks
 	var _ *ops_api.Review = &new(ops_api.RestoreReport).Review
 	_ = ops_api.RestoreReport{Review: new(ops_api.RestoreReport).Review}
 	var _ *[]string = &new(ops_api.RestoreReport).Tables
@@ -140,12 +246,16 @@ func _() {
 	var _ func() bool = (*ops_api.RestoreReport)(nil).IsEmpty
 	const _ ops_api.Kind = ops_api.Retry
 	var _ ops_api.Review
+	var _ **ops_api.Coverage = &new(ops_api.Review).Checked
+	_ = ops_api.Review{Checked: new(ops_api.Review).Checked}
 	var _ *[]string = &new(ops_api.Review).Notices
 	_ = ops_api.Review{Notices: new(ops_api.Review).Notices}
 	var _ **ops_api.Preview = &new(ops_api.Review).Preview
 	_ = ops_api.Review{Preview: new(ops_api.Review).Preview}
 	var _ *ops_api.Problems = &new(ops_api.Review).Problems
 	_ = ops_api.Review{Problems: new(ops_api.Review).Problems}
+	var _ *ops_api.Problems = &new(ops_api.Review).Remarks
+	_ = ops_api.Review{Remarks: new(ops_api.Review).Remarks}
 	var _ *int = &new(ops_api.Review).Unchecked
 	_ = ops_api.Review{Unchecked: new(ops_api.Review).Unchecked}
 	var _ func() bool = (*ops_api.Review)(nil).IsEmpty
@@ -155,6 +265,13 @@ func _() {
 	var _ *[]string = &new(ops_api.Scope).Nodes
 	_ = ops_api.Scope{Nodes: new(ops_api.Scope).Nodes}
 	const _ ops_api.ProblemKind = ops_api.ShadowedRule
+	var _ ops_api.Shift
+	var _ *[]string = &new(ops_api.Shift).Gains
+	_ = ops_api.Shift{Gains: new(ops_api.Shift).Gains}
+	var _ *[]string = &new(ops_api.Shift).Loses
+	_ = ops_api.Shift{Loses: new(ops_api.Shift).Loses}
+	var _ *[]string = &new(ops_api.Shift).Recipients
+	_ = ops_api.Shift{Recipients: new(ops_api.Shift).Recipients}
 	var _ ops_api.SnapshotState
 	var _ map[ops_api.SnapshotState]bool
 	var _ **float64 = &new(ops_api.SnapshotState).AgeSeconds
@@ -191,6 +308,18 @@ func _() {
 	_ = ops_api.SourceState{Source: new(ops_api.SourceState).Source}
 	var _ *string = &new(ops_api.SourceState).Table
 	_ = ops_api.SourceState{Table: new(ops_api.SourceState).Table}
+	var _ *bool = &new(ops_api.SourceState).Vanished
+	_ = ops_api.SourceState{Vanished: new(ops_api.SourceState).Vanished}
+	const _ ops_api.ProblemKind = ops_api.StaleDatabase
+	var _ ops_api.StaleTable
+	var _ map[ops_api.StaleTable]bool
+	var _ *string = &new(ops_api.StaleTable).Reason
+	_ = ops_api.StaleTable{Reason: new(ops_api.StaleTable).Reason}
+	var _ *time.Time = &new(ops_api.StaleTable).Since
+	_ = ops_api.StaleTable{Since: new(ops_api.StaleTable).Since}
+	var _ *string = &new(ops_api.StaleTable).Table
+	_ = ops_api.StaleTable{Table: new(ops_api.StaleTable).Table}
+	var _ func() string = (*ops_api.StaleTable)(nil).String
 	var _ ops_api.Status
 	var _ **ops_api.CertificateState = &new(ops_api.Status).APICertificate
 	_ = ops_api.Status{APICertificate: new(ops_api.Status).APICertificate}
@@ -229,6 +358,7 @@ func _() {
 	_ = ops_api.Status{Missing: new(ops_api.Status).Missing}
 	var _ *string = &new(ops_api.Status).Name
 	var _ *string = &new(ops_api.Status).NotReady
+	var _ *[]string = &new(ops_api.Status).Notes
 	var _ *proxy.Counts = &new(ops_api.Status).Proxymap
 	_ = ops_api.Status{Proxymap: new(ops_api.Status).Proxymap}
 	var _ *bool = &new(ops_api.Status).Ready
@@ -236,135 +366,4 @@ func _() {
 	var _ *bool = &new(ops_api.Status).Rejoins
 	var _ *string = &new(ops_api.Status).Role
 	var _ **ops_api.SnapshotState = &new(ops_api.Status).Snapshots
-	_ = ops_api.Status{Snapshots: new(ops_api.Status).Snapshots}
-	var _ *[]ops_api.SourceState = &new(ops_api.Status).Sources
-	_ = ops_api.Status{Sources: new(ops_api.Status).Sources}
-	var _ *time.Duration = &new(ops_api.Status).Staleness
-	var _ *time.Time = &new(ops_api.Status).Started
-	var _ *string = &new(ops_api.Status).State
-	var _ *cluster.Status = &new(ops_api.Status).Status
-	_ = ops_api.Status{Status: new(ops_api.Status).Status}
-	var _ *cluster_peer.Strangers = &new(ops_api.Status).Strangers
-	var _ *cluster.TableMemory = &new(ops_api.Status).TableMemory
-	var _ *[]fsm.TableInfo = &new(ops_api.Status).Tables
-	var _ *uint64 = &new(ops_api.Status).TablesIndex
-	_ = ops_api.Status{TablesIndex: new(ops_api.Status).TablesIndex}
-	var _ *uint64 = &new(ops_api.Status).Term
-	var _ *[]cluster.TableMemory = &new(ops_api.Status).TooSmall
-	var _ *[]ops_api.Warning = &new(ops_api.Status).TypedWarnings
-	_ = ops_api.Status{TypedWarnings: new(ops_api.Status).TypedWarnings}
-	var _ *string = &new(ops_api.Status).Version
-	var _ *[]string = &new(ops_api.Status).VoterIDs
-	var _ *[]string = &new(ops_api.Status).Voters
-	var _ *int = &new(ops_api.Status).VotersWanted
-	var _ *[]string = &new(ops_api.Status).Warnings
-	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops_api.Status)(nil).AddProxymap
-	var _ func(warning ops_api.Warning) = (*ops_api.Status)(nil).AddWarning
-	var _ func(warnings []ops_api.Warning) = (*ops_api.Status)(nil).SetWarnings
-	const _ time.Duration = ops_api.StepInterval
-	var _ ops_api.StepReader
-	var _ map[ops_api.StepReader]bool
-	var _ **dict_budget.Budget = &new(ops_api.StepReader).Budget
-	_ = ops_api.StepReader{Budget: new(ops_api.StepReader).Budget}
-	var _ func() (ops_tables.Step, error) = (*ops_api.StepReader)(nil).Next
-	var _ ops_api.Subject
-	var _ map[ops_api.Subject]bool
-	var _ **dict.FormatError = &new(ops_api.Subject).Format
-	_ = ops_api.Subject{Format: new(ops_api.Subject).Format}
-	var _ *uint64 = &new(ops_api.Subject).Index
-	_ = ops_api.Subject{Index: new(ops_api.Subject).Index}
-	var _ *int = &new(ops_api.Subject).Percent
-	_ = ops_api.Subject{Percent: new(ops_api.Subject).Percent}
-	var _ *string = &new(ops_api.Subject).Table
-	_ = ops_api.Subject{Table: new(ops_api.Subject).Table}
-	var _ *string = &new(ops_api.Subject).Token
-	_ = ops_api.Subject{Token: new(ops_api.Subject).Token}
-	var _ *string = &new(ops_api.Subject).Type
-	_ = ops_api.Subject{Type: new(ops_api.Subject).Type}
-	var _ ops_api.SyncLine
-	var _ map[ops_api.SyncLine]bool
-	var _ **ops_api.Error = &new(ops_api.SyncLine).Error
-	_ = ops_api.SyncLine{Error: new(ops_api.SyncLine).Error}
-	var _ **ops_tables.ImportResult = &new(ops_api.SyncLine).Result
-	_ = ops_api.SyncLine{Result: new(ops_api.SyncLine).Result}
-	var _ **ops_api.Review = &new(ops_api.SyncLine).Review
-	_ = ops_api.SyncLine{Review: new(ops_api.SyncLine).Review}
-	var _ *int64 = &new(ops_api.SyncLine).Rows
-	_ = ops_api.SyncLine{Rows: new(ops_api.SyncLine).Rows}
-	var _ ops_api.TableUse
-	var _ map[ops_api.TableUse]bool
-	var _ *int64 = &new(ops_api.TableUse).Ago
-	_ = ops_api.TableUse{Ago: new(ops_api.TableUse).Ago}
-	var _ *string = &new(ops_api.TableUse).Node
-	_ = ops_api.TableUse{Node: new(ops_api.TableUse).Node}
-	var _ *string = &new(ops_api.TableUse).Service
-	_ = ops_api.TableUse{Service: new(ops_api.TableUse).Service}
-	var _ ops_api.TableUses
-	var _ *[]string = &new(ops_api.TableUses).Silent
-	_ = ops_api.TableUses{Silent: new(ops_api.TableUses).Silent}
-	var _ *[]ops_api.TableUse = &new(ops_api.TableUses).Uses
-	_ = ops_api.TableUses{Uses: new(ops_api.TableUses).Uses}
-	const _ = ops_api.TimeHeader
-	const _ = ops_api.TimeoutHeader
-	var _ ops_api.Token
-	var _ *bool = &new(ops_api.Token).Admin
-	_ = ops_api.Token{Admin: new(ops_api.Token).Admin}
-	var _ *string = &new(ops_api.Token).By
-	_ = ops_api.Token{By: new(ops_api.Token).By}
-	var _ *time.Time = &new(ops_api.Token).Created
-	_ = ops_api.Token{Created: new(ops_api.Token).Created}
-	var _ *[]string = &new(ops_api.Token).Domains
-	_ = ops_api.Token{Domains: new(ops_api.Token).Domains}
-	var _ *time.Time = &new(ops_api.Token).Expires
-	_ = ops_api.Token{Expires: new(ops_api.Token).Expires}
-	var _ *[]byte = &new(ops_api.Token).Hash
-	_ = ops_api.Token{Hash: new(ops_api.Token).Hash}
-	var _ *time.Time = &new(ops_api.Token).LastUsed
-	_ = ops_api.Token{LastUsed: new(ops_api.Token).LastUsed}
-	var _ *bool = &new(ops_api.Token).Manage
-	_ = ops_api.Token{Manage: new(ops_api.Token).Manage}
-	var _ *string = &new(ops_api.Token).Name
-	_ = ops_api.Token{Name: new(ops_api.Token).Name}
-	var _ *[]string = &new(ops_api.Token).Tables
-	_ = ops_api.Token{Tables: new(ops_api.Token).Tables}
-	var _ *bool = &new(ops_api.Token).Write
-	_ = ops_api.Token{Write: new(ops_api.Token).Write}
-	var _ ops_api.TokenChange
-	var _ map[ops_api.TokenChange]bool
-	var _ **bool = &new(ops_api.TokenChange).Admin
-	_ = ops_api.TokenChange{Admin: new(ops_api.TokenChange).Admin}
-	var _ **[]string = &new(ops_api.TokenChange).Domains
-	_ = ops_api.TokenChange{Domains: new(ops_api.TokenChange).Domains}
-	var _ **string = &new(ops_api.TokenChange).Expires
-	_ = ops_api.TokenChange{Expires: new(ops_api.TokenChange).Expires}
-	var _ **bool = &new(ops_api.TokenChange).Manage
-	_ = ops_api.TokenChange{Manage: new(ops_api.TokenChange).Manage}
-	var _ **[]string = &new(ops_api.TokenChange).Tables
-	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
-	var _ **bool = &new(ops_api.TokenChange).Write
-	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
-	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
-	var _ ops_api.UnbanRequest
-	var _ map[ops_api.UnbanRequest]bool
-	var _ *string = &new(ops_api.UnbanRequest).Host
-	_ = ops_api.UnbanRequest{Host: new(ops_api.UnbanRequest).Host}
-	var _ *string = &new(ops_api.UnbanRequest).Jail
-	_ = ops_api.UnbanRequest{Jail: new(ops_api.UnbanRequest).Jail}
-	const _ ops_api.ProblemKind = ops_api.Unchecked
-	const _ ops_api.Kind = ops_api.UnknownOutcome
-	const _ ops_api.ProblemKind = ops_api.UnknownRecipient
-	const _ ops_api.ProblemKind = ops_api.UnknownTransport
-	const _ ops_api.ProblemKind = ops_api.UnusableTable
-	const _ ops_api.Kind = ops_api.Usage
-	const _ = ops_api.UserHeader
-	var _ ops_api.Value
-	var _ *bool = &new(ops_api.Value).Found
-	_ = ops_api.Value{Found: new(ops_api.Value).Found}
-	var _ *[]byte = &new(ops_api.Value).Value
-	_ = ops_api.Value{Value: new(ops_api.Value).Value}
-	const _ = ops_api.Version
-	const _ = ops_api.VersionHeader
-	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile
-	const _ ops_api.WarningKind = ops_api.WarnCluster
-	const _ ops_api.WarningKind = ops_api.WarnDeferred
 }

@@ -5,26 +5,170 @@ package main
 import (
 	io "io"
 	iter "iter"
+	cluster "postraft/cluster"
+	cluster_peer "postraft/cluster/peer"
 	dict "postraft/dict"
+	dict_budget "postraft/dict/budget"
+	fsm "postraft/fsm"
 	fsm_packed "postraft/fsm/packed"
 	ops_api "postraft/ops/api"
 	ops_tables "postraft/ops/tables"
+	proxy "postraft/proxy"
 	time "time"
 )
 
 func _() {
+	_ = ops_api.Status{Snapshots: new(ops_api.Status).Snapshots}
+	var _ *[]ops_api.SourceState = &new(ops_api.Status).Sources
+	_ = ops_api.Status{Sources: new(ops_api.Status).Sources}
+	var _ *[]ops_api.StaleTable = &new(ops_api.Status).StaleTables
+	_ = ops_api.Status{StaleTables: new(ops_api.Status).StaleTables}
+	var _ *time.Duration = &new(ops_api.Status).Staleness
+	var _ *time.Time = &new(ops_api.Status).Started
+	var _ *string = &new(ops_api.Status).State
+	var _ *cluster.Status = &new(ops_api.Status).Status
+	_ = ops_api.Status{Status: new(ops_api.Status).Status}
+	var _ *cluster_peer.Strangers = &new(ops_api.Status).Strangers
+	var _ *cluster.TableMemory = &new(ops_api.Status).TableMemory
+	var _ *[]fsm.TableInfo = &new(ops_api.Status).Tables
+	var _ *uint64 = &new(ops_api.Status).TablesIndex
+	_ = ops_api.Status{TablesIndex: new(ops_api.Status).TablesIndex}
+	var _ *uint64 = &new(ops_api.Status).Term
+	var _ *[]cluster.TableMemory = &new(ops_api.Status).TooSmall
+	var _ *[]ops_api.Warning = &new(ops_api.Status).TypedWarnings
+	_ = ops_api.Status{TypedWarnings: new(ops_api.Status).TypedWarnings}
+	var _ *string = &new(ops_api.Status).Version
+	var _ *[]string = &new(ops_api.Status).VoterIDs
+	var _ *[]string = &new(ops_api.Status).Voters
+	var _ *int = &new(ops_api.Status).VotersWanted
+	var _ *[]string = &new(ops_api.Status).Warnings
+	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops_api.Status)(nil).AddProxymap
+	var _ func(warning ops_api.Warning) = (*ops_api.Status)(nil).AddWarning
+	var _ func(warnings []ops_api.Warning) = (*ops_api.Status)(nil).SetWarnings
+	const _ time.Duration = ops_api.StepInterval
+	var _ ops_api.StepReader
+	var _ map[ops_api.StepReader]bool
+	var _ **dict_budget.Budget = &new(ops_api.StepReader).Budget
+	_ = ops_api.StepReader{Budget: new(ops_api.StepReader).Budget}
+	var _ func() (ops_tables.Step, error) = (*ops_api.StepReader)(nil).Next
+	var _ ops_api.Subject
+	var _ map[ops_api.Subject]bool
+	var _ **dict.FormatError = &new(ops_api.Subject).Format
+	_ = ops_api.Subject{Format: new(ops_api.Subject).Format}
+	var _ *uint64 = &new(ops_api.Subject).Index
+	_ = ops_api.Subject{Index: new(ops_api.Subject).Index}
+	var _ *int = &new(ops_api.Subject).Percent
+	_ = ops_api.Subject{Percent: new(ops_api.Subject).Percent}
+	var _ *string = &new(ops_api.Subject).Table
+	_ = ops_api.Subject{Table: new(ops_api.Subject).Table}
+	var _ *string = &new(ops_api.Subject).Token
+	_ = ops_api.Subject{Token: new(ops_api.Subject).Token}
+	var _ *string = &new(ops_api.Subject).Type
+	_ = ops_api.Subject{Type: new(ops_api.Subject).Type}
+	var _ ops_api.SyncLine
+	var _ map[ops_api.SyncLine]bool
+	var _ **ops_api.Error = &new(ops_api.SyncLine).Error
+	_ = ops_api.SyncLine{Error: new(ops_api.SyncLine).Error}
+	var _ **ops_tables.ImportResult = &new(ops_api.SyncLine).Result
+	_ = ops_api.SyncLine{Result: new(ops_api.SyncLine).Result}
+	var _ **ops_api.Review = &new(ops_api.SyncLine).Review
+	_ = ops_api.SyncLine{Review: new(ops_api.SyncLine).Review}
+	var _ *int64 = &new(ops_api.SyncLine).Rows
+	_ = ops_api.SyncLine{Rows: new(ops_api.SyncLine).Rows}
+	var _ ops_api.TableUse
+	var _ map[ops_api.TableUse]bool
+	var _ *int64 = &new(ops_api.TableUse).Ago
+	_ = ops_api.TableUse{Ago: new(ops_api.TableUse).Ago}
+	var _ *string = &new(ops_api.TableUse).Node
+	_ = ops_api.TableUse{Node: new(ops_api.TableUse).Node}
+	var _ *string = &new(ops_api.TableUse).Service
+	_ = ops_api.TableUse{Service: new(ops_api.TableUse).Service}
+	var _ ops_api.TableUses
+	var _ *[]string = &new(ops_api.TableUses).Silent
+	_ = ops_api.TableUses{Silent: new(ops_api.TableUses).Silent}
+	var _ *[]ops_api.TableUse = &new(ops_api.TableUses).Uses
+	_ = ops_api.TableUses{Uses: new(ops_api.TableUses).Uses}
+	const _ ops_api.Caution = ops_api.TakesOver
+	const _ ops_api.Caution = ops_api.TemporaryAddress
+	const _ = ops_api.TimeHeader
+	const _ = ops_api.TimeoutHeader
+	var _ ops_api.Token
+	var _ *bool = &new(ops_api.Token).Admin
+	_ = ops_api.Token{Admin: new(ops_api.Token).Admin}
+	var _ *string = &new(ops_api.Token).By
+	_ = ops_api.Token{By: new(ops_api.Token).By}
+	var _ *time.Time = &new(ops_api.Token).Created
+	_ = ops_api.Token{Created: new(ops_api.Token).Created}
+	var _ *[]string = &new(ops_api.Token).Domains
+	_ = ops_api.Token{Domains: new(ops_api.Token).Domains}
+	var _ *time.Time = &new(ops_api.Token).Expires
+	_ = ops_api.Token{Expires: new(ops_api.Token).Expires}
+	var _ *[]byte = &new(ops_api.Token).Hash
+	_ = ops_api.Token{Hash: new(ops_api.Token).Hash}
+	var _ *time.Time = &new(ops_api.Token).LastUsed
+	_ = ops_api.Token{LastUsed: new(ops_api.Token).LastUsed}
+	var _ *bool = &new(ops_api.Token).Manage
+	_ = ops_api.Token{Manage: new(ops_api.Token).Manage}
+	var _ *string = &new(ops_api.Token).Name
+	_ = ops_api.Token{Name: new(ops_api.Token).Name}
+	var _ *[]string = &new(ops_api.Token).Tables
+	_ = ops_api.Token{Tables: new(ops_api.Token).Tables}
+	var _ *bool = &new(ops_api.Token).Write
+	_ = ops_api.Token{Write: new(ops_api.Token).Write}
+	var _ ops_api.TokenChange
+	var _ map[ops_api.TokenChange]bool
+	var _ **bool = &new(ops_api.TokenChange).Admin
+	_ = ops_api.TokenChange{Admin: new(ops_api.TokenChange).Admin}
+	var _ **[]string = &new(ops_api.TokenChange).Domains
+	_ = ops_api.TokenChange{Domains: new(ops_api.TokenChange).Domains}
+	var _ **string = &new(ops_api.TokenChange).Expires
+	_ = ops_api.TokenChange{Expires: new(ops_api.TokenChange).Expires}
+	var _ **bool = &new(ops_api.TokenChange).Manage
+	_ = ops_api.TokenChange{Manage: new(ops_api.TokenChange).Manage}
+	var _ **[]string = &new(ops_api.TokenChange).Tables
+	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
+	var _ **bool = &new(ops_api.TokenChange).Write
+	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
+	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
+	var _ ops_api.UnbanRequest
+	var _ map[ops_api.UnbanRequest]bool
+	var _ *string = &new(ops_api.UnbanRequest).Host
+	_ = ops_api.UnbanRequest{Host: new(ops_api.UnbanRequest).Host}
+	var _ *string = &new(ops_api.UnbanRequest).Jail
+	_ = ops_api.UnbanRequest{Jail: new(ops_api.UnbanRequest).Jail}
+	const _ ops_api.ProblemKind = ops_api.Unchecked
+	const _ ops_api.Kind = ops_api.UnknownOutcome
+	const _ ops_api.ProblemKind = ops_api.UnknownRecipient
+	const _ ops_api.ProblemKind = ops_api.UnknownTransport
+	const _ ops_api.ProblemKind = ops_api.UnusableTable
+	const _ ops_api.Kind = ops_api.Usage
+	const _ = ops_api.UserHeader
+	var _ ops_api.Value
+	var _ *bool = &new(ops_api.Value).Found
+	_ = ops_api.Value{Found: new(ops_api.Value).Found}
+	var _ *[]byte = &new(ops_api.Value).Value
+	_ = ops_api.Value{Value: new(ops_api.Value).Value}
+	const _ = ops_api.Version
+	const _ = ops_api.VersionHeader
+	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile
+	const _ ops_api.WarningKind = ops_api.WarnCachedRejection
+	const _ ops_api.WarningKind = ops_api.WarnCluster
+	const _ ops_api.WarningKind = ops_api.WarnDeferred
 	const _ ops_api.WarningKind = ops_api.WarnDeniedTable
 	const _ ops_api.WarningKind = ops_api.WarnDiscarded
 	const _ ops_api.WarningKind = ops_api.WarnDisk
 	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
+	const _ ops_api.WarningKind = ops_api.WarnEviction
 	const _ ops_api.WarningKind = ops_api.WarnFault
 	const _ ops_api.WarningKind = ops_api.WarnFewVoters
+	const _ ops_api.WarningKind = ops_api.WarnFlawedEntry
 	const _ ops_api.WarningKind = ops_api.WarnFrontEnd
 	const _ ops_api.WarningKind = ops_api.WarnMemory
 	const _ ops_api.WarningKind = ops_api.WarnMirrorNotLoaded
 	const _ ops_api.WarningKind = ops_api.WarnMissingTable
 	const _ ops_api.WarningKind = ops_api.WarnNoCluster
 	const _ ops_api.WarningKind = ops_api.WarnNoLeader
+	const _ ops_api.WarningKind = ops_api.WarnNotOnlyAliases
 	const _ ops_api.WarningKind = ops_api.WarnQuorumAtRisk
 	const _ ops_api.WarningKind = ops_api.WarnRefused
 	const _ ops_api.WarningKind = ops_api.WarnRejectedPeer
@@ -33,9 +177,12 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnSecretFile
 	const _ ops_api.WarningKind = ops_api.WarnSourceOwned
 	const _ ops_api.WarningKind = ops_api.WarnStale
+	const _ ops_api.WarningKind = ops_api.WarnStaleRejects
+	const _ ops_api.WarningKind = ops_api.WarnStaleTable
 	const _ ops_api.WarningKind = ops_api.WarnTables
 	const _ ops_api.WarningKind = ops_api.WarnTask
 	const _ ops_api.WarningKind = ops_api.WarnTooManyRequests
+	const _ ops_api.WarningKind = ops_api.WarnUnknownParameter
 	const _ ops_api.WarningKind = ops_api.WarnUnreachable
 	const _ ops_api.WarningKind = ops_api.WarnWatchedFile
 	var _ ops_api.Warning

@@ -45,6 +45,7 @@ func _() {
 	var _ ops_check.Offline
 	var _ func() []string = (*ops_check.Offline)(nil).Assumed
 	var _ func(ctx context.Context, names []string) (ops_api.Review, error) = (*ops_check.Offline)(nil).Audit
+	var _ func() bool = (*ops_check.Offline)(nil).IsCheckout
 	var _ func(mail ops_route.Mail) (ops_route.Result, error) = (*ops_check.Offline)(nil).Trace
 	var _ ops_check.OfflineDirs
 	var _ map[ops_check.OfflineDirs]bool
@@ -62,10 +63,14 @@ func _() {
 	var _ ops_check.Report
 	var _ *[]string = &new(ops_check.Report).Affected
 	_ = ops_check.Report{Affected: new(ops_check.Report).Affected}
+	var _ *ops_api.Coverage = &new(ops_check.Report).Checked
+	_ = ops_check.Report{Checked: new(ops_check.Report).Checked}
 	var _ *int = &new(ops_check.Report).Hidden
 	_ = ops_check.Report{Hidden: new(ops_check.Report).Hidden}
 	var _ *ops_api.Problems = &new(ops_check.Report).Problems
 	_ = ops_check.Report{Problems: new(ops_check.Report).Problems}
+	var _ *ops_api.Problems = &new(ops_check.Report).Remarks
+	_ = ops_check.Report{Remarks: new(ops_check.Report).Remarks}
 	var _ *int = &new(ops_check.Report).Sampled
 	_ = ops_check.Report{Sampled: new(ops_check.Report).Sampled}
 	var _ *int = &new(ops_check.Report).Unchecked
@@ -79,7 +84,9 @@ func _() {
 	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditFiles
 	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditRaftTables
 	var _ func(table string) bool = (*ops_check.Site)(nil).Checks
+	var _ func(names []string) []string = (*ops_check.Site)(nil).MirrorAdvice
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).Review
+	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).ReviewFully
 	var _ func(tables ops_check.Tables, names []string) []string = (*ops_check.Site)(nil).SlowTables
 	var _ ops_check.Source
 	var _ *string = &new(ops_check.Source).Path

@@ -65,6 +65,7 @@ func _() {
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops_client.Client)(nil).Export
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops_client.Client)(nil).ExportWithNotes
 	var _ func(ctx context.Context, text string, names []string, emit func(ops_tables.Hit) error) error = (*ops_client.Client)(nil).Find
+	var _ func(ctx context.Context, table string) error = (*ops_client.Client)(nil).ForgetSource
 	var _ func(ctx context.Context, table string, key []byte, exact bool, consistent bool) (ops_tables.Explanation, error) = (*ops_client.Client)(nil).Get
 	var _ func(ctx context.Context, table string, key []byte) (ops_tables.History, error) = (*ops_client.Client)(nil).History
 	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (*ops_client.Client)(nil).Import
@@ -75,6 +76,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*ops_client.Client)(nil).Leave
 	var _ func(ctx context.Context, table string, keys [][]byte) ([]ops_api.Value, error) = (*ops_client.Client)(nil).Lookup
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops_client.Client)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops_client.Client)(nil).MembersAt
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops_client.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops_client.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops_client.Client)(nil).RecordAdoptedFiles

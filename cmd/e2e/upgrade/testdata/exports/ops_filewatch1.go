@@ -15,6 +15,10 @@ import (
 
 func _() {
 	var _ ops_filewatch.Watcher
+	var _ *string = &new(ops_filewatch.Watcher).AdoptedDigest
+	_ = ops_filewatch.Watcher{AdoptedDigest: new(ops_filewatch.Watcher).AdoptedDigest}
+	_ = &new(ops_filewatch.Watcher).AfterPoll
+	_ = ops_filewatch.Watcher{AfterPoll: new(ops_filewatch.Watcher).AfterPoll}
 	var _ **dict_budget.Budget = &new(ops_filewatch.Watcher).Budget
 	_ = ops_filewatch.Watcher{Budget: new(ops_filewatch.Watcher).Budget}
 	var _ *dict_tablefile.Options = &new(ops_filewatch.Watcher).Format

@@ -89,6 +89,20 @@ func _() {
 	var _ *string = &new(ops_route.Entry).User
 	_ = ops_route.Entry{User: new(ops_route.Entry).User}
 	var _ *error = &ops_route.ErrUnsafeFile
+	var _ ops_route.Hop
+	var _ *string = &new(ops_route.Hop).Address
+	_ = ops_route.Hop{Address: new(ops_route.Hop).Address}
+	var _ *bool = &new(ops_route.Hop).IsLocal
+	_ = ops_route.Hop{IsLocal: new(ops_route.Hop).IsLocal}
+	var _ *bool = &new(ops_route.Hop).KeepsUser
+	_ = ops_route.Hop{KeepsUser: new(ops_route.Hop).KeepsUser}
+	var _ *string = &new(ops_route.Hop).Key
+	_ = ops_route.Hop{Key: new(ops_route.Hop).Key}
+	var _ *ops_route.MailboxState = &new(ops_route.Hop).Mailbox
+	_ = ops_route.Hop{Mailbox: new(ops_route.Hop).Mailbox}
+	var _ *[]string = &new(ops_route.Hop).Next
+	_ = ops_route.Hop{Next: new(ops_route.Hop).Next}
+	var _ func() bool = (*ops_route.Hop)(nil).HasOwnAlias
 	var _ ops_route.Mail
 	var _ map[ops_route.Mail]bool
 	var _ *string = &new(ops_route.Mail).Client
@@ -107,6 +121,12 @@ func _() {
 	_ = ops_route.Mail{Service: new(ops_route.Mail).Service}
 	var _ *string = &new(ops_route.Mail).To
 	_ = ops_route.Mail{To: new(ops_route.Mail).To}
+	const _ ops_route.MailboxState = ops_route.MailboxAbsent
+	const _ ops_route.MailboxState = ops_route.MailboxListed
+	const _ ops_route.MailboxState = ops_route.MailboxPossible
+	var _ ops_route.MailboxState
+	var _ map[ops_route.MailboxState]bool
+	const _ ops_route.MailboxState = ops_route.MailboxUnknown
 	var _ ops_route.Outcome
 	var _ map[ops_route.Outcome]bool
 	var _ func(list string) []string = ops_route.ParseAddresses
@@ -235,8 +255,10 @@ func _() {
 	var _ func(parameter string, address string) (recipients string, known bool) = (*ops_route.Tracer)(nil).Alias
 	var _ func(name string) (domain ops_route.Domain, known bool) = (*ops_route.Tracer)(nil).Classify
 	var _ func(address string) []ops_route.Destination = (*ops_route.Tracer)(nil).Destinations
+	var _ func(address string) ops_route.Hop = (*ops_route.Tracer)(nil).Hop
 	var _ func(parameter string, domain string) bool = (*ops_route.Tracer)(nil).Lists
 	var _ func(m ops_route.Mail) (ops_route.Result, error) = (*ops_route.Tracer)(nil).Trace
 	var _ func(m ops_route.Mail) (ops_route.Result, error) = (*ops_route.Tracer)(nil).TraceTables
+	var _ func() ops_route.Tracer = (*ops_route.Tracer)(nil).WithListCache
 	const _ ops_route.Outcome = ops_route.Unknown
 }

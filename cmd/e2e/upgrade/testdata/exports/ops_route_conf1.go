@@ -64,6 +64,8 @@ func _() {
 	_ = ops_route_conf.Problem{Hint: new(ops_route_conf.Problem).Hint}
 	var _ *ops_route_conf.ProblemKind = &new(ops_route_conf.Problem).Kind
 	_ = ops_route_conf.Problem{Kind: new(ops_route_conf.Problem).Kind}
+	var _ *int = &new(ops_route_conf.Problem).Line
+	_ = ops_route_conf.Problem{Line: new(ops_route_conf.Problem).Line}
 	var _ *string = &new(ops_route_conf.Problem).Message
 	_ = ops_route_conf.Problem{Message: new(ops_route_conf.Problem).Message}
 	var _ *string = &new(ops_route_conf.Problem).Parameter
@@ -110,6 +112,7 @@ func _() {
 	var _ func() string = (*ops_route_conf.Service)(nil).Command
 	var _ func() []ops_route_conf.Problem = (*ops_route_conf.Service)(nil).Faults
 	var _ func() bool = (*ops_route_conf.Service)(nil).FiltersRejections
+	var _ func() bool = (*ops_route_conf.Service)(nil).IsPublic
 	var _ func(name string) bool = (*ops_route_conf.Service)(nil).MayHaveRestriction
 	var _ func(parameter string) bool = (*ops_route_conf.Service)(nil).OpensDirectly
 	var _ func() map[string]string = (*ops_route_conf.Service)(nil).Overrides

@@ -22,6 +22,7 @@ func _() {
 	var _ *string = &new(ops_route_restriction.List).Parameter
 	_ = ops_route_restriction.List{Parameter: new(ops_route_restriction.List).Parameter}
 	var _ func(text string) []ops_route_restriction.Restriction = (*ops_route_restriction.List)(nil).Parse
+	var _ func() []ops_route_restriction.List = ops_route_restriction.Lists
 	const _ ops_route_restriction.Kind = ops_route_restriction.Login
 	const _ ops_route_restriction.Kind = ops_route_restriction.Neutral
 	const _ ops_route_restriction.Kind = ops_route_restriction.NotBuiltIn

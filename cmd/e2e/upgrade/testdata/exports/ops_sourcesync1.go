@@ -32,6 +32,7 @@ func _() {
 	_ = ops_sourcesync.Config{Warnings: new(ops_sourcesync.Config).Warnings}
 	var _ ops_sourcesync.Coordinator
 	var _ func(ctx context.Context, _ string, encoded []byte) ([]byte, error) = (*ops_sourcesync.Coordinator)(nil).Answer
+	var _ func() ops_api.Importer = (*ops_sourcesync.Coordinator)(nil).FileImporter
 	var _ func(ctx context.Context) = (*ops_sourcesync.Coordinator)(nil).Run
 	const _ time.Duration = ops_sourcesync.DefaultInterval
 	var _ func(readTime time.Duration) time.Duration = ops_sourcesync.IntervalFor
@@ -49,15 +50,31 @@ func _() {
 	_ = ops_sourcesync.RemoteCheck{Type: new(ops_sourcesync.RemoteCheck).Type}
 	var _ *string = &new(ops_sourcesync.RemoteCheck).URL
 	_ = ops_sourcesync.RemoteCheck{URL: new(ops_sourcesync.RemoteCheck).URL}
+	var _ ops_sourcesync.Stall
+	var _ map[ops_sourcesync.Stall]bool
+	var _ *string = &new(ops_sourcesync.Stall).Reason
+	_ = ops_sourcesync.Stall{Reason: new(ops_sourcesync.Stall).Reason}
+	var _ *time.Time = &new(ops_sourcesync.Stall).Since
+	_ = ops_sourcesync.Stall{Since: new(ops_sourcesync.Stall).Since}
+	var _ *string = &new(ops_sourcesync.Stall).Table
+	_ = ops_sourcesync.Stall{Table: new(ops_sourcesync.Stall).Table}
+	var _ func() string = (*ops_sourcesync.Stall)(nil).String
 	var _ ops_sourcesync.Syncer
 	var _ func(_ *cluster.Node, from string, settings []byte) []byte = (*ops_sourcesync.Syncer)(nil).Answer
 	var _ func(tables []ops_sourcesync.Table, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
+	var _ func(table string) error = (*ops_sourcesync.Syncer)(nil).Forget
+	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsSynchronized
 	_ = (*ops_sourcesync.Syncer)(nil).Join
 	_ = (*ops_sourcesync.Syncer)(nil).Lead
 	var _ func(ctx context.Context, node *cluster.Node) ([]ops_api.SourceState, error) = (*ops_sourcesync.Syncer)(nil).LeaderStates
 	var _ func() ops_api.Problems = (*ops_sourcesync.Syncer)(nil).Problems
+	var _ func() map[string]string = (*ops_sourcesync.Syncer)(nil).Registered
+	var _ func(table string, source string) bool = (*ops_sourcesync.Syncer)(nil).Remember
+	_ = (*ops_sourcesync.Syncer)(nil).ReportFile
 	var _ func(ctx context.Context, node *cluster.Node) = (*ops_sourcesync.Syncer)(nil).Run
+	var _ func(files []cluster.WatchedFile) = (*ops_sourcesync.Syncer)(nil).SetWatchedFiles
 	var _ func(table string) (ops_api.SourceState, bool) = (*ops_sourcesync.Syncer)(nil).SourceOf
+	var _ func() []ops_sourcesync.Stall = (*ops_sourcesync.Syncer)(nil).Stalls
 	var _ func() []ops_api.SourceState = (*ops_sourcesync.Syncer)(nil).States
 	_ = (*ops_sourcesync.Syncer)(nil).Sync
 	var _ ops_sourcesync.Table

@@ -15,16 +15,23 @@ func _() {
 	var _ map[ops_tables.AlterTable]bool
 	var _ *fsm.Body = &new(ops_tables.AlterTable).Command
 	_ = ops_tables.AlterTable{Command: new(ops_tables.AlterTable).Command}
+	var _ *bool = &new(ops_tables.AlterTable).Force
+	_ = ops_tables.AlterTable{Force: new(ops_tables.AlterTable).Force}
 	var _ func() []ops_tables.Target = (*ops_tables.AlterTable)(nil).Targets
 	var _ ops_tables.Applied
 	var _ *ops_tables.Drift = &new(ops_tables.Applied).Drift
 	_ = ops_tables.Applied{Drift: new(ops_tables.Applied).Drift}
+	var _ *[]ops_tables.HiddenChange = &new(ops_tables.Applied).Hidden
+	_ = ops_tables.Applied{Hidden: new(ops_tables.Applied).Hidden}
 	var _ *uint64 = &new(ops_tables.Applied).Index
 	_ = ops_tables.Applied{Index: new(ops_tables.Applied).Index}
+	var _ *int = &new(ops_tables.Applied).MoreHidden
+	_ = ops_tables.Applied{MoreHidden: new(ops_tables.Applied).MoreHidden}
 	var _ *int = &new(ops_tables.Applied).MoreReverts
 	var _ *[]ops_tables.Reversal = &new(ops_tables.Applied).Reverts
 	var _ *[]ops_tables.AppliedTable = &new(ops_tables.Applied).Tables
 	_ = ops_tables.Applied{Tables: new(ops_tables.Applied).Tables}
+	var _ *[]string = &new(ops_tables.Applied).UnknownBase
 	var _ func() int = (*ops_tables.Applied)(nil).Len
 	var _ func() map[string]ops_tables.Mark = (*ops_tables.Applied)(nil).Marks
 	var _ ops_tables.AppliedTable
@@ -72,10 +79,12 @@ func _() {
 	var _ *[]byte = &new(ops_tables.Ban).Value
 	_ = ops_tables.Ban{Value: new(ops_tables.Ban).Value}
 	var _ func() []ops_tables.Target = (*ops_tables.Ban)(nil).Targets
+	const _ ops_tables.TableUse = ops_tables.CacheUse
 	var _ func(e ops_tables.Event, now []byte) bool = ops_tables.CanUndo
 	var _ ops_tables.CopyForm
 	var _ map[ops_tables.CopyForm]bool
 	var _ func(t *fsm.Table) string = ops_tables.CopySignature
+	const _ ops_tables.Privilege = ops_tables.DeploysTables
 	var _ ops_tables.Details
 	var _ map[ops_tables.Details]bool
 	var _ *bool = &new(ops_tables.Details).DropPermanent
@@ -107,6 +116,8 @@ func _() {
 	_ = ops_tables.Drift{MoreReverts: new(ops_tables.Drift).MoreReverts}
 	var _ *[]ops_tables.Reversal = &new(ops_tables.Drift).Reverts
 	_ = ops_tables.Drift{Reverts: new(ops_tables.Drift).Reverts}
+	var _ *[]string = &new(ops_tables.Drift).UnknownBase
+	_ = ops_tables.Drift{UnknownBase: new(ops_tables.Drift).UnknownBase}
 	var _ func() int = (*ops_tables.Drift)(nil).Len
 	var _ ops_tables.Edit
 	var _ *ops_tables.Details = &new(ops_tables.Edit).Details
@@ -210,6 +221,8 @@ func _() {
 	_ = ops_tables.ExecuteOptions{DryRun: new(ops_tables.ExecuteOptions).DryRun}
 	var _ *ops_tables.Precondition = &new(ops_tables.ExecuteOptions).If
 	_ = ops_tables.ExecuteOptions{If: new(ops_tables.ExecuteOptions).If}
+	var _ *func(table string) ops_tables.TableUse = &new(ops_tables.ExecuteOptions).UseOf
+	_ = ops_tables.ExecuteOptions{UseOf: new(ops_tables.ExecuteOptions).UseOf}
 	var _ ops_tables.Explanation
 	var _ map[ops_tables.Explanation]bool
 	var _ *int64 = &new(ops_tables.Explanation).AgeMS
@@ -262,7 +275,7 @@ func _() {
 	_ = ops_tables.Filter{Since: new(ops_tables.Filter).Since}
 	var _ *string = &new(ops_tables.Filter).Table
 	_ = ops_tables.Filter{Table: new(ops_tables.Filter).Table}
-	const _ ops_tables.CopyForm = ops_tables.FlatCopy
+	const _ = ops_tables.FlatCopy
 	var _ ops_tables.Found
 	var _ *[]ops_tables.Hit = &new(ops_tables.Found).Entries
 	_ = ops_tables.Found{Entries: new(ops_tables.Found).Entries}
@@ -273,6 +286,16 @@ func _() {
 	_ = ops_tables.Guard{Key: new(ops_tables.Guard).Key}
 	var _ *func(table string) error = &new(ops_tables.Guard).Table
 	_ = ops_tables.Guard{Table: new(ops_tables.Guard).Table}
+	var _ ops_tables.HiddenChange
+	var _ map[ops_tables.HiddenChange]bool
+	var _ *time.Time = &new(ops_tables.HiddenChange).Expires
+	_ = ops_tables.HiddenChange{Expires: new(ops_tables.HiddenChange).Expires}
+	var _ *string = &new(ops_tables.HiddenChange).Key
+	_ = ops_tables.HiddenChange{Key: new(ops_tables.HiddenChange).Key}
+	var _ *string = &new(ops_tables.HiddenChange).Table
+	_ = ops_tables.HiddenChange{Table: new(ops_tables.HiddenChange).Table}
+	var _ *string = &new(ops_tables.HiddenChange).Value
+	_ = ops_tables.HiddenChange{Value: new(ops_tables.HiddenChange).Value}
 	var _ ops_tables.History
 	var _ *uint64 = &new(ops_tables.History).Begin
 	_ = ops_tables.History{Begin: new(ops_tables.History).Begin}
@@ -338,27 +361,4 @@ func _() {
 	var _ func(now dict.Settings) bool = (*ops_tables.ImportOptions)(nil).TakesBytes
 	var _ ops_tables.ImportResult
 	var _ map[ops_tables.ImportResult]bool
-	var _ *int = &new(ops_tables.ImportResult).Added
-	_ = ops_tables.ImportResult{Added: new(ops_tables.ImportResult).Added}
-	var _ *int = &new(ops_tables.ImportResult).Changed
-	_ = ops_tables.ImportResult{Changed: new(ops_tables.ImportResult).Changed}
-	var _ *bool = &new(ops_tables.ImportResult).Differs
-	_ = ops_tables.ImportResult{Differs: new(ops_tables.ImportResult).Differs}
-	var _ *bool = &new(ops_tables.ImportResult).DryRun
-	_ = ops_tables.ImportResult{DryRun: new(ops_tables.ImportResult).DryRun}
-	var _ *uint64 = &new(ops_tables.ImportResult).Index
-	_ = ops_tables.ImportResult{Index: new(ops_tables.ImportResult).Index}
-	var _ *bool = &new(ops_tables.ImportResult).NoUTF8
-	_ = ops_tables.ImportResult{NoUTF8: new(ops_tables.ImportResult).NoUTF8}
-	var _ *string = &new(ops_tables.ImportResult).Refused
-	_ = ops_tables.ImportResult{Refused: new(ops_tables.ImportResult).Refused}
-	var _ *int = &new(ops_tables.ImportResult).Removed
-	_ = ops_tables.ImportResult{Removed: new(ops_tables.ImportResult).Removed}
-	var _ *string = &new(ops_tables.ImportResult).Table
-	_ = ops_tables.ImportResult{Table: new(ops_tables.ImportResult).Table}
-	var _ *int = &new(ops_tables.ImportResult).Unchanged
-	_ = ops_tables.ImportResult{Unchanged: new(ops_tables.ImportResult).Unchanged}
-	var _ *uint64 = &new(ops_tables.ImportResult).Version
-	_ = ops_tables.ImportResult{Version: new(ops_tables.ImportResult).Version}
-	var _ *uint64 = &new(ops_tables.ImportResult).Was
 }

@@ -16,6 +16,29 @@ import (
 )
 
 func _() {
+	var _ *int = &new(ops_tables.ImportResult).Added
+	_ = ops_tables.ImportResult{Added: new(ops_tables.ImportResult).Added}
+	var _ *int = &new(ops_tables.ImportResult).Changed
+	_ = ops_tables.ImportResult{Changed: new(ops_tables.ImportResult).Changed}
+	var _ *bool = &new(ops_tables.ImportResult).Differs
+	_ = ops_tables.ImportResult{Differs: new(ops_tables.ImportResult).Differs}
+	var _ *bool = &new(ops_tables.ImportResult).DryRun
+	_ = ops_tables.ImportResult{DryRun: new(ops_tables.ImportResult).DryRun}
+	var _ *uint64 = &new(ops_tables.ImportResult).Index
+	_ = ops_tables.ImportResult{Index: new(ops_tables.ImportResult).Index}
+	var _ *bool = &new(ops_tables.ImportResult).NoUTF8
+	_ = ops_tables.ImportResult{NoUTF8: new(ops_tables.ImportResult).NoUTF8}
+	var _ *string = &new(ops_tables.ImportResult).Refused
+	_ = ops_tables.ImportResult{Refused: new(ops_tables.ImportResult).Refused}
+	var _ *int = &new(ops_tables.ImportResult).Removed
+	_ = ops_tables.ImportResult{Removed: new(ops_tables.ImportResult).Removed}
+	var _ *string = &new(ops_tables.ImportResult).Table
+	_ = ops_tables.ImportResult{Table: new(ops_tables.ImportResult).Table}
+	var _ *int = &new(ops_tables.ImportResult).Unchanged
+	_ = ops_tables.ImportResult{Unchanged: new(ops_tables.ImportResult).Unchanged}
+	var _ *uint64 = &new(ops_tables.ImportResult).Version
+	_ = ops_tables.ImportResult{Version: new(ops_tables.ImportResult).Version}
+	var _ *uint64 = &new(ops_tables.ImportResult).Was
 	_ = ops_tables.ImportResult{Was: new(ops_tables.ImportResult).Was}
 	var _ func() int = (*ops_tables.ImportResult)(nil).Imported
 	var _ func() int = (*ops_tables.ImportResult)(nil).Modified
@@ -29,6 +52,10 @@ func _() {
 	var _ *string = &new(ops_tables.ImportTable).Table
 	_ = ops_tables.ImportTable{Table: new(ops_tables.ImportTable).Table}
 	var _ func() []ops_tables.Target = (*ops_tables.ImportTable)(nil).Targets
+	var _ ops_tables.ImportTables
+	var _ *[]*ops_tables.ImportTable = &new(ops_tables.ImportTables).Imports
+	_ = ops_tables.ImportTables{Imports: new(ops_tables.ImportTables).Imports}
+	var _ func() []ops_tables.Target = (*ops_tables.ImportTables)(nil).Targets
 	var _ func(domains []string, key []byte, noUTF8 bool) bool = ops_tables.InDomains
 	var _ func(text string) func(key []byte, item dict.Item) bool = ops_tables.ItemMatcher
 	var _ ops_tables.Jail
@@ -39,7 +66,7 @@ func _() {
 	_ = ops_tables.Jail{Name: new(ops_tables.Jail).Name}
 	var _ *string = &new(ops_tables.Jail).Node
 	_ = ops_tables.Jail{Node: new(ops_tables.Jail).Node}
-	const _ ops_tables.CopyForm = ops_tables.LayeredCopy
+	const _ = ops_tables.LayeredCopy
 	var _ ops_tables.Leader
 	var _ map[ops_tables.Leader]bool
 	var _ *time.Duration = &new(ops_tables.Leader).StageTimeout
@@ -53,7 +80,10 @@ func _() {
 	var _ *[]string = &new(ops_tables.LoadSnapshot).Tables
 	_ = ops_tables.LoadSnapshot{Tables: new(ops_tables.LoadSnapshot).Tables}
 	var _ func() []string = (*ops_tables.LoadSnapshot)(nil).Restored
+	var _ func() map[string]string = (*ops_tables.LoadSnapshot)(nil).Sources
 	var _ func() []ops_tables.Target = (*ops_tables.LoadSnapshot)(nil).Targets
+	const _ ops_tables.TableUse = ops_tables.MailUse
+	const _ ops_tables.Privilege = ops_tables.ManagesTables
 	var _ ops_tables.Mark
 	var _ map[ops_tables.Mark]bool
 	var _ *uint64 = &new(ops_tables.Mark).Index
@@ -86,6 +116,7 @@ func _() {
 	var _ func(table string) error = (*ops_tables.Node)(nil).CheckServing
 	var _ func() = (*ops_tables.Node)(nil).Close
 	var _ func() string = (*ops_tables.Node)(nil).ClusterID
+	var _ func() cluster.Contact = (*ops_tables.Node)(nil).Contact
 	var _ func(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) = (*ops_tables.Node)(nil).Diff
 	var _ func(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte], annotations []dict.Annotation) (iter.Seq[fsm.Change], error) = (*ops_tables.Node)(nil).DiffAnnotated
 	var _ func() <-chan struct{} = (*ops_tables.Node)(nil).Done
@@ -108,16 +139,19 @@ func _() {
 	var _ func(ctx context.Context, addresses []string) error = (*ops_tables.Node)(nil).Join
 	var _ func() cluster.Keys = (*ops_tables.Node)(nil).Keys
 	var _ func(e ops_tables.Explanation) ops_tables.Event = (*ops_tables.Node)(nil).LastChange
+	var _ func() time.Time = (*ops_tables.Node)(nil).LastContact
 	var _ func() <-chan struct{} = (*ops_tables.Node)(nil).LeaderChanged
 	var _ func() string = (*ops_tables.Node)(nil).LeaderID
 	var _ func(ctx context.Context) error = (*ops_tables.Node)(nil).Leave
 	var _ func(ctx context.Context, reason string) error = (*ops_tables.Node)(nil).LeaveUntilRestart
 	var _ func(name string, listing *fsm.Table, text string, after []byte) iter.Seq2[[]byte, []byte] = (*ops_tables.Node)(nil).Matches
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops_tables.Node)(nil).Members
+	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops_tables.Node)(nil).MembersAt
 	var _ func() string = (*ops_tables.Node)(nil).Name
 	var _ func(name string, signature string, from uint64) *ops_tables.Stepper = (*ops_tables.Node)(nil).NewStepper
 	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops_tables.Node)(nil).NewStepperFor
 	var _ func() time.Time = (*ops_tables.Node)(nil).Now
+	var _ func() (cluster.Outage, bool) = (*ops_tables.Node)(nil).Outage
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops_tables.Node)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops_tables.Node)(nil).Owner
 	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops_tables.Node)(nil).Page
@@ -125,6 +159,7 @@ func _() {
 	var _ func(name string, table *fsm.Table) fsm_packed.Digest = (*ops_tables.Node)(nil).PartDigest
 	var _ func(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] = (*ops_tables.Node)(nil).PartEntries
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops_tables.Node)(nil).PartInfo
+	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops_tables.Node)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops_tables.Node)(nil).Probe
 	var _ func(ctx context.Context, name string) error = (*ops_tables.Node)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops_tables.Node)(nil).Replace
@@ -155,6 +190,7 @@ func _() {
 	var _ func() []cluster.WatchedFile = (*ops_tables.Node)(nil).WatchedFiles
 	var _ func(ctx context.Context, op fsm.Op) (fsm.Result, error) = (*ops_tables.Node)(nil).Write
 	var _ func(limit time.Duration) time.Duration = (*ops_tables.Node)(nil).WriteWithin
+	const _ ops_tables.Privilege = ops_tables.OperatesCluster
 	var _ ops_tables.Operation
 	var _ func() []ops_tables.Target = (ops_tables.Operation)(nil).Targets
 	var _ ops_tables.Plan
@@ -166,11 +202,15 @@ func _() {
 	var _ func() error = (*ops_tables.Plan)(nil).CheckEmptyAliases
 	var _ func() int = (*ops_tables.Plan)(nil).Imported
 	var _ func() bool = (*ops_tables.Plan)(nil).MayBeStale
+	var _ func() bool = (*ops_tables.Plan)(nil).OnlyConfigures
 	var _ func(name string) *fsm.Table = (*ops_tables.Plan)(nil).Peek
 	var _ func() iter.Seq2[string, fsm.Change] = (*ops_tables.Plan)(nil).Preview
+	var _ func() ops_tables.Privilege = (*ops_tables.Plan)(nil).Privilege
 	var _ func(name string) *fsm.Table = (*ops_tables.Plan)(nil).Read
 	var _ ops_tables.Precondition
 	var _ func(preview iter.Seq2[string, fsm.Change]) string = ops_tables.PreviewDigest
+	var _ ops_tables.Privilege
+	var _ map[ops_tables.Privilege]bool
 	var _ ops_tables.Refusal
 	var _ map[ops_tables.Refusal]bool
 	var _ *uint64 = &new(ops_tables.Refusal).Index
@@ -238,6 +278,16 @@ func _() {
 	_ = ops_tables.Replacement{Remove: new(ops_tables.Replacement).Remove}
 	var _ *[]string = &new(ops_tables.Replacement).Tables
 	_ = ops_tables.Replacement{Tables: new(ops_tables.Replacement).Tables}
+	var _ ops_tables.Request
+	var _ *bool = &new(ops_tables.Request).ListsChanges
+	_ = ops_tables.Request{ListsChanges: new(ops_tables.Request).ListsChanges}
+	var _ *bool = &new(ops_tables.Request).PreviewIsSearch
+	_ = ops_tables.Request{PreviewIsSearch: new(ops_tables.Request).PreviewIsSearch}
+	var _ *ops_tables.Privilege = &new(ops_tables.Request).Privilege
+	_ = ops_tables.Request{Privilege: new(ops_tables.Request).Privilege}
+	var _ *bool = &new(ops_tables.Request).SparesTokens
+	_ = ops_tables.Request{SparesTokens: new(ops_tables.Request).SparesTokens}
+	var _ func(op ops_tables.Operation) ops_tables.Request = ops_tables.RequestOf
 	var _ ops_tables.RestoreTable
 	var _ map[ops_tables.RestoreTable]bool
 	var _ *uint64 = &new(ops_tables.RestoreTable).Index
@@ -268,6 +318,8 @@ func _() {
 	_ = ops_tables.Result{Changed: new(ops_tables.Result).Changed}
 	var _ *bool = &new(ops_tables.Result).Found
 	_ = ops_tables.Result{Found: new(ops_tables.Result).Found}
+	var _ *[]string = &new(ops_tables.Result).Full
+	_ = ops_tables.Result{Full: new(ops_tables.Result).Full}
 	var _ *ops_tables.ImportResult = &new(ops_tables.Result).Import
 	_ = ops_tables.Result{Import: new(ops_tables.Result).Import}
 	var _ *uint64 = &new(ops_tables.Result).Index
@@ -314,56 +366,4 @@ func _() {
 	_ = ops_tables.Reversal{Way: new(ops_tables.Reversal).Way}
 	var _ func(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Change, ok bool) = ops_tables.Revert
 	var _ ops_tables.Scope
-	var _ *func(table string, key []byte) bool = &new(ops_tables.Scope).Sees
-	_ = ops_tables.Scope{Sees: new(ops_tables.Scope).Sees}
-	var _ *[]string = &new(ops_tables.Scope).Tables
-	_ = ops_tables.Scope{Tables: new(ops_tables.Scope).Tables}
-	var _ ops_tables.Search
-	var _ *string = &new(ops_tables.Search).After
-	_ = ops_tables.Search{After: new(ops_tables.Search).After}
-	var _ *int = &new(ops_tables.Search).Limit
-	_ = ops_tables.Search{Limit: new(ops_tables.Search).Limit}
-	var _ *ops_tables.Scope = &new(ops_tables.Search).Scope
-	_ = ops_tables.Search{Scope: new(ops_tables.Search).Scope}
-	var _ *func(table string, key []byte) bool = &new(ops_tables.Search).Sees
-	var _ *[]string = &new(ops_tables.Search).Tables
-	var _ *string = &new(ops_tables.Search).Text
-	_ = ops_tables.Search{Text: new(ops_tables.Search).Text}
-	var _ func(t *fsm.Table) string = ops_tables.Signature
-	var _ ops_tables.Skipped
-	var _ map[ops_tables.Skipped]bool
-	var _ *int = &new(ops_tables.Skipped).Entries
-	_ = ops_tables.Skipped{Entries: new(ops_tables.Skipped).Entries}
-	var _ *string = &new(ops_tables.Skipped).Table
-	_ = ops_tables.Skipped{Table: new(ops_tables.Skipped).Table}
-	var _ *string = &new(ops_tables.Skipped).Why
-	_ = ops_tables.Skipped{Why: new(ops_tables.Skipped).Why}
-	var _ ops_tables.Step
-	var _ map[ops_tables.Step]bool
-	var _ *time.Duration = &new(ops_tables.Step).ClockOffset
-	_ = ops_tables.Step{ClockOffset: new(ops_tables.Step).ClockOffset}
-	var _ *uint64 = &new(ops_tables.Step).Index
-	_ = ops_tables.Step{Index: new(ops_tables.Step).Index}
-	var _ *bool = &new(ops_tables.Step).NoUTF8
-	_ = ops_tables.Step{NoUTF8: new(ops_tables.Step).NoUTF8}
-	var _ **fsm_packed.Table = &new(ops_tables.Step).Put
-	_ = ops_tables.Step{Put: new(ops_tables.Step).Put}
-	var _ **fsm_packed.Table = &new(ops_tables.Step).Removed
-	_ = ops_tables.Step{Removed: new(ops_tables.Step).Removed}
-	var _ **fsm_packed.Table = &new(ops_tables.Step).Temporary
-	_ = ops_tables.Step{Temporary: new(ops_tables.Step).Temporary}
-	var _ *time.Time = &new(ops_tables.Step).Time
-	_ = ops_tables.Step{Time: new(ops_tables.Step).Time}
-	var _ *string = &new(ops_tables.Step).Type
-	_ = ops_tables.Step{Type: new(ops_tables.Step).Type}
-	var _ *bool = &new(ops_tables.Step).Whole
-	_ = ops_tables.Step{Whole: new(ops_tables.Step).Whole}
-	var _ func() bool = (*ops_tables.Step)(nil).IsEmpty
-	var _ func(previous *fsm_packed.Table) bool = (*ops_tables.Step)(nil).KeepsTemporary
-	var _ ops_tables.Stepper
-	var _ func() (ops_tables.Step, error) = (*ops_tables.Stepper)(nil).Next
-	var _ func(memory *dict_budget.Reservation) (ops_tables.Step, error) = (*ops_tables.Stepper)(nil).NextWithin
-	var _ ops_tables.Table
-	var _ func(dst []byte, key []byte) []byte = (*ops_tables.Table)(nil).AppendFold
-	var _ func(ctx context.Context, key []byte, value []byte, accept func(now []byte) bool) error = (*ops_tables.Table)(nil).ChangeIf
 }

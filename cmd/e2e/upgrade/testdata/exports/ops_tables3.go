@@ -8,11 +8,64 @@ import (
 	iter "iter"
 	dict "postraft/dict"
 	fsm "postraft/fsm"
+	fsm_packed "postraft/fsm/packed"
 	ops_tables "postraft/ops/tables"
 	time "time"
 )
 
 func _() {
+	var _ *func(table string, key []byte) bool = &new(ops_tables.Scope).Sees
+	_ = ops_tables.Scope{Sees: new(ops_tables.Scope).Sees}
+	var _ *[]string = &new(ops_tables.Scope).Tables
+	_ = ops_tables.Scope{Tables: new(ops_tables.Scope).Tables}
+	var _ ops_tables.Search
+	var _ *string = &new(ops_tables.Search).After
+	_ = ops_tables.Search{After: new(ops_tables.Search).After}
+	var _ *int = &new(ops_tables.Search).Limit
+	_ = ops_tables.Search{Limit: new(ops_tables.Search).Limit}
+	var _ *ops_tables.Scope = &new(ops_tables.Search).Scope
+	_ = ops_tables.Search{Scope: new(ops_tables.Search).Scope}
+	var _ *func(table string, key []byte) bool = &new(ops_tables.Search).Sees
+	var _ *[]string = &new(ops_tables.Search).Tables
+	var _ *string = &new(ops_tables.Search).Text
+	_ = ops_tables.Search{Text: new(ops_tables.Search).Text}
+	var _ func(t *fsm.Table) string = ops_tables.Signature
+	var _ ops_tables.Skipped
+	var _ map[ops_tables.Skipped]bool
+	var _ *int = &new(ops_tables.Skipped).Entries
+	_ = ops_tables.Skipped{Entries: new(ops_tables.Skipped).Entries}
+	var _ *string = &new(ops_tables.Skipped).Table
+	_ = ops_tables.Skipped{Table: new(ops_tables.Skipped).Table}
+	var _ *string = &new(ops_tables.Skipped).Why
+	_ = ops_tables.Skipped{Why: new(ops_tables.Skipped).Why}
+	var _ ops_tables.Step
+	var _ map[ops_tables.Step]bool
+	var _ *time.Duration = &new(ops_tables.Step).ClockOffset
+	_ = ops_tables.Step{ClockOffset: new(ops_tables.Step).ClockOffset}
+	var _ *uint64 = &new(ops_tables.Step).Index
+	_ = ops_tables.Step{Index: new(ops_tables.Step).Index}
+	var _ *bool = &new(ops_tables.Step).NoUTF8
+	_ = ops_tables.Step{NoUTF8: new(ops_tables.Step).NoUTF8}
+	var _ **fsm_packed.Table = &new(ops_tables.Step).Put
+	_ = ops_tables.Step{Put: new(ops_tables.Step).Put}
+	var _ **fsm_packed.Table = &new(ops_tables.Step).Removed
+	_ = ops_tables.Step{Removed: new(ops_tables.Step).Removed}
+	var _ **fsm_packed.Table = &new(ops_tables.Step).Temporary
+	_ = ops_tables.Step{Temporary: new(ops_tables.Step).Temporary}
+	var _ *time.Time = &new(ops_tables.Step).Time
+	_ = ops_tables.Step{Time: new(ops_tables.Step).Time}
+	var _ *string = &new(ops_tables.Step).Type
+	_ = ops_tables.Step{Type: new(ops_tables.Step).Type}
+	var _ *bool = &new(ops_tables.Step).Whole
+	_ = ops_tables.Step{Whole: new(ops_tables.Step).Whole}
+	var _ func() bool = (*ops_tables.Step)(nil).IsEmpty
+	var _ func(previous *fsm_packed.Table) bool = (*ops_tables.Step)(nil).KeepsTemporary
+	var _ ops_tables.Stepper
+	_ = (*ops_tables.Stepper)(nil).Next
+	_ = (*ops_tables.Stepper)(nil).NextWithin
+	var _ ops_tables.Table
+	var _ func(dst []byte, key []byte) []byte = (*ops_tables.Table)(nil).AppendFold
+	var _ func(ctx context.Context, key []byte, value []byte, accept func(now []byte) bool) error = (*ops_tables.Table)(nil).ChangeIf
 	var _ func(ctx context.Context) error = (*ops_tables.Table)(nil).Create
 	var _ func(ctx context.Context, key []byte) (found bool, err error) = (*ops_tables.Table)(nil).Delete
 	var _ func(ctx context.Context, key []byte, seen []byte) (found bool, err error) = (*ops_tables.Table)(nil).DeleteIf
@@ -36,10 +89,12 @@ func _() {
 	var _ func() error = (*ops_tables.TableChange)(nil).CheckMaxEntries
 	var _ func() error = (*ops_tables.TableChange)(nil).CheckRemovalLimit
 	var _ func() ops_tables.Effect = (*ops_tables.TableChange)(nil).Inspect
-	var _ func() bool = (*ops_tables.TableChange)(nil).KeepsPermanentValues
+	var _ func() (_ bool) = (*ops_tables.TableChange)(nil).KeepsPermanentValues
 	var _ func() iter.Seq[fsm.Change] = (*ops_tables.TableChange)(nil).PeekChanges
 	var _ func() iter.Seq[fsm.Change] = (*ops_tables.TableChange)(nil).PeekCoveredChanges
 	var _ func() iter.Seq2[[]byte, []byte] = (*ops_tables.TableChange)(nil).Writes
+	var _ ops_tables.TableUse
+	var _ map[ops_tables.TableUse]bool
 	var _ ops_tables.Target
 	var _ *[]byte = &new(ops_tables.Target).Key
 	_ = ops_tables.Target{Key: new(ops_tables.Target).Key}
@@ -80,6 +135,7 @@ func _() {
 	_ = ops_tables.Undone{KeptSample: new(ops_tables.Undone).KeptSample}
 	var _ *[]string = &new(ops_tables.Undone).Tables
 	_ = ops_tables.Undone{Tables: new(ops_tables.Undone).Tables}
+	const _ ops_tables.TableUse = ops_tables.UnknownUse
 	var _ func(op ops_tables.Operation) error = ops_tables.Validate
 	var _ ops_tables.Version
 	var _ map[ops_tables.Version]bool
@@ -122,4 +178,5 @@ func _() {
 	var _ func() bool = (*ops_tables.WriteEntry)(nil).IsZero
 	var _ func() []ops_tables.Target = (*ops_tables.WriteEntry)(nil).Targets
 	var _ func(w io.Writer, t *fsm.Table) error = ops_tables.WriteText
+	const _ ops_tables.Privilege = ops_tables.WritesEntries
 }

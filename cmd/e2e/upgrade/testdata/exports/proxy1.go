@@ -9,6 +9,7 @@ import (
 	log_slog "log/slog"
 	net "net"
 	dict "postraft/dict"
+	dict_stale "postraft/dict/stale"
 	proxy "postraft/proxy"
 	proxy_master "postraft/proxy/master"
 	time "time"
@@ -16,6 +17,7 @@ import (
 
 func _() {
 	var _ proxy.Aliases
+	var _ func(runDir string) error = (*proxy.Aliases)(nil).Save
 	var _ proxy.Approval
 	var _ *string = &new(proxy.Approval).File
 	_ = proxy.Approval{File: new(proxy.Approval).File}
@@ -35,10 +37,14 @@ func _() {
 	_ = proxy.Config{MaxClients: new(proxy.Config).MaxClients}
 	var _ *int = &new(proxy.Config).MaxMemory
 	_ = proxy.Config{MaxMemory: new(proxy.Config).MaxMemory}
+	var _ *proxy.MissChecker = &new(proxy.Config).Misses
+	_ = proxy.Config{Misses: new(proxy.Config).Misses}
 	var _ *bool = &new(proxy.Config).NoEventLoop
 	_ = proxy.Config{NoEventLoop: new(proxy.Config).NoEventLoop}
 	var _ *string = &new(proxy.Config).PatternsFile
 	_ = proxy.Config{PatternsFile: new(proxy.Config).PatternsFile}
+	var _ *bool = &new(proxy.Config).PatternsReadOnly
+	_ = proxy.Config{PatternsReadOnly: new(proxy.Config).PatternsReadOnly}
 	var _ *proxy.Tables = &new(proxy.Config).Tables
 	_ = proxy.Config{Tables: new(proxy.Config).Tables}
 	var _ *time.Duration = &new(proxy.Config).WriteTimeout
@@ -69,6 +75,8 @@ func _() {
 	var _ map[proxy.Instance]bool
 	var _ *string = &new(proxy.Instance).ConfigDirectory
 	_ = proxy.Instance{ConfigDirectory: new(proxy.Instance).ConfigDirectory}
+	var _ *time.Duration = &new(proxy.Instance).IPCTimeout
+	_ = proxy.Instance{IPCTimeout: new(proxy.Instance).IPCTimeout}
 	var _ *string = &new(proxy.Instance).MailOwner
 	_ = proxy.Instance{MailOwner: new(proxy.Instance).MailOwner}
 	var _ *string = &new(proxy.Instance).MailVersion
@@ -90,8 +98,15 @@ func _() {
 	_ = proxy.Latency{Count: new(proxy.Latency).Count}
 	var _ *time.Duration = &new(proxy.Latency).Sum
 	_ = proxy.Latency{Sum: new(proxy.Latency).Sum}
+	var _ func(runDir string) (proxy.Aliases, error) = proxy.LoadAliases
 	const _ = proxy.MaxList
+	var _ proxy.MissChecker
+	var _ proxy.MissChecker = (interface {
+		CheckMiss(instance string, miss dict_stale.Miss) error
+	})(nil)
+	var _ func(instance string, miss dict_stale.Miss) error = (proxy.MissChecker)(nil).CheckMiss
 	var _ func(cfg proxy.Config) *proxy.Server = proxy.New
+	var _ func(hello *proxy_master.Hello) *proxy.Service = proxy.NewService
 	var _ func(lists ...string) *proxy.Approval = proxy.ParseApproval
 	var _ func(output string) iter.Seq2[string, string] = proxy.ParsePostconf
 	var _ proxy.Passthrough
@@ -103,8 +118,22 @@ func _() {
 	var _ func(ctx context.Context, configDir string, args ...string) (map[string]string, error) = proxy.Postconf
 	var _ proxy.Postfix
 	var _ func(ctx context.Context, table dict.Name) (string, error) = (*proxy.Postfix)(nil).DatabaseType
+	var _ func(ctx context.Context, table string, key string) (value string, found bool, err error) = (*proxy.Postfix)(nil).Lookup
+	var _ func(ctx context.Context, query proxy.Query) (proxy.QueryResult, error) = (*proxy.Postfix)(nil).Query
 	var _ func(name string) string = proxy.PostfixCommand
 	var _ func(ctx context.Context, configDir string, table string, key string) (value string, found bool, err error) = proxy.Postmap
+	var _ proxy.Query
+	var _ *bool = &new(proxy.Query).KeepCase
+	_ = proxy.Query{KeepCase: new(proxy.Query).KeepCase}
+	var _ *[]string = &new(proxy.Query).Keys
+	_ = proxy.Query{Keys: new(proxy.Query).Keys}
+	var _ *string = &new(proxy.Query).Table
+	_ = proxy.Query{Table: new(proxy.Query).Table}
+	var _ proxy.QueryResult
+	var _ *map[string]string = &new(proxy.QueryResult).Values
+	_ = proxy.QueryResult{Values: new(proxy.QueryResult).Values}
+	var _ *string = &new(proxy.QueryResult).Warnings
+	_ = proxy.QueryResult{Warnings: new(proxy.QueryResult).Warnings}
 	var _ proxy.Results
 	var _ map[proxy.Results]bool
 	var _ *uint64 = &new(proxy.Results).Config
@@ -143,6 +172,8 @@ func _() {
 	_ = proxy.Service{RetryAll: new(proxy.Service).RetryAll}
 	var _ *bool = &new(proxy.Service).SMTPUTF8
 	_ = proxy.Service{SMTPUTF8: new(proxy.Service).SMTPUTF8}
+	var _ *time.Duration = &new(proxy.Service).Timeout
+	_ = proxy.Service{Timeout: new(proxy.Service).Timeout}
 	var _ *func(text string) = &new(proxy.Service).Warn
 	_ = proxy.Service{Warn: new(proxy.Service).Warn}
 	var _ *bool = &new(proxy.Service).Write

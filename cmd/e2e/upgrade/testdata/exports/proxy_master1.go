@@ -23,6 +23,7 @@ func _() {
 	var _ func() = (*proxy_master.Agent)(nil).Close
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) = (*proxy_master.Agent)(nil).Serve
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) = (*proxy_master.Agent)(nil).ServeWithDeferrals
+	var _ func(runDir string) (*proxy_master.OutageRecord, error) = proxy_master.BeginOutage
 	const _ = proxy_master.DamagedProgram
 	var _ proxy_master.Deferral
 	var _ map[proxy_master.Deferral]bool
@@ -36,6 +37,7 @@ func _() {
 	var _ func() time.Time = (*proxy_master.DeferralFile)(nil).First
 	var _ func(at time.Time) error = (*proxy_master.DeferralFile)(nil).Record
 	var _ func(account *proxy_master.Account, root string) error = proxy_master.DropPrivileges
+	var _ func(runDir string) error = proxy_master.EndOutage
 	var _ proxy_master.Environment
 	var _ map[proxy_master.Environment]bool
 	var _ *string = &new(proxy_master.Environment).ConfigDir
@@ -52,6 +54,7 @@ func _() {
 	_ = proxy_master.Environment{PostlogPath: new(proxy_master.Environment).PostlogPath}
 	var _ *error = &proxy_master.ErrByHand
 	var _ *error = &proxy_master.ErrGone
+	var _ *error = &proxy_master.ErrNotReady
 	var _ *error = &proxy_master.ErrRefused
 	var _ func(ctx context.Context, path string, hello *proxy_master.Hello, sockets []int) (*proxy_master.Agent, error) = proxy_master.FindAgent
 	const _ = proxy_master.FormerProgram
@@ -61,6 +64,7 @@ func _() {
 	var _ *time.Time = &new(proxy_master.FrontEnd).FirstDeferral
 	var _ *proxy_master.Hello = &new(proxy_master.FrontEnd).Hello
 	_ = proxy_master.FrontEnd{Hello: new(proxy_master.FrontEnd).Hello}
+	var _ *time.Duration = &new(proxy_master.FrontEnd).IPCTimeout
 	var _ *[]net.Listener = &new(proxy_master.FrontEnd).Listeners
 	_ = proxy_master.FrontEnd{Listeners: new(proxy_master.FrontEnd).Listeners}
 	var _ *string = &new(proxy_master.FrontEnd).MailVersion
@@ -69,14 +73,18 @@ func _() {
 	var _ *string = &new(proxy_master.FrontEnd).Program
 	var _ *bool = &new(proxy_master.FrontEnd).SMTPUTF8
 	var _ *string = &new(proxy_master.FrontEnd).Service
+	var _ *bool = &new(proxy_master.FrontEnd).Standby
 	var _ *bool = &new(proxy_master.FrontEnd).Write
 	var _ func(ctx context.Context) (net.Conn, error) = (*proxy_master.FrontEnd)(nil).DialStock
 	var _ func() bool = (*proxy_master.FrontEnd)(nil).EndIfOld
 	var _ func() = (*proxy_master.FrontEnd)(nil).NoteDeferral
+	var _ func(conn net.Conn) (release func()) = (*proxy_master.FrontEnd)(nil).ShareClient
 	var _ func(text string) = (*proxy_master.FrontEnd)(nil).Warn
 	var _ proxy_master.FrontEnds
 	var _ **log_slog.Logger = &new(proxy_master.FrontEnds).Logger
 	_ = proxy_master.FrontEnds{Logger: new(proxy_master.FrontEnds).Logger}
+	var _ *func() bool = &new(proxy_master.FrontEnds).Ready
+	_ = proxy_master.FrontEnds{Ready: new(proxy_master.FrontEnds).Ready}
 	var _ *func(ctx context.Context, front *proxy_master.FrontEnd) = &new(proxy_master.FrontEnds).Serve
 	_ = proxy_master.FrontEnds{Serve: new(proxy_master.FrontEnds).Serve}
 	var _ func() = (*proxy_master.FrontEnds)(nil).Close
@@ -90,6 +98,8 @@ func _() {
 	_ = proxy_master.Hello{ConfigDir: new(proxy_master.Hello).ConfigDir}
 	var _ *time.Time = &new(proxy_master.Hello).FirstDeferral
 	_ = proxy_master.Hello{FirstDeferral: new(proxy_master.Hello).FirstDeferral}
+	var _ *time.Duration = &new(proxy_master.Hello).IPCTimeout
+	_ = proxy_master.Hello{IPCTimeout: new(proxy_master.Hello).IPCTimeout}
 	var _ *string = &new(proxy_master.Hello).MailVersion
 	_ = proxy_master.Hello{MailVersion: new(proxy_master.Hello).MailVersion}
 	var _ *int = &new(proxy_master.Hello).PID
@@ -102,6 +112,8 @@ func _() {
 	_ = proxy_master.Hello{SMTPUTF8: new(proxy_master.Hello).SMTPUTF8}
 	var _ *string = &new(proxy_master.Hello).Service
 	_ = proxy_master.Hello{Service: new(proxy_master.Hello).Service}
+	var _ *bool = &new(proxy_master.Hello).Standby
+	_ = proxy_master.Hello{Standby: new(proxy_master.Hello).Standby}
 	var _ *bool = &new(proxy_master.Hello).Write
 	_ = proxy_master.Hello{Write: new(proxy_master.Hello).Write}
 	var _ func(env proxy_master.Environment, opts proxy_master.Options) (status *proxy_master.Status, sockets []int, err error) = proxy_master.Inherit
@@ -135,10 +147,34 @@ func _() {
 	_ = proxy_master.Options{Program: new(proxy_master.Options).Program}
 	var _ *int = &new(proxy_master.Options).Sockets
 	_ = proxy_master.Options{Sockets: new(proxy_master.Options).Sockets}
+	var _ *bool = &new(proxy_master.Options).Standby
+	_ = proxy_master.Options{Standby: new(proxy_master.Options).Standby}
 	var _ *bool = &new(proxy_master.Options).Unprivileged
 	_ = proxy_master.Options{Unprivileged: new(proxy_master.Options).Unprivileged}
 	var _ func(name string) (value string, ok bool) = (*proxy_master.Options)(nil).Parameter
 	var _ func() string = (*proxy_master.Options)(nil).Process
+	var _ proxy_master.Outage
+	var _ map[proxy_master.Outage]bool
+	var _ *time.Time = &new(proxy_master.Outage).Confirmed
+	_ = proxy_master.Outage{Confirmed: new(proxy_master.Outage).Confirmed}
+	var _ *time.Time = &new(proxy_master.Outage).Expires
+	_ = proxy_master.Outage{Expires: new(proxy_master.Outage).Expires}
+	var _ *string = &new(proxy_master.Outage).Problem
+	_ = proxy_master.Outage{Problem: new(proxy_master.Outage).Problem}
+	var _ *time.Time = &new(proxy_master.Outage).Since
+	_ = proxy_master.Outage{Since: new(proxy_master.Outage).Since}
+	var _ func() string = (*proxy_master.Outage)(nil).String
+	var _ proxy_master.OutageRecord
+	var _ map[proxy_master.OutageRecord]bool
+	var _ *time.Time = &new(proxy_master.OutageRecord).Confirmed
+	var _ *time.Time = &new(proxy_master.OutageRecord).Expires
+	var _ *proxy_master.Outage = &new(proxy_master.OutageRecord).Outage
+	_ = proxy_master.OutageRecord{Outage: new(proxy_master.OutageRecord).Outage}
+	var _ *string = &new(proxy_master.OutageRecord).Problem
+	var _ *time.Time = &new(proxy_master.OutageRecord).Since
+	var _ func() = (*proxy_master.OutageRecord)(nil).Close
+	var _ func() error = (*proxy_master.OutageRecord)(nil).Save
+	var _ func() string = (*proxy_master.OutageRecord)(nil).String
 	var _ proxy_master.Parameter
 	var _ map[proxy_master.Parameter]bool
 	var _ *string = &new(proxy_master.Parameter).Name
@@ -149,6 +185,7 @@ func _() {
 	var _ func(conn net.Conn) (uid int, pid int, err error) = proxy_master.Peer
 	const _ = proxy_master.Program
 	var _ func(getenv func(string) string) (proxy_master.Environment, error) = proxy_master.ReadEnvironment
+	var _ func(runDir string) (outage proxy_master.Outage, ok bool) = proxy_master.ReadOutage
 	var _ func(configDir string, program string) string = proxy_master.RenameAdvice
 	var _ proxy_master.Status
 	var _ map[proxy_master.Status]bool
@@ -157,4 +194,5 @@ func _() {
 	var _ func() bool = (*proxy_master.Status)(nil).IsDone
 	var _ func() error = (*proxy_master.Status)(nil).ReportServed
 	var _ func(ctx context.Context, path string) = proxy_master.WaitForAgent
+	var _ func(ctx context.Context, path string) = proxy_master.WaitForReadyAgent
 }
