@@ -44,10 +44,9 @@ type staffTrial struct {
 //   - nobody else loses mail, and a successor inherits no list, except one in a file that the preview has named;
 //   - a person who has left gets nothing.
 //
-// PEOPLE_SEED chooses other sites.
+// PEOPLE_SEED chooses other sites. The test is not parallel, because each preview must run postmap(1) many times within its time limit.
 func TestPeople_LikePostfix(t *testing.T) {
 	testkit.Long(t)
-	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PEOPLE_SEED"), "1"), 10, 64)
 	must(t, err)
 	e := &experiment{lab: newLab(t, "--api", consoleAddress), seen: map[string]int{}}
