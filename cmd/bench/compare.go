@@ -75,7 +75,8 @@ func (b *bench) measure(s server, clients int) (rate float64, p99 time.Duration,
 	var tasks sync.WaitGroup
 	for i, c := range connected {
 		tasks.Go(func() {
-			for sent := time.Now(); sent.Before(end); {
+			// One slow request can span a whole short round, so the first client continues until there is a sample.
+			for sent := time.Now(); sent.Before(end) || i == 0 && len(took[0]) == 0; {
 				if err := c.request(rand.IntN(entries)); err != nil {
 					failures <- err
 					return
@@ -95,9 +96,6 @@ func (b *bench) measure(s server, clients int) (rate float64, p99 time.Duration,
 	default:
 	}
 	all := slices.Concat(took...)
-	if len(all) == 0 {
-		return 0, 0, fmt.Errorf("no request was answered within %v", b.time)
-	}
 	slices.Sort(all)
 	return float64(len(all)) / b.time.Seconds(), all[len(all)*99/100], nil
 }
