@@ -35,7 +35,8 @@ func startDemo(t *testing.T, dir string, env []string, args ...string) demo {
 	t.Helper()
 	args = append([]string{"dev", "--demo", "--dir", dir, "--nodes", "1"}, args...)
 	process := clitest.StartChild(t, env, args...)
-	testkit.Eventually(t, "the demo has started", func() error { return process.Said("Ctrl-C") })
+	// The demo allows its nodes 30 s to start, and then loads its tables, so the usual patience would end before its own.
+	testkit.Within(t, testkit.LongPatience, "the demo has started", func() error { return process.Said("Ctrl-C") })
 
 	link := regexp.MustCompile(`(http://127\.0\.0\.1:\d+)/demo/\w+`).FindStringSubmatch(process.Out.String())
 	if link == nil {
