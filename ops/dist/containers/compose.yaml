@@ -1,7 +1,7 @@
 # One of three relays. See postraft-containers(7).
 services:
   postraft:
-    image: localhost/postraft:1.2.0
+    image: localhost/postraft:1.3.0
     user: "7950:${POSTFIX_GID:?}"
     network_mode: host
     read_only: true

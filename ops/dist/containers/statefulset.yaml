@@ -41,7 +41,7 @@ spec:
       # As a sidecar, the agent starts before Postfix and stops after it.
       initContainers:
       - name: postraft
-        image: localhost/postraft:1.2.0 # yours
+        image: localhost/postraft:1.3.0 # yours
         restartPolicy: Always
         env:
         - {name: POSTRAFT_JOIN, value: "relays"}
