@@ -25,21 +25,21 @@ var (
 	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
 
 	// The front ends reach tables only through service. They import tables for the types of its requests and results.
-	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/role", "internal/task",
-		"internal/auth"}
+	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/postfix/role", "internal/support/task",
+		"internal/access/auth"}
 )
 
 // layers has the rules of the packages below ops. A package that is not listed may import no other of them.
 var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
-	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/loginuser"}, forbidden: flags},
+	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser"}, forbidden: flags},
 
 	"tables": {
 		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway",
-			"internal/bans/hold"},
+			"internal/hold"},
 		forbidden: slices.Concat(web, flags),
 	},
-	"internal/bans/hold":        {forbidden: clusters},
+	"internal/hold":             {forbidden: clusters},
 	"tables/internal/changeset": {forbidden: []string{"postraft/cluster"}},
 	"tables/internal/commit":    {ops: []string{"tables/internal/changeset"}},
 	"tables/internal/replica":   {ops: []string{"tables/internal/changeset"}},
@@ -51,87 +51,87 @@ var layers = map[string]layerRule{
 		forbidden: slices.Concat(web, flags, clusters),
 	},
 	"route/conf": {
-		ops:       []string{"route/restriction", "route/internal/mailaddr", "internal/parameter"},
+		ops:       []string{"route/restriction", "route/internal/mailaddr", "internal/postfix/parameter"},
 		forbidden: slices.Concat(web, flags, clusters),
 	},
-	"internal/catalog":        {forbidden: clusters},
-	"internal/stamp":          {forbidden: clusters},
-	"internal/lagfilter":      {forbidden: clusters},
-	"internal/parameter":      {forbidden: clusters},
-	"route/internal/local":    {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
-	"route/restriction":       {forbidden: clusters},
-	"route/internal/mailaddr": {},
-	"route/internal/smtp":     {},
+	"internal/postfix/catalog":   {forbidden: clusters},
+	"internal/postfix/stamp":     {forbidden: clusters},
+	"internal/postfix/lagfilter": {forbidden: clusters},
+	"internal/postfix/parameter": {forbidden: clusters},
+	"route/internal/local":       {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
+	"route/restriction":          {forbidden: clusters},
+	"route/internal/mailaddr":    {},
+	"route/internal/smtp":        {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/cost", "internal/parameter", "internal/postfix"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter", "internal/postfix"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 
 	"internal/service": {
-		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/role", "internal/task",
-			"internal/tenant", "internal/listing", "internal/domains", "internal/bans", "internal/auth", "internal/board",
-			"internal/review", "internal/staleness", "internal/site", "internal/people", "internal/adopted"},
+		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/postfix/role", "internal/support/task",
+			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
+			"internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
-	"internal/review": {
-		ops:       []string{"api", "check", "tables", "route", "internal/auth", "internal/postfix", "internal/site", "internal/staleness"},
+	"internal/service/review": {
+		ops:       []string{"api", "check", "tables", "route", "internal/access/auth", "internal/postfix", "internal/relay/site", "internal/stale/staleness"},
 		forbidden: slices.Concat(web, flags),
 	},
-	"internal/site": {
-		ops:       []string{"api", "route", "route/conf", "internal/board", "internal/postfix", "internal/role", "internal/task"},
+	"internal/relay/site": {
+		ops:       []string{"api", "route", "route/conf", "internal/relay/board", "internal/postfix", "internal/postfix/role", "internal/support/task"},
 		forbidden: slices.Concat(web, flags),
 	},
-	"internal/auth":  {ops: []string{"api", "tables", "internal/role"}, forbidden: slices.Concat(web, flags)},
-	"internal/board": {ops: []string{"internal/task"}, forbidden: slices.Concat(web, flags)},
+	"internal/access/auth": {ops: []string{"api", "tables", "internal/postfix/role"}, forbidden: slices.Concat(web, flags)},
+	"internal/relay/board": {ops: []string{"internal/support/task"}, forbidden: slices.Concat(web, flags)},
 
-	"internal/server": {ops: []string{"api", "internal/service", "internal/apicert", "internal/fsutil",
+	"internal/server": {ops: []string{"api", "internal/service", "internal/access/apicert", "internal/support/fsutil",
 		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
-	"internal/server/gate":  {ops: []string{"api", "internal/auth", "internal/loginuser", "internal/service"}},
+	"internal/server/gate":  {ops: []string{"api", "internal/access/auth", "internal/access/loginuser", "internal/service"}},
 	"internal/server/apiv0": {ops: frontEnd},
-	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/bans", "internal/people"})},
-	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/listing", "internal/domains", "internal/theme",
-		"internal/site", "internal/people", "internal/server/console/upload", "internal/server/console/wording"})},
+	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/service/bans", "internal/service/people"})},
+	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/service/listing", "internal/service/domains", "internal/server/theme",
+		"internal/relay/site", "internal/service/people", "internal/server/console/upload", "internal/server/console/wording"})},
 	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
 	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
 
-	"sourcesync": {ops: []string{"api", "client", "tables", "internal/auth", "internal/board", "internal/service", "internal/task",
-		"internal/filestate"}, forbidden: web},
-	"filewatch":         {ops: []string{"internal/filestate", "api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
-	"internal/adopted":  {ops: []string{"api", "internal/board", "internal/cfedit", "internal/postfix"}, forbidden: web},
-	"internal/cfedit":   {forbidden: clusters},
-	"internal/bans":     {ops: []string{"internal/bans/hold", "api", "tables", "internal/task"}, forbidden: web},
-	"internal/mirror":   {ops: []string{"api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
-	"internal/autosave": {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
+	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/relay/board", "internal/service", "internal/support/task",
+		"internal/support/filestate"}, forbidden: web},
+	"filewatch":               {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
+	"internal/relay/adopted":  {ops: []string{"api", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix"}, forbidden: web},
+	"internal/postfix/cfedit": {forbidden: clusters},
+	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
+	"internal/relay/mirror":   {ops: []string{"api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
+	"internal/relay/autosave": {ops: []string{"api", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 
-	"internal/postfix":   {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/parameter"}, forbidden: slices.Concat(web, clusters)},
-	"internal/role":      {forbidden: web},
-	"internal/tenant":    {forbidden: slices.Concat(web, clusters)},
-	"internal/stalerule": {ops: []string{"internal/postfix", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/staleness": {ops: []string{"api", "internal/postfix", "internal/stalerule", "internal/task"}, forbidden: web},
-	"internal/listing":   {ops: []string{"tables"}, forbidden: web},
-	"internal/domains":   {ops: []string{"api", "tables", "route", "internal/role"}, forbidden: web},
-	"internal/people":    {ops: []string{"api", "tables", "route", "internal/domains", "internal/role"}, forbidden: web},
-	"internal/loginuser": {forbidden: clusters},
-	"internal/cost":      {forbidden: clusters},
-	"internal/theme":     {forbidden: clusters},
-	"internal/monitor":   {ops: []string{"api", "internal/theme"}},
-	"internal/apicert":   {ops: []string{"api"}},
-	"internal/task":      {ops: []string{"api"}},
-	"internal/fsutil":    {ops: []string{"api"}},
-	"internal/opstest":   {ops: []string{"tables"}},
+	"internal/postfix":          {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix/role":     {forbidden: web},
+	"internal/access/tenant":    {forbidden: slices.Concat(web, clusters)},
+	"internal/stale/stalerule":  {ops: []string{"internal/postfix", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
+	"internal/stale/staleness":  {ops: []string{"api", "internal/postfix", "internal/stale/stalerule", "internal/support/task"}, forbidden: web},
+	"internal/service/listing":  {ops: []string{"tables"}, forbidden: web},
+	"internal/service/domains":  {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
+	"internal/service/people":   {ops: []string{"api", "tables", "route", "internal/service/domains", "internal/postfix/role"}, forbidden: web},
+	"internal/access/loginuser": {forbidden: clusters},
+	"internal/postfix/cost":     {forbidden: clusters},
+	"internal/server/theme":     {forbidden: clusters},
+	"internal/server/monitor":   {ops: []string{"api", "internal/server/theme"}},
+	"internal/access/apicert":   {ops: []string{"api"}},
+	"internal/support/task":     {ops: []string{"api"}},
+	"internal/support/fsutil":   {ops: []string{"api"}},
+	"internal/opstest":          {ops: []string{"tables"}},
 
-	"internal/standbycopy": {ops: []string{"internal/task"}, forbidden: web},
-	"internal/filestate":   {ops: []string{"api"}},
+	"internal/relay/standbycopy": {ops: []string{"internal/support/task"}, forbidden: web},
+	"internal/support/filestate": {ops: []string{"api"}},
 
 	"keyring": {ops: []string{"api"}},
-	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/mirror", "internal/cost",
-		"adopt/internal/rollout", "internal/adopted", "internal/cfedit"}},
+	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/postfix/cost",
+		"adopt/internal/rollout", "internal/relay/adopted", "internal/postfix/cfedit"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
-	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/staleness",
-		"internal/server", "internal/mirror", "internal/autosave", "internal/postfix", "internal/monitor", "internal/apicert",
-		"internal/task", "internal/fsutil", "internal/adopted", "internal/bans", "internal/auth", "internal/board",
-		"internal/standbycopy", "internal/filestate"}},
+	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
+		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/postfix", "internal/server/monitor", "internal/access/apicert",
+		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
+		"internal/relay/standbycopy", "internal/support/filestate"}},
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
@@ -199,7 +199,7 @@ func TestImports_Layers(t *testing.T) {
 		rule := layers[strings.TrimPrefix(file.pkg, "postraft/ops/")]
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := slices.Contains([]string{"internal/catalog", "internal/stamp", "internal/lagfilter"}, relative)
+			isOpenToAll := slices.Contains([]string{"internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

@@ -20,11 +20,11 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
-	"postraft/ops/internal/apicert"
-	"postraft/ops/internal/autosave"
-	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/relay/autosave"
+	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/sourcesync"
 )
 

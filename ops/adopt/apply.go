@@ -17,9 +17,9 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 

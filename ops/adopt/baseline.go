@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // A first migration, a repair, an upgrade and the way back are all planned in the same way, from a baseline. That is a copy of the

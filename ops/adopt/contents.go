@@ -9,7 +9,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/relay/mirror"
 	"postraft/ops/tables"
 )
 

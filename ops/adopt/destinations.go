@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // checkDestinations returns an error if the way back lacks the destination of a raft table. Mirrors alone do not block it, because

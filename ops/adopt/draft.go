@@ -13,8 +13,8 @@ import (
 
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // A change is what a migration does to the configuration, in either direction. Steps presents it as shell commands, and

@@ -16,8 +16,8 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/mirror"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/relay/mirror"
 	"postraft/proxy"
 )
 

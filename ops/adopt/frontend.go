@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy/master"
 )
 

@@ -10,9 +10,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/mirror"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/relay/mirror"
 )
 
 // NewLeave plans the way back. The tables of the plan are the former tables: those that raft tables have replaced. Table.Raft

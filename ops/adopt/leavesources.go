@@ -12,8 +12,8 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // The migration has copied the files of SQL and LDAP tables for the agent, with their passwords. Nobody would think of those copies

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // The paths of the packaged agent. Its systemd unit lets it write to the directory for mirrors.

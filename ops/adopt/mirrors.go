@@ -12,9 +12,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/cost"
-	"postraft/ops/internal/mirror"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/cost"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/mirror"
 )
 
 // This file decides which uses of a table get a mirror instead of proxy:raft:. A mirror is either required, because Postfix

@@ -12,7 +12,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 

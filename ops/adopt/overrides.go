@@ -20,7 +20,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/postfix/lagfilter"
 )
 
 // A setting is a value that a migration gives to a place, besides replacing its tables.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/postfix/lagfilter"
 )
 
 // TestSteps_Mirrors ensures that exactly the programs that need a mirror get one, and that a stamp is added only to a list.

@@ -10,10 +10,10 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cost"
-	"postraft/ops/internal/lagfilter"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/cost"
+	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/proxy"
 )
 

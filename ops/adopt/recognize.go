@@ -19,8 +19,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // recognizeMigration adds to the record of a new baseline what it lacks.

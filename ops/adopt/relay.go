@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // This file says what a plan does not cover, so that its silence is not taken for completeness.

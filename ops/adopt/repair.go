@@ -13,8 +13,8 @@ import (
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/sourcesync"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/stamp"
 )
 
 // reviseMigrated sets Table.Mirror and Use.revised for the raft tables and mirrors that Postfix already uses.

@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // This file applies the operator's choice of tables. A word of --only or --except names a table, its raft table, or a parameter

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"postraft/dict/maincf"
-	"postraft/ops/internal/adopted"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy"
 )
 

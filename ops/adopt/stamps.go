@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/stamp"
 )
 
 // stampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent builds stamps with Postfix's built-in

@@ -10,8 +10,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/cfedit"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // Steps are the changes that make Postfix use the raft tables, as shell commands, and the commands that undo them.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/postfix/lagfilter"
 )
 
 // Configuration management restores main.cf and master.cf from its templates at the next run. This file recognizes such files, and

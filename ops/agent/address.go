@@ -15,7 +15,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 const (

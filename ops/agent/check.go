@@ -18,7 +18,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/support/fsutil"
 )
 
 // A Report is the result of Check.

@@ -17,9 +17,9 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/filestate"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/support/filestate"
+	"postraft/ops/internal/support/task"
 )
 
 // This file wires the jobs that look at the files of tables.

@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 // serveMonitor serves the metrics, health checks and status page, unless the setting http is empty.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/support/fsutil"
 	"postraft/proxy/master"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/server"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 const (

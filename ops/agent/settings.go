@@ -10,7 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/access/apicert"
 )
 
 // Settings are the settings of an agent, as postraft.cf(5) describes them. Each one is a flag in

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/fsutil"
+	"postraft/ops/internal/support/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

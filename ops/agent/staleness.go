@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict/stale"
 	"postraft/fsm/standby"
-	"postraft/ops/internal/staleness"
+	"postraft/ops/internal/stale/staleness"
 )
 
 // newStalenessGuard returns the guard for the open node.

@@ -14,8 +14,8 @@ import (
 	"postraft/cluster/store"
 	"postraft/fsm/standby"
 	"postraft/ops/api"
-	"postraft/ops/internal/standbycopy"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/relay/standbycopy"
+	"postraft/ops/internal/support/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

@@ -11,9 +11,9 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/mirror"
-	"postraft/ops/internal/stamp"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/support/task"
 )
 
 // tableJobs runs the mirrors and the watchers of files. A reload adds, replaces and removes them, and leaves the others undisturbed. The

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // literalDomains returns the names that a parameter such as relay_domains has itself or in a plain file, without those in tables.

@@ -13,9 +13,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
 )
 

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // A flaw says what is wrong with a key or a value, and what to do. The zero value means that nothing is.

@@ -14,9 +14,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/parameter"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/parameter"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

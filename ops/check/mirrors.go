@@ -10,8 +10,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/stamp"
 )
 
 // MirrorAdvice returns a notice for each of the named tables, or of all, that some program reads in an unsuitable form.

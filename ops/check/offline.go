@@ -16,9 +16,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/lagfilter"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // A badAnswer is a problem that a question has revealed.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

@@ -10,7 +10,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // This file checks the rules of a pattern table in relation to each other.

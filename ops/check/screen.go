@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

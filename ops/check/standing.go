@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // exposure has what a change puts within the reach of standing causes.

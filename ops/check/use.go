@@ -3,7 +3,7 @@ package check
 import (
 	"slices"
 
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route/conf"
 )
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/loginuser"
+	"postraft/ops/internal/access/loginuser"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 

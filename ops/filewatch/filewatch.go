@@ -22,9 +22,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/filestate"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/filestate"
+	"postraft/ops/internal/support/fsutil"
+	"postraft/ops/internal/support/task"
 )
 
 const defaultPollInterval = time.Second

@@ -16,7 +16,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/tables"
 )
 

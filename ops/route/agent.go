@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/ops/internal/lagfilter"
+	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 )

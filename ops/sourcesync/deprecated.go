@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"postraft/cluster"
-	"postraft/ops/internal/board"
+	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 // A Syncer that is driven by Lead and Run behaves like a node of an earlier release: see earlier.go.

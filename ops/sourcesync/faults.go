@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 // sourceSetting is the task.Failure.Setting of a fault that keeps, or may keep, a table from being synchronized.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/support/filestate"
 )
 
 // A watched file can stall its table just as a source can. Package filewatch knows only its own host, so this file puts the state of each

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 

@@ -14,9 +14,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 

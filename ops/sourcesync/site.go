@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/board"
+	"postraft/ops/internal/relay/board"
 )
 
 const subject board.Subject = "sources"

@@ -20,10 +20,10 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/filewatch"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 

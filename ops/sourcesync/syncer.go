@@ -31,7 +31,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 )
 
 // A Table configures the source of one table.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/bans/hold"
+	"postraft/ops/internal/hold"
 	"postraft/ops/tables/internal/changeset"
 )
 

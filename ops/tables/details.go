@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/bans/hold"
+	"postraft/ops/internal/hold"
 )
 
 // Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value

@@ -3,7 +3,7 @@
 // Deprecated: The monitoring server is internal to the agent. Run it with package agent.
 package watch
 
-import "postraft/ops/internal/monitor"
+import "postraft/ops/internal/server/monitor"
 
 // The types of the monitoring server.
 type (

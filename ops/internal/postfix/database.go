@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
 	"postraft/proxy"
 )

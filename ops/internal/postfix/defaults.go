@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"postraft/ops/internal/parameter"
+	"postraft/ops/internal/postfix/parameter"
 	"postraft/proxy"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/parameter"
+	"postraft/ops/internal/postfix/parameter"
 )
 
 // templates are the parameters that Postfix expands for each message, and postconf(1) not at all.

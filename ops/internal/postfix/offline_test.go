@@ -14,7 +14,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/parameter"
+	"postraft/ops/internal/postfix/parameter"
 	"postraft/ops/route/conf"
 	"postraft/proxy"
 )

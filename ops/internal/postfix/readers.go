@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"postraft/ops/internal/stamp"
+	"postraft/ops/internal/postfix/stamp"
 )
 
 // InstancesToReload returns the configuration directories of the instances that see a change of a mirror, given as type:path, only

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/catalog"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route/restriction"
 )
 

@@ -18,7 +18,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"

@@ -16,7 +16,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/access/apicert"
 )
 
 // TestOwnCertificate_Renew ensures that a pinned fingerprint outlasts an upgrade and each renewal, and that browsers get a new

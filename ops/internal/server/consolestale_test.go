@@ -8,7 +8,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/staleness"
+	"postraft/ops/internal/stale/staleness"
 )
 
 // TestConsole_StaleTable ensures that the pages name a stale table and the reason, only while it is stale, and only to those who may read it.

@@ -18,7 +18,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/console"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 )
 

@@ -21,7 +21,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/apicert"
+	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/console"
 )

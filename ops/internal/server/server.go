@@ -22,13 +22,13 @@ import (
 	"golang.org/x/net/netutil"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/apicert"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/console"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/support/fsutil"
 	"postraft/proxy/master"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // AdoptedFiles compares the relays with their migrations. Its methods are called concurrently.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/domains"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/service/domains"
 )
 
 // A UsualAlias says what the relays do with an address while one of its entries has no temporary value.

@@ -13,8 +13,8 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/board"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/relay/board"
 	"postraft/ops/tables"
 )
 

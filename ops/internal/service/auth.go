@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // verifier returns what identifies the callers of this node.

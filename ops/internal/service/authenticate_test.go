@@ -8,7 +8,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // TestAuthenticate_LaggingNode ensures that a node which lags behind the leader accepts new tokens and sessions, and that it

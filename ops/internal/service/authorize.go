@@ -3,7 +3,7 @@ package service
 import (
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/bans"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/service/bans"
 	"postraft/ops/tables"
 )
 

@@ -2,8 +2,8 @@ package service
 
 import (
 	"postraft/dict"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/listing"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/service/listing"
 )
 
 // Select returns the caller's entries that match a filter in the current version of a table.

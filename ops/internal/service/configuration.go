@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // A Configuration is the settings of the agent. Its methods are called concurrently.

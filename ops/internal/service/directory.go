@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/listing"
-	"postraft/ops/internal/people"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/listing"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/route"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/domains"
+	"postraft/ops/internal/service/domains"
 	"postraft/ops/tables"
 )
 

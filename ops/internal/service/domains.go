@@ -10,12 +10,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/domains"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/role"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/service/domains"
 	"postraft/ops/route"
 )
 

@@ -9,9 +9,9 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/people"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

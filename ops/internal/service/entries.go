@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/site"
 	"postraft/ops/tables"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/task"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/support/task"
 )
 
 const (

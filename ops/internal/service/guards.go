@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/review"
-	"postraft/ops/internal/tenant"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/access/tenant"
+	"postraft/ops/internal/service/review"
 	"postraft/ops/tables"
 )
 

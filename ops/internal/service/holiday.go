@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/people"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 )
 

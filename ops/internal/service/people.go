@@ -8,8 +8,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/people"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/service/people"
 )
 
 // personAttempts is how often an event is planned if others keep changing its entries, as when several people join one list.

@@ -10,7 +10,7 @@ import (
 	"postraft/fsm/export"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 

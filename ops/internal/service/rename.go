@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/people"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

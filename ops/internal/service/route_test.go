@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route"

@@ -6,9 +6,9 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/review"
-	"postraft/ops/internal/site"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/service/review"
 	"postraft/ops/route"
 )
 

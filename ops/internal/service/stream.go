@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/review"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/service/review"
 	"postraft/ops/tables"
 )
 

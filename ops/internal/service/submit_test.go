@@ -19,7 +19,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/route"
 	"postraft/ops/tables"

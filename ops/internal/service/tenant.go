@@ -5,11 +5,11 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/role"
-	"postraft/ops/internal/site"
-	"postraft/ops/internal/tenant"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/access/tenant"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/relay/site"
 	"postraft/ops/tables"
 )
 

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 

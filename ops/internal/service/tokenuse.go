@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/board"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/relay/board"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/adopted"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 )

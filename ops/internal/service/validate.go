@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/tables"
 )
 

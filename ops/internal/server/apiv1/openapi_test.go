@@ -19,9 +19,9 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/people"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )

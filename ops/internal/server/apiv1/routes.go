@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/server/gate"
 )
 

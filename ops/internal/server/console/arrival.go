@@ -3,9 +3,9 @@ package console
 import (
 	"fmt"
 
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/people"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/people"
 )
 
 // arrivalPage gives a new person an address, further addresses and lists, as one change.

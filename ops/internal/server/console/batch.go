@@ -10,9 +10,9 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/listing"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/listing"
 	"postraft/ops/tables"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/domains"
 	"postraft/ops/tables"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/domains"
 	"postraft/ops/tables"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/ops/internal/people"
+	"postraft/ops/internal/service/people"
 )
 
 // departurePage removes a departing person from all lists, and decides what becomes of their mail, as one change.

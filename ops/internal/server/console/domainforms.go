@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/domains"
 	"postraft/ops/tables"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/url"
 
-	"postraft/ops/internal/domains"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/domains"
 )
 
 // domainRemovalPage previews the removal of a domain with all of its entries, which also ends the rights of its delegates.

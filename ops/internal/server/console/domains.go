@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/domains"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/domains"
 )
 
 // A domainClass has the words with which pages describe an address class.

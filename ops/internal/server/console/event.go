@@ -5,8 +5,8 @@ import (
 	"net/url"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/people"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/role"
 )
 
 // An alias can have thousands of recipients, so lists show only an excerpt of each value.

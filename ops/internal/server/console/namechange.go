@@ -1,6 +1,6 @@
 package console
 
-import "postraft/ops/internal/people"
+import "postraft/ops/internal/service/people"
 
 // nameChangePage gives a person another address, and keeps the old one working.
 type nameChangePage struct {

@@ -6,7 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/people"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

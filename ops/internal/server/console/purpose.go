@@ -5,10 +5,10 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/ops/internal/catalog"
-	"postraft/ops/internal/role"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/server/console/wording"
-	"postraft/ops/internal/site"
 )
 
 // A purpose has the words with which pages describe a table of a certain role.

@@ -13,7 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/theme"
+	"postraft/ops/internal/server/theme"
 )
 
 // A page is the data for one template.

@@ -20,9 +20,9 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/theme"
+	"postraft/ops/internal/server/theme"
 )
 
 //go:embed assets

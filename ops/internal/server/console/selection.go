@@ -7,8 +7,8 @@ import (
 	"net/url"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/listing"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/listing"
 	"postraft/ops/tables"
 )
 

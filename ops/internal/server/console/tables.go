@@ -11,9 +11,9 @@ import (
 	"postraft/dict/csvtable"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/listing"
-	"postraft/ops/internal/people"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service/listing"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

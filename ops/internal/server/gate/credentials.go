@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // wrongTokenDelay slows down the guessing of tokens.

@@ -14,8 +14,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
-	"postraft/ops/internal/loginuser"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/access/loginuser"
 	"postraft/ops/internal/service"
 )
 

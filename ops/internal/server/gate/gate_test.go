@@ -15,7 +15,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"

@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // This file subjects a request to the memory budget and to the limits on parallel requests.

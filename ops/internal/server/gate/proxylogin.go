@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict/private"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // minProxySecret is the length of the shortest secret of a proxy, in bytes.

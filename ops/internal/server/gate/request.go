@@ -10,7 +10,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/auth"
+	"postraft/ops/internal/access/auth"
 )
 
 // A statusError overrides the HTTP status of an error without changing its kind.

@@ -1,0 +1,62 @@
+package catalog_test
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/proxy"
+)
+
+// TestOf_Cautious ensures that nothing is assumed about a use whose keys and values the catalog does not know.
+func TestOf_Cautious(t *testing.T) {
+	for _, use := range []catalog.Use{
+		{Parameter: "future_recipient_maps"},
+		{Parameter: "smtpd_recipient_restrictions", Restriction: "check_future_access"},
+		{Parameter: "virtual_alias_maps", InPipeline: true},
+	} {
+		entry := catalog.Of(use)
+		if entry.Role != catalog.Other || entry.Keys != catalog.UnknownKeys || entry.Tenant != catalog.NoRights {
+			t.Errorf("%+v has the entry %+v", use, entry)
+		}
+	}
+}
+
+// TestParameters_Consistent ensures that no parameter has two rows, and that each rejection names an address class.
+func TestParameters_Consistent(t *testing.T) {
+	all := catalog.Parameters(func(catalog.Entry) bool { return true })
+	for i, parameter := range all {
+		if slices.Contains(all[:i], parameter) {
+			t.Errorf("%s has two rows", parameter)
+		}
+		entry := catalog.Named(parameter)
+		hasClass := catalog.Named(entry.Class).Role == catalog.Domains
+		if hasClass != (entry.Miss == catalog.RejectsRecipient) || len(entry.Readers) == 0 {
+			t.Errorf("%s has the entry %+v", parameter, entry)
+		}
+	}
+}
+
+// TestLists_InstalledPostfix ensures that the catalog has each parameter for which the installed Postfix approves proxy:.
+func TestLists_InstalledPostfix(t *testing.T) {
+	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+		t.Skip("needs Postfix")
+	}
+	defaults, err := proxy.Postconf(t.Context(), "", "-d")
+	if err != nil {
+		t.Fatal(err)
+	}
+	approved := regexp.MustCompile(`\w+`).FindAllString(defaults["proxy_read_maps"]+" "+defaults["proxy_write_maps"], -1)
+	if len(approved) == 0 {
+		t.Fatal("Postfix approves no parameter")
+	}
+	for _, parameter := range approved {
+		needsRow := !strings.HasSuffix(parameter, "_restrictions") && !strings.HasPrefix(parameter, "default_")
+		if needsRow && !catalog.Lists(parameter) {
+			t.Errorf("the catalog lacks %s", parameter)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package role_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
+)
+
+// TestFromUses ensures that each place in main.cf gives its role, and that the most specific of several places wins.
+func TestFromUses(t *testing.T) {
+	for places, want := range map[string]string{
+		"alias_maps":      "alias_maps",
+		"transport_maps":  "transport_maps",
+		"sender_bcc_maps": "sender_bcc_maps",
+		"future_maps":     "",
+
+		"relay_domains,relay_recipient_maps":              "relay_recipient_maps",
+		"relay_recipient_maps,virtual_alias_maps":         "virtual_alias_maps",
+		"relay_recipient_maps,virtual_mailbox_maps":       "virtual_mailbox_maps",
+		"smtpd_sender_restrictions check_client_access":   "check_client_access",
+		"one check_client_access,two check_sender_access": "check_sender_access",
+	} {
+		var uses []catalog.Use
+		for place := range strings.SplitSeq(places, ",") {
+			parameter, restriction, _ := strings.Cut(place, " ")
+			uses = append(uses, catalog.Use{Parameter: parameter, Restriction: restriction})
+		}
+		if got := role.FromUses(uses); !reflect.DeepEqual(got, catalog.Named(want)) {
+			t.Errorf("%s: got %v, want %v", places, got, want)
+		}
+	}
+}
+
+// TestGuessFrom ensures that a role is guessed only if more than half of the values fit it.
+func TestGuessFrom(t *testing.T) {
+	for values, want := range map[string]string{
+		"":                                 "",
+		"OK|ok":                            "relay_recipient_maps",
+		"OK|OK|REJECT":                     "check_sender_access",
+		"smtp:[relay]|error:gone|text":     "transport_maps",
+		"a@example.com, b@example.com":     "virtual_alias_maps",
+		"a@example.com|b@example.com|x|yz": "",
+	} {
+		entries := func(yield func(key, value []byte) bool) {
+			for value := range strings.SplitSeq(values, "|") {
+				if !yield([]byte("key"), []byte(value)) {
+					return
+				}
+			}
+		}
+		if got := role.GuessFrom(entries); !reflect.DeepEqual(got, catalog.Named(want)) {
+			t.Errorf("%s: got %v, want %v", values, got, want)
+		}
+	}
+}
+
+// TestValues ensures that each test of a value accepts what Postfix understands, and refuses the usual mistakes.
+func TestValues(t *testing.T) {
+	tests := map[string]struct {
+		accepts func(string) bool
+		valid   []string
+		invalid []string
+	}{
+		"IsDomain": {
+			accepts: role.IsDomain,
+			valid:   []string{"example.com", "bücher.example"},
+			invalid: []string{"root", "192.0.2", ".example.com", "a@example.com"},
+		},
+		"IsAddress": {
+			accepts: role.IsAddress,
+			valid:   []string{"ann@example.com", "@example.com", "root@localhost", "ann@[192.0.2.1]"},
+			invalid: []string{"ann", "ann@example", "a@example.com, b@example.com"},
+		},
+		"IsLocalRecipient": {
+			accepts: role.IsLocalRecipient,
+			valid:   []string{"root", `\ann`, `"|/bin/cat -u"`, "/dev/null", ":include:/etc/list", "ann@example.com"},
+			invalid: []string{"", "two words"},
+		},
+		"IsTransport": {
+			accepts: role.IsTransport,
+			valid:   []string{":", "smtp:[relay]:25", "smtp:a.example, b.example", "lmtp:unix:private/lmtp", "error:5.1.1 Gone!"},
+			invalid: []string{"smtp", "[relay]:25", "smtp:[relay"},
+		},
+		"IsAction": {
+			accepts: func(value string) bool { return role.IsAction(value, []string{"insiders"}) },
+			valid:   []string{"ok", "REJECT Go away", "550 No", "PREPEND X-A: b", "BCC a@example.com", "FILTER smtp:", "insiders"},
+			invalid: []string{"OKAY", "550", "250 Yes", "PREPEND text", "REDIRECT ann", "FILTER smtp", "outsiders"},
+		},
+	}
+	for name, test := range tests {
+		for _, value := range slices.Concat(test.valid, test.invalid) {
+			if got := test.accepts(value); got != slices.Contains(test.valid, value) {
+				t.Errorf("%s(%q) = %v", name, value, got)
+			}
+		}
+	}
+}
+
+// TestSplitRecipients ensures that a list is not split inside a name, a comment or quotes.
+func TestSplitRecipients(t *testing.T) {
+	for list, want := range map[string][]string{
+		"a@x.test b@x.test;c@x.test":       {"a@x.test", "b@x.test", "c@x.test"},
+		`"Doe, Jo" <jo@x.test>,, b@x.test`: {`"Doe, Jo" <jo@x.test>`, "b@x.test"},
+		"a@x.test (one, two)\nroot":        {"a@x.test (one, two)", "root"},
+		`"|/bin/cat -u", root`:             {`"|/bin/cat -u"`, "root"},
+		"root ann,\r\n\r\n(nobody)":        {"root", "ann", "(nobody)"},
+		"Ann <a@x.test> Bo <b@x.test>":     {"Ann <a@x.test>", "Bo <b@x.test>"},
+	} {
+		if got := role.SplitRecipients(list); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", list, got, want)
+		}
+	}
+}

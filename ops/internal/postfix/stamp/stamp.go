@@ -1,0 +1,88 @@
+// Package stamp has the names of stamps, which make Postfix processes read a changed mirror without "postfix reload".
+//
+// Postfix reads a cidr, regexp, pcre or texthash file once per process. A reload replaces all processes, but so it also ends
+// anvil(8), which has the counters of all rate limits. However, a daemon exits by itself, between two clients, when a database that
+// it has open is replaced (dict_changed_name in Postfix's dict.c). A stamp is an empty database that exists only for this effect:
+//
+//	postscreen_access_list = hash:/var/lib/postraft-mirrors/banned.stamp, cidr:/var/lib/postraft-mirrors/banned
+//
+// It matches nothing. The agent replaces it after the mirror, and exactly the processes that read the mirror restart.
+//
+// The stamp must come first in the list. A starting process could otherwise read the old mirror, then open the new stamp, and miss
+// the change.
+package stamp
+
+import (
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/internal/postfix/catalog"
+)
+
+const suffix = ".stamp"
+
+// Path returns the path under which main.cf names the stamp of the mirror with the given path.
+func Path(mirrorPath string) string {
+	return mirrorPath + suffix
+}
+
+// Shield is a table that has nothing that Postfix would look up.
+const Shield = "inline:{stamp=stamp}"
+
+// Shielded returns a table that opens a stamp, but never looks into it, because a pipemap ends at its first miss. A lookup in a
+// database locks and unlocks its file, which for each line of each message would cost a relay a tenth of its throughput.
+func Shielded(stamp string) string {
+	return "pipemap:{" + Shield + "," + stamp + "}"
+}
+
+// FileSuffixes returns what can follow the Path in the name of a stamp's file, depending on the type of the database.
+func FileSuffixes() []string {
+	return []string{".db", ".lmdb", ".cdb"}
+}
+
+// Is reports whether a table, given as type:path, is a stamp.
+func Is(table string) bool {
+	tableType, path, _ := strings.Cut(table, ":")
+	return strings.HasSuffix(path, suffix) && dict.DatabaseSuffix(tableType) != ""
+}
+
+// IsNeeded reports whether Postfix reads a mirror, given as type:path, only once per process.
+func IsNeeded(mirror string) bool {
+	tableType, _, _ := strings.Cut(mirror, ":")
+	return dict.DatabaseSuffix(tableType) == ""
+}
+
+// FitsIn reports whether a parameter is known to take a list of tables, so that a stamp can stand before one of them.
+func FitsIn(parameter string) bool {
+	switch parameter {
+	case "postscreen_dnsbl_reply_map", "postscreen_command_filter", "smtpd_command_filter", "smtp_reply_filter", "lmtp_reply_filter":
+		return false
+	default:
+		return catalog.Lists(parameter)
+	}
+}
+
+// IsFor reports whether a table is the stamp of a mirror. Both are given as type:path.
+func IsFor(table, mirror string) bool {
+	tableType, path, _ := strings.Cut(table, ":")
+	_, mirrorPath, _ := strings.Cut(mirror, ":")
+	return dict.DatabaseSuffix(tableType) != "" && path == Path(mirrorPath)
+}
+
+// IsMissing reports whether the value of a parameter names a mirror, given as type:path, without its stamp directly before it.
+// The mirror also counts inside a pipemap or unionmap, and as a plain file without its type.
+func IsMissing(value, mirror string) bool {
+	_, mirrorPath, _ := strings.Cut(mirror, ":")
+	isSeparator := func(r rune) bool { return strings.ContainsRune(dict.Separators+"{}!", r) }
+	previous := ""
+	for word := range strings.FieldsFuncSeq(value, isSeparator) {
+		isMirror := word == mirrorPath || strings.HasSuffix(word, ":"+mirrorPath)
+		// With proxy:, the process that has the stamp open is not the one that reads the mirror.
+		isStamped := IsFor(previous, mirror) && word == dict.TrimProxy(word)
+		if isMirror && !isStamped {
+			return true
+		}
+		previous = word
+	}
+	return false
+}

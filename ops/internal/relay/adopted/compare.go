@@ -1,0 +1,204 @@
+package adopted
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/proxy/master"
+)
+
+// Live is the present configuration of a Postfix instance and its agent.
+type Live struct {
+	Parameter func(name string) string // returns the expanded value of a parameter of main.cf
+	Master    *cfedit.Master
+
+	// These are the agent's settings, in the same form as in a Record.
+	Mirrors map[string]string
+	Aliases map[string]string
+
+	UsesAgentSockets bool // Postfix connects to sockets of the agent, and so needs no front end
+}
+
+// A Difference is one respect in which a relay is no longer as it was migrated.
+type Difference struct {
+	Table string // the raft table that is affected; may be empty
+	Text  string // a clause that says what differs, and what that does to mail
+}
+
+// Compare returns what has been undone of a migration. It reports only what has returned to its state before the migration, because
+// any other edit, such as removing a table from a parameter, is the operator's own business.
+func Compare(record *Record, live Live) []Difference {
+	return slices.Concat(
+		compareFrontEnds(live),
+		compareReplacements(record, live),
+		compareAssignments(record, live),
+		compareOwnLists(record, live),
+		compareAgent(record, live))
+}
+
+func compareFrontEnds(live Live) []Difference {
+	for _, service := range live.proxymapServices() {
+		if !live.UsesAgentSockets && !live.isFrontEnd(service) {
+			text := fmt.Sprintf("master.cf has lost the front end for %s, so mail that needs a raft table is deferred", service)
+			return []Difference{{Text: text}}
+		}
+	}
+	return nil
+}
+
+func compareReplacements(record *Record, live Live) []Difference {
+	var differences []Difference
+	for _, x := range record.Active() {
+		if table := live.RevertedTo(record, x); table != "" {
+			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s", x.Place, fileOf(x.Place), table, x.Raft)
+			differences = append(differences, Difference{Table: x.Raft, Text: text})
+		}
+	}
+	return differences
+}
+
+func compareAssignments(record *Record, live Live) []Difference {
+	var differences []Difference
+	for _, a := range record.Assignments {
+		service, _ := splitPlace(a.Place)
+		if service != "" && live.Master.Command(service) == nil {
+			continue
+		}
+		if slices.Equal(dict.Words(live.value(a.Place)), dict.Words(live.expand(a.Before))) {
+			text := fmt.Sprintf("%s has lost the value of %s that a mirror needs", fileOf(a.Place), a.Place)
+			differences = append(differences, Difference{Text: text})
+		}
+	}
+	return differences
+}
+
+func compareAgent(record *Record, live Live) []Difference {
+	var differences []Difference
+	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
+		if live.Mirrors[target] == "" && live.reads(record, target) {
+			text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file is frozen", target)
+			differences = append(differences, Difference{Table: record.Mirrors[target], Text: text})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(record.Aliases)) {
+		if live.Aliases[name] == "" {
+			text := fmt.Sprintf("the agent has lost the alias for %s, so Postfix reads that table again", name)
+			differences = append(differences, Difference{Table: record.Aliases[name], Text: text})
+		}
+	}
+	return differences
+}
+
+// IsMigrated reports whether the instance should be as the record describes it. If the record does not say, any remaining part of the
+// migration shows that nobody has migrated back.
+func (l Live) IsMigrated(record *Record) bool {
+	if record.State != Unstated {
+		return record.State == Migrated
+	}
+	hasFrontEnd := slices.ContainsFunc(l.proxymapServices(), l.isFrontEnd)
+	return slices.ContainsFunc(record.Active(), func(x Replacement) bool { return hasFrontEnd || l.isInEffect(record, x) })
+}
+
+// OriginalOf returns the expanded name of an original table, without "proxy:". It is zero if the name is invalid.
+func (l Live) OriginalOf(x Replacement) dict.Name {
+	name, err := dict.ParseName(dict.TrimProxy(l.expand(x.Original)))
+	if err != nil {
+		return dict.Name{}
+	}
+	return name
+}
+
+// RevertedTo returns the original table if its place names it instead of the raft table, and otherwise "". The type may have changed,
+// as when a template has moved from hash to lmdb.
+func (l Live) RevertedTo(record *Record, x Replacement) string {
+	if l.isInEffect(record, x) {
+		return ""
+	}
+	for _, mention := range maincf.Mentions(l.value(x.Place)) {
+		_, path, _ := strings.Cut(mention.Text, ":")
+		isServed := l.Mirrors[mention.Text] != "" || mention.Proxied && l.Aliases[mention.Text] != ""
+		if l.isOriginal(x, path) && !isServed {
+			return mention.Text
+		}
+	}
+	return ""
+}
+
+// isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.
+func (l Live) isOriginal(x Replacement, path string) bool {
+	if x.Original == unknownOriginal {
+		return filepath.IsAbs(path) && strings.TrimSuffix(filepath.Base(path), ".cf") == x.Raft
+	}
+	return path == l.OriginalOf(x).Map
+}
+
+// isInEffect reports whether the place of a replacement names its raft table, or a mirror of it.
+func (l Live) isInEffect(record *Record, x Replacement) bool {
+	for table := range maincf.Names(l.value(x.Place)) {
+		if table == dict.RaftType+":"+x.Raft || record.HasMirror(table, x.Raft) {
+			return true
+		}
+	}
+	return false
+}
+
+// reads reports whether a recorded place names a mirror.
+func (l Live) reads(record *Record, mirror string) bool {
+	names := func(place string) bool { return maincf.Names(l.value(place))[mirror] }
+	return slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Place) }) ||
+		slices.ContainsFunc(record.Assignments, func(a Assignment) bool { return names(a.Place) })
+}
+
+func (l Live) proxymapServices() []string {
+	return []string{l.Parameter("proxymap_service_name"), l.Parameter("proxywrite_service_name")}
+}
+
+func (l Live) isFrontEnd(service string) bool {
+	command := l.Master.Command(service + "/unix")
+	return len(command) > 0 && IsFrontEnd(command[0])
+}
+
+// IsFrontEnd reports whether a command of master.cf is the front end, under any of its names.
+func IsFrontEnd(command string) bool {
+	return slices.Contains([]string{master.Program, master.FormerProgram, master.DamagedProgram}, filepath.Base(command))
+}
+
+// value returns the expanded value of a place. That of a missing override is empty.
+func (l Live) value(place string) string {
+	service, parameter := splitPlace(place)
+	if service == "" {
+		return l.Parameter(parameter)
+	}
+	value, _ := l.Master.Override(service, parameter)
+	return l.expand(value)
+}
+
+// expand replaces the references to parameters. It returns an invalid text unchanged.
+func (l Live) expand(text string) string {
+	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
+		return strings.ReplaceAll(l.Parameter(name), "$", "$$"), true
+	})
+	if err != nil {
+		return text
+	}
+	return expansion.Text
+}
+
+// splitPlace returns the name/type of a place's service, which is empty for main.cf, and its parameter.
+func splitPlace(place string) (service, parameter string) {
+	at := strings.LastIndexByte(place, '/')
+	return place[:max(at, 0)], place[at+1:]
+}
+
+func fileOf(place string) string {
+	if strings.Contains(place, "/") {
+		return "master.cf"
+	}
+	return "main.cf"
+}

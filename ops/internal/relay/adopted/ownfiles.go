@@ -1,0 +1,40 @@
+package adopted
+
+// A migration keeps two files beside main.cf: its record, and the table of package lagfilter. Configuration management that purges
+// the directory deletes them, often in the same run that restores the old main.cf.
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/ops/internal/postfix/lagfilter"
+)
+
+// hasLostRecord reports whether a directory that had a record still has an instance of Postfix, but no record.
+func hasLostRecord(dir string) bool {
+	return isMissing(dir, RecordFile) && !isMissing(dir, "main.cf")
+}
+
+// compareOwnFiles returns a difference if a migrated instance lacks one of the two files.
+func compareOwnFiles(in instance) []Difference {
+	needsFilter := slices.ContainsFunc(in.record.Assignments, func(a Assignment) bool {
+		return strings.Contains(in.live.value(a.Place), lagfilter.FileName)
+	})
+	switch {
+	case hasLostRecord(in.dir):
+		return []Difference{{Text: RecordFile + " was deleted, so Postfix may be reading outdated files"}}
+	case needsFilter && isMissing(in.dir, lagfilter.FileName):
+		return []Difference{{Text: lagfilter.FileName + " was deleted, so mail for a new recipient bounces while its mirror lags"}}
+	default:
+		return nil
+	}
+}
+
+func isMissing(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return errors.Is(err, fs.ErrNotExist)
+}

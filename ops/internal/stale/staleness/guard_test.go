@@ -1,0 +1,209 @@
+package staleness_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/dict/stale"
+	"postraft/dict/testkit"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/stale/staleness"
+	"postraft/ops/tables"
+)
+
+var errLockedOut = errors.New("locked out")
+
+// A relay is a node with a running guard, and with failures that a test can switch on.
+type relay struct {
+	tables.Node
+	guard *staleness.Guard
+
+	isCutOff   atomic.Bool
+	hasSource  bool // for the table recipients
+	incomplete error
+	stalls     atomic.Pointer[[]api.StaleTable]
+}
+
+func (r *relay) Outage() (cluster.Outage, bool) {
+	if r.isCutOff.Load() {
+		return cluster.Outage{Reason: "the cable is cut", Since: time.Now()}, true
+	}
+	return r.Node.Outage()
+}
+
+func (r *relay) CheckComplete() error {
+	return r.incomplete
+}
+
+// startRelay returns a relay whose Postfix has its configuration in dir, and uses the agent's own sockets.
+func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
+	r := &relay{Node: opstest.NewNode(t, nil)}
+	r.stalls.Store(new([]api.StaleTable))
+	opstest.Import(t, r.Node, "aliases", opstest.Pairs("alias.test", "x"))
+	host := &postfix.Host{}
+	host.Configure(postfix.Settings{ConfigDir: dir})
+	r.guard = staleness.New(staleness.Config{
+		Node:           r,
+		Postfix:        host,
+		IsRestart:      true,
+		Stalls:         func() []api.StaleTable { return *r.stalls.Load() },
+		IsSynchronized: func(table string) bool { return r.hasSource && table == "recipients" },
+		Mirrors:        func() map[string]string { return nil },
+		Policy:         func() staleness.Policy { return policy },
+	})
+	var running sync.WaitGroup
+	running.Go(func() { r.guard.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+
+	r.guard.Prepare(t.Context(), staleness.OwnSockets)
+	testkit.Eventually(t, "the first refresh", func() error {
+		if r.guard.Rules()[dir] == nil && len(r.status().Notes) == 0 {
+			return errors.New("there is neither a rule nor a note")
+		}
+		return nil
+	})
+	return r
+}
+
+func siteConfig(t testing.TB) string {
+	return opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)
+}
+
+func (r *relay) status() (status api.Status) {
+	r.guard.AddTo(&status)
+	return status
+}
+
+func (r *relay) miss(table, key string) error {
+	return r.guard.CheckMiss(staleness.OwnSockets, stale.Miss{Table: "raft:" + table, RaftTable: table, Key: []byte(key)})
+}
+
+func (r *relay) expect(t *testing.T, table, key string, want error) {
+	t.Helper()
+	if err := r.miss(table, key); !errors.Is(err, want) {
+		t.Errorf("%s in %s: got %v, want %v", key, table, err, want)
+	}
+}
+
+func (r *relay) expectWarning(t *testing.T, text string) {
+	t.Helper()
+	if warnings := strings.Join(r.status().Warnings, "\n"); !strings.Contains(warnings, text) {
+		t.Errorf("the warnings lack %q:\n%s", text, warnings)
+	}
+}
+
+// TestGuard_Stall ensures that a failing source defers only the recipients that depend on its table, and only until it recovers.
+func TestGuard_Stall(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.stalls.Store(&[]api.StaleTable{{Table: "transport"}})
+	r.expect(t, "recipients", "@relay.test", nil)
+
+	r.stalls.Store(&[]api.StaleTable{{Table: "recipients"}})
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.expect(t, "aliases", "@alias.test", nil)
+
+	r.stalls.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
+	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
+	r.expectWarning(t, "its source fails; unknown recipients are deferred")
+
+	r.stalls.Store(new([]api.StaleTable))
+	testkit.Eventually(t, "the recovery", func() error { return r.miss("recipients", "@relay.test") })
+}
+
+// TestGuard_AfterOutage ensures that a deferred recipient is not rejected between the end of an outage and the next sync.
+func TestGuard_AfterOutage(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.hasSource = true
+	testkit.Eventually(t, "the end of the restart", func() error { return r.miss("recipients", "@relay.test") })
+
+	r.isCutOff.Store(true)
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.isCutOff.Store(false)
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.expect(t, "aliases", "@alias.test", nil)
+}
+
+// TestGuard_LockedOut ensures that a node which knows that it lacks changes answers harmless misses only in tables whose uses it knows.
+func TestGuard_LockedOut(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.isCutOff.Store(true)
+	r.incomplete = errLockedOut
+	r.expect(t, "recipients", "ann+x@relay.test", nil)
+	r.expect(t, "transport", "relay.test", nil)
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+	r.expect(t, "unused", "key", errLockedOut)
+	r.expectWarning(t, "all tables may be stale, because the cable is cut")
+	if !r.guard.Covers("recipients") || r.guard.Covers("unused") {
+		t.Error("the rule does not cover exactly the tables in main.cf")
+	}
+}
+
+// TestGuard_WithoutRule ensures that the policy Reject, or an unknown main.cf, changes no answer, and that the status says so.
+func TestGuard_WithoutRule(t *testing.T) {
+	t.Parallel()
+	for warning, r := range map[string]*relay{
+		"stale_recipients = reject": startRelay(t, siteConfig(t), staleness.Reject),
+		"cannot read main.cf":       startRelay(t, t.TempDir(), staleness.Defer),
+	} {
+		r.isCutOff.Store(true)
+		r.expect(t, "recipients", "@relay.test", nil)
+		r.expectWarning(t, warning)
+		r.incomplete = errLockedOut
+		r.expect(t, "recipients", "ann@relay.test", errLockedOut)
+	}
+}
+
+// TestGuard_FollowsMainCF ensures that the rule survives a main.cf with a syntax error, and changes with a valid one.
+func TestGuard_FollowsMainCF(t *testing.T) {
+	t.Parallel()
+	dir := siteConfig(t)
+	r := startRelay(t, dir, staleness.Defer)
+	r.isCutOff.Store(true)
+	addLine := func(line string) {
+		edited := opstest.PostfixConfig(t, opstest.SiteMainCF+line+"\n", "")
+		if err := os.Rename(filepath.Join(edited, "main.cf"), filepath.Join(dir, "main.cf")); err != nil {
+			t.Fatal(err)
+		}
+		r.guard.Prepare(t.Context(), dir)
+	}
+
+	addLine("no equals sign")
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
+
+	addLine("canonical_maps = proxy:raft:recipients")
+	testkit.Eventually(t, "the new rule", func() error { return r.miss("recipients", "@relay.test") })
+	r.expectWarning(t, fmt.Sprintf("relay_recipient_maps of %s still rejects", dir))
+}
+
+// BenchmarkMiss compares a miss in a current table with and without the guard.
+func BenchmarkMiss(b *testing.B) {
+	r := startRelay(b, siteConfig(b), staleness.Defer)
+	miss := stale.Miss{Table: "raft:aliases", RaftTable: "aliases", Key: []byte("@alias.test")}
+	b.Run("unguarded", func(b *testing.B) {
+		table := r.Table("aliases", fsm.WayProxywrite)
+		for b.Loop() {
+			table.Lookup(miss.Key)
+		}
+	})
+	b.Run("guarded", func(b *testing.B) {
+		table := r.PostfixTable("aliases", r.guard.Covers)
+		for b.Loop() {
+			table.Lookup(miss.Key)
+			r.guard.CheckMiss(staleness.OwnSockets, miss)
+		}
+	})
+}
