@@ -64,22 +64,22 @@ var layers = map[string]layerRule{
 	"route/internal/smtp":        {},
 
 	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter", "internal/postfix"},
+		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter", "internal/relay/mta"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	},
 
 	"internal/service": {
-		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix", "internal/postfix/role", "internal/support/task",
+		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/support/task",
 			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 			"internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/service/review": {
-		ops:       []string{"api", "check", "tables", "route", "internal/access/auth", "internal/postfix", "internal/relay/site", "internal/stale/staleness"},
+		ops:       []string{"api", "check", "tables", "route", "internal/access/auth", "internal/relay/mta", "internal/relay/site", "internal/stale/staleness"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/relay/site": {
-		ops:       []string{"api", "route", "route/conf", "internal/relay/board", "internal/postfix", "internal/postfix/role", "internal/support/task"},
+		ops:       []string{"api", "route", "route/conf", "internal/relay/board", "internal/relay/mta", "internal/postfix/role", "internal/support/task"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/access/auth": {ops: []string{"api", "tables", "internal/postfix/role"}, forbidden: slices.Concat(web, flags)},
@@ -98,17 +98,17 @@ var layers = map[string]layerRule{
 	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/relay/board", "internal/service", "internal/support/task",
 		"internal/support/filestate"}, forbidden: web},
 	"filewatch":               {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
-	"internal/relay/adopted":  {ops: []string{"api", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix"}, forbidden: web},
+	"internal/relay/adopted":  {ops: []string{"api", "internal/relay/board", "internal/postfix/cfedit", "internal/relay/mta"}, forbidden: web},
 	"internal/postfix/cfedit": {forbidden: clusters},
 	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
 	"internal/relay/mirror":   {ops: []string{"api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/autosave": {ops: []string{"api", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 
-	"internal/postfix":          {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/relay/mta":        {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
 	"internal/postfix/role":     {forbidden: web},
 	"internal/access/tenant":    {forbidden: slices.Concat(web, clusters)},
-	"internal/stale/stalerule":  {ops: []string{"internal/postfix", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/stale/staleness":  {ops: []string{"api", "internal/postfix", "internal/stale/stalerule", "internal/support/task"}, forbidden: web},
+	"internal/stale/stalerule":  {ops: []string{"internal/relay/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
+	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/support/task"}, forbidden: web},
 	"internal/service/listing":  {ops: []string{"tables"}, forbidden: web},
 	"internal/service/domains":  {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
 	"internal/service/people":   {ops: []string{"api", "tables", "route", "internal/service/domains", "internal/postfix/role"}, forbidden: web},
@@ -129,9 +129,20 @@ var layers = map[string]layerRule{
 		"adopt/internal/rollout", "internal/relay/adopted", "internal/postfix/cfedit"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
-		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/postfix", "internal/server/monitor", "internal/access/apicert",
+		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 		"internal/relay/standbycopy", "internal/support/filestate"}},
+}
+
+// rooms lists the folders below ops from the lowest to the highest. A package may import only its own room and lower ones.
+var rooms = []string{
+	"internal/postfix", "internal/hold", "tables", "route", "api", "keyring", "internal/support", "internal/access", "client",
+	"internal/relay", "internal/stale", "check", "internal/service", "internal/server", "filewatch", "sourcesync", "adopt", "agent",
+}
+
+// roomOf returns the index in rooms of a package, or -1.
+func roomOf(pkg string) int {
+	return slices.IndexFunc(rooms, func(room string) bool { return under(pkg, "postraft/ops/"+room) })
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
@@ -202,6 +213,25 @@ func TestImports_Layers(t *testing.T) {
 			isOpenToAll := slices.Contains([]string{"internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
+			}
+		}
+	}
+}
+
+// TestImports_Rooms ensures that the folders below ops import one way, whatever layers allows a single package.
+func TestImports_Rooms(t *testing.T) {
+	for _, file := range parseSources(t, "ops") {
+		if file.isTest || slices.Contains(deprecatedPackages, file.pkg) || under(file.pkg, "postraft/ops/internal/opstest") {
+			continue
+		}
+		room := roomOf(file.pkg)
+		if room < 0 {
+			t.Errorf("%s is in none of the rooms", file.path)
+			continue
+		}
+		for _, name := range file.imports {
+			if imported := roomOf(name); imported > room {
+				t.Errorf("%s imports %s, but %s is a higher room than %s", file.path, name, rooms[imported], rooms[room])
 			}
 		}
 	}

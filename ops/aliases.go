@@ -21,9 +21,9 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/autosave"
 	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/sourcesync"
 )
@@ -85,8 +85,8 @@ type (
 	Mirror          = mirror.Mirror
 	MirrorNode      = mirror.NodeSource
 	MirrorSource    = mirror.Source
-	Postfix         = postfix.Host
-	PostfixSettings = postfix.Settings
+	Postfix         = mta.Host
+	PostfixSettings = mta.Settings
 	SnapshotSource  = autosave.Source
 	Warnings        = task.Warnings
 )

@@ -22,11 +22,11 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/internal/relay/autosave"
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/server/monitor"
 	"postraft/ops/internal/service"
@@ -70,7 +70,7 @@ type agent struct {
 	monitor  *monitor.Server
 	keyring  *keyring.Ring
 	sources  *sourcesync.Syncer
-	postfix  postfix.Host
+	postfix  mta.Host
 
 	tableJobs *tableJobs
 	reloads   *mirror.Reloads

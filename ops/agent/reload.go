@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
@@ -99,7 +99,7 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	aliases, _ := settings.proxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
 	a.saveAliases(aliases)
-	a.postfix.Configure(postfix.Settings{
+	a.postfix.Configure(mta.Settings{
 		ConfigDir:      settings.postfixConfig,
 		Stock:          a.settings.passthroughRead,
 		Aliases:        aliases,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/internal/support/task"
 	"postraft/proxy"
@@ -89,7 +89,7 @@ func askPostfix(ctx context.Context, configDir string) (proxy.Instance, error) {
 	if err == nil {
 		return instance, nil
 	}
-	if configDir == "" || postfix.UsesBuiltinDefaults(configDir) {
+	if configDir == "" || mta.UsesBuiltinDefaults(configDir) {
 		return proxy.Instance{}, nil
 	}
 	return proxy.Instance{}, configError("%v", err)

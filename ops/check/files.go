@@ -13,9 +13,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
 
@@ -178,7 +178,7 @@ func parseSource(source Source, name string, config *conf.Config) (*fsm.Table, [
 	}
 	typ, _, _ := strings.Cut(name, ":")
 	// postalias(1) compiles an alias database, but local(8) reads the text of any other type itself.
-	isAliases := dict.DatabaseSuffix(typ) != "" && postfix.IsAliasDatabase(config, name)
+	isAliases := dict.DatabaseSuffix(typ) != "" && mta.IsAliasDatabase(config, name)
 	if !dict.IsPattern(typ) {
 		typ = dict.TypeHash
 	}

@@ -8,8 +8,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -38,7 +38,7 @@ type Instance struct {
 	// ReadSource returns the source text of a table outside postraft, which is a file. With it, an audit covers those tables too.
 	ReadSource func(table string) (Source, error)
 
-	offline *postfix.Offline // nil in an agent
+	offline *mta.Offline // nil in an agent
 }
 
 // A Relay is a node with an Instance.

@@ -14,9 +14,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
@@ -26,8 +26,8 @@ func (c *checker) auditMainCF() {
 	if len(c.config.Services()) == 0 {
 		return // Postfix cannot read the files, which has been reported.
 	}
-	written, err := postfix.ReadSettings(c.config.Dir())
-	if fault, isFault := errors.AsType[*postfix.ConfigError](err); isFault {
+	written, err := mta.ReadSettings(c.config.Dir())
+	if fault, isFault := errors.AsType[*mta.ConfigError](err); isFault {
 		c.found.add(syntaxProblem(fault).OnNodes(c.nodes()...))
 		return
 	}
@@ -46,18 +46,18 @@ func (c *checker) auditMainCF() {
 	c.checkOriginFile(written)
 }
 
-func syntaxProblem(fault *postfix.ConfigError) api.Problem {
+func syntaxProblem(fault *mta.ConfigError) api.Problem {
 	return api.Problem{Kind: api.InvalidConfig, File: fault.File, Line: fault.Line, Message: fault.Err.Error(), Hint: "correct the file"}
 }
 
 // remark records a setting that is untidy, but is not known to harm mail.
-func (c *checker) remark(at postfix.Setting, message, hint string) {
+func (c *checker) remark(at mta.Setting, message, hint string) {
 	problem := api.Problem{Kind: api.IneffectiveSetting, File: at.File, Line: at.Line, Message: message, Hint: hint}
 	c.found.addRemark(problem.OnNodes(c.nodes()...))
 }
 
-func (c *checker) checkRepeated(written postfix.WrittenSettings) {
-	previous := map[string]postfix.Setting{}
+func (c *checker) checkRepeated(written mta.WrittenSettings) {
+	previous := map[string]mta.Setting{}
 	for _, setting := range written {
 		if setting.Service != "" {
 			continue
@@ -71,7 +71,7 @@ func (c *checker) checkRepeated(written postfix.WrittenSettings) {
 }
 
 // checkUnused finds the parameters that neither Postfix nor another setting reads.
-func (c *checker) checkUnused(written postfix.WrittenSettings) {
+func (c *checker) checkUnused(written mta.WrittenSettings) {
 	names := c.parameterNames()
 	isComplete := c.offline == nil || c.offline.HasAllDefaults
 	for _, setting := range written {
@@ -94,7 +94,7 @@ var assignment = regexp.MustCompile(`(?:^|\s)(\w+)\s*=`)
 
 // checkIndented finds the settings that a leading space has joined to the previous one, as happens when only the # of "# name = value"
 // is deleted.
-func (c *checker) checkIndented(written postfix.WrittenSettings) {
+func (c *checker) checkIndented(written mta.WrittenSettings) {
 	names := c.parameterNames()
 	for _, setting := range written {
 		// Inline tables and milters have assignments of their own, in braces.
@@ -109,7 +109,7 @@ func (c *checker) checkIndented(written postfix.WrittenSettings) {
 }
 
 // checkComments finds a comment after a value. Postfix knows only comments that fill a line.
-func (c *checker) checkComments(written postfix.WrittenSettings) {
+func (c *checker) checkComments(written mta.WrittenSettings) {
 	for _, setting := range written {
 		if slices.ContainsFunc(dict.Words(setting.Value), func(word string) bool { return strings.HasPrefix(word, "#") }) {
 			c.remark(setting, "the text from # onward is part of the value of "+setting.Name, "put a comment on a line of its own")
@@ -118,11 +118,11 @@ func (c *checker) checkComments(written postfix.WrittenSettings) {
 }
 
 // checkReferences finds a misspelt $name. Other undefined names may be macros such as $user, or be left empty on purpose.
-func (c *checker) checkReferences(written postfix.WrittenSettings) {
+func (c *checker) checkReferences(written mta.WrittenSettings) {
 	names := c.parameterNames()
 	for _, setting := range written {
 		for _, name := range maincf.References(setting.Value) {
-			isWritten := slices.ContainsFunc(written, func(other postfix.Setting) bool { return other.Name == name })
+			isWritten := slices.ContainsFunc(written, func(other mta.Setting) bool { return other.Name == name })
 			isForShell := name == strings.ToUpper(name) // as $EXTENSION is in mailbox_command
 			if slices.Contains(names, name) || isWritten || isForShell {
 				continue
@@ -135,7 +135,7 @@ func (c *checker) checkReferences(written postfix.WrittenSettings) {
 }
 
 // checkMilters finds a milter without the type of its socket. Postfix then stops all mail of the service, or lets it pass unfiltered.
-func (c *checker) checkMilters(written postfix.WrittenSettings) {
+func (c *checker) checkMilters(written mta.WrittenSettings) {
 	for _, service := range c.smtpServices() {
 		server := service.Server()
 		for _, milter := range dict.Words(server.Value("smtpd_milters")) {
@@ -184,7 +184,7 @@ func isSurelyMistyped(name, closest string) bool {
 }
 
 // checkUnreachable finds the restrictions that follow one which always decides.
-func (c *checker) checkUnreachable(written postfix.WrittenSettings) {
+func (c *checker) checkUnreachable(written mta.WrittenSettings) {
 	for _, service := range c.config.UsedServices() {
 		if service.Command() != "smtpd" {
 			continue
@@ -216,7 +216,7 @@ func alwaysDecides(r restriction.Restriction) bool {
 }
 
 // checkLiteralDomains finds the domains that main.cf puts into two address classes. One that a table lists is reported at its entry.
-func (c *checker) checkLiteralDomains(written postfix.WrittenSettings) {
+func (c *checker) checkLiteralDomains(written mta.WrittenSettings) {
 	tables := c.fixedTables(catalog.Domains)
 	var conflicts api.Problems
 	c.Batch(func() {
@@ -242,7 +242,7 @@ func (c *checker) checkLiteralDomains(written postfix.WrittenSettings) {
 }
 
 // checkOriginFile reports a missing /etc/mailname, without which no program of Debian's Postfix starts.
-func (c *checker) checkOriginFile(written postfix.WrittenSettings) {
+func (c *checker) checkOriginFile(written mta.WrittenSettings) {
 	path := c.config.Value("myorigin")
 	if !strings.HasPrefix(path, "/") || c.tracer.ReadFile == nil || c.config.UsesOwnSockets() {
 		return // With its own sockets, the agent may run in another container.
@@ -265,7 +265,7 @@ func (c *checker) auditDatabases() {
 	if c.offline != nil && !c.offline.IsHost {
 		return
 	}
-	for _, database := range postfix.Databases(c.config) {
+	for _, database := range mta.Databases(c.config) {
 		if c.RaftTable(database.Table) != "" || isInMirrorDir(database.Source) || !c.Tracer.Exists(database.Table) {
 			continue // The agent compiles a mirror, and a missing table has been reported.
 		}
@@ -276,13 +276,13 @@ func (c *checker) auditDatabases() {
 			Hint:  fmt.Sprintf("run %q", database.Command()),
 		}.OnNodes(c.nodes()...)
 		switch database.State(c.ctx) {
-		case postfix.NeverCompiled:
+		case mta.NeverCompiled:
 			problem.Message = database.Compiled + " does not exist, so Postfix defers the mail that needs this table"
 			c.found.add(problem)
-		case postfix.Outdated:
+		case mta.Outdated:
 			problem.Message = "the file has changed since " + database.Compiled + " was built, so Postfix still uses the old entries"
 			c.found.add(problem)
-		case postfix.Touched:
+		case mta.Touched:
 			problem.Message = database.Compiled + " has the same entries but is older, so Postfix logs warnings"
 			c.found.addRemark(problem)
 		}

@@ -16,9 +16,9 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 )
 
@@ -31,8 +31,8 @@ type OfflineDirs struct {
 // An Offline is one Postfix instance as plain files describe it. It needs no agent, no privileges and no compiled table, contacts no
 // server, and is not safe for concurrent use.
 type Offline struct {
-	loaded *postfix.Offline
-	setup  postfix.Setup
+	loaded *mta.Offline
+	setup  mta.Setup
 	plain  *plainFiles
 
 	raftFiles map[string]*file // by table; nil without a directory of tables
@@ -43,8 +43,8 @@ type Offline struct {
 // OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed. For a syntax error in
 // the configuration, the error is an *api.Error whose Review has the problem.
 func OpenOffline(ctx context.Context, dirs OfflineDirs) (*Offline, error) {
-	loaded, err := postfix.LoadOffline(ctx, dirs.Config)
-	if fault, isFault := errors.AsType[*postfix.ConfigError](err); isFault {
+	loaded, err := mta.LoadOffline(ctx, dirs.Config)
+	if fault, isFault := errors.AsType[*mta.ConfigError](err); isFault {
 		refusal := api.Errorf(api.Config, "%v", fault)
 		refusal.Review = &api.Review{Problems: api.Problems{syntaxProblem(fault)}}
 		return nil, refusal
@@ -54,7 +54,7 @@ func OpenOffline(ctx context.Context, dirs OfflineDirs) (*Offline, error) {
 	}
 	o := &Offline{
 		loaded: loaded,
-		setup:  postfix.Setup{Config: loaded.Config, Version: loaded.Config.Value("mail_version"), Mirrors: map[string]string{}},
+		setup:  mta.Setup{Config: loaded.Config, Version: loaded.Config.Value("mail_version"), Mirrors: map[string]string{}},
 		plain:  newPlainFiles(loaded),
 	}
 	if dirs.Tables == "" {
@@ -233,7 +233,7 @@ func (o *Offline) Audit(ctx context.Context, names []string) (api.Review, error)
 
 // withoutUnknown returns the problems of the site itself. It records those that only say what cannot be known offline as unknown.
 func (o *Offline) withoutUnknown(problems api.Problems) api.Problems {
-	written, _ := postfix.ReadSettings(o.setup.Config.Dir()) // The audit has reported any error.
+	written, _ := mta.ReadSettings(o.setup.Config.Dir()) // The audit has reported any error.
 	isNameless := o.IsCheckout() && written.Find("myhostname", "").Name == ""
 	var kept api.Problems
 	for _, problem := range problems {

@@ -12,7 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -41,7 +41,7 @@ type loadedTable struct {
 	err   error
 }
 
-func newPlainFiles(loaded *postfix.Offline) *plainFiles {
+func newPlainFiles(loaded *mta.Offline) *plainFiles {
 	p := &plainFiles{
 		config:   loaded.Config,
 		loaded:   map[string]loadedTable{},
@@ -132,7 +132,7 @@ func (p *plainFiles) readRecipients(path string) ([]byte, error) {
 	if !isForwardFile && p.leavesToRelay(path) {
 		return nil, errOnlyOnRelay
 	}
-	return postfix.ReadRecipients(p.locate(path))
+	return mta.ReadRecipients(p.locate(path))
 }
 
 // readSource implements Instance.ReadSource.
@@ -208,7 +208,7 @@ func (p *plainFiles) lookupAccount(ctx context.Context, name string) (route.Answ
 	if answer, isKnown := p.accounts[name]; isKnown {
 		return answer, nil
 	}
-	answer, err := postfix.LookupAccount(ctx, name)
+	answer, err := mta.LookupAccount(ctx, name)
 	if err != nil {
 		return route.Answer{}, err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/staleness"
 )
 
@@ -23,7 +23,7 @@ func TestConsole_StaleTable(t *testing.T) {
 	stalls.Store(&[]api.StaleTable{{Table: "users", Reason: reason, Since: time.Now()}})
 	guard := staleness.New(staleness.Config{
 		Node:           node,
-		Postfix:        &postfix.Host{},
+		Postfix:        &mta.Host{},
 		Stalls:         func() []api.StaleTable { return *stalls.Load() },
 		IsSynchronized: func(table string) bool { return table == "users" },
 		Mirrors:        func() map[string]string { return nil },

@@ -10,14 +10,14 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 )
 
 // newSiteDeskWith is newSiteDesk with more lines in main.cf, and with further empty tables.
 func newSiteDeskWith(t *testing.T, lines string, names ...string) (*localClient, *remote) {
-	host := &postfix.Host{}
+	host := &mta.Host{}
 	mainCF := opstest.SiteMainCF + "  $relocated_maps\n" + lines + "\n"
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range append(names, "transport", "access", "clients", "headers") {
 		opstest.Import(t, n, table, opstest.Pairs())

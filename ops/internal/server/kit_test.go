@@ -19,7 +19,7 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/stale/staleness"
 	"postraft/ops/internal/support/task"
@@ -32,7 +32,7 @@ type serverOptions struct {
 	Logger    *slog.Logger
 	Status    func() api.Status
 	Sources   []sourcesync.Table
-	Postfix   *postfix.Host
+	Postfix   *mta.Host
 	MaxUpload int64
 	Silence   time.Duration
 	Requests  auth.RequestLimits

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 )
 
 // BenchmarkPersonPage measures the page of a person with two further addresses among a million aliases. Its peer is a text search for the
@@ -28,8 +28,8 @@ func BenchmarkPersonPage(b *testing.B) {
 			}
 		}
 	})
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(b, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(b, opstest.SiteMainCF, opstest.SiteMasterCF)})
 	local, r := serveRemote(b, node, func(opts *serverOptions) { opts.Postfix = host })
 	r.token = token(b, local, api.Token{Name: "desk", Write: true})
 

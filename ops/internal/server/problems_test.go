@@ -14,7 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/tables"
 )
 
@@ -26,8 +26,8 @@ func refusePolicy(table string) *fsm.Set {
 // TestProblems_ConsoleAndAPI ensures that the console and the API show the problems of a saved, a previewed and a refused change.
 func TestProblems_ConsoleAndAPI(t *testing.T) {
 	t.Parallel()
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range []string{"aliases", "transport"} {
 		opstest.Import(t, n, table, opstest.Pairs())

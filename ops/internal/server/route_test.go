@@ -14,7 +14,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -50,7 +50,7 @@ func newRelay(t testing.TB) (n tables.Node, edit func(*serverOptions), write fun
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
-	n, dir, p := opstest.NewNode(t, nil), t.TempDir(), &postfix.Host{}
+	n, dir, p := opstest.NewNode(t, nil), t.TempDir(), &mta.Host{}
 	for name, entries := range map[string][]string{
 		"virtual": {"ann@example.com", "ann@example.org", "bob@example.com", "bob@example.org",
 			"bob@example.org", "private@example.net"},
@@ -58,7 +58,7 @@ func newRelay(t testing.TB) (n tables.Node, edit func(*serverOptions), write fun
 	} {
 		opstest.Import(t, n, name, opstest.Pairs(entries...))
 	}
-	p.Configure(postfix.Settings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
+	p.Configure(mta.Settings{ConfigDir: dir, Aliases: proxy.Aliases{"hash:/old": "virtual"}})
 	return n, func(cfg *serverOptions) { cfg.Postfix = p }, func(lines, options string) {
 		for name, text := range map[string]string{"main.cf": relayCF + lines + "\n",
 			"master.cf": relayServices + options + "\n"} {

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/domains"
 )
@@ -67,7 +67,7 @@ type aliasAnswer struct {
 }
 
 // lookUpAlias answers a query for one group of relays, and closes its reader.
-func (s *Session) lookUpAlias(reader *site.Reader, setup postfix.Setup, query aliasQuery) aliasAnswer {
+func (s *Session) lookUpAlias(reader *site.Reader, setup mta.Setup, query aliasQuery) aliasAnswer {
 	defer reader.Close()
 	var answer aliasAnswer
 	tracer := s.tracerAt(setup, reader, func(table, key string, stored dict.Item) []byte {

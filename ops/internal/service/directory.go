@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/domains"
 	"postraft/ops/internal/service/listing"
@@ -97,7 +97,7 @@ func (s *Session) connect(directory *people.Directory, relay *hostingRelay) {
 }
 
 // tracerAt returns the caller's tracer for a version of the hash tables. It reads the table behind a mirror, which may lag.
-func (s *Session) tracerAt(setup postfix.Setup, reader *site.Reader, version people.Version) route.Tracer {
+func (s *Session) tracerAt(setup mta.Setup, reader *site.Reader, version people.Version) route.Tracer {
 	state := s.node.FSM().State()
 	tracer := s.viewer().Tracer(setup, reader.Tracer())
 	lookUpOther := tracer.Lookup

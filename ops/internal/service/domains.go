@@ -11,9 +11,9 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/domains"
 	"postraft/ops/route"
@@ -35,7 +35,7 @@ func (s *Session) WithDomains(ctx context.Context, use func(domains.Site) error)
 
 // A hostingRelay stands for the relays that host the domains; see groupWithDomains.
 type hostingRelay struct {
-	setup  postfix.Setup
+	setup  mta.Setup
 	reader *site.Reader
 }
 
@@ -125,7 +125,7 @@ func groupWithDomains(relays *site.View) *site.Group {
 }
 
 // readDomainTables sets the fields of a site that come from main.cf.
-func (s *Session) readDomainTables(found *domains.Site, state *fsm.State, instance postfix.Setup) {
+func (s *Session) readDomainTables(found *domains.Site, state *fsm.State, instance mta.Setup) {
 	for _, parameter := range domains.Parameters() {
 		for _, name := range instance.RaftTablesOf(parameter) {
 			table, exists := state.Table(name)

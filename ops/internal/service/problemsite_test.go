@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/tables"
 )
 
@@ -54,8 +54,8 @@ secret@other.example OK`,
 
 // newSite returns a site whose main.cf ends with the given lines.
 func newSite(t testing.TB, moreMainCF string) *testSite {
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
 	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}, mirrors: map[string]string{}}
 	s.Session = New(Config{
 		Node:    s.node.Node,

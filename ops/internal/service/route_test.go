@@ -10,7 +10,7 @@ import (
 
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 	"postraft/proxy"
 )
@@ -43,7 +43,7 @@ smtp unix - - n - - smtp
 `
 
 // newRelaySession returns the operator's session on a relay with that configuration and 10,000 aliases of two members.
-func newRelaySession(t testing.TB) (*Session, *postfix.Host) {
+func newRelaySession(t testing.TB) (*Session, *mta.Host) {
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
@@ -68,8 +68,8 @@ func newRelaySession(t testing.TB) (*Session, *postfix.Host) {
 	opstest.Import(t, node, "transport", opstest.Pairs("example.com", "smtp:[inside]"))
 	opstest.Import(t, node, "access", opstest.Pairs("spam.test", "REJECT"))
 
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: dir})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: dir})
 	return New(Config{Node: node.Node, Postfix: host}).Session(auth.Operator()), host
 }
 

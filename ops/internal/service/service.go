@@ -31,8 +31,8 @@ import (
 	"postraft/dict/budget"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/bans"
 	"postraft/ops/internal/service/review"
@@ -76,7 +76,7 @@ type Config struct {
 	Status func() api.Status
 
 	// Postfix finds this relay's Postfix. Nil uses the default instance.
-	Postfix *postfix.Host
+	Postfix *mta.Host
 
 	// Adopted tracks the files from which tables were migrated. Nil tracks none.
 	Adopted AdoptedFiles
@@ -120,7 +120,7 @@ type Service struct {
 	started  time.Time
 
 	board         *board.Board
-	postfix       *postfix.Host
+	postfix       *mta.Host
 	mirrors       func() map[string]string
 	site          *site.Site
 	reviewer      *review.Reviewer
@@ -160,7 +160,7 @@ func New(config Config) *Service {
 		siteConfig.Board = board.Open(config.Node, "", s.logger)
 	}
 	if siteConfig.Postfix == nil {
-		siteConfig.Postfix = &postfix.Host{}
+		siteConfig.Postfix = &mta.Host{}
 	}
 	if siteConfig.Mirrors == nil {
 		siteConfig.Mirrors = func() map[string]string { return nil }

@@ -7,8 +7,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/relay/mta"
 	"postraft/proxy"
 )
 
@@ -20,7 +20,7 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
-	instances, _, readErr := s.service.postfix.OpenInstances(ctx, postfix.InUse, s.service.mirrors())
+	instances, _, readErr := s.service.postfix.OpenInstances(ctx, mta.InUse, s.service.mirrors())
 	var users []string
 	for _, instance := range instances {
 		if dependsOnAgent(instance.Setup) {
@@ -41,7 +41,7 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 }
 
 // dependsOnAgent reports whether an instance names a raft table or a mirror, or sends its other proxied tables through the front end.
-func dependsOnAgent(setup postfix.Setup) bool {
+func dependsOnAgent(setup mta.Setup) bool {
 	if len(setup.RaftTableUses()) > 0 {
 		return true
 	}

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 )
 
 // TestUsedBy ensures that each instance counts that would suffer without the agent, and that one with local tables does not.
@@ -21,8 +21,8 @@ func TestUsedBy(t *testing.T) {
 	}
 	migratedBack := opstest.PostfixConfig(t, "# was proxy:raft:virtual\nmulti_instance_directories = "+strings.Join(want, " ")+"\n", stock)
 
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: migratedBack})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: migratedBack})
 	service := New(Config{
 		Node:    opstest.NewNode(t, nil).Node,
 		Sources: noSources{},

@@ -12,16 +12,16 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/mta"
 )
 
 // Config is the configuration of a Monitor. All fields are required.
 type Config struct {
 	Store   Store
 	RunDir  string // of the agent, as an absolute path
-	Postfix *postfix.Host
+	Postfix *mta.Host
 	Board   *board.Board
 	Logger  *slog.Logger
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
 
@@ -35,11 +35,11 @@ type instanceProfile struct {
 
 // A profileInput is what the profile of an instance is built from.
 type profileInput struct {
-	postfix.Setup
+	mta.Setup
 	files map[string]string
 }
 
-// equal relies on package postfix, which returns the same Config until a file of the configuration changes.
+// equal relies on package mta, which returns the same Config until a file of the configuration changes.
 func (in profileInput) equal(other profileInput) bool {
 	return in.Config == other.Config && in.Version == other.Version && maps.Equal(in.Mirrors, other.Mirrors) &&
 		maps.Equal(in.files, other.files)
@@ -61,7 +61,7 @@ func describeHost(inputs []profileInput, hasMore bool, failure error) hostProfil
 	return host
 }
 
-func inputsOf(instances []*postfix.Instance) []profileInput {
+func inputsOf(instances []*mta.Instance) []profileInput {
 	var inputs []profileInput
 	for _, instance := range instances {
 		inputs = append(inputs, profileInput{Setup: instance.Setup, files: readListFiles(instance.Config)})
@@ -78,7 +78,7 @@ func readListFiles(config *conf.Config) map[string]string {
 			if !strings.HasPrefix(path, "/") {
 				continue
 			}
-			text, err := postfix.ReadPublicRecipients(path)
+			text, err := mta.ReadPublicRecipients(path)
 			if err == nil && len(text) <= maxProfileFile {
 				files[path] = string(text)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 )
 
 const sharedMainCF = `compatibility_level = 3.6
@@ -29,11 +29,11 @@ func postedBy(t *testing.T, mainCF, masterCF string) []byte {
 			t.Fatal(err)
 		}
 	}
-	loaded, err := postfix.LoadOffline(t.Context(), dir)
+	loaded, err := mta.LoadOffline(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	posted, err := json.Marshal(describeHost([]profileInput{{Setup: postfix.Setup{Config: loaded.Config}}}, false, nil))
+	posted, err := json.Marshal(describeHost([]profileInput{{Setup: mta.Setup{Config: loaded.Config}}}, false, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

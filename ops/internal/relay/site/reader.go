@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 )
 
@@ -33,7 +33,7 @@ type Reader struct {
 	untried []*Member // in the order in which they are asked
 
 	// own is not nil once it is the turn of this node, which then needs no requests.
-	own *postfix.Instance
+	own *mta.Instance
 
 	answers    map[route.Query]lookupAnswer
 	pending    map[route.Query]bool // reported as missing without a lookup; see Batch

@@ -15,7 +15,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -155,8 +155,8 @@ func (s *Site) ask(ctx context.Context, id string, req request) (answer, error) 
 }
 
 // OpenOwn returns all instances of this host. The caller must close them.
-func (s *Site) OpenOwn(ctx context.Context) ([]*postfix.Instance, error) {
-	instances, _, err := s.config.Postfix.OpenInstances(ctx, postfix.All, s.config.Mirrors())
+func (s *Site) OpenOwn(ctx context.Context) ([]*mta.Instance, error) {
+	instances, _, err := s.config.Postfix.OpenInstances(ctx, mta.All, s.config.Mirrors())
 	return instances, err
 }
 
@@ -167,7 +167,7 @@ func (s *Site) serve(ctx context.Context, req request) (answer, error) {
 		host, err := json.Marshal(describeHost(inputsOf(instances), false, err))
 		return answer{Host: host}, err
 	}
-	position := slices.IndexFunc(instances, func(instance *postfix.Instance) bool { return instance.Config.Dir() == req.Dir })
+	position := slices.IndexFunc(instances, func(instance *mta.Instance) bool { return instance.Config.Dir() == req.Dir })
 	if position < 0 {
 		return answer{}, fmt.Errorf("this relay has no Postfix instance in %s", req.Dir)
 	}
@@ -175,14 +175,14 @@ func (s *Site) serve(ctx context.Context, req request) (answer, error) {
 }
 
 // answerAbout answers a request about one instance.
-func answerAbout(ctx context.Context, instance *postfix.Instance, req request) answer {
+func answerAbout(ctx context.Context, instance *mta.Instance, req request) answer {
 	var reply answer
 	var err error
 	switch {
 	case req.Exists != "":
 		reply.Exists = instance.Tracer(ctx).Exists(req.Exists)
 	case req.File != "":
-		reply.File, err = postfix.ReadPublicRecipients(req.File)
+		reply.File, err = mta.ReadPublicRecipients(req.File)
 		reply.Failure = failureOf(err)
 	case req.AllKeys:
 		reply.Addresses, err = listKeys(instance, req.Addresses)
@@ -222,7 +222,7 @@ func sharedTables(config *conf.Config) map[string]bool {
 	return shared
 }
 
-func lookUpAll(ctx context.Context, instance *postfix.Instance, queries []route.Query) []lookupAnswer {
+func lookUpAll(ctx context.Context, instance *mta.Instance, queries []route.Query) []lookupAnswer {
 	shared := sharedTables(instance.Config)
 	lookup := instance.Tracer(ctx).Lookup
 	answers := make([]lookupAnswer, len(queries))
@@ -239,7 +239,7 @@ func lookUpAll(ctx context.Context, instance *postfix.Instance, queries []route.
 }
 
 // readPublicSource returns the source text of a table whose keys other nodes may list. It is empty for a pattern table.
-func readPublicSource(instance *postfix.Instance, table string) ([]byte, error) {
+func readPublicSource(instance *mta.Instance, table string) ([]byte, error) {
 	const readableByOthers = 0o004
 	if !sharedTables(instance.Config)[dict.TrimProxy(conf.TrimDebug(table))] {
 		return nil, errNotForOthers
@@ -260,7 +260,7 @@ func readPublicSource(instance *postfix.Instance, table string) ([]byte, error) 
 }
 
 // listKeys returns the keys of a table. If there are too many, it returns the first ones and an error.
-func listKeys(instance *postfix.Instance, table string) ([]string, error) {
+func listKeys(instance *mta.Instance, table string) ([]string, error) {
 	text, err := readPublicSource(instance, table)
 	if err != nil {
 		return nil, err
@@ -281,7 +281,7 @@ func listKeys(instance *postfix.Instance, table string) ([]string, error) {
 }
 
 // listAddresses returns some keys of a table that are addresses in the given domains or their subdomains. No domains means any.
-func listAddresses(instance *postfix.Instance, table string, domains []string) ([]string, error) {
+func listAddresses(instance *mta.Instance, table string, domains []string) ([]string, error) {
 	text, err := readPublicSource(instance, table)
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/task"
 )
 
@@ -37,7 +37,7 @@ const (
 type Config struct {
 	Node    *cluster.Node
 	Board   *board.Board
-	Postfix *postfix.Host
+	Postfix *mta.Host
 
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
@@ -76,7 +76,7 @@ func (s *Site) publish(ctx context.Context) {
 	}
 
 	start := time.Now()
-	instances, hasMore, err := s.config.Postfix.OpenInstances(ctx, postfix.InUse, s.config.Mirrors())
+	instances, hasMore, err := s.config.Postfix.OpenInstances(ctx, mta.InUse, s.config.Mirrors())
 	defer closeAll(instances)
 	if ctx.Err() != nil {
 		return // The previous profile is better than none.
@@ -97,7 +97,7 @@ func (s *Site) publish(ctx context.Context) {
 	board.Post(s.config.Board, subject, describeHost(inputs, hasMore, err)) // These types always encode.
 }
 
-func closeAll(instances []*postfix.Instance) {
+func closeAll(instances []*mta.Instance) {
 	for _, instance := range instances {
 		instance.Close()
 	}

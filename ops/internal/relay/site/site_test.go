@@ -20,8 +20,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/tables"
 )
@@ -50,8 +50,8 @@ func startRelays(t *testing.T, mainCFs ...string) []*relay {
 		if mainCFs[i] != noPostfix {
 			r.dir = opstest.PostfixConfig(t, opstest.SiteMainCF+mainCFs[i], opstest.SiteMasterCF)
 		}
-		host := &postfix.Host{}
-		host.Configure(postfix.Settings{ConfigDir: r.dir})
+		host := &mta.Host{}
+		host.Configure(mta.Settings{ConfigDir: r.dir})
 		posts := board.Open(node.Node, filepath.Join(c.TempDir(), "board"), slog.New(slog.DiscardHandler))
 		mirrors := func() map[string]string {
 			return map[string]string{"hash:" + r.path("mirror"): "local", "hash:" + r.path("copy"): "aliases"}

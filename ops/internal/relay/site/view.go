@@ -6,14 +6,14 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
 )
 
 // A Member is one Postfix instance of a relay, as its profile describes it.
 type Member struct {
 	cluster.Server
-	postfix.Setup
+	mta.Setup
 
 	files       map[string]string
 	settings    map[string]string
@@ -24,7 +24,7 @@ func newMember(profile instanceProfile) *Member {
 	config := profile.Config()
 	settings := profile.settings(config)
 	return &Member{
-		Setup:       postfix.Setup{Config: config, Version: profile.Version, Aliases: profile.Aliases, Mirrors: profile.Mirrors},
+		Setup:       mta.Setup{Config: config, Version: profile.Version, Aliases: profile.Aliases, Mirrors: profile.Mirrors},
 		files:       profile.Files,
 		settings:    settings,
 		fingerprint: fingerprint(settings),

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
@@ -58,12 +58,12 @@ func newSite(t testing.TB) site {
 		t.Fatal(err)
 	}
 	masterCF := opstest.SiteMasterCF + "local unix - n n - - local\n"
-	host := &postfix.Host{}
+	host := &mta.Host{}
 	configDir := opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)
 	if stderr, err := proxy.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
 		t.Fatalf("postalias: %v: %s", err, stderr)
 	}
-	host.Configure(postfix.Settings{ConfigDir: configDir})
+	host.Configure(mta.Settings{ConfigDir: configDir})
 	return site{service.New(service.Config{Node: opstest.NewNode(t, nil).Node, Sources: noSources{}, Postfix: host})}
 }
 

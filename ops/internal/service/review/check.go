@@ -12,7 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 )
 
@@ -179,7 +179,7 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 			Relays:    []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
 			ReadSource: func(table string) (check.Source, error) {
 				path, text, err := instance.ReadSource(table)
-				if errors.Is(err, postfix.ErrNewerSource) {
+				if errors.Is(err, mta.ErrNewerSource) {
 					err = nil // The audit reports the stale database, and checks the text that will replace it.
 				}
 				return check.Source{Path: path, Text: text}, err

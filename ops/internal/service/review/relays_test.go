@@ -18,8 +18,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/stale/staleness"
 	"postraft/ops/internal/support/task"
@@ -63,8 +63,8 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 		default:
 			r.dir = opstest.PostfixConfig(t, opstest.SiteMainCF+mainCFs[i], opstest.SiteMasterCF)
 		}
-		host := &postfix.Host{}
-		host.Configure(postfix.Settings{ConfigDir: r.dir})
+		host := &mta.Host{}
+		host.Configure(mta.Settings{ConfigDir: r.dir})
 		logger := slog.New(slog.NewTextHandler(r.log, nil))
 		posts := board.Open(node.Node, filepath.Join(c.TempDir(), "board"), logger)
 		sources := sourcesync.New(sourcesync.Config{Logger: logger, Warnings: &task.Warnings{Logger: logger}})

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/stale/staleness"
 	"postraft/ops/tables"
@@ -31,7 +31,7 @@ const (
 type Config struct {
 	Node    tables.Node
 	Site    *site.Site
-	Postfix *postfix.Host
+	Postfix *mta.Host
 	Logger  *slog.Logger
 
 	Staleness *staleness.Guard

@@ -11,7 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -70,7 +70,7 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 
 	files := instance.Tracer(ctx)
 	if !viewer.HasAllRights() {
-		files.ReadRecipients = postfix.ReadPublicRecipients
+		files.ReadRecipients = mta.ReadPublicRecipients
 	}
 	tracer := r.withStaleRule(viewer, instance.Setup, viewer.Tracer(instance.Setup, files))
 	var result route.Result
@@ -140,8 +140,8 @@ func findMember(view *site.View, mail route.Mail) (*site.Member, error) {
 }
 
 // Tracer returns a tracer over the current raft tables that shows only what the caller may see. others reads everything else.
-func (v Viewer) Tracer(setup postfix.Setup, others route.Tracer) route.Tracer {
-	raft := postfix.RaftTables{
+func (v Viewer) Tracer(setup mta.Setup, others route.Tracer) route.Tracer {
+	raft := mta.RaftTables{
 		Lookup: v.lookupForRoute,
 		Exists: func(table string) bool {
 			_, exists := v.Node.FSM().State().Table(table)
@@ -152,7 +152,7 @@ func (v Viewer) Tracer(setup postfix.Setup, others route.Tracer) route.Tracer {
 }
 
 // restrict returns a tracer that shows only what the caller may see.
-func (v Viewer) restrict(setup postfix.Setup, tracer route.Tracer) route.Tracer {
+func (v Viewer) restrict(setup mta.Setup, tracer route.Tracer) route.Tracer {
 	if v.IsRestricted() {
 		tracer.ReadRecipients = nil
 		tracer.Foreign = v.IsForeignAddress

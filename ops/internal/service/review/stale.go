@@ -5,14 +5,14 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
 )
 
 // A route shows what Postfix would answer now, so it follows the rule for stale tables. Checks do not: they judge the entries.
 
 // withStaleRule returns a tracer for an instance of this host whose misses get the answers that Postfix gets.
-func (r *Reviewer) withStaleRule(viewer Viewer, setup postfix.Setup, tracer route.Tracer) route.Tracer {
+func (r *Reviewer) withStaleRule(viewer Viewer, setup mta.Setup, tracer route.Tracer) route.Tracer {
 	if r.config.Staleness == nil {
 		return tracer
 	}

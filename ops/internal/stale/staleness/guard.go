@@ -19,7 +19,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/task"
 )
 
@@ -47,7 +47,7 @@ const (
 // Config is the configuration of a Guard. All fields but IsRestart are required.
 type Config struct {
 	Node    Node
-	Postfix *postfix.Host
+	Postfix *mta.Host
 
 	// IsRestart says that the relay has had tables before this run of the agent, even if the node was reset since.
 	IsRestart bool

@@ -17,7 +17,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/staleness"
 	"postraft/ops/tables"
 )
@@ -51,8 +51,8 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	r := &relay{Node: opstest.NewNode(t, nil)}
 	r.stalls.Store(new([]api.StaleTable))
 	opstest.Import(t, r.Node, "aliases", opstest.Pairs("alias.test", "x"))
-	host := &postfix.Host{}
-	host.Configure(postfix.Settings{ConfigDir: dir})
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: dir})
 	r.guard = staleness.New(staleness.Config{
 		Node:           r,
 		Postfix:        host,

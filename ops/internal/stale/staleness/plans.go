@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/stalerule"
 )
 
@@ -143,7 +143,7 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		previous = &plans{}
 	}
 
-	instances, _, err := g.config.Postfix.OpenInstances(ctx, postfix.InUse, g.config.Mirrors())
+	instances, _, err := g.config.Postfix.OpenInstances(ctx, mta.InUse, g.config.Mirrors())
 	if err != nil {
 		maps.Copy(next.byDir, previous.byDir)
 		next.selected = previous.selected
@@ -166,7 +166,7 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 }
 
 // derive returns the plan of an instance, or nil if postconf(1) has refused its configuration.
-func (g *Guard) derive(instance *postfix.Instance, policy Policy) *stalerule.Plan {
+func (g *Guard) derive(instance *mta.Instance, policy Policy) *stalerule.Plan {
 	if instance.Config.Value("mail_version") == "" {
 		return nil
 	}

@@ -18,17 +18,17 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
 
 // An Instance is what a rule is derived from. All fields but PatternTables are required.
 type Instance struct {
-	postfix.Setup
+	mta.Setup
 	PatternTables []string // the raft tables of the types cidr, regexp and pcre
 
-	// These read the local files that list domains. See postfix.Instance.ReadSource.
+	// These read the local files that list domains. See mta.Instance.ReadSource.
 	ReadFile   func(path string) ([]byte, error)
 	ReadSource func(table string) (path string, text []byte, err error)
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/stalerule"
 	"postraft/ops/route/conf"
 )
@@ -43,7 +43,7 @@ func derive(t *testing.T, settings string) *stalerule.Plan {
 	}
 	files := map[string]string{"/list": "# ours\n!no.test\nListed.test", "/loop": "/loop"}
 	return stalerule.Derive(stalerule.Instance{
-		Setup:         postfix.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},
+		Setup:         mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},
 		PatternTables: []string{"patterns"},
 		ReadFile: func(path string) ([]byte, error) {
 			if files[path] == "" {

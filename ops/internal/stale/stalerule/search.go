@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
 
@@ -93,7 +93,7 @@ func (p *planner) isPattern(table string) bool {
 	if raftTable := p.RaftTable(table); raftTable != "" {
 		return slices.Contains(p.PatternTables, raftTable)
 	}
-	return postfix.IsPatternTable(table)
+	return mta.IsPatternTable(table)
 }
 
 // usesPostraft reports whether postraft answers the proxy: lookups of a service. An instance with only mirrors may run the stock daemon.

@@ -1,9 +1,9 @@
-// Package postfix reads the configuration of the Postfix instance on this host, and looks up keys in
+// Package mta reads the configuration of the Postfix instance on this host, and looks up keys in
 // the tables that the configuration names. It supplies what package route needs to trace a message.
 //
 // The package knows nothing about raft. Lookups in raft tables go through a function that the caller
 // provides.
-package postfix
+package mta
 
 import (
 	"context"

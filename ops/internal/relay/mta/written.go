@@ -1,4 +1,4 @@
-package postfix
+package mta
 
 // A conf.Config has only the final value of each parameter. This file keeps what was written, and where, so that a check can point at it.
 

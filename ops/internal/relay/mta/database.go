@@ -1,4 +1,4 @@
-package postfix
+package mta
 
 // Postfix reads a table such as hash:/etc/postfix/virtual from virtual.db, which somebody must rebuild after each edit of the text. This
 // file finds out whether that was forgotten. A newer text alone proves nothing, because a deployment may have copied the same entries.

@@ -1,11 +1,11 @@
-package postfix_test
+package mta_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/postfix"
+	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
 
@@ -28,7 +28,7 @@ func TestSetup_RaftTableUses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	setup := postfix.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "local"}}
+	setup := mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "local"}}
 
 	var got []string
 	for table, uses := range setup.RaftTableUses() {

@@ -1,4 +1,4 @@
-package postfix
+package mta
 
 // A directory with a main.cf either belongs to a Postfix instance of this host, or is a checkout: a copy of another host's files, as in
 // a git repository. On a host a missing database or account is a fault, whereas in a checkout it means nothing. In doubt, a directory is
