@@ -63,10 +63,18 @@ var layers = map[string]layerRule{
 	"route/internal/mailaddr":    {},
 	"route/internal/smtp":        {},
 
-	"check": {
-		ops:       []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter", "internal/relay/mta"},
-		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
-	},
+	"check":                    checkRule("engine", "offline", "settings"),
+	"check/internal/model":     checkRule(),
+	"check/internal/findings":  checkRule(),
+	"check/internal/pass":      checkRule(),
+	"check/internal/lint":      checkRule(),
+	"check/internal/aliases":   checkRule(),
+	"check/internal/effects":   checkRule(),
+	"check/internal/services":  checkRule(),
+	"check/internal/settings":  checkRule(),
+	"check/internal/engine":    checkRule("lint", "aliases", "effects", "services", "settings"),
+	"check/internal/offline":   checkRule("engine", "settings"),
+	"check/internal/checktest": {ops: []string{"api", "check", "route", "route/conf"}},
 
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/support/task",
@@ -132,6 +140,19 @@ var layers = map[string]layerRule{
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 		"internal/relay/standbycopy", "internal/support/filestate"}},
+}
+
+// checkRule returns the rule for a package of check. Besides the shared ones, it may import only the named packages below check/internal.
+func checkRule(siblings ...string) layerRule {
+	rule := layerRule{
+		ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter",
+			"internal/relay/mta", "internal/support/spelling"},
+		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
+	}
+	for _, name := range append(siblings, "model", "findings", "pass") {
+		rule.ops = append(rule.ops, "check/internal/"+name)
+	}
+	return rule
 }
 
 // rooms lists the folders below ops from the lowest to the highest. A package may import only its own room and lower ones.

@@ -1,202 +1,135 @@
 // Package check finds the faults in lookup tables that make mail bounce, wait or escape a rule.
 //
-// [Site.Review] reports the problems that a change would introduce, and [Site.Audit] all that exist. Both work on
-// immutable versions of the tables, and know nothing about clusters. [Site.ReviewFully] makes the two agree (compare.go).
+// [Site.Review] reports the problems that a change would introduce, and [Site.Audit] all that exist. Both work on immutable versions of the
+// tables, and know nothing about clusters. [OpenOffline] does the same from plain files.
 //
 // # Method
 //
-// The role of a table follows from the parameters that name it (package catalog). The judge is a trace of package route: mail for an existing
-// address is traced before and after the change, and what got worse without being asked for is a problem.
+// The role of a table follows from the parameters that name it. Mail for an existing address is traced with package route, before and after
+// the change, and what has got worse without being asked for is a problem. Only what no trace can show has a rule of its own.
 //
-//   - An alias is traced if it has changed, or names an address that has (alias.go). In a large table, a screen first proves with a few
-//     lookups that an ordinary alias is sound (screen.go), and a scan of the values finds the others (dependents.go, wanted.go).
-//   - An entry for a whole domain, or for all, has the existing addresses of that domain traced (effect.go, addresses.go). An audit treats
-//     such an entry as if it had just been added (standing.go).
-//   - Each SMTP service is asked whether it relays for strangers, and whether mail flows in and out (question.go).
+// Each step is a package below internal. Package engine runs them, on the description of the site in package model:
 //
-// Only what no trace can show has a rule: the syntax of a value in its role (value.go, nexthop.go), and keys or rules that never match
-// (key.go, hosted.go, rules.go). The same goes for settings without effect, and for stale databases (maincf.go).
+//   - lint finds keys that never match, and values that Postfix does not understand.
+//   - aliases follows each alias to its recipients.
+//   - effects traces the existing addresses of a domain that a catch-all, a route or a rule concerns.
+//   - services asks each SMTP service whether it relays for strangers, and whether mail flows in and out.
+//   - settings audits main.cf and master.cf.
 //
 // # Certainty
 //
-// A false alarm is worse than a miss, because it teaches people to ignore the reports. A problem is claimed only where
-// this host is authoritative, and only if every table that the answer depends on could be read. What
-// remains undecided is reported too, with the kind api.Unchecked.
+// A false alarm is worse than a miss, because it teaches people to ignore the reports. A problem is claimed only where this host is
+// authoritative, and only if every table that the answer depends on could be read. What remains undecided is reported too, with the kind
+// api.Unchecked.
 package check
 
 import (
 	"context"
-	"iter"
-	"slices"
 
-	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/check/internal/engine"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/offline"
+	"postraft/ops/check/internal/settings"
 )
 
-// Limits of a Report. The search ends when it has found that many problems.
-const (
-	maxChangeProblems = 1000
-	maxAuditProblems  = 10_000
+type (
+	// Tables returns a raft table by name, or nil if it does not exist.
+	Tables = model.Tables
 
-	// maxAffected is the number of addresses in Report.Affected.
-	maxAffected = 5
+	// An Instance is one Postfix instance, or the equal ones of several relays.
+	Instance = model.Description
+
+	// A Relay is a node with an Instance.
+	Relay = model.Relay
+
+	// A Source is the source text of a table.
+	Source = model.Source
+
+	// A Change is a change of one or more tables.
+	Change = engine.Change
+
+	// A Report is the result of a review or an audit.
+	Report = findings.Report
+
+	// OfflineDirs says where the files of a site are.
+	OfflineDirs = offline.Dirs
+
+	// An Offline is one Postfix instance as plain files describe it. It needs no agent, and contacts no server.
+	Offline = offline.Site
 )
-
-// Tables returns a raft table by name, or nil if it does not exist.
-type Tables func(name string) *fsm.Table
-
-// with returns the tables with some of them replaced.
-func (tables Tables) with(replaced map[string]*fsm.Table) Tables {
-	return func(name string) *fsm.Table {
-		if table, isReplaced := replaced[name]; isReplaced {
-			return table
-		}
-		return tables(name)
-	}
-}
 
 // A Site consists of Postfix instances, as one caller sees them. It is not safe for concurrent use.
 type Site struct {
-	instances []*instance
-	uses      map[string][]use // of all instances, by raft table
-	sees      func(table, key string) bool
-	sources   map[string]*file // of the raft tables, if they have been loaded from files
+	site *model.Site
 }
 
 // NewSite returns a Site. sees reports whether the caller may see an entry of a raft table; nil means that it may see
 // all of them, and the configuration too.
 func NewSite(instances []Instance, sees func(table, key string) bool) *Site {
-	site := &Site{
-		uses: map[string][]use{},
-		sees: sees,
-	}
-	for _, described := range instances {
-		inst := newInstance(described)
-		site.instances = append(site.instances, inst)
-		for table, uses := range inst.uses {
-			site.uses[table] = append(site.uses[table], uses...)
-		}
-	}
-	return site
+	return &Site{site: model.NewSite(instances, sees)}
 }
 
 // Checks reports whether the entries of a table have a role in which they can be checked.
 func (s *Site) Checks(table string) bool {
-	return slices.ContainsFunc(s.uses[table], use.isChecked)
-}
-
-// A Report is the result of a review or an audit.
-type Report struct {
-	Problems api.Problems
-
-	// Hidden counts further problems, in entries that the caller may not see.
-	Hidden int
-
-	// Unchecked counts the entries that were left out, because the context ended or the report was full.
-	Unchecked int
-
-	// Undecided counts the aliases that depend on a table which could not be read. Why gives the first reason, unless the
-	// caller is restricted.
-	Undecided int
-	Why       string
-
-	// Sampled counts the addresses that were not traced, because others of their domain stood for them.
-	Sampled int
-
-	// Affected lists a few addresses whose mail the change concerns, those with problems first.
-	Affected []string
-
-	// Only an audit has these; see api.Review.
-	Remarks api.Problems
-	Checked api.Coverage
-}
-
-// A Change is a change of one or more tables.
-type Change struct {
-	Before Tables
-	After  Tables
-
-	// Dropped has the tables that the change removes. After, which may be expensive, is not called for a table without a role.
-	Dropped map[string]bool
-
-	// Entries yields the entries that differ, for each table whose change is to be checked.
-	Entries map[string]iter.Seq[fsm.Change]
+	return s.site.Checks(table)
 }
 
 // Review returns the problems that a change introduces. When ctx ends, it counts the remaining entries as unchecked.
 func (s *Site) Review(ctx context.Context, change Change) Report {
-	found := s.review(ctx, change)
-	found.group()
-	return found.finish()
+	return engine.Review(ctx, s.site, change)
 }
 
-func (s *Site) review(ctx context.Context, change Change) *findings {
-	found := newFindings(s, maxChangeProblems)
-	for _, inst := range s.instances {
-		c := newChecker(ctx, inst, found, change.Before, change.After)
-		c.review(change)
-	}
-	return found
+// ReviewFully is like Review, but also reports what only an audit of the whole site would newly find after the change.
+func (s *Site) ReviewFully(ctx context.Context, change Change) Report {
+	return engine.ReviewFully(ctx, s.site, change)
 }
 
 // Audit returns all problems of the named raft tables. Without names it covers the whole site, with the configurations and the
 // files of the instances. When ctx ends, it counts the remaining entries as unchecked.
 func (s *Site) Audit(ctx context.Context, tables Tables, names []string) Report {
-	return s.audit(ctx, tables, func(table string) bool { return len(names) == 0 || slices.Contains(names, table) })
+	return engine.Audit(ctx, s.site, tables, names)
 }
 
 // AuditRaftTables is Audit for all that AuditFiles leaves out.
 func (s *Site) AuditRaftTables(ctx context.Context, tables Tables) Report {
-	return s.audit(ctx, tables, func(table string) bool { return !belongsToHost(table) })
+	return engine.AuditRaftTables(ctx, s.site, tables)
 }
 
 // AuditFiles is Audit for the configurations and the tables outside postraft.
 func (s *Site) AuditFiles(ctx context.Context, tables Tables) Report {
-	return s.audit(ctx, tables, belongsToHost)
+	return engine.AuditFiles(ctx, s.site, tables)
 }
 
-// belongsToHost reports whether a name stands for the configuration or a table outside postraft.
-func belongsToHost(table string) bool {
-	return table == "" || isFileTable(table)
+// MirrorAdvice returns a notice for each of the named tables, or of all, that some program reads in an unsuitable form.
+func (s *Site) MirrorAdvice(names []string) []string {
+	return settings.MirrorAdvice(s.site, names)
 }
 
-// audit checks the wanted tables. The empty name stands for the configuration and the tables outside postraft.
-func (s *Site) audit(ctx context.Context, tables Tables, isWanted func(table string) bool) Report {
-	files := newFiles()
-	withFiles := s
-	if s.sees == nil && isWanted("") {
-		withFiles = s.loadFiles(files)
-	}
-
-	found := newFindings(withFiles, maxAuditProblems)
-	if s.sees == nil {
-		for _, inst := range s.instances {
-			c := newChecker(ctx, inst, found, nil, tables)
-			c.auditConfiguration(isWanted)
-			if isWanted("") && inst.ReadSource != nil {
-				c.auditDatabases()
-			}
-		}
-	}
-	for _, skipped := range files.skipped {
-		found.add(skipped)
-	}
-	withFiles.auditInstances(ctx, found, tables, isWanted)
-	found.report.Checked = found.coverage()
-	found.report.Problems = oncePerLine(found.report.Problems)
-	return found.finish()
+// SlowTables returns a notice for each of the named tables, or of all, that would be much faster in its other form: a mirror instead of
+// proxy:raft:, or the reverse. Mail flows either way, so these are no problems.
+func (s *Site) SlowTables(tables Tables, names []string) []string {
+	return settings.SlowTables(s.site, tables, names)
 }
 
-// auditInstances checks the services and the wanted tables of each instance.
-func (s *Site) auditInstances(ctx context.Context, found *findings, tables Tables, isWanted func(table string) bool) {
-	for _, inst := range s.instances {
-		c := newChecker(ctx, inst, found, nil, inst.addFilesTo(tables))
-		c.audit(isWanted)
-	}
+// OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed. For a syntax error in
+// the configuration, the error is an *api.Error whose Review has the problem.
+func OpenOffline(ctx context.Context, dirs OfflineDirs) (*Offline, error) {
+	return offline.Open(ctx, dirs)
 }
 
-// canSee reports whether the caller may see an entry.
-func (s *Site) canSee(table, key string) bool {
-	return !dict.IsReserved(table) && (s.sees == nil || s.sees(table, key))
+// Merge returns the problems of several lists. One that several have appears once, with the relays of all.
+func Merge(lists ...api.Problems) api.Problems {
+	return findings.Merge(lists...)
+}
+
+// NotChecked returns the problem that a table was not checked. The empty name stands for the site.
+func NotChecked(table, why, hint string) api.Problem {
+	return findings.NotChecked(table, why, hint)
+}
+
+// LeftOut returns the problem that an audit has left out some entries, unless their count is 0.
+func LeftOut(count int) api.Problems {
+	return findings.LeftOut(count)
 }

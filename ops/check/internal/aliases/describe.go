@@ -1,0 +1,82 @@
+package aliases
+
+// This file words the problems of an alias. A message never quotes an entry that the caller may not see.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/route"
+)
+
+// describe returns the message and the hint for faults of one kind.
+func describe(cand *candidate, faults []fault, corrections []correction) (message, hint string) {
+	subject := findings.Shorten(cand.Key)
+	first := faults[0]
+	isIndirect := func(f fault) bool { return !namesAddress(cand.members, f.address) }
+	switch {
+	case cand.verdict.isPrivate && first.kind != api.AliasLoop && slices.ContainsFunc(faults, isIndirect):
+		return "mail for " + subject + " fails at an entry that the token may not see", "ask an operator to check it"
+	case first.kind == api.AliasLoop && len(cand.verdict.loop) > 0 && !cand.verdict.isPrivate:
+		return "mail for " + subject + " fails, because its aliases form a loop: " + describeLoop(cand.verdict.loop),
+			"remove the member that leads back"
+	case first.kind == api.MailLost:
+		return subject + " leads to " + joinAddresses(faults) + ", whose mail does not arrive: " + publicReason(cand, first, "it is refused"),
+			"replace or remove the member"
+	case first.kind == api.AliasLoop:
+		return "mail for " + subject + " fails: " + publicReason(cand, first, "its aliases form a loop or exceed a limit"),
+			"remove the member that leads back, or shorten the list"
+	case first.kind == api.UnknownTransport:
+		return "mail for " + subject + " stays in the queue: " + publicReason(cand, first, "master.cf lacks its transport"),
+			"add the service to master.cf, or correct the transport"
+	case first.kind == api.InvalidAddress && first.address == "":
+		return subject + " has no members, so Postfix defers its mail", "add a member, or delete the alias"
+	case first.kind == api.InvalidAddress:
+		return subject + " leads to " + joinAddresses(faults) + ", which Postfix takes for malformed", "correct the address"
+	}
+
+	verb := "does"
+	if len(faults) > 1 {
+		verb = "do"
+	}
+	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), hintForUnknown(corrections)
+}
+
+// describeLoop joins the addresses of a loop with arrows, and leaves out the middle of a long one.
+func describeLoop(loop []string) string {
+	const shownAtEachEnd = 4
+	if len(loop) > 2*shownAtEachEnd {
+		loop = slices.Concat(loop[:shownAtEachEnd], []string{"…"}, loop[len(loop)-shownAtEachEnd:])
+	}
+	return strings.Join(loop, " -> ")
+}
+
+// publicReason returns the reason of a fault, or a general one if the reason could quote a hidden entry.
+func publicReason(cand *candidate, f fault, general string) string {
+	if cand.verdict.isPrivate {
+		return general
+	}
+	return f.reason
+}
+
+// namesAddress reports whether an address is one of the members in a list.
+func namesAddress(members, address string) bool {
+	return slices.ContainsFunc(route.ParseAddresses(members), func(member string) bool {
+		return strings.EqualFold(member, address)
+	})
+}
+
+// joinAddresses lists the first addresses of some faults.
+func joinAddresses(faults []fault) string {
+	var addresses []string
+	for _, f := range faults[:min(len(faults), maxNamedAddresses)] {
+		addresses = append(addresses, findings.Shorten(f.address))
+	}
+	if len(faults) > maxNamedAddresses {
+		return fmt.Sprintf("%s and %d more", strings.Join(addresses, ", "), len(faults)-maxNamedAddresses)
+	}
+	return strings.Join(addresses, " and ")
+}

@@ -1,0 +1,42 @@
+package findings_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/check"
+	"postraft/ops/check/internal/checktest"
+)
+
+func TestReview_GroupsByCause(t *testing.T) {
+	t.Parallel()
+	s := checktest.Hosting()
+	for i := range 1000 {
+		s.More["mailboxes"] += fmt.Sprintf("\nuser%d@mail.example x", i)
+	}
+	for i := range 20 {
+		s.More["aliases"] += fmt.Sprintf("\nlist%d@mail.example user7@mail.example", i)
+	}
+
+	deletion := s.Review(t, "mailboxes user7@mail.example").Problems
+	if len(deletion) != 1 || deletion[0].Count != 20 || !strings.Contains(deletion[0].Message, "19 more") {
+		t.Errorf("the deletion of a popular mailbox: %v", deletion)
+	}
+	catchAll := s.Review(t, "aliases @mail.example ben@mail.example")
+	if len(catchAll.Problems) != 1 || !strings.Contains(catchAll.Problems[0].Message, "sample") || catchAll.Affected[0] != "amy@mail.example" {
+		t.Errorf("a catch-all: %+v", catchAll)
+	}
+}
+
+func TestMerge(t *testing.T) {
+	t.Parallel()
+	loop := api.Problem{Kind: api.AliasLoop, Table: "t", Key: "a"}
+	other := api.Problem{Kind: api.AliasLoop, Table: "t", Key: "b"}
+	merged := check.Merge(api.Problems{loop.OnNodes("mx2")}, api.Problems{other, loop.OnNodes("mx1")})
+	if len(merged) != 2 || !slices.Equal(merged[0].NodeNames(), []string{"mx1", "mx2"}) {
+		t.Errorf("got %+v", merged)
+	}
+}

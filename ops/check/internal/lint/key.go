@@ -1,0 +1,298 @@
+package lint
+
+// This file finds the keys that never match. A key is reported only if no use of its table, on any relay, can look it up.
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/route/conf"
+)
+
+// A flaw says what is wrong with a key or a value, and what to do. The zero value means that nothing is.
+type flaw struct {
+	why  string
+	hint string
+}
+
+// CheckKey reports a key that no lookup can match, in any role of its table and in any instance. It returns whether the key
+// is effective.
+func (c *Checker) CheckKey(e model.Entry) bool {
+	if model.IsOrdinaryAddress(e.Key) && c.Uses[e.Table].TakesAddresses() {
+		return true
+	}
+	var first flaw
+	for _, u := range c.Site.Uses[e.Table] {
+		found := c.keyFlaw(e, u)
+		if found.why == "" {
+			return true
+		}
+		if first.why == "" {
+			first = found
+		}
+	}
+	c.Report(e, api.IneffectiveKey, fmt.Sprintf("the key %s never matches, because %s", findings.Shorten(e.Key), first.why), first.hint)
+	return false
+}
+
+// keyFlaw returns why a key cannot match in one use of its table.
+func (c *Checker) keyFlaw(e model.Entry, u model.Use) flaw {
+	if u.Keys == catalog.UnknownKeys || u.Keys == catalog.TextKeys {
+		return flaw{}
+	}
+	if found := paddingFlaw(e.Key); found.why != "" || u.Role == catalog.LocalAliases {
+		return found
+	}
+	found := syntaxFlaw(e.Key)
+	switch {
+	case found.why != "":
+		return found
+	case u.Role == catalog.Access:
+		found = c.accessKeyFlaw(e, u)
+	case u.Keys == catalog.AddressKeys:
+		found = c.addressKeyFlaw(e, u)
+	case u.Keys == catalog.TransportKeys:
+		found = c.patternKeyFlaw(e, u, "transport_maps")
+	case u.Keys == catalog.DomainKeys:
+		found = c.domainKeyFlaw(e, u)
+	case u.Keys == catalog.HostKeys:
+		found = clientListKeyFlaw(e.Key, u)
+	}
+
+	hasUpperCase := strings.ContainsFunc(e.Key, func(r rune) bool { return 'A' <= r && r <= 'Z' })
+	if found.why == "" && hasUpperCase {
+		return flaw{why: "Postfix looks up keys in lower case", hint: "write it in lower case"}
+	}
+	return found
+}
+
+// paddingFlaw checks for the characters that come along unseen when a key is pasted.
+func paddingFlaw(key string) flaw {
+	const joiners = "\u200c\u200d" // Some scripts need them between their letters.
+	var visible []rune
+	for _, r := range key {
+		isInvisible := r != ' ' && unicode.In(r, unicode.White_Space, unicode.Cc, unicode.Cf)
+		joinsLetters := strings.ContainsRune(joiners, r) && len(visible) > 0 && visible[len(visible)-1] > unicode.MaxASCII
+		if !isInvisible || joinsLetters {
+			visible = append(visible, r)
+		}
+	}
+	cleaned := strings.TrimSpace(string(visible))
+	if cleaned == key || !utf8.ValidString(key) {
+		return flaw{}
+	}
+	return flaw{
+		why:  fmt.Sprintf("it has white space or an invisible character (%+q)", findings.Shorten(key)),
+		hint: "write " + findings.Shorten(cleaned),
+	}
+}
+
+// strayPrefix matches a key that starts with a tag from a link, from Active Directory or from Sendmail's access file. It captures the tag
+// and the rest.
+var strayPrefix = regexp.MustCompile(`(?i)^((?:mailto|smtp|sip|rfc822|https?|from|to|connect|ipv6)[:;]/*)(.*[@.:].*)$`)
+
+// addressList matches an address that is followed by the separator of a list or of CSV.
+var addressList = regexp.MustCompile(`^[^"]*@[^"]*[,;]`)
+
+// syntaxFlaw checks for a key in the syntax of another kind of table.
+func syntaxFlaw(key string) flaw {
+	if parts := strayPrefix.FindStringSubmatch(key); parts != nil {
+		return flaw{why: "Postfix looks up keys without the prefix " + parts[1], hint: "write " + findings.Shorten(parts[2])}
+	}
+	stem, hasPunctuation := strings.CutSuffix(key, ":")
+	if !hasPunctuation {
+		stem, hasPunctuation = strings.CutSuffix(key, ",")
+	}
+	isExpression := strings.HasPrefix(key, "/") && strings.LastIndexByte(key, '/') > 0 || strings.HasPrefix(key, "^") || strings.Contains(key, `\.`)
+	switch {
+	case isExpression:
+		return flaw{why: "only a regexp or pcre table understands a regular expression", hint: "put it into such a table"}
+	case hasPunctuation && !strings.Contains(stem, ":"):
+		return flaw{why: "the punctuation at its end is part of the key", hint: "write " + findings.Shorten(stem)}
+	case strings.Contains(key, "@@"):
+		return flaw{why: "it has @ twice", hint: "write " + findings.Shorten(strings.ReplaceAll(key, "@@", "@"))}
+	case addressList.MatchString(key):
+		return flaw{why: "a comma or a semicolon is part of the key", hint: "give each address its own entry, with white space before the value"}
+	case strings.HasSuffix(key, ".") && len(key) > 1:
+		return flaw{why: "Postfix looks up names and networks without a dot at the end", hint: "write " + findings.Shorten(strings.TrimRight(key, "."))}
+	default:
+		return flaw{}
+	}
+}
+
+// addressKeyFlaw checks a key of virtual(5), or of a table with the same keys.
+func (c *Checker) addressKeyFlaw(e model.Entry, u model.Use) flaw {
+	key := e.Key
+	domain, isWildcard := strings.CutPrefix(key, "*@")
+	switch {
+	case isWildcard && !strings.Contains(domain, "*"):
+		return wildcardFlaw("write @" + findings.Shorten(domain))
+	case hasWildcard(key):
+		return wildcardFlaw("list each domain, or use a regexp table")
+	case strings.HasSuffix(key, "@"):
+		return flaw{why: u.Parameter + " has no keys of the form user@", hint: "add the domain"}
+	case strings.HasPrefix(key, ".") || strings.Contains(key, "@."):
+		return flaw{why: u.Parameter + " does not match subdomains", hint: "list each domain, or use a regexp table"}
+	case c.lacksAtSign(e, u):
+		return flaw{why: u.Parameter + " takes a key without @ for the name of a user", hint: "write @" + findings.Shorten(key)}
+	default:
+		return bracketFlaw(key)
+	}
+}
+
+// lacksAtSign reports whether a key in a table of addresses is a hosted domain, and is meant for all its addresses.
+func (c *Checker) lacksAtSign(e model.Entry, u model.Use) bool {
+	if strings.Contains(e.Key, "@") || !strings.Contains(e.Key, ".") || c.Uses[e.Table].HasRole(catalog.Domains) {
+		return false
+	}
+	// These two tables list their domains by default, and many keep such a line after the domains have moved elsewhere.
+	isLeftOver := (u.Parameter == model.VirtualAliasMaps || u.Values == catalog.MailboxPath) && !strings.Contains(e.Value, "@")
+	if isLeftOver {
+		return false
+	}
+	// There can be many names such as ann.lee, so no slow table is asked.
+	class, isKnown := c.RaftOnlyTracerAt(c.After).Classify(e.Key)
+	return isKnown && class.Class != ""
+}
+
+// domainKeyFlaw checks a key in a table of domains.
+func (c *Checker) domainKeyFlaw(e model.Entry, u model.Use) flaw {
+	at := strings.LastIndexByte(e.Key, '@')
+	switch {
+	case at >= 0:
+		return flaw{why: u.Parameter + " lists domains, not addresses", hint: "write " + findings.Shorten(e.Key[at+1:])}
+	case u.Parameter == model.RelayDomains && e.Key != "*":
+		return c.patternKeyFlaw(e, u, model.RelayDomains)
+	case strings.Contains(e.Key, "*"):
+		return wildcardFlaw("list each domain, or use a regexp table")
+	case u.Role == catalog.Domains && strings.HasPrefix(e.Key, ".") && !c.HasKey(e.Table, e.Key[1:]):
+		return flaw{why: u.Parameter + " does not match subdomains", hint: "list each domain, or use a regexp table"}
+	default:
+		return flaw{}
+	}
+}
+
+// accessKeyFlaw checks a key of an access(5) table.
+func (c *Checker) accessKeyFlaw(e model.Entry, u model.Use) flaw {
+	const feature = "smtpd_access_maps"
+	switch u.Restriction {
+	case "check_sender_access", "check_recipient_access":
+		if e.Key == strings.ToLower(u.Service.Value("smtpd_null_access_lookup_key")) {
+			return flaw{}
+		}
+		if _, isNetwork := model.FirstAddressOf(e.Key); isNetwork && !strings.HasSuffix(e.Key, "]") {
+			return flaw{why: u.Restriction + " looks up mail addresses, not clients", hint: "put it into a table of clients, of the type cidr"}
+		}
+	case "check_client_access", "check_reverse_client_hostname_access":
+		if strings.Contains(e.Key, "@") {
+			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
+		}
+		found := networkKeyFlaw(e.Key)
+		if found.why != "" {
+			return found
+		}
+	default:
+		if u.Keys == catalog.HostKeys && strings.Contains(e.Key, "/") {
+			return networkKeyFlaw(e.Key)
+		}
+		if u.Keys == catalog.HostKeys && strings.HasPrefix(e.Key, "@") {
+			return c.patternKeyFlaw(e, u, feature)
+		}
+		// Otherwise, a HELO name or a login can be any text.
+		if !strings.HasPrefix(e.Key, "*.") || strings.Count(e.Key, "*") > 1 {
+			return flaw{}
+		}
+	}
+	if e.Key == "*" {
+		return wildcardFlaw("put the action into the restriction list in main.cf")
+	}
+	return c.patternKeyFlaw(e, u, feature)
+}
+
+// patternKeyFlaw checks a key of a table in which a domain can stand for its addresses and subdomains. feature is the name
+// of such tables in parent_domain_matches_subdomains.
+func (c *Checker) patternKeyFlaw(e model.Entry, u model.Use, feature string) flaw {
+	domain := strings.TrimPrefix(e.Key, "*")
+	if strings.HasPrefix(domain, "@") && !strings.Contains(domain, "*") {
+		return flaw{why: "this table takes a whole domain without @ or *", hint: "write " + findings.Shorten(domain[1:])}
+	}
+	if !strings.HasPrefix(domain, ".") {
+		if e.Key != "*" && hasWildcard(e.Key) {
+			return wildcardFlaw("write the domain or the network alone, or use a regexp table")
+		}
+		return bracketFlaw(e.Key)
+	}
+
+	matchesParents := hasWord(u.Service, "parent_domain_matches_subdomains", feature)
+	switch {
+	case domain != e.Key && matchesParents:
+		return wildcardFlaw("write " + findings.Shorten(domain[1:]) + ", which includes its subdomains")
+	case domain != e.Key:
+		return wildcardFlaw("write " + findings.Shorten(domain))
+	case matchesParents && !c.HasKey(e.Table, domain[1:]):
+		// Many lists have both forms, so that they work with either setting.
+		return flaw{
+			why:  "parent_domain_matches_subdomains includes " + feature,
+			hint: "write " + findings.Shorten(domain[1:]) + ", which then includes its subdomains",
+		}
+	default:
+		return flaw{}
+	}
+}
+
+// networkKeyFlaw checks a key that stands for a client.
+func networkKeyFlaw(key string) flaw {
+	bare := model.WithoutBrackets(key)
+	if _, err := netip.ParseAddr(bare); err == nil && bare != key {
+		return flaw{why: "Postfix looks up the address of a client without brackets", hint: "write " + bare}
+	}
+	_, err := netip.ParsePrefix(bare)
+	if err != nil {
+		return flaw{}
+	}
+	return flaw{why: "only a cidr table understands network/length", hint: "put it into a cidr table"}
+}
+
+// leadingOctets matches a network as access(5) writes it, such as 192.0.2.
+var leadingOctets = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
+
+// clientListKeyFlaw checks a key in a list of clients such as mynetworks, which unlike an access table does not shorten an address.
+func clientListKeyFlaw(key string, u model.Use) flaw {
+	if leadingOctets.MatchString(key) {
+		return flaw{why: u.Parameter + " looks up only whole IP addresses", hint: "put the network into a cidr table"}
+	}
+	return networkKeyFlaw(key)
+}
+
+// hasWildcard reports whether a key has a * in its domain, or as its whole local part. Elsewhere it is a valid character.
+func hasWildcard(key string) bool {
+	at := strings.LastIndexByte(key, '@')
+	return strings.HasPrefix(key, "*@") || strings.Contains(key[at+1:], "*")
+}
+
+func wildcardFlaw(hint string) flaw {
+	return flaw{why: "* is not a wildcard in this table", hint: hint}
+}
+
+// bracketFlaw checks for an address that was copied from a log or a header.
+func bracketFlaw(key string) flaw {
+	if !strings.HasPrefix(key, "<") || !strings.HasSuffix(key, ">") || !strings.Contains(key, "@") {
+		return flaw{}
+	}
+	return flaw{why: "Postfix looks up addresses without angle brackets", hint: "write " + findings.Shorten(strings.Trim(key, "<>"))}
+}
+
+// hasWord reports whether a list parameter of a service contains a word.
+func hasWord(service *conf.Service, parameter, word string) bool {
+	return slices.Contains(dict.Words(service.Value(parameter)), word)
+}

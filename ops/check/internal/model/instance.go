@@ -1,0 +1,141 @@
+package model
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/route"
+	"postraft/ops/route/conf"
+)
+
+// An Instance is a Description with the uses of its raft tables.
+type Instance struct {
+	Description
+	Config *conf.Config
+	Uses   map[string]Uses // by raft table
+	names  []string        // the sorted keys of uses
+
+	// Files has the local tables that count as raft tables. See Site.WithFiles.
+	Files map[string]*File
+}
+
+func newInstance(described Description) *Instance {
+	described.Tracer = described.Tracer.WithListCache()
+	inst := &Instance{
+		Description: described,
+		Config:      described.Tracer.Config,
+		Uses:        map[string]Uses{},
+	}
+	for _, service := range inst.Config.Services() {
+		for _, table := range service.Tables() {
+			name := inst.RaftTable(table.Table)
+			if name != "" && !dict.IsReserved(name) {
+				inst.addUse(name, NewUse(table, service))
+			}
+		}
+	}
+	inst.names = slices.Sorted(maps.Keys(inst.Uses))
+	return inst
+}
+
+// addUse records a use, unless another service uses the table in the same way.
+func (i *Instance) addUse(table string, added Use) {
+	const classes = "smtpd_restriction_classes"
+	isKnown := slices.ContainsFunc(i.Uses[table], func(u Use) bool {
+		return u.TableUse == added.TableUse && u.Service.Value(classes) == added.Service.Value(classes)
+	})
+	if !isKnown {
+		i.Uses[table] = append(i.Uses[table], added)
+	}
+}
+
+// LocalUses returns the uses of the tables that are files outside postraft, once for each parameter and restriction.
+func (i *Instance) LocalUses() []Use {
+	var uses []Use
+	for _, service := range i.Config.UsedServices() {
+		for _, table := range service.Tables() {
+			isLocal := HasSourceText(table.Table) && i.RaftTable(table.Table) == "" && !stamp.Is(table.Table)
+			if isLocal && !slices.ContainsFunc(uses, func(u Use) bool { return u.TableUse == table }) {
+				uses = append(uses, NewUse(table, service))
+			}
+		}
+	}
+	return uses
+}
+
+// TableNames returns the sorted names of the raft tables that the daemons open.
+func (i *Instance) TableNames() []string {
+	return slices.Clone(i.names)
+}
+
+// ParameterThatNeeds returns a parameter whose lookups fail without a raft table, or "" if there is none.
+func (i *Instance) ParameterThatNeeds(table string) string {
+	for _, u := range i.Uses[table] {
+		// A daemon creates its cache when it needs one.
+		if !u.Write {
+			return u.Parameter
+		}
+	}
+	if len(i.Uses[table]) > 0 {
+		return ""
+	}
+	return i.Mentions()[table]
+}
+
+// IsHostName reports whether a domain is a name of the host itself, in which its programs send mail.
+func (i *Instance) IsHostName(domain string) bool {
+	return strings.EqualFold(domain, i.Config.Value("myhostname")) || IsLocalhost(domain) || !strings.Contains(domain, ".")
+}
+
+// SMTPServices returns the services that accept SMTP connections from the network. It leaves out those with a setting that keeps them
+// from starting.
+func (i *Instance) SMTPServices() []*conf.Service {
+	isFatalSetting := func(p conf.Problem) bool { return p.Fatal && p.Kind == conf.InvalidConfig }
+	var services []*conf.Service
+	for _, service := range i.Config.UsedServices() {
+		server := service.Server()
+		listens := server.Command() == "smtpd" && strings.HasSuffix(service.String(), "/"+conf.TypeInet)
+		if listens && !slices.ContainsFunc(server.Faults(), isFatalSetting) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// AddFilesTo returns the raft tables together with the instance's loaded files.
+func (i *Instance) AddFilesTo(tables Tables) Tables {
+	return func(name string) *fsm.Table {
+		if loaded := i.Files[name]; loaded != nil {
+			return loaded.Table
+		}
+		return tables(name)
+	}
+}
+
+// Nodes returns the names of the relays.
+func (i *Instance) Nodes() []string {
+	var names []string
+	for _, relay := range i.Relays {
+		names = append(names, relay.Name)
+	}
+	return names
+}
+
+// RaftOnlyTracerAt is like TracerAt, but takes the files and databases of the instance for empty. Those need milliseconds for each key.
+func (i *Instance) RaftOnlyTracerAt(tables Tables) route.Tracer {
+	described := i.Description
+	described.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
+	return described.TracerAt(tables)
+}
+
+// OperatorTracerAt is like TracerAt, but hides no entry or domain from the trace. The caller decides what may be reported.
+func (i *Instance) OperatorTracerAt(tables Tables) route.Tracer {
+	tracer := i.TracerAt(tables)
+	tracer.Hidden = nil
+	tracer.Foreign = nil
+	return tracer
+}

@@ -1,0 +1,39 @@
+package settings
+
+import (
+	"fmt"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/relay/mta"
+)
+
+// AuditDatabases finds a forgotten postmap or newaliases.
+func (c *Checker) AuditDatabases() {
+	if c.Site.Offline != nil && !c.Site.Offline.IsHost {
+		return
+	}
+	for _, database := range mta.Databases(c.Config) {
+		if c.RaftTable(database.Table) != "" || model.IsInMirrorDir(database.Source) || !c.Tracer.Exists(database.Table) {
+			continue // The agent compiles a mirror, and a missing table has been reported.
+		}
+		problem := api.Problem{
+			Kind:  api.StaleDatabase,
+			Table: dict.TrimProxy(database.Table),
+			File:  database.Source,
+			Hint:  fmt.Sprintf("run %q", database.Command()),
+		}
+		switch database.State(c.Ctx) {
+		case mta.NeverCompiled:
+			problem.Message = database.Compiled + " does not exist, so Postfix defers the mail that needs this table"
+			c.AddProblem(problem)
+		case mta.Outdated:
+			problem.Message = "the file has changed since " + database.Compiled + " was built, so Postfix still uses the old entries"
+			c.AddProblem(problem)
+		case mta.Touched:
+			problem.Message = database.Compiled + " has the same entries but is older, so Postfix logs warnings"
+			c.AddRemark(problem)
+		}
+	}
+}
