@@ -17,25 +17,6 @@ import (
 	"postraft/fsm"
 )
 
-// smallDisk returns a directory on a file system of its own, which has this many bytes. Only this process sees it.
-func smallDisk(t *testing.T, size int) string {
-	t.Helper()
-	fs, err := unix.Fsopen("tmpfs", unix.FSOPEN_CLOEXEC)
-	if err != nil {
-		t.Skipf("this user may not make file systems: %v", err)
-	}
-	defer unix.Close(fs)
-	if err := errors.Join(unix.FsconfigSetString(fs, "size", fmt.Sprint(size)), unix.FsconfigCreate(fs)); err != nil {
-		t.Fatal(err)
-	}
-	root, err := unix.Fsmount(fs, unix.FSMOUNT_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { unix.Close(root) })
-	return fmt.Sprintf("/proc/self/fd/%d", root)
-}
-
 // free returns how many bytes are free on the file system of a directory.
 func free(t *testing.T, dir string) int {
 	t.Helper()
@@ -53,7 +34,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 		const size = 2 << 20
 		disks := map[string]string{}
 		c := clustertest.New(t, 2, func(cfg *cluster.Config) {
-			disks[cfg.Name] = smallDisk(t, size)
+			disks[cfg.Name] = testkit.SmallDisk(t, size)
 			cfg.DataDir = filepath.Join(disks[cfg.Name], cfg.Name)
 		})
 		leader := c.Leader()
@@ -84,7 +65,7 @@ func TestSnapshot_NoRoom(t *testing.T) {
 		tables := testkit.Size(6*mb, longLog)
 		// onFullDisk puts a node on a disk with room for the log, but not for the snapshot. makeRoom does what an operator does.
 		onFullDisk := func(log int) (edit func(*cluster.Config), makeRoom func()) {
-			disk := smallDisk(t, longLog+6*tables) // for the log and three snapshots, each with the history
+			disk := testkit.SmallDisk(t, longLog+6*tables) // for the log and three snapshots, each with the history
 			mail := filepath.Join(disk, "mail")
 			if err := os.WriteFile(mail, make([]byte, longLog+11*tables/2-log), 0o600); err != nil {
 				t.Fatal(err)

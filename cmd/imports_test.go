@@ -14,7 +14,7 @@ import (
 // mayImport lists, for each top-level package with all below it, the other packages and the modules that its shipped code may
 // import. The standard library is open to all. cmd puts the packages together and may import everything.
 var mayImport = map[string][]string{
-	"dict": {"golang.org/x/text", "golang.org/x/net/idna", "github.com/go-sql-driver/mysql",
+	"dict": {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/go-sql-driver/mysql",
 		"github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3"},
 	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},

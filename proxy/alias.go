@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"postraft/dict"
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 )
 
 // aliasesFile is the file in the agent's run directory from which a front end learns the aliases while the agent is down.
@@ -24,11 +24,8 @@ func (s *Server) Aliases() Aliases { return *s.aliases.Load() }
 
 // Save writes the aliases to a run directory, for LoadAliases.
 func (a Aliases) Save(runDir string) error {
-	path := filepath.Join(runDir, aliasesFile)
-	return private.ReplaceFile(path, path+".new", func(file *os.File) error {
-		if err := file.Chmod(0o644); err != nil {
-			return err
-		}
+	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644}
+	return safefile.WriteFunc(filepath.Join(runDir, aliasesFile), options, func(file *os.File) error {
 		return json.NewEncoder(file).Encode(a)
 	})
 }

@@ -1,11 +1,12 @@
 package proxy
 
 import (
-	"cmp"
 	"encoding/json"
 	"os"
 	"slices"
 	"sync"
+
+	"postraft/dict/safefile"
 )
 
 // PatternsFile is the name of the file of Config.PatternsFile in the agent's run directory.
@@ -44,11 +45,9 @@ func (p *patterns) note(name string, is bool) error {
 		names = append(names, name)
 	}
 	text, _ := json.Marshal(names)
-	next := p.file + ".new"
-	err := os.WriteFile(next, text, 0o644)
+	err := safefile.Write(p.file, text, safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644})
 	if err == nil {
 		p.names = names
-		err = cmp.Or(os.Chmod(next, 0o644), os.Rename(next, p.file)) // Chmod: whatever the umask is
 	}
 	return err
 }

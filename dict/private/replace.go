@@ -4,37 +4,25 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"postraft/dict/safefile"
 )
 
-// WriteFile replaces a small file atomically. When it returns, the new content is synced to disk.
+// WriteFile replaces a small state file atomically, unless it has the content already. Only its owner can access the new file.
+// The caller must be the only writer.
 func WriteFile(path string, content []byte) error {
 	if old, err := os.ReadFile(path); err == nil && string(old) == string(content) {
 		return nil
 	}
-	return ReplaceFile(path, path+".tmp", func(f *os.File) error {
-		_, err := f.Write(content)
-		return err
-	})
+	return safefile.Write(path, content, safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(path) + ".tmp"})
 }
 
 // ReplaceFile replaces a file atomically with what write writes. temp is the path of a temporary file in the same directory.
 // Only its owner has access to the new file, unless write changes the mode.
+//
+// Deprecated: Use [safefile.WriteFunc].
 func ReplaceFile(path, temp string, write func(f *os.File) error) error {
-	f, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temp, path)
-	}
-	if err != nil {
-		os.Remove(temp)
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
+	return safefile.WriteFunc(path, safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(temp)}, write)
 }
 
 // SyncDir syncs a directory, so that new and renamed files in it survive a crash.

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 	"postraft/dict/stale"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
@@ -97,11 +97,13 @@ func (c *Copy) encode() (head, *snapshot.Body) {
 func (c *Copy) Save(dataDir string) error {
 	h, body := c.encode()
 	path := Path(dataDir)
-	return private.ReplaceFile(path, path+".new", func(file *os.File) error {
-		if err := snapshot.Write(file, h, nil, body); err != nil {
-			return err
-		}
-		return os.Chtimes(file.Name(), time.Time{}, c.Confirmed)
+	options := safefile.Options{
+		IfExists: safefile.Overwrite,
+		ModTime:  c.Confirmed,
+		TempName: filepath.Base(path) + ".new", // The SELinux policy labels the file by this name.
+	}
+	return safefile.WriteFunc(path, options, func(file *os.File) error {
+		return snapshot.Write(file, h, nil, body)
 	})
 }
 

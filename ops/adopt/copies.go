@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/sourcesync"
@@ -114,23 +114,9 @@ func (u copyUpdate) selectsSameEntries() bool {
 
 // writeCopy replaces a file with a password atomically, because the agent reads it every second. Only its owner and group can ever read it.
 func writeCopy(path, text string, uid, gid int) error {
-	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	defer file.Close()
-	if _, err := file.WriteString(text); err != nil {
-		return err
-	}
-	if err := file.Chown(uid, gid); err != nil {
-		return err
-	}
-	if err := file.Chmod(0o640); err != nil {
-		return err
-	}
-	if err := file.Sync(); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), path)
+	return safefile.Write(path, []byte(text), safefile.Options{
+		IfExists: safefile.Overwrite,
+		Mode:     0o640,
+		Owner:    &safefile.Owner{UID: uid, GID: gid},
+	})
 }

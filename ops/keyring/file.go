@@ -3,7 +3,6 @@ package keyring
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/dict/private"
+	"postraft/dict/safefile"
 )
 
 const (
@@ -100,11 +100,11 @@ func KeepOnly(path, fingerprint string) error {
 // editFile changes the secrets in a secret file. Comments, owner and mode stay. The file is replaced atomically. If path is a
 // symbolic link, the file that it points to is replaced. A lock on the directory keeps two edits apart.
 func editFile(path string, change func(trust.Secrets) (trust.Secrets, error)) error {
-	path, err := filepath.EvalSymlinks(path)
+	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return fmt.Errorf("edit secret file: %w", err)
 	}
-	dir, err := os.Open(filepath.Dir(path))
+	dir, err := os.Open(filepath.Dir(target))
 	if err != nil {
 		return fmt.Errorf("edit secret file: %w", err)
 	}
@@ -123,13 +123,11 @@ func editFile(path string, change func(trust.Secrets) (trust.Secrets, error)) er
 	if _, err := parseFile(text); err != nil {
 		return fmt.Errorf("edit secret file %s: %w", path, err)
 	}
-	temp := path + "." + rand.Text() // root may edit the file: no other user can have put a link there
-	return private.ReplaceFile(path, temp, func(f *os.File) error {
-		_, err := f.Write(text)
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok && err == nil {
-			err = f.Chown(int(stat.Uid), int(stat.Gid))
-		}
-		return errors.Join(err, f.Chmod(info.Mode().Perm()))
+	// The owner is explicit, so that a user who cannot keep it gets an error, and does not lock the agent out.
+	owner := info.Sys().(*syscall.Stat_t)
+	return safefile.Write(path, text, safefile.Options{
+		Owner:    &safefile.Owner{UID: int(owner.Uid), GID: int(owner.Gid)},
+		TempName: filepath.Base(target) + ".postraft-new",
 	})
 }
 

@@ -16,6 +16,10 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"postraft/dict/safefile"
 )
 
 const (
@@ -83,26 +87,18 @@ func BeginOutage(runDir string) (*OutageRecord, error) {
 	if previous, ok := ReadOutage(runDir); ok {
 		record.Since = previous.Since
 	}
-	file, err := os.CreateTemp(runDir, outageFile+".*")
-	if err != nil {
-		return record, err
-	}
-	record.file = file
-	if err := record.publish(filepath.Join(runDir, outageFile)); err != nil {
-		return record, errors.Join(err, os.Remove(file.Name()))
-	}
-	return record, nil
+	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644}
+	return record, safefile.WriteFunc(filepath.Join(runDir, outageFile), options, record.attach)
 }
 
-// publish gives the new file its content, its mode and its name.
-func (r *OutageRecord) publish(path string) error {
-	if err := r.Save(); err != nil {
+// attach writes the record to a new file, and keeps a descriptor of that file for later calls of Save.
+func (r *OutageRecord) attach(file *os.File) error {
+	fd, err := unix.FcntlInt(file.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
 		return err
 	}
-	if err := r.file.Chmod(0o644); err != nil {
-		return err
-	}
-	return os.Rename(r.file.Name(), path)
+	r.file = os.NewFile(uintptr(fd), outageFile)
+	return r.Save()
 }
 
 // Save writes the fields of the Outage to the file.

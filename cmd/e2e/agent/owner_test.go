@@ -46,17 +46,11 @@ func TestBecomeOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	here := []string{"recover", "--data-dir", data, "--name", "n1", "--yes"}
-	if code := clitest.StartChild(t, nil, here...).Exit(); code == cli.ExitOK {
-		t.Error("recovered, with a link in the place of a file")
+	if code := clitest.StartChild(t, nil, here...).Exit(); code != cli.ExitOK {
+		t.Errorf("recover ended with %d", code)
 	}
 	if b, err := os.ReadFile(ofRoot); string(b) != "root's" {
 		t.Errorf("the file of root's holds %q, %v", b, err)
-	}
-	if err := os.Remove(link); err != nil {
-		t.Fatal(err)
-	}
-	if code := clitest.StartChild(t, nil, here...).Exit(); code != cli.ExitOK {
-		t.Errorf("recover ended with %d", code)
 	}
 	again := clitest.StartAgentIn(t, n.Dir)
 	again.OK("table", "create", "t")

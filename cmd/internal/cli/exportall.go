@@ -2,14 +2,13 @@ package cli
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
@@ -37,17 +36,28 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
 	c.local = true
 
 	result := exportAllResult{Files: []string{}, LeftOut: leftOut}
+	// No file is replaced until all are written, because tables depend on each other.
+	var written []*safefile.Pending
 	for _, file := range files {
-		err := replaceFile(filepath.Join(dir, file.Name), func(out io.Writer) error {
-			if file.IsCSV() {
-				return c.exportCSV(ctx, file.Table, out)
-			}
-			return c.client().ExportWithNotes(ctx, file.Table, out)
-		})
+		// An apply ignores the hidden temporary file, also if it is left behind.
+		pending, err := safefile.Begin(filepath.Join(dir, file.Name), safefile.Options{Mode: 0o666, UseUmask: true})
 		if err != nil {
 			return err
 		}
+		defer pending.Close()
+		if err := c.exportFile(ctx, file, pending.File); err != nil {
+			return err
+		}
+		if _, err := pending.Prepare(); err != nil {
+			return err
+		}
+		written = append(written, pending)
 		result.Files = append(result.Files, file.Name)
+	}
+	for _, pending := range written {
+		if err := pending.Commit(); err != nil {
+			return err
+		}
 	}
 	if len(leftOut) > 0 && !c.json {
 		c.printf("left out, because they are caches or have a source: %s", strings.Join(leftOut, ", "))
@@ -112,22 +122,9 @@ func (c *exportCommand) checkOtherFiles(dir string, files []tablefile.DirFile) e
 	return nil
 }
 
-// replaceFile gives a file the content that write produces, or leaves it as it is. It keeps the mode of an existing file.
-func replaceFile(path string, write func(io.Writer) error) error {
-	mode := os.FileMode(0o666)
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
+func (c *exportCommand) exportFile(ctx context.Context, file tablefile.DirFile, out io.Writer) error {
+	if file.IsCSV() {
+		return c.exportCSV(ctx, file.Table, out)
 	}
-	// An apply ignores the hidden file, also if it is left behind.
-	hidden := filepath.Join(filepath.Dir(path), ".export-"+rand.Text())
-	file, err := os.OpenFile(hidden, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(hidden)
-	writeErr := write(file)
-	if err := errors.Join(writeErr, file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(hidden, path)
+	return c.client().ExportWithNotes(ctx, file.Table, out)
 }

@@ -2,14 +2,12 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -82,8 +80,7 @@ func (a *app) runSnapshotSave(ctx context.Context, args []string) error {
 	}
 
 	var info snapshotInfo
-	tempPath := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%d", filepath.Base(path), os.Getpid()))
-	err := private.ReplaceFile(path, tempPath, func(file *os.File) error {
+	err := safefile.WriteFunc(path, safefile.Options{}, func(file *os.File) error {
 		var err error
 		info, err = a.downloadSnapshot(ctx, path, file)
 		return err

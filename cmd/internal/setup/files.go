@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 )
 
 // serviceGroup is the group of the user as whom postraft.service runs.
@@ -28,15 +28,13 @@ func createSecretFile(path string, secrets trust.Secrets, dataDir store.Dir) err
 	if group == ownGroup {
 		mode = 0o600
 	}
-	return installFile(path, strings.Join(secrets, "\n")+"\n", func(temp string) error {
-		if err := os.Chown(temp, -1, group); err != nil {
-			return err
-		}
-		if err := os.Chmod(temp, mode); err != nil {
-			return err
-		}
-		// Unlike a rename, a link does not replace the secret that a concurrent init has created.
-		return os.Link(temp, path)
+	if err := makePublicDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return safefile.Write(path, []byte(strings.Join(secrets, "\n")+"\n"), safefile.Options{
+		IfExists: safefile.Fail, // A concurrent init may have created its own secret.
+		Mode:     mode,
+		Owner:    &safefile.Owner{UID: -1, GID: group},
 	})
 }
 
@@ -64,42 +62,10 @@ func agentGroup(dataDir store.Dir) int {
 
 // writeConfigFile creates or replaces a configuration file atomically. If path is a symbolic link, its target is replaced.
 func writeConfigFile(path string, settings Settings) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return errors.New(path + " is not a regular file")
-	}
-	return installFile(path, settings.format(), func(temp string) error {
-		if err := os.Chmod(temp, 0o644); err != nil {
-			return err
-		}
-		return os.Rename(temp, path)
-	})
-}
-
-// installFile writes a private temporary file beside path, and calls install to move it there.
-func installFile(path, content string, install func(temp string) error) error {
-	dir := filepath.Dir(path)
-	if err := makePublicDir(dir); err != nil {
+	if err := makePublicDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name())
-	defer temp.Close()
-	if _, err := temp.WriteString(content); err != nil {
-		return err
-	}
-	if err := temp.Sync(); err != nil {
-		return err
-	}
-	if err := install(temp.Name()); err != nil {
-		return err
-	}
-	return private.SyncDir(dir)
+	return safefile.Write(path, []byte(settings.format()), safefile.Options{Mode: 0o644})
 }
 
 // makePublicDir creates a directory and its parents so that the agent's user can enter them, whatever the umask is.

@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 	"postraft/ops/api"
 )
 
@@ -86,7 +86,7 @@ func (p *Plan) leavePreviousCluster(ctx context.Context) error {
 	now := time.Now().UTC().Format(backupTimeLayout)
 	if p.clusterSwitch.hasTables {
 		path := filepath.Join(filepath.Dir(p.request.Config), "tables."+now+".snapshot")
-		err := private.ReplaceFile(path, path+".tmp", func(file *os.File) error {
+		err := safefile.WriteFunc(path, safefile.Options{IfExists: safefile.Overwrite}, func(file *os.File) error {
 			return p.node.client().SaveSnapshot(ctx, file)
 		})
 		if err != nil {
@@ -107,11 +107,8 @@ func markForReset(dataDir store.Dir) error {
 		return err
 	}
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
-	mark := dataDir.Path(store.DiscardMark)
-	return installFile(mark, api.ResetMarkPrefix+"--switch-cluster\n", func(temp string) error {
-		if err := os.Lchown(temp, owner, ownGroup); err != nil {
-			return err
-		}
-		return os.Rename(temp, mark)
+	return safefile.Write(dataDir.Path(store.DiscardMark), []byte(api.ResetMarkPrefix+"--switch-cluster\n"), safefile.Options{
+		IfExists: safefile.Overwrite,
+		Owner:    &safefile.Owner{UID: owner, GID: ownGroup},
 	})
 }

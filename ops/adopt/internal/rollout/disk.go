@@ -7,12 +7,10 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 )
 
 // settledAge is the age from which Postfix reads a file at once. It waits for a younger one, which may still be written.
@@ -147,39 +145,15 @@ func (d *Disk) backUp(path string) error {
 	return nil
 }
 
-// replace writes a file with the owner and the mode of model, or removes it if content is nil. It follows a symbolic link.
+// replace writes a file, or removes it if content is nil. It follows a symbolic link. A new file gets the permissions of model.
 func replace(path, model string, content []byte) error {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
 	if content == nil {
-		return os.Remove(path)
+		return safefile.Remove(path)
 	}
-	temp := path + ".postraft-new"
-	return private.ReplaceFile(path, temp, func(file *os.File) error {
-		if _, err := file.Write(content); err != nil {
-			return err
-		}
-		if err := copyPermissions(file, model); err != nil {
-			return err
-		}
+	return safefile.Write(path, content, safefile.Options{
+		Mode: 0o644,
+		Like: model,
 		// The rename is atomic, so a daemon that starts right after it has no reason to keep its client waiting.
-		settled := time.Now().Add(-settledAge)
-		return os.Chtimes(temp, settled, settled)
+		ModTime: time.Now().Add(-settledAge),
 	})
-}
-
-func copyPermissions(file *os.File, model string) error {
-	info, err := os.Stat(model)
-	if errors.Is(err, fs.ErrNotExist) {
-		return file.Chmod(0o644)
-	}
-	if err != nil {
-		return err
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	if err := file.Chown(int(owner.Uid), int(owner.Gid)); err != nil {
-		return err
-	}
-	return file.Chmod(info.Mode().Perm())
 }

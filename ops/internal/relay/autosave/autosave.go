@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/private"
+	"postraft/dict/safefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/internal/support/task"
@@ -155,7 +155,8 @@ func (s *Saver) save(ctx context.Context, now time.Time, fingerprint string) err
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	path := filepath.Join(s.Dir, snapshotName(now, fingerprint))
-	err := private.ReplaceFile(path, s.tempPath(), func(file *os.File) error {
+	options := safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(s.tempPath())}
+	err := safefile.WriteFunc(path, options, func(file *os.File) error {
 		return s.Source.SaveSnapshot(ctx, file)
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/support/task"
 )
@@ -110,14 +111,8 @@ func (r *Reloads) requestLocked() error {
 		oldest = info.ModTime()
 	}
 
-	temp := r.RequestFile + ".new"
-	if err := os.WriteFile(temp, []byte(strings.Join(lines, "\n")+"\n"), defaultMode); err != nil {
-		return err
-	}
-	if err := os.Chtimes(temp, oldest, oldest); err != nil { // The zero time changes nothing.
-		return err
-	}
-	if err := os.Rename(temp, r.RequestFile); err != nil {
+	options := safefile.Options{IfExists: safefile.Overwrite, Mode: defaultMode, ModTime: oldest}
+	if err := safefile.Write(r.RequestFile, []byte(strings.Join(lines, "\n")+"\n"), options); err != nil {
 		return err
 	}
 	r.owed = nil

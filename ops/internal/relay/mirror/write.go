@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/stamp"
@@ -89,9 +90,6 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 	}
 	m.Logger.Info("mirror written", "table", m.Table, "target", m.Target.String(), "entries", table.Entries, "version", table.Version)
 	m.reportOmissions(omitted)
-	if err := fsutil.Sync(filepath.Dir(path)); err != nil {
-		return nil, err
-	}
 	return &snapshot{digest: digest, noUTF8: table.Settings.NoUTF8, files: files}, nil
 }
 
@@ -193,48 +191,58 @@ func digestOfFile(path string) ([]byte, error) {
 	return digest.Sum(nil), nil
 }
 
-// install moves the files with the given suffixes from tempPath to path, with the owner and mode of
-// the files that they replace. It returns their state from before the move, so that even an
-// immediate modification by somebody else is detected.
+// install copies the files with the given suffixes from tempPath to path, with the permissions of the files that they replace.
+// It replaces none until all are on disk. It returns their state from before they got their names, so that even an immediate
+// modification by somebody else is detected.
 func install(tempPath, path string, suffixes []string) (map[string]fs.FileInfo, error) {
-	mode, uid, gid := currentPermissions(path, path+suffixes[0])
 	files := map[string]fs.FileInfo{}
+	var copies []*safefile.Pending
 	for _, suffix := range suffixes {
-		file := tempPath + suffix
-		os.Chown(file, uid, gid) // best effort: only root may change the owner
-		if err := os.Chmod(file, mode); err != nil {
-			return nil, err
-		}
-		if err := fsutil.Sync(file); err != nil {
-			return nil, err
-		}
-		info, err := os.Stat(file)
+		built, err := os.Open(tempPath + suffix)
 		if err != nil {
 			return nil, err
 		}
-		files[suffix] = info
+		defer built.Close()
+		info, err := built.Stat()
+		if err != nil {
+			return nil, err
+		}
+		pending, err := safefile.Begin(path+suffix, safefile.Options{
+			IfExists: safefile.Overwrite,
+			Mode:     defaultMode,
+			Like:     firstExisting(path, path+suffixes[0]),
+			ModTime:  info.ModTime(), // Postfix compares the times of the text and the database.
+			TempName: "." + filepath.Base(path+suffix) + ".postraft-new",
+		})
+		if err != nil {
+			return nil, err
+		}
+		defer pending.Close()
+		if _, err := io.Copy(pending.File, built); err != nil {
+			return nil, err
+		}
+		if files[suffix], err = pending.Prepare(); err != nil {
+			return nil, err
+		}
+		copies = append(copies, pending)
 	}
 
-	for _, suffix := range suffixes {
-		if err := os.Rename(tempPath+suffix, path+suffix); err != nil {
+	for _, pending := range copies {
+		if err := pending.Commit(); err != nil {
 			return nil, err
 		}
 	}
 	return files, nil
 }
 
-// currentPermissions returns the mode and owner of the first of the paths that exists. If none does,
-// it returns defaultMode and -1, for which os.Chown changes nothing.
-func currentPermissions(paths ...string) (mode fs.FileMode, uid, gid int) {
+// firstExisting returns the first of the paths that exists, or "" if none does.
+func firstExisting(paths ...string) string {
 	for _, path := range paths {
-		info, err := os.Stat(path)
-		if err != nil {
-			continue
+		if _, err := os.Stat(path); err == nil {
+			return path
 		}
-		stat := info.Sys().(*syscall.Stat_t)
-		return info.Mode().Perm(), int(stat.Uid), int(stat.Gid)
 	}
-	return defaultMode, -1, -1
+	return ""
 }
 
 // writesAliases reports whether the text must be in the format of aliases(5). If an existing alias

@@ -79,13 +79,3 @@ func Unchanged(before, after fs.FileInfo) bool {
 	}
 	return os.SameFile(before, after) && before.Size() == after.Size() && before.ModTime().Equal(after.ModTime())
 }
-
-// Sync flushes a file or directory to disk.
-func Sync(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return file.Sync()
-}

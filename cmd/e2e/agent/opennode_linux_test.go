@@ -19,16 +19,12 @@ func TestAgent_StartsOnFullDisk(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	full := filepath.Join(dir, "data", "id.tmp") // the first file that a new node writes, and removes when that fails
-	if err := os.MkdirAll(filepath.Dir(full), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink("/dev/full", full); err != nil {
-		t.Fatal(err)
-	}
+	disk := testkit.SmallDisk(t, 16<<20)
+	ballast := filepath.Join(disk, "ballast")
+	testkit.FillDisk(t, ballast)
 	runDir := filepath.Join(dir, "run")
 	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull},
-		"agent", "--name", "n1", "--data-dir", filepath.Join(dir, "data"), "--run-dir", runDir, "--secret-file",
+		"agent", "--name", "n1", "--data-dir", filepath.Join(disk, "data"), "--run-dir", runDir, "--secret-file",
 		filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")
 	testkit.Eventually(t, "the agent waits", func() error {
@@ -37,5 +33,8 @@ func TestAgent_StartsOnFullDisk(t *testing.T) {
 		}
 		return nil
 	})
+	if err := os.Remove(ballast); err != nil {
+		t.Fatal(err)
+	}
 	clitest.NewCLI(t, runDir).WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
 }
