@@ -2,23 +2,23 @@ package main
 
 import (
 	"os"
-	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
+
+func TestMain(m *testing.M) {
+	kit.Main(m)
+}
 
 // TestRun_Scenarios ensures that scenarios measure something, also without a program to compare with.
 func TestRun_Scenarios(t *testing.T) {
 	testkit.Long(t)
-	bin := t.TempDir()
-	build := exec.Command("go", "build", "-trimpath", "-o", bin, "postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that most is compiled already
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	bin := filepath.Dir(kit.Program(t, "postraft"))
 	for _, test := range []struct{ path, only, lastRow string }{
 		{os.Getenv("PATH"), "lookups", `(?m)^  64 +[1-9]\d*/s, p99 `},
 		{os.Getenv("PATH"), "mail", `(?m)^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	apiclient "postraft/ops/client"
 )
 
@@ -20,24 +21,16 @@ type node struct {
 	dir     string
 	binary  string
 	args    []string
-	sandbox *sandbox
+	sandbox *kit.Thread
 	disk    *disk // nil if the data directory is a plain directory
 	clock   clock
 	log     *os.File
 
 	mu      sync.Mutex
-	process *process
+	process *kit.Process
 	frozen  bool     // by SIGSTOP
 	mayEnd  bool     // the process may end without a violation
 	outages []outage // times at which the node need not answer
-}
-
-// A process is one run of the agent.
-type process struct {
-	cmd     *exec.Cmd
-	started time.Time
-	done    chan struct{} // closed when it has ended
-	err     error         // how it has ended; set when done is closed
 }
 
 // An outage is a time in which a node need not answer. until is zero while it lasts.
@@ -47,6 +40,14 @@ func (n *node) runDir() string  { return filepath.Join(n.dir, "run") }
 func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
 
 func (n *node) socket(service string) string { return filepath.Join(n.runDir(), service) }
+
+// replyTimeout is much longer than the limits that session checks.
+const replyTimeout = 25 * time.Second
+
+// proxymap returns a client of one of the agent's sockets. Unlike Postfix it repeats no request, so each write is sent only once.
+func (n *node) proxymap(service string) *kit.Proxymap {
+	return &kit.Proxymap{Socket: n.socket(service), Timeout: replyTimeout}
+}
 
 // admin returns a client of the agent's operator API.
 func (n *node) admin(timeout time.Duration) *apiclient.Client {
@@ -60,17 +61,14 @@ func (n *node) start() error {
 	if n.process != nil {
 		return nil
 	}
-	p := &process{cmd: exec.Command(n.binary, n.args...), started: time.Now(), done: make(chan struct{})}
-	p.cmd.Stderr = n.log
-	p.cmd.Env = append(os.Environ(), clockVariable+"="+n.clock.path, "GOTRACEBACK=all", "GORACE=halt_on_error=1")
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := n.sandbox.do(p.cmd.Start); err != nil {
+	cmd := exec.Command(n.binary, n.args...)
+	cmd.Stderr = n.log
+	cmd.Env = append(os.Environ(), clockVariable+"="+n.clock.path, "GOTRACEBACK=all", "GORACE=halt_on_error=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p, err := kit.StartProcess(n.sandbox, cmd)
+	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	go func() {
-		p.err = p.cmd.Wait()
-		close(p.done)
-	}()
 	n.process, n.frozen, n.mayEnd = p, false, false
 	n.endOutageLocked()
 	return nil
@@ -105,7 +103,7 @@ func (n *node) hadOutage(from, until time.Time) bool {
 }
 
 // running returns the process, nil if the agent does not run.
-func (n *node) running() *process {
+func (n *node) running() *kit.Process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process
@@ -121,7 +119,7 @@ func (n *node) end(s syscall.Signal, timeout time.Duration) error {
 	if p == nil {
 		return nil
 	}
-	err := p.cmd.Process.Signal(s)
+	err := p.Cmd.Process.Signal(s)
 	if err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("signal %v to %s: %w", s, n.name, err)
 	}
@@ -137,10 +135,8 @@ func (n *node) waitForEnd(timeout time.Duration) error {
 	if p == nil {
 		return nil
 	}
-	select {
-	case <-p.done:
-	case <-time.After(timeout):
-		return fmt.Errorf("%s still runs after %v", n.name, timeout)
+	if err := p.Wait(timeout); err != nil {
+		return fmt.Errorf("%s: %w", n.name, err)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -174,22 +170,17 @@ func (n *node) hold(s syscall.Signal, frozen bool) error {
 		n.endOutageLocked()
 	}
 	n.frozen = frozen
-	return n.process.cmd.Process.Signal(s)
+	return n.process.Cmd.Process.Signal(s)
 }
 
 // endedUnexpectedly reports whether the process has ended unexpectedly, and how.
 func (n *node) endedUnexpectedly() (how string, ended bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.process == nil || n.mayEnd {
+	if n.process == nil || n.mayEnd || !n.process.HasExited() {
 		return "", false
 	}
-	select {
-	case <-n.process.done:
-		return fmt.Sprint(n.process.err), true
-	default:
-		return "", false
-	}
+	return fmt.Sprint(n.process.Err()), true
 }
 
 // wipe empties the disk. The process must have ended.
@@ -205,6 +196,6 @@ func (n *node) close() error {
 	if n.disk != nil {
 		err = errors.Join(err, n.disk.unmount())
 	}
-	n.sandbox.close()
+	n.sandbox.Close()
 	return errors.Join(err, n.log.Close())
 }

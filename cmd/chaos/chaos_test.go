@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -173,16 +175,16 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts 
 
 // findMeans finds out which faults this machine allows. left describes those that it does not allow.
 func findMeans() (m means, left []string) {
-	k, err := newSandbox(true)
+	k, err := kit.NewIsolatedThread()
 	if err == nil {
-		err = k.do(func() error {
+		err = k.Do(func() error {
 			tap, err := openTun(nodeIP(0))
 			if err == nil {
 				tap.Close()
 			}
 			return err
 		})
-		k.close()
+		k.Close()
 	}
 	if m.namespaces = err == nil; !m.namespaces {
 		left = append(left, fmt.Sprintf("all faults of the network: %v", err))

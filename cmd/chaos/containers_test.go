@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
@@ -92,30 +93,30 @@ type answered struct {
 func (l *ledger) load(t *testing.T, n *node) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	repeat := func(service string, request func(*client, int)) {
-		c, pace := &client{node: n, service: service}, time.Tick(25*time.Millisecond)
-		defer c.close()
+	repeat := func(service string, request func(*kit.Proxymap, int)) {
+		c, pace := n.proxymap(service), time.Tick(25*time.Millisecond)
+		defer c.Close()
 		for i := 0; ctx.Err() == nil; i++ {
 			request(c, i)
 			<-pace
 		}
 	}
-	write := func(c *client, i int) {
+	write := func(c *kit.Proxymap, i int) {
 		key := fmt.Sprint(n.name, "-", i)
-		if status, _ := c.update("t", key, key); status == statusOK {
+		if status, _ := c.Update("raft:t", key, key); status == kit.StatusOK {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.answered = append(l.answered, answered{key, time.Now()})
 		}
 	}
 	started := time.Now()
-	lookUp := func(c *client, _ int) {
+	lookUp := func(c *kit.Proxymap, _ int) {
 		w, ok := l.pick(time.Now().Add(-min(time.Since(started), 4500*time.Millisecond))) // I14 and I15
-		switch status, value, err := c.lookup("t", w.key); {
+		switch status, value, err := c.Lookup("raft:t", w.key); {
 		case !ok, err != nil: // the agent starts or ends
-		case status == statusRetry:
+		case status == kit.StatusRetry:
 			l.deferred.Add(1)
-		case status == statusOK && value == w.key:
+		case status == kit.StatusOK && value == w.key:
 			l.found.Add(1)
 		default:
 			t.Errorf("%s answers %s %q for %v", n.name, status, value, w)

@@ -16,6 +16,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
+
+	"postraft/cmd/internal/kit"
 )
 
 const slowSync = 300 * time.Millisecond
@@ -37,7 +39,7 @@ type diskBehavior struct {
 type disk struct {
 	dir     string // the mount point
 	image   *image
-	sandbox *sandbox
+	sandbox *kit.Thread
 	server  *fuse.Server
 
 	mu       sync.Mutex
@@ -45,7 +47,7 @@ type disk struct {
 	changed  chan struct{} // closed and replaced when behavior changes
 }
 
-func newDisk(k *sandbox, dir string) (*disk, error) {
+func newDisk(k *kit.Thread, dir string) (*disk, error) {
 	im, err := newImage(filepath.Join(dir, "disk"))
 	if err != nil {
 		return nil, err
@@ -59,7 +61,7 @@ func newDisk(k *sandbox, dir string) (*disk, error) {
 
 func (d *disk) mount() error {
 	second := time.Second
-	return d.sandbox.do(func() error {
+	return d.sandbox.Do(func() error {
 		root, err := fs.NewLoopbackRoot(d.image.live)
 		if err != nil {
 			return err
@@ -82,7 +84,7 @@ func (d *disk) mount() error {
 
 func (d *disk) unmount() error {
 	d.setBehavior(diskBehavior{})
-	err := d.sandbox.do(d.server.Unmount)
+	err := d.sandbox.Do(d.server.Unmount)
 	if err != nil {
 		return fmt.Errorf("unmount %s: %w", d.dir, err)
 	}

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+
+	"postraft/cmd/internal/kit"
 )
 
 // TestDisk_PowerCut ensures that a power cut removes what was not fsynced, and nothing else. Otherwise the test disk would cause
@@ -15,11 +17,11 @@ func TestDisk_PowerCut(t *testing.T) {
 	if !m.disks {
 		t.Skip("no FUSE file systems in namespaces of its own")
 	}
-	k, err := newSandbox(true)
+	k, err := kit.NewIsolatedThread()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer k.close()
+	defer k.Close()
 	d, err := newDisk(k, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +29,7 @@ func TestDisk_PowerCut(t *testing.T) {
 	defer d.unmount()
 	in := func(do func(root *os.Root) error) {
 		t.Helper()
-		if err := k.do(func() error {
+		if err := k.Do(func() error {
 			root, err := os.OpenRoot(d.dir)
 			if err != nil {
 				return err

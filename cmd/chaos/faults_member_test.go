@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -193,17 +194,16 @@ func digestsAfterExpiries(table *fsm.Table, now time.Time) []string {
 
 // scratch starts another agent, which forms a cluster alone.
 func (s *site) scratch(ctx context.Context) (*node, error) {
-	k, err := newSandbox(false)
-	if err != nil {
-		return nil, err
-	}
+	k := kit.NewThread()
 	n := &node{name: "scratch", binary: s.binary, sandbox: k, dir: filepath.Join(s.dir, "scratch")}
 	if err := errors.Join(os.RemoveAll(n.dir), os.MkdirAll(n.dir, 0o700)); err != nil {
 		return nil, err
 	}
-	if n.log, err = os.OpenFile(filepath.Join(s.logs, n.name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err != nil {
+	log, err := os.OpenFile(filepath.Join(s.logs, n.name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
 		return nil, err
 	}
+	n.log = log
 	n.clock.path = filepath.Join(n.dir, "clock")
 	ports, err := freePorts(2)
 	if err != nil {

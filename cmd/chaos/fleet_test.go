@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -20,7 +21,7 @@ import (
 type fleet struct {
 	t           testing.TB
 	dir, binary string
-	hosts       []*sandbox
+	hosts       []*kit.Thread
 	network     *network
 	started     int // agents
 }
@@ -47,10 +48,10 @@ func newFleet(t testing.TB, hosts int) *fleet {
 	f.must(os.WriteFile(dir+"/hosts", names, 0o644))
 	f.must(os.WriteFile(dir+"/secret", []byte(trust.NewSecret()), 0o600))
 	for range hosts {
-		host, err := newSandbox(true)
+		host, err := kit.NewIsolatedThread()
 		f.must(err)
-		t.Cleanup(host.close)
-		f.must(host.do(func() error { return syscall.Mount(dir+"/hosts", "/etc/hosts", "", syscall.MS_BIND, "") }))
+		t.Cleanup(host.Close)
+		f.must(host.Do(func() error { return syscall.Mount(dir+"/hosts", "/etc/hosts", "", syscall.MS_BIND, "") }))
 		f.hosts = append(f.hosts, host)
 	}
 	f.network, err = newNetwork(f.hosts)

@@ -29,11 +29,11 @@ func grow(b *testing.B, relays int) {
 	// Real relays do not take the processor from the voters or from the network. Here the first five vote, and come first.
 	b.Setenv("GOMAXPROCS", "1")
 	for _, host := range f.hosts[5:] {
-		f.must(host.do(func() error { return syscall.Setpriority(syscall.PRIO_PROCESS, 0, 19) })) // for the host's thread
+		f.must(host.Do(func() error { return syscall.Setpriority(syscall.PRIO_PROCESS, 0, 19) })) // for the host's thread
 	}
 	f.network.change(func(int, int) bool { return true }, func(r *rule) { r.delay = 10 * time.Millisecond })
 	for _, host := range f.hosts { // each packet passes through this process
-		f.must(host.do(exec.Command("ip", "link", "set", "tun0", "mtu", "9000").Run))
+		f.must(host.Do(exec.Command("ip", "link", "set", "tun0", "mtu", "9000").Run))
 	}
 	var nodes []*node
 	status := func() api.Status {
@@ -113,7 +113,7 @@ func (c cost) beyond(idle cost) cost {
 // sentBytes returns what the hosts of the nodes have sent.
 func sentBytes(nodes []*node) (sum float64) {
 	for _, n := range nodes {
-		devices, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", n.running().cmd.Process.Pid))
+		devices, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", n.running().Cmd.Process.Pid))
 		_, counters, _ := strings.Cut(string(devices), "tun0:")
 		sent, _ := strconv.ParseFloat(strings.Fields(counters)[8], 64)
 		sum += sent
@@ -127,7 +127,7 @@ func processorTime(nodes []*node) time.Duration {
 	syscall.Getrusage(syscall.RUSAGE_CHILDREN, &ended)
 	sum := time.Duration(ended.Utime.Nano() + ended.Stime.Nano())
 	for _, n := range nodes {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.running().cmd.Process.Pid))
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.running().Cmd.Process.Pid))
 		for _, field := range strings.Fields(string(stat))[13:15] { // utime and stime, see proc(5)
 			ticks, _ := strconv.Atoi(field)
 			sum += time.Duration(ticks) * 10 * time.Millisecond

@@ -90,14 +90,14 @@ func (l *load) askStarted(ctx context.Context, n *node) {
 	defer c.close()
 	l.each(ctx, 10*time.Millisecond, func() {
 		p := n.running()
-		if p == nil || time.Since(p.started) > aloneAfter {
+		if p == nil || time.Since(p.Started) > aloneAfter {
 			return
 		}
-		key := l.journal.lastBefore(p.started).key
+		key := l.journal.lastBefore(p.Started).key
 		if key == "" {
 			return
 		}
-		if _, out := c.lookup(logTable, key); out == absent && time.Since(p.started) < aloneAfter && l.journal.keeps(key) {
+		if _, out := c.lookup(logTable, key); out == absent && time.Since(p.Started) < aloneAfter && l.journal.keeps(key) {
 			l.s.record.violate("I14", logTable, key, "%s was started and does not find %s, which was written before", n.name, key)
 		}
 	})

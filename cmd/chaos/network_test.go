@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // A rule says what happens to the packets on one directed link.
@@ -44,10 +46,10 @@ type network struct {
 func nodeIP(i int) net.IP { return net.IPv4(10, 77, 0, byte(i+1)) }
 
 // newNetwork makes a TUN device in the namespace of each sandbox, and forwards packets between them.
-func newNetwork(sandboxes []*sandbox) (*network, error) {
+func newNetwork(sandboxes []*kit.Thread) (*network, error) {
 	n := &network{}
 	for i, k := range sandboxes {
-		err := k.do(func() error {
+		err := k.Do(func() error {
 			tap, err := openTun(nodeIP(i))
 			n.taps = append(n.taps, tap)
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/ops/api"
 	apiclient "postraft/ops/client"
 )
@@ -33,13 +34,13 @@ type session struct {
 	s           *site
 	n           *node
 	worker      string
-	read, write *client
+	read, write *kit.Proxymap
 	api         *apiclient.Client
 }
 
 func (s *site) session(n *node, worker string) *session {
-	return &session{s: s, n: n, worker: worker, read: &client{node: n, service: "proxymap"},
-		write: &client{node: n, service: "proxywrite"}, api: n.admin(adminTimeout)}
+	return &session{s: s, n: n, worker: worker, read: n.proxymap("proxymap"),
+		write: n.proxymap("proxywrite"), api: n.admin(adminTimeout)}
 }
 
 // sessions returns a session with each node.
@@ -52,8 +53,8 @@ func (s *site) sessions(worker string) []*session {
 }
 
 func (c *session) close() {
-	c.read.close()
-	c.write.close()
+	c.read.Close()
+	c.write.Close()
 }
 
 // timed runs a request, records it and checks that it was answered in time.
@@ -75,17 +76,17 @@ func (c *session) timed(limit time.Duration, o operation, request func() (answer
 // lookup looks up a key through proxymap.
 func (c *session) lookup(table, key string) (value string, out outcome) {
 	c.timed(lookupLimit, operation{what: "lookup", table: table, key: key}, func() string {
-		status, v, err := c.read.lookup(table, key)
+		status, v, err := c.read.Lookup("raft:"+table, key)
 		switch {
 		case err != nil:
 			out = notDone
 			return err.Error()
-		case status == statusOK:
+		case status == kit.StatusOK:
 			value, out = v, done
 			return v
-		case status == statusNoKey:
+		case status == kit.StatusNoKey:
 			out = absent
-		case status == statusRetry:
+		case status == kit.StatusRetry:
 			out = deferred
 		default:
 			c.s.record.violate("I7", table, key, "%s answered status %s to a lookup: BAD, DENY and CONFIG end a Postfix process",
@@ -100,13 +101,13 @@ func (c *session) lookup(table, key string) (value string, out outcome) {
 // outcomeOfWrite returns the outcome of a write through proxywrite.
 func outcomeOfWrite(status string, err error) outcome {
 	switch {
-	case errors.Is(err, errNotSent):
+	case errors.Is(err, kit.ErrNotSent):
 		return notDone
-	case err != nil || status == statusRetry:
+	case err != nil || status == kit.StatusRetry:
 		return maybeDone
-	case status == statusOK:
+	case status == kit.StatusOK:
 		return done
-	case status == statusNoKey:
+	case status == kit.StatusNoKey:
 		return absent
 	}
 	return maybeDone
@@ -122,7 +123,7 @@ func answer(out outcome, err error) string {
 // update writes through proxywrite.
 func (c *session) update(table, key, value string) (out outcome) {
 	c.timed(updateLimit, operation{what: "update", table: table, key: key, value: value}, func() string {
-		status, err := c.write.update(table, key, value)
+		status, err := c.write.Update("raft:"+table, key, value)
 		out = outcomeOfWrite(status, err)
 		return answer(out, err)
 	})
@@ -132,7 +133,7 @@ func (c *session) update(table, key, value string) (out outcome) {
 // remove deletes through proxywrite.
 func (c *session) remove(table, key string) (out outcome) {
 	c.timed(updateLimit, operation{what: "delete", table: table, key: key}, func() string {
-		status, err := c.write.remove(table, key)
+		status, err := c.write.Delete("raft:"+table, key)
 		out = outcomeOfWrite(status, err)
 		return answer(out, err)
 	})

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/ops/api"
 )
 
@@ -37,6 +38,14 @@ type site struct {
 // means says which faults the machine allows.
 type means struct{ namespaces, disks, clocks bool }
 
+// newSandbox returns the thread that starts the processes of one node.
+func (m means) newSandbox() (*kit.Thread, error) {
+	if m.namespaces {
+		return kit.NewIsolatedThread()
+	}
+	return kit.NewThread(), nil
+}
+
 // newSite builds the agent and starts the nodes.
 func newSite(ctx context.Context, t *testing.T, rec *record, logs string, m means) *site {
 	t.Helper()
@@ -58,9 +67,9 @@ func newSite(ctx context.Context, t *testing.T, rec *record, logs string, m mean
 	if err != nil {
 		t.Fatal(err)
 	}
-	var sandboxes []*sandbox
+	var sandboxes []*kit.Thread
 	for i := range nodeCount {
-		k, err := newSandbox(m.namespaces)
+		k, err := m.newSandbox()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,12 +11,12 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-	"postraft/cmd/internal/cli"
-
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -73,7 +73,7 @@ func TestAgent_Address(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ownHosts(t)
-			dir, secret := clitest.ShortDir(t), trust.NewSecret()
+			dir, secret := kit.ShortDir(t), trust.NewSecret()
 			var nodes []clitest.CLI
 			for i := 1; i <= 3; i++ {
 				host, address := fmt.Sprintf("n%d", i), fmt.Sprintf(tt.address, i)
@@ -114,7 +114,7 @@ func TestAgent_Address(t *testing.T) {
 func TestCheckConfig_Address(t *testing.T) {
 	t.Parallel()
 	ownHosts(t)
-	hosts := filepath.Join(clitest.ShortDir(t), "hosts")
+	hosts := filepath.Join(kit.ShortDir(t), "hosts")
 	const text = "127.0.0.1 localhost\n127.0.1.1 mx1.example.com\n203.0.113.2 mx2.example.com\n"
 	if err := os.WriteFile(hosts, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
@@ -143,7 +143,7 @@ func TestCheckConfig_Address(t *testing.T) {
 		{"docker0-only", []string{"--join", "mx2.example.com"}, "", "no address of this host can be reached", cli.ExitConfig},
 	} {
 		enter(t, tt.host)
-		dir := clitest.ShortDir(t)
+		dir := kit.ShortDir(t)
 		if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -177,9 +177,9 @@ func TestCheckConfig_Address(t *testing.T) {
 }
 
 // addressAgent starts an agent that forms a cluster alone, unless flags says otherwise, on the host that the test has entered.
-func addressAgent(t *testing.T, name, secret string, flags ...string) (clitest.CLI, *clitest.Child) {
+func addressAgent(t *testing.T, name, secret string, flags ...string) (clitest.CLI, *kit.Child) {
 	t.Helper()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(secret))
 	c := clitest.NewCLI(t, filepath.Join(dir, "run"))
 	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append([]string{"agent", "--name", name,
@@ -257,7 +257,7 @@ func TestAgent_AddressChanges(t *testing.T) {
 func TestAgent_WithoutDNS(t *testing.T) {
 	t.Parallel()
 	ownHosts(t)
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	hosts, resolver := filepath.Join(dir, "hosts"), filepath.Join(dir, "resolv.conf")
 	clitest.WriteFile(t, hosts, []byte("127.0.0.1 localhost\n"))
 	clitest.WriteFile(t, resolver, []byte("nameserver 203.0.113.53\noptions timeout:1 attempts:1\n")) // nobody is there

@@ -13,6 +13,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -20,7 +21,7 @@ import (
 // TestAgent_LifeAndSockets ensures that an agent serves its direct sockets, tells systemd, reloads a changed
 // configuration on SIGHUP, ends cleanly on SIGTERM, and finds its tables again.
 func TestAgent_LifeAndSockets(t *testing.T) {
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +149,7 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 
 // TestAgent_Refused ensures that an agent that cannot start says why in one line, with exit code 78.
 func TestAgent_Refused(t *testing.T) {
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	secret := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o644); err != nil {
 		t.Fatal(err)
@@ -170,7 +171,7 @@ func TestAgent_Refused(t *testing.T) {
 	c.Failed(run("--secret-file", secret, "--bind", taken.Addr().String()), cli.ExitConfig,
 		[]string{"address already in use", "check with postraft status", "--bind"})
 	missing := "/nonexistent"
-	if !clitest.HasPostfix() {
+	if !kit.HasPostfix() {
 		missing = "postconf"
 	}
 	c.Failed(run("--secret-file", secret, "--postfix-config", "/nonexistent", "--proxymap-socket", filepath.Join(dir, "s")),

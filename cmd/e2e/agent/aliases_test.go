@@ -10,6 +10,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -17,7 +18,7 @@ import (
 // other aliases on SIGHUP.
 func TestAliases_Served(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -28,7 +29,7 @@ func TestSockets_Denial(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			socket := filepath.Join(clitest.ShortDir(t), "proxymap")
+			socket := filepath.Join(kit.ShortDir(t), "proxymap")
 			n := clitest.StartAgent(t, append(c.flags, "--proxymap-socket", socket, "--mail-version", "3.7")...)
 			if got := clitest.DialProxymap(t, socket).Lookup(c.table, "k"); !strings.HasPrefix(got, "status=4") {
 				t.Errorf("the table is not denied: %s", got)

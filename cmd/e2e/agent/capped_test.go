@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/client"
 )
@@ -42,7 +43,7 @@ func startCappedAgent(t *testing.T, memory int64, args ...string) *cappedAgent {
 	a := &cappedAgent{
 		t:        t,
 		memory:   memory,
-		proxymap: filepath.Join(clitest.ShortDir(t), "proxymap"),
+		proxymap: filepath.Join(kit.ShortDir(t), "proxymap"),
 		api:      testkit.FreePort(t),
 	}
 	a.Node = clitest.StartAgentWithEnv(t, []string{"GODEBUG=gctrace=1"}, append(args, "--max-memory", fmt.Sprint(memory/megabyte, "M"),

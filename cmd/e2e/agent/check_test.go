@@ -13,19 +13,19 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
-	"postraft/cmd/internal/cli"
-
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // checking prepares a configuration file and returns a cli, the file's path, and what checks it.
 func checking(t *testing.T, text string) (c clitest.CLI, dir, conf string, check func(args ...string) clitest.Result) {
 	t.Helper()
-	dir = clitest.ShortDir(t)
+	dir = kit.ShortDir(t)
 	conf = filepath.Join(dir, "postraft.cf")
 	for path, text := range map[string]string{conf: text, filepath.Join(dir, "secret"): trust.NewSecret()} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -234,7 +234,7 @@ func TestCheckConfig_FreshHost(t *testing.T) {
 // the agent names what waits for a restart.
 func TestSIGHUP_WhatChanges(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	conf, socket := filepath.Join(dir, "postraft.cf"), filepath.Join(dir, "proxymap")
 	first, second := trust.NewSecret(), trust.NewSecret()
 	write := func(path, text string) {
@@ -320,7 +320,7 @@ func TestCheckConfig_Certificates(t *testing.T) {
 // TestSIGHUP_PostconfFails ensures that the tables which main.cf approves stay approved if postconf(1) fails when the
 // configuration is read again.
 func TestSIGHUP_PostconfFails(t *testing.T) {
-	dir, bin := clitest.ShortDir(t), t.TempDir()
+	dir, bin := kit.ShortDir(t), t.TempDir()
 	postconf := func(script string) {
 		t.Helper()
 		path := filepath.Join(bin, "postconf")

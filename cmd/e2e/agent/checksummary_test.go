@@ -10,15 +10,14 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // TestCheck_Summary ensures that a clean check tells a person what it has covered, and gives cron nothing to mail.
 func TestCheck_Summary(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat("/usr/sbin/postconf"); err != nil {
-		t.Skip("needs Postfix")
-	}
-	dir := clitest.ShortDir(t)
+	kit.NeedPostfixCommands(t)
+	dir := kit.ShortDir(t)
 	files := map[string]string{
 		"recipients": "ann@example.com OK\nbob@example.org OK\ncid@example.org OK\n",
 		"main.cf": "compatibility_level = 3.6\nmyhostname = mx.example.com\nmydestination =\nalias_maps =\nlocal_recipient_maps =\n" +

@@ -9,11 +9,11 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"golang.org/x/net/dns/dnsmessage"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -87,9 +87,9 @@ func TestAgent_JoinBySRV(t *testing.T) {
 		}
 		return &dnsmessage.SRVResource{Port: port, Target: dnsmessage.MustNewName("relay.example.com.")}
 	})
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, dir+"/secret", []byte(trust.NewSecret()))
-	var agents []*clitest.Child
+	var agents []*kit.Child
 	for i := range 4 {
 		agents = append(agents, clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", fmt.Sprint("n", i),
 			"--data-dir", fmt.Sprint(dir, "/data", i), "--run-dir", fmt.Sprint(dir, "/run", i), "--secret-file", dir+"/secret",

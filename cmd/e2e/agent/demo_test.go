@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/proxy"
 )
@@ -25,7 +26,7 @@ type demo struct {
 	clitest.CLI // for n1
 
 	dir       string
-	process   *clitest.Child
+	process   *kit.Child
 	loginLink string
 	console   string // URL without a path
 }
@@ -105,7 +106,7 @@ func (b browser) expect(method, address, text string) {
 func TestDemo_LoginLink(t *testing.T) {
 	t.Parallel()
 	const loginForm = `name="token"`
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	first := startNewDemo(t, dir)
 	trace := first.console + "/?" + url.Values{"address": {"sales@example.com"}}.Encode()
 
@@ -142,13 +143,13 @@ func TestDemo_Route(t *testing.T) {
 	if _, err := os.Stat(postconf); err != nil {
 		t.Skipf("Postfix is not installed: %v", err)
 	}
-	with := startNewDemo(t, clitest.ShortDir(t))
+	with := startNewDemo(t, kit.ShortDir(t))
 
 	clitest.OwnRun(t)
 	if err := unix.Mount("tmpfs", "/usr/sbin", "tmpfs", 0, ""); err != nil {
 		t.Fatal(err)
 	}
-	without := startNewDemo(t, clitest.ShortDir(t), "PATH=/nonexistent")
+	without := startNewDemo(t, kit.ShortDir(t), "PATH=/nonexistent")
 
 	expect := func(message, want string) {
 		t.Helper()

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -20,7 +21,7 @@ import (
 // needs the leader works on every node, and that all ends with the signal.
 func TestDev_Cluster(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(clitest.ShortDir(t), "a b")
+	dir := filepath.Join(kit.ShortDir(t), "a b")
 	began := time.Now()
 	c := clitest.StartChild(t, []string{"POSTRAFT_VOTERS=nonsense, which is not for the children"}, "dev", "--dir", dir,
 		"--base-port", strconv.Itoa(testkit.FreePorts(t, 9)))
@@ -118,7 +119,7 @@ func TestDev_Refused(t *testing.T) {
 	}
 	defer ln.Close()
 	_, port, _ := net.SplitHostPort(ln.Addr().String())
-	c.Fails(cli.ExitConfig, []string{"port " + port + " is not free", "--base-port"}, "dev", "--dir", clitest.ShortDir(t), "--base-port", port)
+	c.Fails(cli.ExitConfig, []string{"port " + port + " is not free", "--base-port"}, "dev", "--dir", kit.ShortDir(t), "--base-port", port)
 }
 
 // TestKeygenAndVersion ensures that the commands that need no agent work without one.

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -113,7 +114,7 @@ func TestAgent_Extras(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := clitest.ShortDir(t)
+			dir := kit.ShortDir(t)
 			clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 			e := prepare(t, dir)
 			n := clitest.StartAgentIn(t, dir, append([]string{"--bootstrap-expect", "1"}, e.args...)...)

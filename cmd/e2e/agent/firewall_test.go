@@ -11,6 +11,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -32,9 +33,9 @@ func TestFirewall_Gossip(t *testing.T) {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
 			ownHosts(t)
-			dir, secret := clitest.ShortDir(t), trust.NewSecret()
+			dir, secret := kit.ShortDir(t), trust.NewSecret()
 			var nodes []clitest.CLI
-			var agents []*clitest.Child
+			var agents []*kit.Child
 			for i := 1; i <= 3; i++ {
 				host, address := fmt.Sprintf("n%d", i), fmt.Sprintf("10.77.0.%d", i)
 				addHost(t, host, "cable; ip -n $host address add "+address+`/24 dev eth0

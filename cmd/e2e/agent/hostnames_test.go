@@ -8,19 +8,19 @@ import (
 	"sync"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-	"postraft/cmd/internal/cli"
-
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // ownNames gives the processes of the test this hosts file, and a name server on their loopback. It needs ownHosts.
 func ownNames(t *testing.T, hosts string) {
 	t.Helper()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	for name, text := range map[string]string{"hosts": hosts, "resolv.conf": "nameserver 127.0.0.1\noptions use-vc\n"} {
 		clitest.WriteFile(t, filepath.Join(dir, name), []byte(text))
 		if err := unix.Mount(filepath.Join(dir, name), "/etc/"+name, "", unix.MS_BIND, ""); err != nil {

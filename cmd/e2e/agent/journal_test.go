@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 )
 
 // TestAgent_JournalPriorities ensures that warnings and the fatal error carry their priority if standard error is
@@ -18,7 +19,7 @@ func TestAgent_JournalPriorities(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"text", "json"} {
 		for _, isJournal := range []bool{true, false} {
-			dir := clitest.ShortDir(t)
+			dir := kit.ShortDir(t)
 			stream, err := os.Create(filepath.Join(dir, "stderr"))
 			if err != nil {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // TestLeave_UsedByPostfix ensures that a node is not removed from under Postfix unnoticed: a person is asked, and a script is warned.
@@ -14,7 +15,7 @@ func TestLeave_UsedByPostfix(t *testing.T) {
 	t.Parallel()
 	first := clitest.StartAgent(t)
 	first.OK("table", "create", "virtual")
-	socket := filepath.Join(clitest.ShortDir(t), "proxymap")
+	socket := filepath.Join(kit.ShortDir(t), "proxymap")
 	relay := first.StartNonvoter("--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	clitest.DialProxymap(t, socket).Lookup("raft:virtual", "info@example.com")
 

@@ -16,6 +16,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
@@ -240,7 +241,7 @@ func TestLimits_Sources(t *testing.T) {
 	testkit.Long(t)
 	testkit.Slow(t)
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	script, flood, watched := filepath.Join(dir, "dump"), filepath.Join(dir, "flood"), filepath.Join(dir, "watched")
 	text := fmt.Sprintf("#!/bin/sh\necho 'good entry'\nif rm %s; then yes '%s' | cat; fi\n", flood, strings.TrimSpace(aliasLine(0)))
 	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {

@@ -9,12 +9,13 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // TestAgent_TableLimit ensures that commands and Postfix are told at once that the tables are full, and what to do.
 func TestAgent_TableLimit(t *testing.T) {
 	t.Parallel()
-	socket := filepath.Join(clitest.ShortDir(t), "w")
+	socket := filepath.Join(kit.ShortDir(t), "w")
 	n := clitest.StartAgent(t, "--max-table-bytes", "1M", "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	source := func(entries int) (text string) {
 		for i := range entries {

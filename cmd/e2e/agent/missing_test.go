@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
-	"postraft/cmd/internal/cli"
-
 	"golang.org/x/sys/unix"
 
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -27,7 +27,7 @@ var missingWarning = regexp.MustCompile(`(?m)^WARNING: Postfix looks up table (\
 // the command that they tell has brought it back. The node stays ready: a misspelt name must not take all relays out of service.
 func TestMissingTable_IsTold(t *testing.T) {
 	t.Parallel()
-	dir, address := clitest.ShortDir(t), testkit.FreePort(t)
+	dir, address := kit.ShortDir(t), testkit.FreePort(t)
 	socket := filepath.Join(dir, "proxymap")
 	n := clitest.StartAgent(t, "--http", address, "--proxymap-socket", socket, "--mail-version", "3.7",
 		"--proxy-read-maps", "proxy:raft:dropped proxy:raft:renamed proxy:raft:misspelt")
@@ -103,7 +103,7 @@ func terminal(t *testing.T) (user, program *os.File) {
 func TestTableDrop_Used(t *testing.T) {
 	t.Parallel()
 	relays := clitest.NewRelays(t, 2, "secret")
-	socket := filepath.Join(clitest.ShortDir(t), "proxymap")
+	socket := filepath.Join(kit.ShortDir(t), "proxymap")
 	relays[1].Args = append(relays[1].Args, "--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	for _, r := range relays {
 		r.Start()

@@ -9,13 +9,14 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // TestAgent_StartsOnFullDisk ensures that an agent that is started on a full disk waits for room instead of ending.
 func TestAgent_StartsOnFullDisk(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -69,7 +70,7 @@ func TestAgent_DirectoryOfRoot(t *testing.T) {
 		t.Skip("only root can become somebody else")
 	}
 	const nobody = 65534
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	secret, data, run := filepath.Join(dir, "secret"), filepath.Join(dir, "data"), filepath.Join(dir, "run")
 	if err := errors.Join(os.Chmod(dir, 0o755), os.Mkdir(data, 0o700), os.Chown(data, nobody, nobody),
 		os.WriteFile(secret, []byte(trust.NewSecret()), 0o600), os.Chown(secret, nobody, nobody)); err != nil {

@@ -15,6 +15,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -29,7 +30,7 @@ func replaceFile(t *testing.T, path, text string) {
 // can stop the next start: by --check-restart, and by the status after a reload.
 func TestBadConfiguration(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	config := filepath.Join(dir, "postraft.cf")
 	secretFile := filepath.Join(dir, "secret")
 	secret := trust.NewSecret()
@@ -88,7 +89,7 @@ func TestBadConfiguration(t *testing.T) {
 func TestStartChecks_Agree(t *testing.T) {
 	t.Parallel()
 	const nobody = 65534
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	secret, data, run := filepath.Join(dir, "secret"), filepath.Join(dir, "data"), filepath.Join(dir, "run")
 	replaceFile(t, secret, trust.NewSecret())
 	must := func(errs ...error) {
@@ -145,7 +146,7 @@ func TestStartChecks_Agree(t *testing.T) {
 		must(fault.revert())
 	}
 	check := []string{"check"}
-	if !clitest.HasPostfix() {
+	if !kit.HasPostfix() {
 		check = append(check, "--ignore", "unchecked")
 	}
 	if r := node.Run(check...); r.Code != cli.ExitOK {

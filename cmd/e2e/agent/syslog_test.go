@@ -17,6 +17,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -101,7 +102,7 @@ func ownDev(t *testing.T) (dir, dev string) {
 	if err := probe.Run(); err != nil {
 		t.Skipf("this user cannot have mounts of its own: %v", err)
 	}
-	dir = clitest.ShortDir(t)
+	dir = kit.ShortDir(t)
 	dev = filepath.Join(dir, "dev")
 	if err := os.Mkdir(dev, 0o755); err != nil {
 		t.Fatal(err)
@@ -113,7 +114,7 @@ func ownDev(t *testing.T) (dir, dev string) {
 }
 
 // startWithSyslog starts an agent that logs to the syslog in dev.
-func startWithSyslog(t *testing.T, dir, dev string) *clitest.Child {
+func startWithSyslog(t *testing.T, dir, dev string) *kit.Child {
 	t.Helper()
 	secret, conf := filepath.Join(dir, "secret"), filepath.Join(dir, "postraft.cf")
 	clitest.WriteFile(t, secret, []byte(trust.NewSecret()))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -44,7 +45,7 @@ func TestTutorial(t *testing.T) {
 	if len(steps) == 0 {
 		t.Fatal("the tutorial has no commands")
 	}
-	d := startDemo(t, clitest.ShortDir(t), nil, "--nodes", "3", "--base-port", strconv.Itoa(testkit.FreePorts(t, 13)))
+	d := startDemo(t, kit.ShortDir(t), nil, "--nodes", "3", "--base-port", strconv.Itoa(testkit.FreePorts(t, 13)))
 
 	for _, step := range steps {
 		switch {

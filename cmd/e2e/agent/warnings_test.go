@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -15,7 +16,7 @@ import (
 // metrics, do not make the node unready, and are forgotten once they work.
 func TestWarnings_OfTasks(t *testing.T) {
 	t.Parallel()
-	dir, address := clitest.ShortDir(t), testkit.FreePort(t)
+	dir, address := kit.ShortDir(t), testkit.FreePort(t)
 	backups, mirrors, source := filepath.Join(dir, "backups"), filepath.Join(dir, "mirrors"), filepath.Join(dir, "source")
 	n := clitest.StartAgent(t, "--http", address, "--snapshot-dir", backups, "--snapshot-every", "1s",
 		"--mirror", "t=texthash:"+mirrors+"/t", "--watch-file", "watched="+source)

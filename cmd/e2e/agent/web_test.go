@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestHTTP_OfAnAgent(t *testing.T) {
 	t.Parallel()
 	address := testkit.FreePort(t)
-	socket := filepath.Join(clitest.ShortDir(t), "proxywrite")
+	socket := filepath.Join(kit.ShortDir(t), "proxywrite")
 	n := clitest.StartAgent(t, "--http", address, "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	n.OK("table", "create", "t")
 	n.OK("put", "t", "user@example.com", "value@example.com")

@@ -99,7 +99,7 @@ func TestKeyring_OfThreeRelays(t *testing.T) {
 			byHand := file != "secret"
 			relays := clitest.StartRelaysWith(t, 3, file)
 			n1 := relays[0]
-			write := func(content string, relays ...*clitest.Relay) {
+			write := func(content string, relays ...*clitest.Node) {
 				t.Helper()
 				for _, r := range relays {
 					if err := os.WriteFile(r.Secret, []byte(content), 0o600); err != nil {
@@ -168,12 +168,12 @@ func TestKeyring_Rotate(t *testing.T) {
 	// The name is too long for a temporary file beside it, even for root.
 	relays := clitest.StartRelaysWith(t, 3, strings.Repeat("s", 250))
 	n1, n2, n3 := relays[0], relays[1], relays[2]
-	addSecret := func(secret string, relays ...*clitest.Relay) {
+	addSecret := func(secret string, relays ...*clitest.Node) {
 		for _, relay := range relays {
 			clitest.WriteFile(t, relay.Secret, append(clitest.ReadFile(t, relay.Secret), secret+"\n"...))
 		}
 	}
-	restart := func(relay *clitest.Relay) {
+	restart := func(relay *clitest.Node) {
 		relay.Kill()
 		relay.Start()
 		relay.WaitFor(relay.Name+" is back", func(status map[string]any) bool {
@@ -183,7 +183,7 @@ func TestKeyring_Rotate(t *testing.T) {
 	wantOnly := func(key string) {
 		t.Helper()
 		testkit.Eventually(t, "all members have only the new key", func() error {
-			members, err := n1.Admin().Keyring(t.Context(), keyring.List, "")
+			members, err := n1.Admin(2*time.Second).Keyring(t.Context(), keyring.List, "")
 			if err != nil {
 				return err
 			}

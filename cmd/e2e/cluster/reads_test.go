@@ -83,7 +83,7 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	relays := clitest.StartRelays(t, 3)
 	relays[0].OK("table", "create", "t")
 	relays[0].OK("table", "create", "other")
-	var stopped *clitest.Relay // not the leader, so that writes continue
+	var stopped *clitest.Node // not the leader, so that writes continue
 	for _, r := range relays[1:] {
 		if r.Object("status")["state"] != "leader" {
 			stopped = r

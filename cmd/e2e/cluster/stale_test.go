@@ -2,15 +2,14 @@ package cluster
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
-	"postraft/proxy"
 )
 
 // TestStale_WithoutLeader ensures that a relay defers only the last lookup for an unknown recipient, both when the second of two
@@ -18,10 +17,8 @@ import (
 func TestStale_WithoutLeader(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
-		t.Skip("needs Postfix")
-	}
-	dir := clitest.ShortDir(t)
+	kit.NeedPostfixCommands(t)
+	dir := kit.ShortDir(t)
 	const mainCF = "compatibility_level = 2\nrelay_domains = relay.test\nrelay_recipient_maps = proxy:raft:users\n"
 	clitest.WriteFile(t, filepath.Join(dir, "main.cf"), []byte(mainCF))
 	socket := filepath.Join(dir, "proxymap")

@@ -11,6 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -90,7 +91,7 @@ func TestIndex_OfEveryChange(t *testing.T) {
 // that is down holds nobody up.
 func TestStatus_All(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	c := clitest.StartChild(t, nil, "dev", "--dir", dir, "--base-port", fmt.Sprint(testkit.FreePorts(t, 9)))
 	at := func(i int) clitest.CLI { return clitest.NewCLI(t, filepath.Join(dir, fmt.Sprintf("n%d", i), "run")) }
 	for i := 1; i <= 3; i++ {

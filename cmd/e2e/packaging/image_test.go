@@ -19,6 +19,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/agent"
 )
@@ -182,7 +183,7 @@ func TestImage_Examples(t *testing.T) {
 // TestImage_HealthCheck ensures that status --ready fails until the node has tables, and needs no leader afterwards.
 func TestImage_HealthCheck(t *testing.T) {
 	t.Parallel()
-	dir, gossip := clitest.ShortDir(t), testkit.FreePort(t)
+	dir, gossip := kit.ShortDir(t), testkit.FreePort(t)
 	if err := os.WriteFile(dir+"/secret", []byte(trust.NewSecret()), 0o440); err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +192,7 @@ func TestImage_HealthCheck(t *testing.T) {
 	c := clitest.NewCLI(t, dir)
 	c.WaitFor("the agent runs", func(map[string]any) bool { return true })
 	c.Fails(cli.ExitTempFail, []string{"is not serving lookups"}, "status", "--ready")
-	other := clitest.JoinAgent(t, &clitest.Node{Dir: dir, Gossip: gossip}, "--bootstrap-expect", "2")
+	other := clitest.JoinAgent(t, &clitest.Node{Agent: &kit.Agent{Dir: dir, Gossip: gossip}}, "--bootstrap-expect", "2")
 	c.OK("table", "list")
 	other.Cmd.Process.Kill()
 	c.WaitFor("it answers without a leader", func(s map[string]any) bool { return s["leader"] == "" && s["ready"] == true })

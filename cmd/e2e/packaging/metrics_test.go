@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -128,7 +129,7 @@ func eventsOf(body string) map[string]bool {
 // asks for a table that does not exist, and for a key that exceeds the work limit.
 func everyMetric(t *testing.T) (names map[string]bool, body string) {
 	t.Helper()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -30,7 +31,7 @@ func rulesFile(t *testing.T, text string) string {
 func TestRuleLimit_IsReported(t *testing.T) {
 	t.Parallel()
 	address := testkit.FreePort(t)
-	socket := filepath.Join(clitest.ShortDir(t), "proxymap")
+	socket := filepath.Join(kit.ShortDir(t), "proxymap")
 	n := clitest.StartAgent(t, "--http", address, "--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	n.OK("table", "import", "headers", rulesFile(t, runawayRules), "--type", "pcre")
 	client := clitest.DialProxymap(t, socket)

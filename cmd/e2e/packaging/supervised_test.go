@@ -3,6 +3,7 @@ package packaging
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -66,19 +68,16 @@ func TestSupervised_Left(t *testing.T) {
 // TestSupervised_Signals ensures that the FreeBSD script starts a failed agent again, and passes reload and stop on.
 func TestSupervised_Signals(t *testing.T) {
 	t.Parallel()
-	c := &clitest.Child{Cmd: supervise(t, "sh", "-c", `if mkdir "$0"; then exit 78; fi
+	cmd := supervise(t, "sh", "-c", `if mkdir "$0"; then exit 78; fi
 		trap 'echo reloads' HUP; trap 'echo stops; exit 0' TERM; echo runs; while :; do sleep 0.05; done`,
-		filepath.Join(t.TempDir(), "failed"))}
-	c.Out = clitest.Record(t, c.Cmd)
-	c.Cmd.Stderr = nil
-	if err := c.Cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+		filepath.Join(t.TempDir(), "failed"))
+	cmd.Stderr = io.Discard
+	c := kit.StartChild(t, nil, cmd)
 	testkit.Eventually(t, "it runs", func() error { return c.Said("runs") })
 	c.Cmd.Process.Signal(syscall.SIGHUP)
 	testkit.Eventually(t, "it reloads", func() error { return c.Said("reloads") })
 	c.Cmd.Process.Signal(syscall.SIGTERM)
-	if err := c.Cmd.Wait(); err != nil || c.Out.String() != "runs\nreloads\nstops\n" {
+	if err := c.Err(); err != nil || c.Out.String() != "runs\nreloads\nstops\n" {
 		t.Errorf("%v: %q", err, c.Out.String())
 	}
 }

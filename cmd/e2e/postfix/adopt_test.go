@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 )
 
@@ -77,16 +78,16 @@ type adoptDocument struct {
 // that postraft adopt prints, gets the same answers for every key before and after, and can go back.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	nodes := newCluster(t)
 	s := newSink(t)
-	p := newPostfix(t, nodes[0].runDir(), s.port)
+	p := newPostfix(t, nodes[0].Path("run"), s.port)
 	p.master.Stock = true
 	p.master.SMTPOpts = "\n  -o smtpd_helo_restrictions=check_helo_access,regexp:$config_directory/helo"
 	for name, value := range map[string]string{
 		"virtual_alias_maps": "hash:$config_directory/virtual, " +
 			"pipemap:{lmdb:$config_directory/people, inline:{staff0=box0@relay.test, {staff1 = box1@relay.test}}}",
-		"relay_recipient_maps":      "proxy:lmdb:" + p.config() + "/recipients",
+		"relay_recipient_maps":      "proxy:lmdb:" + p.Config() + "/recipients",
 		"relocated_maps":            "btree:$site_directory/virtual",
 		"site_directory":            "$config_directory/site",
 		"transport_maps":            "proxy:unionmap:{texthash:$config_directory/extra, inline:{inline.test=discard:}}",
@@ -97,7 +98,7 @@ func TestAdopt(t *testing.T) {
 		"header_checks":             "pcre:$config_directory/headers.pcre",
 		"proxy_write_maps":          "",
 		"smtp_tls_policy_maps":      "static:none",
-		"alias_maps":                "hash:" + p.config() + "/aliases",
+		"alias_maps":                "hash:" + p.Config() + "/aliases",
 		"local_recipient_maps":      "proxy:unix:passwd.byname $alias_maps",
 		"smtpd_helo_required":       "yes",
 		"mail_name":                 "it's a $myhostname",
@@ -107,13 +108,13 @@ func TestAdopt(t *testing.T) {
 		p.settings[name] = value
 	}
 	p.configure()
-	aged(t, filepath.Join(p.config(), "main.cf"))
-	if err := os.Mkdir(filepath.Join(p.config(), "site"), 0o755); err != nil {
+	aged(t, filepath.Join(p.Config(), "main.cf"))
+	if err := os.Mkdir(filepath.Join(p.Config(), "site"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	postmap := func(stdin, program string, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), installed().command(program), append([]string{"-c", p.config()}, args...)...)
+		cmd := exec.CommandContext(t.Context(), kit.PostfixCommand(program), append([]string{"-c", p.Config()}, args...)...)
 		cmd.Stdin = strings.NewReader(stdin)
 		var said strings.Builder
 		cmd.Stderr = &said
@@ -126,7 +127,7 @@ func TestAdopt(t *testing.T) {
 	var keys []string
 	for table, text := range adoptable() {
 		typ, file, _ := strings.Cut(table, ":")
-		path := filepath.Join(p.config(), file)
+		path := filepath.Join(p.Config(), file)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -146,11 +147,11 @@ func TestAdopt(t *testing.T) {
 			keys = append(keys, string(key), strings.ToUpper(string(key)))
 		}
 	}
-	if err := os.Remove(filepath.Join(p.config(), "recipients")); err != nil { // only the database is left
+	if err := os.Remove(filepath.Join(p.Config(), "recipients")); err != nil { // only the database is left
 		t.Fatal(err)
 	}
-	os.WriteFile(filepath.Join(p.config(), "aliases"), []byte("postmaster: root\n"), 0o644)
-	postmap("", "postalias", "hash:"+filepath.Join(p.config(), "aliases"))
+	os.WriteFile(filepath.Join(p.Config(), "aliases"), []byte("postmaster: root\n"), 0o644)
+	postmap("", "postalias", "hash:"+filepath.Join(p.Config(), "aliases"))
 	keys = append(keys, "10.1.2.3", "11.0.0.1", "172.16.0.1", "172.32.0.0", "192.168.1.1", "192.168.1.2", "2001:db8::1",
 		"2001:db9::", "::",
 		"a.bad.test", "A.Bad.Test", "nodot", "some.test", "Subject: you won the LOTTERY", "Subject: x",
@@ -176,7 +177,7 @@ func TestAdopt(t *testing.T) {
 		return all
 	}
 	p.start()
-	aged(t, filepath.Join(p.config(), "main.cf"))
+	aged(t, filepath.Join(p.Config(), "main.cf"))
 	if got := len(tables()); got != 10 {
 		t.Fatalf("%d tables: %q", got, tables())
 	}
@@ -186,8 +187,8 @@ func TestAdopt(t *testing.T) {
 
 	adopt := func(args ...string) (d adoptDocument) {
 		t.Helper()
-		out, status := command(t, "", program(t, "postraft"),
-			append([]string{"adopt", "--json", "--run-dir", nodes[0].runDir(), "--config-dir", p.config()}, args...)...)
+		out, status := kit.Command(t, "", kit.Program(t, "postraft"),
+			append([]string{"adopt", "--json", "--run-dir", nodes[0].Path("run"), "--config-dir", p.Config()}, args...)...)
 		if status != 0 {
 			t.Fatalf("adopt %q: exit status %d\n%s", args, status, out)
 		}
@@ -197,7 +198,7 @@ func TestAdopt(t *testing.T) {
 		return d
 	}
 	plan := adopt()
-	if plan.Imported || nodes[0].must("", "table", "list", "--json") != "[]\n" {
+	if plan.Imported || nodes[0].Must("", "table", "list", "--json") != "[]\n" {
 		t.Error("without --yes something was imported")
 	}
 	done := adopt("--yes")
@@ -223,15 +224,15 @@ func TestAdopt(t *testing.T) {
 	}
 
 	p.shell(append(append(done.FrontEnd, done.Change...), done.Reload)...)
-	if left := strings.Join(tables(), " "); strings.Count(left, p.config()) != 1 || strings.Count(left, "raft:") != 9 {
+	if left := strings.Join(tables(), " "); strings.Count(left, p.Config()) != 1 || strings.Count(left, "raft:") != 9 {
 		t.Errorf("tables after the change: %s", left)
 	}
-	aged(t, filepath.Join(p.config(), "main.cf"))
+	aged(t, filepath.Join(p.Config(), "main.cf"))
 	p.shell(done.Verify)
 	after := answers()
 	for i := range before {
 		if after[i] != before[i] {
-			t.Errorf("%s answers\n%s\nit was\n%s", tables()[i], tail(after[i], 20), tail(before[i], 20))
+			t.Errorf("%s answers\n%.2000s\nit was\n%.2000s", tables()[i], after[i], before[i])
 		}
 	}
 	if again := adopt("--yes"); len(again.Change)+len(again.FrontEnd) != 0 {
@@ -266,12 +267,12 @@ func (p *postfix) shell(lines ...string) {
 	var outdated []int
 	if strings.HasSuffix(lines[len(lines)-1], " reload") {
 		for _, name := range []string{"qmgr", "smtpd", "cleanup", "trivial-rewrite", "proxymap", "postraft_proxymap"} {
-			outdated = append(outdated, daemons(p.t, p, name)...)
+			outdated = append(outdated, p.Daemons(name)...)
 		}
 	}
-	script := "set -e\nPATH=" + installed().commands + ":" + filepath.Dir(program(p.t, "postraft")) + ":$PATH\n" +
+	script := "set -e\nPATH=" + filepath.Dir(kit.PostfixCommand("postfix")) + ":" + filepath.Dir(kit.Program(p.t, "postraft")) + ":$PATH\n" +
 		strings.Join(lines, "\n") + "\n"
-	if out, status := command(p.t, script, "/bin/sh"); status != 0 {
+	if out, status := kit.Command(p.t, script, "/bin/sh"); status != 0 {
 		p.t.Fatalf("exit status %d of\n%s\n%s", status, script, out)
 	}
 	awaitExit(p.t, outdated...)

@@ -13,13 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // A relay is a running Postfix with its own tables, beside an agent that it does not use yet.
 type relay struct {
 	*postfix
-	agent     *node
+	agent     *kit.Agent
 	agentFile string
 	sink      *sink
 }
@@ -29,9 +30,9 @@ const agentSettings = "# written by hand\nlog_level = info\n"
 // newRelay returns a relay that has not been started. files has the text of its tables, by type and name.
 func newRelay(t *testing.T, settings, files map[string]string) *relay {
 	t.Helper()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	r := &relay{agent: newAgent(t), sink: newSink(t)}
-	r.postfix = newPostfix(t, r.agent.runDir(), r.sink.port)
+	r.postfix = newPostfix(t, r.agent.Path("run"), r.sink.port)
 	r.master.Stock = true
 	r.collectLog()
 	for _, name := range []string{"virtual_alias_maps", "relay_recipient_maps", "smtpd_sender_restrictions", "relocated_maps"} {
@@ -43,28 +44,27 @@ func newRelay(t *testing.T, settings, files map[string]string) *relay {
 		r.settings[name] = value
 	}
 	r.configure()
-	aged(t, r.path("main.cf"))
 	for table, text := range files {
 		typ, name, _ := strings.Cut(table, ":")
 		r.write(r.path(name), text)
 		switch {
 		case name == "aliases":
-			r.shell("postalias -c " + r.config() + " " + typ + ":" + r.path(name))
+			r.shell("postalias -c " + r.Config() + " " + typ + ":" + r.path(name))
 		case typ == "lmdb" || typ == "hash":
-			r.shell("postmap -c " + r.config() + " " + typ + ":" + r.path(name))
+			r.shell("postmap -c " + r.Config() + " " + typ + ":" + r.path(name))
 		}
 	}
 
-	r.agentFile = filepath.Join(r.dir, "postraft.cf")
+	r.agentFile = filepath.Join(r.Dir, "postraft.cf")
 	r.write(r.agentFile, agentSettings)
-	r.agent.args = append(r.agent.args, "--config", r.agentFile, "--postfix-config", r.config())
-	r.agent.start()
-	r.agent.ready(1)
+	r.agent.Args = append(r.agent.Args, "--config", r.agentFile, "--postfix-config", r.Config())
+	r.agent.Start()
+	r.agent.AwaitReady(1)
 	return r
 }
 
 func (r *relay) path(name string) string {
-	return filepath.Join(r.config(), name)
+	return filepath.Join(r.Config(), name)
 }
 
 func (r *relay) write(path, text string) {
@@ -91,14 +91,14 @@ func (r *relay) files() string {
 }
 
 func (r *relay) adoptFile() string {
-	return filepath.Join(r.dir, "postraft-adopt.cf")
+	return filepath.Join(r.Dir, "postraft-adopt.cf")
 }
 
 // apply runs adopt --apply, and fails the test unless it exits with the given status and prints all the wanted texts.
 func (r *relay) apply(stdin, flags string, wantStatus int, want ...string) {
 	r.t.Helper()
-	args := append([]string{"adopt", "--apply", "--config-dir", r.config()}, strings.Fields(flags)...)
-	out, status := r.agent.run(stdin, args...)
+	args := append([]string{"adopt", "--apply", "--config-dir", r.Config()}, strings.Fields(flags)...)
+	out, status := r.agent.Command(stdin, args...)
 	r.t.Logf("adopt --apply %s:\n%s", flags, out)
 	if status != wantStatus {
 		r.t.Fatalf("exit status %d, want %d", status, wantStatus)
@@ -191,7 +191,7 @@ func TestAdoptApply(t *testing.T) {
 	stop := r.flow("info@alias.test")
 
 	r.apply("no\n", "", 64, "a mirror in body_checks, because about 270 lookups", "a mirror in alias_maps, because local(8) refuses")
-	if r.files() != before || r.agent.must("", "table", "list", "--json") != "[]\n" {
+	if r.files() != before || r.agent.Must("", "table", "list", "--json") != "[]\n" {
 		t.Fatal("something was changed without consent")
 	}
 
@@ -199,7 +199,7 @@ func TestAdoptApply(t *testing.T) {
 	r.apply("yes\n", "--wait 100ms", 0, "remain approved", "newaliases")
 	finish("other@relay.test")
 	r.apply("", "--yes", 0, "An earlier run has not finished")
-	mirrors := filepath.Join(r.agent.dir, "data-mirrors")
+	mirrors := filepath.Join(r.agent.Dir, "data-mirrors")
 	migrated := r.files()
 	wantAll(t, migrated, "virtual_alias_maps = proxy:raft:virtual", "relay_recipient_maps = proxy:raft:recipients",
 		"alias_maps = proxy:raft:aliases", "-o alias_maps=lmdb:"+mirrors, ".stamp},regexp:"+mirrors, ".stamp,cidr:"+mirrors, agentSettings+"# Written")
@@ -207,8 +207,8 @@ func TestAdoptApply(t *testing.T) {
 		t.Errorf("an approval is left:\n%s", migrated)
 	}
 	r.apply("", "", 0, "nothing to change")
-	wantAll(t, r.agent.must("", "adopt", "--config-dir", r.config()), "There is nothing to change")
-	wantAll(t, r.agent.must("", "adopt", "--leave", "--config-dir", r.config()), "alias_maps = lmdb:$config_directory/aliases")
+	wantAll(t, r.agent.Must("", "adopt", "--config-dir", r.Config()), "There is nothing to change")
+	wantAll(t, r.agent.Must("", "adopt", "--leave", "--config-dir", r.Config()), "alias_maps = lmdb:$config_directory/aliases")
 	if r.files() != migrated {
 		t.Error("a repetition has changed the configuration")
 	}
@@ -216,14 +216,14 @@ func TestAdoptApply(t *testing.T) {
 	if reply, _ := r.send("info@alias.test", "lottery"); !strings.HasPrefix(reply, "550") {
 		t.Errorf("the mirrored body check: %q", reply)
 	}
-	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test", "--note", "ticket 2")
-	r.agent.must("", "put", "recipients", "box@relay.test", "x", "--note", "only a note")
-	r.agent.must("", "put", "clients", "198.51.100.7", "reject", "--note", "ticket 3")
-	r.agent.must("", "put", "aliases", "sales", "box@relay.test")
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test", "--note", "ticket 2")
+	r.agent.Must("", "put", "recipients", "box@relay.test", "x", "--note", "only a note")
+	r.agent.Must("", "put", "clients", "198.51.100.7", "reject", "--note", "ticket 3")
+	r.agent.Must("", "put", "aliases", "sales", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	r.write(r.path("aliases"), r.read(r.path("aliases"))+"forgotten: box@relay.test\n")
-	within(t, 10*time.Second, "the warning about the alias file", func() error {
-		if out, _ := r.agent.run("", "status"); !strings.Contains(out, "newaliases") {
+	testkit.Eventually(t, "the warning about the alias file", func() error {
+		if out, _ := r.agent.Command("", "status"); !strings.Contains(out, "newaliases") {
 			return fmt.Errorf("status says: %s", out)
 		}
 		return nil
@@ -233,7 +233,7 @@ func TestAdoptApply(t *testing.T) {
 	r.apply("", "--leave --yes --wait 100ms", 75, "keep the agent running")
 	finish("new@alias.test")
 	r.apply("", "--leave --yes", 0, "original tables again")
-	r.agent.end(syscall.SIGTERM)
+	r.agent.End(syscall.SIGTERM)
 	for _, recipient := range []string{"new@alias.test", "sales@local.test", "other@relay.test"} {
 		r.wantRcpt("a@sender.test", recipient, "250")
 	}
@@ -267,8 +267,8 @@ func TestAdoptApply_Restores(t *testing.T) {
 	before := r.files()
 	r.flow("info@alias.test")
 
-	r.apply("", "--yes --mirror-dir "+r.config(), 78, "cannot configure the agent", "was restored")
-	if err := os.Remove(filepath.Join(r.agent.runDir(), "handoff.sock")); err != nil {
+	r.apply("", "--yes --mirror-dir "+r.Config(), 78, "cannot configure the agent", "was restored")
+	if err := os.Remove(filepath.Join(r.agent.Path("run"), "handoff.sock")); err != nil {
 		t.Fatal(err)
 	}
 	r.apply("", "--yes", 78, "cannot prepare Postfix", "was restored")
@@ -279,7 +279,7 @@ func TestAdoptApply_Restores(t *testing.T) {
 	if _, err := os.Stat(r.path("postraft.adopted")); err == nil {
 		t.Error("postraft.adopted is left")
 	}
-	wantAll(t, r.agent.must("", "status", "--json"), `"mirrors": []`)
+	wantAll(t, r.agent.Must("", "status", "--json"), `"mirrors": []`)
 }
 
 // TestAdoptApply_NewRelay ensures that a relay is connected although its alias file differs, and that it gets the raft tables and
@@ -290,16 +290,15 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 		map[string]string{"lmdb:aliases": "postmaster: root\n"})
 	r.settings["virtual_alias_maps"] = "proxy:raft:virtual"
 	r.settings["proxy_read_maps"] = "$local_recipient_maps"
-	r.settings["body_checks"] = "regexp:" + filepath.Join(r.agent.dir, "data-mirrors", "body@etc")
-	r.agent.must("postmaster: other@relay.test\n", "table", "import", "aliases", "-", "--type", "aliases")
-	r.agent.must("/^lottery/ REJECT\n", "table", "import", "body", "-", "--type", "regexp")
+	r.settings["body_checks"] = "regexp:" + filepath.Join(r.agent.Dir, "data-mirrors", "body@etc")
+	r.agent.Must("postmaster: other@relay.test\n", "table", "import", "aliases", "-", "--type", "aliases")
+	r.agent.Must("/^lottery/ REJECT\n", "table", "import", "body", "-", "--type", "regexp")
 	r.configure()
-	aged(t, r.path("main.cf"))
 	r.apply("", "--yes", 65, "needs the raft table virtual")
 
-	r.agent.must("info@alias.test box@relay.test\n", "table", "import", "virtual", "-")
+	r.agent.Must("info@alias.test box@relay.test\n", "table", "import", "virtual", "-")
 	r.apply("", "--yes", 0, "differs from the raft table aliases", "Postfix is not running")
-	r.startAsConfigured()
+	r.Start()
 	r.apply("", "--json", 0, `"changed": false`, `"verified": true`)
 	r.wantRcpt("a@sender.test", "info@alias.test", "250")
 	if reply, _ := r.send("info@alias.test", "lottery"); !strings.HasPrefix(reply, "550") {
@@ -312,9 +311,9 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 // another type.
 func testApplyTypeIsGone(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
-	if installed().built != "" || !strings.Contains(string(plugins), "\nlmdb") {
+	if kit.PostfixSource() != "" || !strings.Contains(string(plugins), "\nlmdb") {
 		t.Skip("lmdb is not a plugin of this Postfix")
 	}
 	r := newRelay(t, map[string]string{
@@ -324,23 +323,22 @@ func testApplyTypeIsGone(t *testing.T) {
 		"lmdb:recipients": "Box@relay.test x\n",
 		"lmdb:aliases":    "ops: box@relay.test,root\n",
 	})
-	r.settings["meta_directory"] = r.config()
+	r.settings["meta_directory"] = r.Config()
 	r.configure()
-	aged(t, r.path("main.cf"))
 
 	r.apply("", "--yes", 0, "this Postfix has no type lmdb", "all answers are equal")
 	wantAll(t, r.files(), "relay_recipient_maps = proxy:raft:recipients", "aliases:aliases=hash:")
 	r.apply("", "--leave --yes", 0, "no longer has its type lmdb")
 	wantAll(t, r.files(), "relay_recipient_maps = hash:"+r.path("recipients"), "alias_maps = hash:"+r.path("aliases"))
-	r.shell("postmap -c "+r.config()+" -q box@relay.test hash:"+r.path("recipients"),
-		"postalias -c "+r.config()+" -q ops hash:"+r.path("aliases"))
+	r.shell("postmap -c "+r.Config()+" -q box@relay.test hash:"+r.path("recipients"),
+		"postalias -c "+r.Config()+" -q ops hash:"+r.path("aliases"))
 }
 
 // applyAndKill starts adopt --apply, and kills it when it announces its stage with this number, counted from 1.
 func (r *relay) applyAndKill(stage int, flags ...string) {
 	r.t.Helper()
-	args := append([]string{"adopt", "--apply", "--yes", "--config-dir", r.config(), "--run-dir", r.agent.runDir()}, flags...)
-	cmd := exec.CommandContext(r.t.Context(), program(r.t, "postraft"), args...)
+	args := append([]string{"adopt", "--apply", "--yes", "--config-dir", r.Config(), "--run-dir", r.agent.Path("run")}, flags...)
+	cmd := exec.CommandContext(r.t.Context(), kit.Program(r.t, "postraft"), args...)
 	cmd.Stderr = r.t.Output()
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
@@ -403,12 +401,12 @@ func testApplySource(t *testing.T) {
 	r.apply("", "--yes --alias", 0)
 	wantAll(t, r.read(r.adoptFile()), "source =\n    people=pgsql:", "alias =\n    pgsql:")
 	server.run("INSERT INTO t VALUES ('new@relay.test', 'x')")
-	r.agent.must("", "source", "sync", "people")
+	r.agent.Must("", "source", "sync", "people")
 	r.wantRcpt("a@sender.test", "new@relay.test", "250")
 	r.apply("", "--yes --alias", 0, "nothing to change")
 
 	r.remove(r.adoptFile())
-	r.agent.signal(syscall.SIGHUP)
+	r.agent.Signal(syscall.SIGHUP)
 	r.followWarning("lost the alias")
 	wantAll(t, r.read(r.adoptFile()), "source =\n    people=pgsql:", "alias =\n    pgsql:")
 
@@ -416,7 +414,7 @@ func testApplySource(t *testing.T) {
 	if left, _ := filepath.Glob(r.path("people.*")); len(left) > 0 || strings.Contains(r.files(), "people=") {
 		t.Errorf("the copies %q are left, or the source in:\n%s", left, r.files())
 	}
-	if sources := r.agent.must("", "source", "list"); strings.Contains(sources, "people") {
+	if sources := r.agent.Must("", "source", "list"); strings.Contains(sources, "people") {
 		t.Errorf("the cluster misses the source:\n%s", sources)
 	}
 }
@@ -437,13 +435,13 @@ func testApplyNoMirrors(t *testing.T) {
 	r.apply("", "", 64, "it delivers to commands or files", "proxy:raft: in header_checks, because about 30 lookups")
 	r.apply("", "--only lmdb:"+r.path("aliases"), 64, "raft:aliases and its mirror")
 
-	r.agent.end(syscall.SIGTERM)
-	r.agent.args = append(r.agent.args, "--mirror", "")
-	r.agent.start()
-	r.agent.ready(1)
+	r.agent.End(syscall.SIGTERM)
+	r.agent.Args = append(r.agent.Args, "--mirror", "")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
 	r.apply("", "--yes --only body_checks", 0, "a mirror would be faster in body_checks, but the agent's command line")
-	within(t, 10*time.Second, "the advice of check", func() error {
-		if out, status := r.agent.run("", "check", "body"); status != 0 || !strings.Contains(out, "much faster with a mirror") {
+	testkit.Eventually(t, "the advice of check", func() error {
+		if out, status := r.agent.Command("", "check", "body"); status != 0 || !strings.Contains(out, "much faster with a mirror") {
 			return fmt.Errorf("exit status %d: %s", status, out)
 		}
 		return nil

@@ -18,7 +18,7 @@ func TestAdoptRecord_Purged(t *testing.T) {
 	deploy := r.saveTemplates()
 	r.apply("", "--yes --prefix mx_", 0)
 	migrated := r.files()
-	r.agent.must("", "put", "mx_boxes", "bob@box.test", "bob/")
+	r.agent.Must("", "put", "mx_boxes", "bob@box.test", "bob/")
 
 	r.remove(r.path("postraft-lag.regexp"))
 	r.followWarning("postraft-lag.regexp was deleted")
@@ -33,7 +33,7 @@ func TestAdoptRecord_Purged(t *testing.T) {
 	r.apply("", "--yes --leave", 0)
 	r.wantFiles(before)
 	r.wantNoRepair()
-	r.startAsConfigured()
+	r.Start()
 	r.wantRcpt("a@sender.test", "bob@box.test", "250")
 }
 
@@ -48,11 +48,11 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 	r.apply("", "--yes", 0)
 	templates := r.read(r.path("main.cf")) + r.read(r.path("master.cf"))
 
-	r.agent.end(syscall.SIGTERM)
-	r.shell("rm " + r.adoptFile() + " " + r.config() + "/postraft* " + r.agent.dir + "/data/adopted*")
-	r.agent.start()
-	r.agent.ready(1)
-	r.agent.must("", "put", "boxes", "bob@box.test", "bob/")
+	r.agent.End(syscall.SIGTERM)
+	r.shell("rm " + r.adoptFile() + " " + r.Config() + "/postraft* " + r.agent.Dir + "/data/adopted*")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.agent.Must("", "put", "boxes", "bob@box.test", "bob/")
 	r.apply("", "--yes", 0)
 	wantAll(t, r.files(), templates)
 	wantAll(t, r.read(r.mirrorDir()+"/boxes@etc"), "bob@box.test")
@@ -61,10 +61,10 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 	r.write(r.path("main.cf"), addList.Replace(r.read(r.path("main.cf"))))
 	r.followWarning("local/unix/alias_maps in master.cf lacks")
 
-	refusal, _ := r.agent.run("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.config())
+	refusal, _ := r.agent.Command("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.Config())
 	_, destinations, _ := strings.Cut(refusal, "--name ")
 	for destination := range strings.SplitSeq(destinations, "--name ") {
-		if !strings.Contains(destination, ":"+r.config()+"/") {
+		if !strings.Contains(destination, ":"+r.Config()+"/") {
 			t.Fatalf("a destination is outside the instance: %s", refusal)
 		}
 	}
@@ -77,7 +77,7 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 			t.Errorf("%s is left in:\n%s", leftover, r.files())
 		}
 	}
-	r.startAsConfigured()
+	r.Start()
 	r.mustSend("bob@box.test")
 	r.wantDelivery("bob@box.test", "sent (filed by the site)")
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -19,23 +19,23 @@ var quotedCommand = regexp.MustCompile(`"postraft (adopt [^"]*)"`)
 func (r *relay) followWarning(text string) {
 	r.t.Helper()
 	var command []string
-	within(r.t, time.Minute, "the warning", func() error {
-		out, _ := r.agent.run("", "status")
+	testkit.Within(r.t, testkit.LongPatience, "the warning", func() error {
+		out, _ := r.agent.Command("", "status")
 		command = quotedCommand.FindStringSubmatch(out)
 		if command == nil || !strings.Contains(out, text) {
 			return fmt.Errorf("status says: %s", out)
 		}
 		return nil
 	})
-	problems, _ := r.agent.run("", "check")
+	problems, _ := r.agent.Command("", "check")
 	wantAll(r.t, problems, "on n1, ", text, command[0])
-	r.t.Log(r.agent.must("", strings.Fields(command[1])...))
+	r.t.Log(r.agent.Must("", strings.Fields(command[1])...))
 	r.wantNoRepair()
 }
 
 func (r *relay) wantNoRepair() {
 	r.t.Helper()
-	if out, _ := r.agent.run("", "status"); quotedCommand.MatchString(out) {
+	if out, _ := r.agent.Command("", "status"); quotedCommand.MatchString(out) {
 		r.t.Fatalf("status says: %s", out)
 	}
 }
@@ -79,7 +79,7 @@ func newManagedRelay(t *testing.T) *relay {
 		"cidr:clients": "192.0.2.0/24 REJECT\n",
 		"list:peers":   "192.0.2.1\n",
 	})
-	explicitDefault, _ := command(t, "", installed().command("postconf"), "-d", "proxy_read_maps")
+	explicitDefault, _ := kit.Command(t, "", kit.PostfixCommand("postconf"), "-d", "proxy_read_maps")
 	r.write(r.path("main.cf"), "# This file is managed by Puppet.\n"+r.read(r.path("main.cf"))+explicitDefault+
 		"smtpd_data_restrictions =\n  # spammers\n  check_client_access cidr:$config_directory/clients,\n  permit")
 	r.write(r.path("master.cf"), strings.TrimSpace(r.read(r.path("master.cf"))))
@@ -96,28 +96,28 @@ func TestAdoptRepair(t *testing.T) {
 	r.apply("", "--yes --prefix mx_ --except relocated_maps", 0, "managed by Puppet", "peers in debug_peer_list",
 		"\n  # spammers\n  check_client_access proxy:raft:mx_clients,\n  permit\n")
 	migrated := r.files()
-	r.agent.must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
-	r.agent.must("", "delete", "mx_virtual", "gone@alias.test")
-	r.agent.must("", "put", "mx_clients", "198.51.100.7", "REJECT", "--expires", "1h")
-	r.agent.must("", "put", "mx_clients", "198.51.100.8", "REJECT")
+	r.agent.Must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
+	r.agent.Must("", "delete", "mx_virtual", "gone@alias.test")
+	r.agent.Must("", "put", "mx_clients", "198.51.100.7", "REJECT", "--expires", "1h")
+	r.agent.Must("", "put", "mx_clients", "198.51.100.8", "REJECT")
 
 	deploy("main.cf", "master.cf")
 	r.remove(r.path("aliases"))
 	r.write(r.path("virtual"), r.read(r.path("virtual"))+"habit@alias.test box@relay.test\n")
 	r.write(r.path("clients"), r.read(r.path("clients"))+"203.0.113.0/24 REJECT\n")
-	wantAll(t, r.agent.must("", "adopt", "--lines", "template", "--config-dir", r.config()),
+	wantAll(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nvirtual_alias_maps = proxy:raft:mx_virtual\n", "\nproxymap-local ")
 	r.followWarning("lost the front end")
 	r.wantFiles(migrated)
 	r.apply("", "", 0, "kept local by --except", "nothing to change")
 
-	r.agent.end(syscall.SIGTERM)
+	r.agent.End(syscall.SIGTERM)
 	r.apply("", "--leave --yes", 0, "its last copy", "1 temporary entries")
 	r.wantFiles(before)
 	if got, want := r.read(r.path("clients")), "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n203.0.113.0/24 REJECT\n"; got != want {
 		t.Errorf("the rules are %q, want %q", got, want)
 	}
-	r.startAsConfigured()
+	r.Start()
 	for recipient, want := range map[string]string{
 		"new@alias.test": "250", "habit@alias.test": "250", "ops@local.test": "250", "gone@alias.test": "550",
 	} {
@@ -131,22 +131,22 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
-	r.startAsConfigured()
+	r.Start()
 	before := r.files()
 	deploy := r.saveTemplates()
 	r.apply("", "--yes --only virtual --only aliases", 0)
 	migrated := r.files()
-	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 
 	for file, warning := range map[string]string{"main.cf": "virtual again", "master.cf": "lost the front end"} {
 		deploy(file)
-		r.shell("postfix -c " + r.config() + " reload")
+		r.shell("postfix -c " + r.Config() + " reload")
 		r.followWarning(warning)
 		r.wantFiles(migrated)
 		r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	}
 	r.remove(r.adoptFile())
-	r.agent.signal(syscall.SIGHUP)
+	r.agent.Signal(syscall.SIGHUP)
 	r.followWarning("frozen")
 	r.wantFiles(migrated)
 
@@ -157,7 +157,7 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 
 	deploy("main.cf")
 	r.write(r.path("virtual"), original+"habit@alias.test box@relay.test\n")
-	r.shell("postmap -c " + r.config() + " lmdb:" + r.path("virtual"))
+	r.shell("postmap -c " + r.Config() + " lmdb:" + r.path("virtual"))
 	r.apply("", "--leave --yes", 0)
 	r.wantFiles(before)
 	r.wantNoRepair()
@@ -173,7 +173,7 @@ func TestAdoptTemplate_WithoutRecord(t *testing.T) {
 	r.apply("", "--yes --only virtual --only aliases", 0)
 	record := r.path("postraft.adopted")
 	r.write(record, regexp.MustCompile(`.*aliases.*\n`).ReplaceAllString(r.read(record), ""))
-	wantAll(t, r.agent.must("", "adopt", "--lines", "template", "--config-dir", r.config()),
+	wantAll(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nalias_maps = proxy:raft:aliases\n", "-o alias_maps=")
 }
 
@@ -196,27 +196,27 @@ func TestAdoptRepair_Cluster(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
-	r.agent.end(syscall.SIGTERM)
+	r.agent.End(syscall.SIGTERM)
 	nodes := newCluster(t)
 	r.agent = nodes[0]
 	deploy := r.saveTemplates()
-	r.startAsConfigured()
+	r.Start()
 	r.shell(fmt.Sprintf("%s adopt --run-dir %s --config-dir %s --yes --only virtual --lines change | sh -e",
-		program(t, "postraft"), r.agent.runDir(), r.config()))
-	r.agent.must("", "put", "virtual", "new@alias.test", "box@relay.test")
+		kit.Program(t, "postraft"), r.agent.Path("run"), r.Config()))
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 
 	deploy("main.cf")
-	within(t, time.Minute, "the warning on another node", func() error {
-		if out, _ := nodes[1].run("", "status"); !strings.Contains(out, "on n1, the Postfix in") {
+	testkit.Within(t, testkit.LongPatience, "the warning on another node", func() error {
+		if out, _ := nodes[1].Command("", "status"); !strings.Contains(out, "on n1, the Postfix in") {
 			return fmt.Errorf("status says: %s", out)
 		}
 		return nil
 	})
 	r.followWarning("virtual again")
 
-	nodes[1].end(syscall.SIGKILL)
-	nodes[2].end(syscall.SIGKILL)
+	nodes[1].End(syscall.SIGKILL)
+	nodes[2].End(syscall.SIGKILL)
 	r.apply("", "--leave --yes", 0, "later changes are missing")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -18,11 +18,11 @@ import (
 func TestAdopt_Site(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	n, s := newAgent(t), newSink(t)
-	p := newPostfix(t, n.runDir(), s.port)
-	mirror := filepath.Join(n.dir, "lists")
-	n.args = append(n.args, "--postfix-config", p.config(), "--mirror", "lists=lmdb:"+mirror)
+	p := newPostfix(t, n.Path("run"), s.port)
+	mirror := filepath.Join(n.Dir, "lists")
+	n.Args = append(n.Args, "--postfix-config", p.Config(), "--mirror", "lists=lmdb:"+mirror)
 	p.master.Stock = true
 	for name, value := range map[string]string{
 		"smtputf8_enable": "no", "default_database_type": "lmdb", "default_process_limit": "1",
@@ -42,12 +42,12 @@ func TestAdopt_Site(t *testing.T) {
 		p.settings[name] = value
 	}
 	p.configure()
-	aged(t, filepath.Join(p.config(), "main.cf"))
-	n.start()
-	n.ready(1)
-	n.must("list box@relay.test\n", "table", "import", "lists", "-")
-	within(t, 10*time.Second, "mirror", func() error { _, err := os.Stat(mirror); return err })
-	c := " -c " + p.config() + " "
+	aged(t, filepath.Join(p.Config(), "main.cf"))
+	n.Start()
+	n.AwaitReady(1)
+	n.Must("list box@relay.test\n", "table", "import", "lists", "-")
+	testkit.Eventually(t, "mirror", func() error { _, err := os.Stat(mirror); return err })
+	c := " -c " + p.Config() + " "
 	for file, text := range map[string]string{
 		"aliases":    "root: admin@relay.test\npostmaster: root\n\"Help Desk\": root,\n  box@relay.test\n",
 		"virtual":    "Info@alias.test box@relay.test\n",
@@ -56,7 +56,7 @@ func TestAdopt_Site(t *testing.T) {
 			"Ä@out.test REJECT upper\nä@out.test REJECT lower\n",
 		"protected": "all@relay.test insiders\n", "insiders": "in.test OK\n",
 	} {
-		path, maker := filepath.Join(p.config(), file), "postmap"
+		path, maker := filepath.Join(p.Config(), file), "postmap"
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -66,11 +66,11 @@ func TestAdopt_Site(t *testing.T) {
 		p.shell(maker + c + path)
 	}
 	p.start()
-	aged(t, filepath.Join(p.config(), "main.cf"))
+	aged(t, filepath.Join(p.Config(), "main.cf"))
 	change := func(lines ...string) {
 		t.Helper()
 		for _, line := range lines {
-			aged(t, filepath.Join(p.config(), "main.cf"))
+			aged(t, filepath.Join(p.Config(), "main.cf"))
 			p.shell(line)
 		}
 	}
@@ -93,8 +93,8 @@ func TestAdopt_Site(t *testing.T) {
 			if _, err := p.send(alias+"@local.test", when+alias); err != nil {
 				t.Fatal(err)
 			}
-			within(t, 10*time.Second, "mail for "+alias, func() error {
-				got, err := s.received(when + alias)
+			testkit.Eventually(t, "mail for "+alias, func() error {
+				got, err := s.Received(when + alias)
 				if err == nil && !strings.Contains(fmt.Sprint(got), to) {
 					t.Errorf("%s: mail for %s: %v", when, alias, got)
 				}
@@ -116,7 +116,7 @@ func TestAdopt_Site(t *testing.T) {
 	}
 	adopt := func(args ...string) {
 		t.Helper()
-		out := n.must("", append([]string{"adopt", "--json", "--yes", "--config-dir", p.config()}, args...)...)
+		out := n.Must("", append([]string{"adopt", "--json", "--yes", "--config-dir", p.Config()}, args...)...)
 		if err := json.Unmarshal([]byte(out), &plan); err != nil {
 			t.Fatalf("%v in %s", err, out)
 		}
@@ -130,11 +130,11 @@ func TestAdopt_Site(t *testing.T) {
 	if during := replies("during"); during != before {
 		t.Errorf("on postraft:\n%s\nbefore:\n%s", during, before)
 	}
-	n.must("", "put", "aliases", "new", "root,box@relay.test") // postalias puts a blank behind the comma
-	n.must("", "put", "senders", "new.test", "REJECT")
+	n.Must("", "put", "aliases", "new", "root,box@relay.test") // postalias puts a blank behind the comma
+	n.Must("", "put", "senders", "new.test", "REJECT")
 
 	adopt("--leave")
-	n.end(syscall.SIGTERM)
+	n.End(syscall.SIGTERM)
 	for _, note := range plan.Notes {
 		if _, line, ok := strings.Cut(note, "once the agent has stopped, run: "); ok {
 			p.shell(line)
@@ -143,7 +143,7 @@ func TestAdopt_Site(t *testing.T) {
 	if info, err := os.Stat(mirror + ".lmdb"); err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
 		t.Errorf("the mirror is not root's after %q: %v", plan.Notes, err)
 	}
-	p.shell("postalias" + c + p.config() + "/aliases " + mirror) // as newaliases does
+	p.shell("postalias" + c + p.Config() + "/aliases " + mirror) // as newaliases does
 	if after := replies("after"); after != before {
 		t.Errorf("after postraft:\n%s\nbefore:\n%s", after, before)
 	}

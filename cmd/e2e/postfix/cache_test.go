@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -23,8 +24,8 @@ type screened struct {
 }
 
 // newScreened starts one whose cache entries are soon old, and whose cleanup scans run all the time.
-func newScreened(t *testing.T, agent *node, s *sink) screened {
-	p := screened{newPostfix(t, agent.runDir(), s.port), freePort(t)}
+func newScreened(t *testing.T, agent *kit.Agent, s *sink) screened {
+	p := screened{newPostfix(t, agent.Path("run"), s.port), testkit.FreePorts(t, 1)}
 	for name, value := range map[string]string{
 		"postscreen_cache_map":                  "proxy:raft:screen",
 		"postscreen_access_list":                "",
@@ -68,8 +69,8 @@ func (p screened) visit(from string) (string, error) {
 	}
 	who := fmt.Sprintf(" [%s]:%d", from, conn.LocalAddr().(*net.TCPAddr).Port)
 	var age string
-	within(p.t, 5*time.Second, "line of postscreen", func() error { // postlogd(8) writes it when it comes to that
-		log := p.log()
+	testkit.Eventually(p.t, "line of postscreen", func() error { // postlogd(8) writes it when it comes to that
+		log := p.Log()
 		for _, age = range []string{"NEW", "OLD"} {
 			if strings.Contains(log, "PASS "+age+who) {
 				return nil
@@ -97,14 +98,14 @@ func fresh(value string) time.Time {
 // on, and postscreen lets clients in.
 func TestSharedCaches(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	nodes := newCluster(t)
 	// A machine that is busy with other tests may take longer than a cache has on its own.
-	nodes[2].must("", "table", "create", "screen", "--expire-after", "37d", "--max-entries", "1000", "--write-deadline", "3s")
-	nodes[0].must("", "table", "create", "verify", "--expire-after", "31d", "--write-deadline", "3s")
-	nodes[0].must(recipientsSource+"probed@relay.test x\n", "table", "import", "recipients", "-")
+	nodes[2].Must("", "table", "create", "screen", "--expire-after", "37d", "--max-entries", "1000", "--write-deadline", "3s")
+	nodes[0].Must("", "table", "create", "verify", "--expire-after", "31d", "--write-deadline", "3s")
+	nodes[0].Must(recipientsSource+"probed@relay.test x\n", "table", "import", "recipients", "-")
 	for _, table := range []string{"virtual", "senders", "relocated"} {
-		nodes[0].must("", "table", "create", table)
+		nodes[0].Must("", "table", "create", table)
 	}
 	s := newSink(t)
 	hosts := []screened{newScreened(t, nodes[0], s), newScreened(t, nodes[1], s)}
@@ -113,21 +114,21 @@ func TestSharedCaches(t *testing.T) {
 	var working sync.WaitGroup
 	defer working.Wait()
 	working.Go(func() { // verify
-		within(t, 20*time.Second, "verified recipient", func() error {
+		testkit.Eventually(t, "verified recipient", func() error {
 			reply, err := a.rcpt("a@sender.test", "probed@relay.test")
 			if err == nil && !strings.HasPrefix(reply, "250") {
 				err = fmt.Errorf("reply %q", reply)
 			}
 			return err
 		})
-		within(t, 5*time.Second, "verified recipient at the other node", func() error {
-			if out, status := nodes[1].run("", "get", "verify", "probed@relay.test"); status != 0 || !strings.HasPrefix(out, "0:") {
+		testkit.Eventually(t, "verified recipient at the other node", func() error {
+			if out, status := nodes[1].Command("", "get", "verify", "probed@relay.test"); status != 0 || !strings.HasPrefix(out, "0:") {
 				return fmt.Errorf("%q", out)
 			}
 			return nil
 		})
 		b.wantRcpt("a@sender.test", "probed@relay.test", "250")
-		if log := b.log(); strings.Contains(log, "to=<probed@relay.test>") {
+		if log := b.Log(); strings.Contains(log, "to=<probed@relay.test>") {
 			t.Error("the second instance has probed the address too")
 		}
 	})
@@ -170,21 +171,21 @@ func TestSharedCaches(t *testing.T) {
 	var refreshed [2]atomic.Int64
 	for i, host := range hosts {
 		working.Go(func() {
-			c := host.client("proxywrite")
-			defer c.close()
+			c := host.Proxymap("proxywrite")
+			defer c.Close()
 			last := map[string]string{}
 			for visiting.Err() == nil {
 				for _, from := range addresses {
 					asked := time.Now()
-					status, value, err := c.lookup("raft:screen", from)
+					status, value, err := c.Lookup("raft:screen", from)
 					switch {
-					case err != nil || status == retry:
+					case err != nil || status == kit.StatusRetry:
 						t.Errorf("lookup at host %d: %s %v", i, status, err)
 						return
-					case status == ok && value != last[from]:
+					case status == kit.StatusOK && value != last[from]:
 						last[from] = value
 						refreshed[i].Add(1)
-					case status == noKey && last[from] != "" && time.Now().Before(fresh(last[from])):
+					case status == kit.StatusNoKey && last[from] != "" && time.Now().Before(fresh(last[from])):
 						t.Errorf("host %d has lost %s, which was good until %v, at %v", i, from, fresh(last[from]), asked)
 						delete(last, from)
 					}
@@ -202,11 +203,11 @@ func TestSharedCaches(t *testing.T) {
 	stop()
 	working.Wait()
 	for _, host := range hosts {
-		host.logged("postscreen", "cache proxy:raft:screen full cleanup: retained=")
-		host.logged("verify", "cache proxy:raft:verify full cleanup: retained=")
+		host.AwaitLog("postscreen", "cache proxy:raft:screen full cleanup: retained=")
+		host.AwaitLog("verify", "cache proxy:raft:verify full cleanup: retained=")
 		host.quiet("panic:", "fatal:", "throttling", "cache cleanup scan terminated due to error", "watchdog")
 	}
-	if dropped := strings.Count(a.log()+b.log(), "full cleanup") - strings.Count(a.log()+b.log(), "dropped=0 "); dropped == 0 {
+	if dropped := strings.Count(a.Log()+b.Log(), "full cleanup") - strings.Count(a.Log()+b.Log(), "dropped=0 "); dropped == 0 {
 		t.Error("no scan has deleted anything")
 	}
 	if t.Failed() {
@@ -214,18 +215,18 @@ func TestSharedCaches(t *testing.T) {
 	}
 
 	// Quorum is lost. One table has the default deadline of a cache, and the other that of ordinary tables.
-	nodes[0].must("", "table", "set", "screen", "--write-deadline", "off")
-	nodes[0].must("", "table", "set", "verify", "--write-deadline", "5s")
+	nodes[0].Must("", "table", "set", "screen", "--write-deadline", "off")
+	nodes[0].Must("", "table", "set", "verify", "--write-deadline", "5s")
 	for _, n := range nodes[1:] {
-		n.end(syscall.SIGKILL)
+		n.End(syscall.SIGKILL)
 	}
 	refusedCh := make(chan string, 2)
 	for table, updates := range map[string]int{"raft:verify": 1, "raft:screen": 20} {
 		working.Go(func() {
-			w := a.client("proxywrite")
-			defer w.close()
+			w := a.Proxymap("proxywrite")
+			defer w.Close()
 			for range updates {
-				if status, err := w.update(table, "x", "0;0;0;0;0"); status != retry || err != nil {
+				if status, err := w.Update(table, "x", "0;0;0;0;0"); status != kit.StatusRetry || err != nil {
 					t.Errorf("update of %s without a quorum: %s, %v", table, status, err)
 				}
 			}
@@ -245,14 +246,14 @@ func TestSharedCaches(t *testing.T) {
 // second comes or 30 of them. It is a single process, which waits for each update.
 func TestPostscreen_NoMajority(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	nodes := newCluster(t)
 	p := newScreened(t, nodes[0], newSink(t)) // Postfix's proxywrite makes the tables
 	if age, err := p.visit("127.0.4.1"); age != "NEW" || err != nil {
 		t.Fatalf("the first client: %s, %v", age, err)
 	}
 	for _, n := range nodes[1:] {
-		n.end(syscall.SIGKILL)
+		n.End(syscall.SIGKILL)
 	}
 	var visits sync.WaitGroup
 	client := 1

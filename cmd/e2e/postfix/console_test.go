@@ -10,13 +10,14 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // A desk is a person in a browser, with the relay whose console it shows.
 type desk struct {
 	*browser
-	relay        *node
+	relay        *kit.Agent
 	postfix      *postfix
 	token, other string // of this person, and of the colleague kim
 	statusPage   string // its URL
@@ -47,39 +48,45 @@ func (d desk) tasks() []task {
 // each task on one screen, the long run on all.
 func TestConsole(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
-	api := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	monitor := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	kit.NeedPostfix(t)
+	api := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1))
+	monitor := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1))
 	n := newAgent(t, "--api", api, "--http", monitor)
-	p := newPostfix(t, n.runDir(), freePort(t))
+	p := newPostfix(t, n.Path("run"), testkit.FreePorts(t, 1))
 	p.settings["relay_domains"], p.settings["relay_recipient_maps"] = "", ""
 	p.settings["relocated_maps"] = "proxy:raft:moved"
 	p.settings["virtual_alias_domains"] = "alias.test, proxy:raft:domains"
 	p.configure()
-	n.start()
-	n.ready(1)
-	n.must("", "table", "create", "senders")
-	n.must("", "table", "create", "domains")
-	n.must("", "table", "create", "moved")
+	n.Start()
+	n.AwaitReady(1)
+	n.Must("", "table", "create", "senders")
+	n.Must("", "table", "create", "domains")
+	n.Must("", "table", "create", "moved")
 	aliases := "info@alias.test ann@corp.test\nsales@alias.test ann@corp.test, bob@corp.test\nbob@alias.test bob@corp.test\n" +
 		"everybody@alias.test "
 	for i := range 60 {
 		aliases += fmt.Sprintf("person%d@corp.test, ", i)
 	}
 	aliases += "bob@corp.test\n"
-	n.must(aliases, "table", "import", "virtual", "-")
+	n.Must(aliases, "table", "import", "virtual", "-")
 	p.start()
 	p.wantRcpt("a@b.test", "info@alias.test", "250") // the front end tells the agent where main.cf is
 	d := desk{
 		browser:    newBrowser(t, "https://"+api),
 		relay:      n,
 		postfix:    p,
-		token:      n.must("", "token", "create", "help-desk", "--write", "--admin"),
-		other:      strings.TrimSpace(n.must("", "token", "create", "kim", "--write")),
+		token:      n.Must("", "token", "create", "help-desk", "--write", "--admin"),
+		other:      strings.TrimSpace(n.Must("", "token", "create", "kim", "--write")),
 		statusPage: "http://" + monitor,
 	}
 	d.open("/").logIn("no.no").wants("token is invalid").logIn(d.token)
 	screens := []screen{{1280, "light"}, {390, "dark"}, {1280, "dark"}, {390, "light"}}
+	reportTo := func(t *testing.T) {
+		d.t = t
+		p.t = t
+		p.ReportTo(t)
+		n.ReportTo(t)
+	}
 	for round := range testkit.Size(1, len(screens)) {
 		for i, task := range d.tasks() {
 			// A browser is expensive, so "make test" has every third task. The tests of package server have all, without one.
@@ -87,14 +94,14 @@ func TestConsole(t *testing.T) {
 				continue
 			}
 			s := screens[(i+round)%len(screens)]
-			n.must(aliases, "table", "import", "virtual", "-", "--force")
+			n.Must(aliases, "table", "import", "virtual", "-", "--force")
 			t.Run(fmt.Sprintf("%s-%d-%s", task.name, s.width, s.theme), func(t *testing.T) {
-				d.t, n.t, p.t = t, t, t
+				reportTo(t)
 				d.use(s)
 				d.open("/")
 				task.do()
 			})
-			d.t, n.t, p.t = t, t, t
+			reportTo(t)
 		}
 	}
 }
@@ -196,7 +203,7 @@ func (d desk) seeWeek() {
 
 // giveRights makes a token for one domain, uses it, and revokes it.
 func (d desk) giveRights() {
-	d.relay.must("", "put", "virtual", "hi@shop.test", "ann@corp.test")
+	d.relay.Must("", "put", "virtual", "hi@shop.test", "ann@corp.test")
 	d.press("People").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Create token")
 	made := inBrowser(d.browser, chromedp.Evaluate[string](`document.querySelector("textarea").value`))
 	d.press("Log out").logIn(made).lacks("People").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
@@ -221,7 +228,7 @@ func (d desk) meetConflict() {
 
 // changeRules ensures that the browser's Back does not put old rules beside the digest of a colleague's new ones.
 func (d desk) changeRules() {
-	write := func(text string) { d.relay.must(text, "table", "import", "rules", "-", "--type", "regexp", "--force") }
+	write := func(text string) { d.relay.Must(text, "table", "import", "rules", "-", "--type", "regexp", "--force") }
 	write("/a/ OK\n")
 	d.open("/tables/rules/import").add("Rules", "/me/ OK")
 	write("/a/ OK\n/kim/ OK\n")

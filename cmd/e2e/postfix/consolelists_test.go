@@ -54,9 +54,9 @@ func (d desk) addTemporary() {
 	d.postfixGets("fair", "ann@corp.test")
 	d.press("Search").keys("Search all", "hannover").press("Find").wants("fair@alias.test", "hall 4")
 
-	d.relay.must("", "put", "virtual", "fair@alias.test", "ann@corp.test", "--expires", "1s")
-	within(d.t, testkit.Patience, "the entry has expired", func() error {
-		if out, status := d.relay.run("", "get", "virtual", "fair@alias.test"); status != 1 {
+	d.relay.Must("", "put", "virtual", "fair@alias.test", "ann@corp.test", "--expires", "1s")
+	testkit.Within(d.t, testkit.LongPatience, "the entry has expired", func() error {
+		if out, status := d.relay.Command("", "get", "virtual", "fair@alias.test"); status != 1 {
 			return fmt.Errorf("it is %q", out)
 		}
 		return nil
@@ -65,7 +65,7 @@ func (d desk) addTemporary() {
 }
 
 func (d desk) banNetwork() {
-	d.relay.must("192.0.2.0/24 OK\n", "table", "import", "clients", "-", "--type", "cidr", "--force")
+	d.relay.Must("192.0.2.0/24 OK\n", "table", "import", "clients", "-", "--type", "cidr", "--force")
 	d.open("/tables/clients").press("New").keys("Address or network", "192.0.2.7").keys("Result", "REJECT").keys("Expires", "1h").press("Save")
 	d.open("/tables/clients").wants("until").keys("Test a key", "192.0.2.7").press("Test").wants("Result of a lookup REJECT")
 	d.press("Delete the").wants("Result of a lookup OK")
@@ -100,11 +100,11 @@ func (d desk) manageDomain() {
 	d.keys("End their access", " ").press("Remove new.test").wants("which removed the domain new.test").lacks("new.test Alias")
 	d.press("Undo").press("Undo the change").wants("Undone.", "revoked the token owner")
 	d.postfix.wantRcpt("a@b.test", postmaster, "250")
-	d.relay.must("", "delete", "domains", "new.test")
+	d.relay.Must("", "delete", "domains", "new.test")
 }
 
 func (d desk) deleteSelection() {
-	d.relay.must("old1@alias.test x@c.test\nold2@alias.test y@c.test\n", "table", "import", "virtual", "-", "--merge")
+	d.relay.Must("old1@alias.test x@c.test\nold2@alias.test y@c.test\n", "table", "import", "virtual", "-", "--merge")
 	d.open("/tables/virtual").wants("6 entries").keys("Search keys", "old").press("Find").wants("2 matches")
 	d.press("Delete all 2").wants("would delete 2 entries").press("Delete 2 entries").wants("Saved.", "4 entries")
 	d.postfixGets("old2", "")
@@ -140,8 +140,8 @@ func (d desk) forwardForHoliday() {
 }
 
 func (d desk) exportLog() {
-	d.relay.must("", "token", "create", "intern")
-	d.relay.must("", "token", "revoke", "intern")
+	d.relay.Must("", "token", "create", "intern")
+	d.relay.Must("", "token", "revoke", "intern")
 	d.kimWrites("info", "logged@c.test")
 	d.press("Changes").wants("created the token intern", "revoked the token intern")
 	log := d.contentOf(d.download("Download as CSV", "changes.csv"))

@@ -15,7 +15,7 @@ import (
 
 // addAnna adds a person with a private forward, a second address and a list.
 func (d desk) addAnna() {
-	d.relay.must("anna.berg@alias.test ab@corp.test, anna@private.test\njobs@alias.test anna.berg@alias.test\n"+
+	d.relay.Must("anna.berg@alias.test ab@corp.test, anna@private.test\njobs@alias.test anna.berg@alias.test\n"+
 		"team@alias.test anna.berg@alias.test, bob@alias.test\n", "table", "import", "virtual", "-", "--merge")
 }
 
@@ -45,7 +45,7 @@ func (d desk) followCareer() {
 	d.postfixGets("ida", "ida.orr@alias.test")
 	d.postfixGets("ida.orr", "ida@corp.test")
 
-	d.relay.must("", "token", "create", "ida@alias.test")
+	d.relay.Must("", "token", "create", "ida@alias.test")
 	d.press("This person is leaving").press("Preview changes").wants("Loses: ida@corp.test")
 	d.wantsPreviewInView()
 	d.keys("End these", " ").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("People").lacks("ida@")
@@ -75,7 +75,7 @@ func (d desk) forwardToSuccessor() {
 	d.reach("Successor") // The focus is now on the preview, where a link has the same name as the check box.
 	d.keys("jobs@", " ").press("Preview changes").press("Remove anna").wants("Saved.")
 	d.postfixGets("anna.berg", "bob@alias.test")
-	d.relay.must("", "delete", "virtual", "anna.berg@alias.test", "--temporary")
+	d.relay.Must("", "delete", "virtual", "anna.berg@alias.test", "--temporary")
 	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
 	d.postfixGets("jobs", "bob@alias.test")
 }
@@ -83,7 +83,7 @@ func (d desk) forwardToSuccessor() {
 // answerWithNewAddress uses a new address each time, because smtpd(8) caches how it has resolved one.
 func (d desk) answerWithNewAddress() {
 	address := fmt.Sprint(d.theme, d.width, "@alias.test")
-	d.relay.must("", "put", "virtual", address, "ann@corp.test")
+	d.relay.Must("", "put", "virtual", address, "ann@corp.test")
 	d.open("/departure?address="+address).keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
 	d.press("Preview changes").press("Remove " + address).wants("Saved.")
 	if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
@@ -94,7 +94,7 @@ func (d desk) answerWithNewAddress() {
 // editDuringHoliday takes a member out of a list that has a forward.
 func (d desk) editDuringHoliday() {
 	erase := func(text string) string { return strings.Repeat(kb.Backspace, len(text)) }
-	d.relay.must("", "put", "virtual", "sales@alias.test", "ann@corp.test, eve@corp.test, bob@corp.test", "--expires", "7d")
+	d.relay.Must("", "put", "virtual", "sales@alias.test", "ann@corp.test, eve@corp.test, bob@corp.test", "--expires", "7d")
 	d.open("/tables/virtual/entry?key=sales@alias.test").add("Recipients until", erase("\nbob@corp.test")).press("Save")
 	d.wants("bob@corp.test gets this mail again").add("Recipients afterwards", erase("\nbob@corp.test")).press("Save").wants("Saved.")
 	d.postfixGets("sales", "ann@corp.test, eve@corp.test")
@@ -115,21 +115,21 @@ func (d desk) addUmlautDomain() {
 }
 
 func (d desk) renameKey() {
-	d.relay.must("", "put", "virtual", "help@alias.test:", "ann@corp.test")
+	d.relay.Must("", "put", "virtual", "help@alias.test:", "ann@corp.test")
 	d.open("/").wants("Problems 1 found").press("Problems").wants("This entry never applies").press("Fix")
 	d.add("Address", kb.Backspace).press("Preview changes").press("Rename to").wants("Saved.")
 	d.postfixGets("help", "ann@corp.test")
 }
 
 func (d desk) workAsDelegate() {
-	delegate := d.relay.must("", "token", "create", "own", "--write", "--domain", "alias.test", "--table", "virtual")
+	delegate := d.relay.Must("", "token", "create", "own", "--write", "--domain", "alias.test", "--table", "virtual")
 	d.kimWrites("info", "kim@corp.test")
-	d.relay.must("a@alias.test a@corp.test\na@other.test a@corp.test\n", "table", "import", "virtual", "-", "--merge")
+	d.relay.Must("a@alias.test a@corp.test\na@other.test a@corp.test\n", "table", "import", "virtual", "-", "--merge")
 	d.press("Log out").logIn(delegate).press("Domains").press("alias.test").press("New alias").keys("Address", "jobs")
 	d.keys("Recipients", "bob@alias.test").press("Save").wants("Saved.", "Accepted").lacks("not followed", "may not see")
 	d.postfixGets("jobs", "bob@alias.test")
 	d.press("Changes").press("Undo: kim").wants("Undone.").press("Log out").logIn(d.token)
-	d.relay.must("", "token", "revoke", "own")
+	d.relay.Must("", "token", "revoke", "own")
 }
 
 func (d desk) searchLog() {
@@ -140,10 +140,10 @@ func (d desk) searchLog() {
 
 // compareRelays uses the console of a node without Postfix, in a site whose two relays differ.
 func (d desk) compareRelays() {
-	api := fmt.Sprintf("127.0.0.1:%d", freePort(d.t))
+	api := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(d.t, 1))
 	site := newMixedSite(d.t, "--api", api)
 	bare := site.nodes[2]
-	bare.must("", "put", "virtual", "typo@alias.test", "bxo@relay.test", "--force")
+	bare.Must("", "put", "virtual", "typo@alias.test", "bxo@relay.test", "--force")
 	home := d.url
 	d.url = "https://" + api
 	defer func() {
@@ -152,7 +152,7 @@ func (d desk) compareRelays() {
 		d.open("/").logIn(d.token)
 	}()
 
-	d.open("/").logIn(bare.must("", "token", "create", "desk"))
+	d.open("/").logIn(bare.Must("", "token", "create", "desk"))
 	d.keys("Address", "alias@alias.test").press("Trace").wants("Accepted for box@relay.test", "Step by step on n1")
 	d.keys("Relay Automatic", "n2").press("Trace").wants("Step by step on n2").lacks("box@relay.test")
 	d.press("Problems").wants("bxo@relay.test", "On the relay n1.")

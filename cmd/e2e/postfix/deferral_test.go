@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // TestFrontEnd_Deferrals ensures that the agent knows whether a lookup was deferred since Postfix
@@ -15,50 +17,50 @@ func TestFrontEnd_Deferrals(t *testing.T) {
 	f := newFixture(t, nil)
 	wantDeferrals := func(what string, want int) {
 		t.Helper()
-		within(t, 20*time.Second, what, func() error {
+		testkit.Eventually(t, what, func() error {
 			got := f.agent.frontEnds.Deferrals()
-			if len(got) != want || want > 0 && got[0].ConfigDir != f.config() {
-				return fmt.Errorf("deferrals: %+v, want %d of %s", got, want, f.config())
+			if len(got) != want || want > 0 && got[0].ConfigDir != f.Config() {
+				return fmt.Errorf("deferrals: %+v, want %d of %s", got, want, f.Config())
 			}
 			return nil
 		})
 	}
 	lookUp := func(table, wantStatus string) {
 		t.Helper()
-		within(t, 20*time.Second, "a lookup in "+table, func() error {
-			client := f.client("proxymap")
-			defer client.close()
-			reply, err := client.ask("request", "lookup", "table", table, "flags", "0", "key", "absent")
+		testkit.Eventually(t, "a lookup in "+table, func() error {
+			client := f.Proxymap("proxymap")
+			defer client.Close()
+			reply, err := client.Ask("request", "lookup", "table", table, "flags", "0", "key", "absent")
 			if err != nil || reply[0] != wantStatus {
 				return fmt.Errorf("reply %q, %v; want the status %s", reply, err, wantStatus)
 			}
 			return nil
 		})
 	}
-	lookUp("raft:virtual", noKey)
+	lookUp("raft:virtual", kit.StatusNoKey)
 	wantDeferrals("no report before an outage", 0)
 
 	f.agent.stop()
-	lookUp("raft:virtual", retry)
+	lookUp("raft:virtual", kit.StatusRetry)
 	f.agent.start()
 	wantDeferrals("a report without another lookup", 1)
 
-	f.control("reload")
+	f.Control("reload")
 	wantDeferrals("no report after a reload", 0)
-	lookUp("raft:virtual", noKey)
+	lookUp("raft:virtual", kit.StatusNoKey)
 	wantDeferrals("no report from the next front end", 0)
 
 	// The agent itself defers lookups in a table that does not exist.
-	record := filepath.Join(f.dir, "q/pid/postraft.proxymap")
+	record := filepath.Join(f.Dir, "q/pid/postraft.proxymap")
 	if err := os.Truncate(record, 0); err != nil {
 		t.Fatal(err)
 	}
 	f.agent.mu.Lock()
 	delete(f.agent.tables, "senders")
 	f.agent.mu.Unlock()
-	lookUp("raft:senders", retry)
+	lookUp("raft:senders", kit.StatusRetry)
 	wantDeferrals("a report of what the agent has deferred", 1)
-	within(t, 20*time.Second, "the record of the front end", func() error {
+	testkit.Eventually(t, "the record of the front end", func() error {
 		text, err := os.ReadFile(record)
 		if !strings.HasSuffix(string(text), "\n") {
 			return fmt.Errorf("%q, %v", text, err)
@@ -67,7 +69,7 @@ func TestFrontEnd_Deferrals(t *testing.T) {
 	})
 	f.agent.stop()
 	f.agent.start()
-	lookUp("raft:virtual", noKey)
+	lookUp("raft:virtual", kit.StatusNoKey)
 	wantDeferrals("a report after a restart of the agent", 1)
 	f.quiet("panic:", "throttling")
 }

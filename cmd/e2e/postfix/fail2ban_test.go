@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -43,12 +44,12 @@ type fail2ban struct {
 }
 
 // startFail2ban starts a server that writes its bans at a node.
-func startFail2ban(t *testing.T, n *node) *fail2ban {
+func startFail2ban(t *testing.T, n *kit.Agent) *fail2ban {
 	t.Helper()
 	if _, err := exec.LookPath("fail2ban-server"); err != nil {
 		t.Skip("no fail2ban here")
 	}
-	f := &fail2ban{t: t, dir: filepath.Join(n.dir, "f2b")}
+	f := &fail2ban{t: t, dir: filepath.Join(n.Dir, "f2b")}
 	action, err := os.ReadFile("../../../ops/dist/fail2ban/postraft.conf")
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +59,7 @@ func startFail2ban(t *testing.T, n *node) *fail2ban {
 		"dbfile = @/db\ndbpurgeage = 1d\nallowipv6 = yes\n"
 	for name, text := range map[string]string{
 		"fail2ban.conf":          strings.ReplaceAll(server, "@", f.dir),
-		"jail.conf":              fmt.Sprintf(fail2banJails, f.dir+"/mail.log", program(t, "postraft")+" --run-dir "+n.runDir(), options),
+		"jail.conf":              fmt.Sprintf(fail2banJails, f.dir+"/mail.log", kit.Program(t, "postraft")+" --run-dir "+n.Path("run"), options),
 		"filter.d/sasl.conf":     "[Definition]\ndatepattern = {NONE}\nfailregex = \\[<ADDR>\\]: SASL LOGIN authentication failed\n",
 		"action.d/postraft.conf": string(action),
 		"mail.log":               "",
@@ -117,17 +118,17 @@ func (f *fail2ban) stop() {
 func (f *fail2ban) client(args ...string) {
 	f.t.Helper()
 	f.awaitLog("Jail 'sasl' started", "Jail 'short' started")
-	if out, status := command(f.t, "", "fail2ban-client", append([]string{"-c", f.dir}, args...)...); status != 0 {
+	if out, status := kit.Command(f.t, "", "fail2ban-client", append([]string{"-c", f.dir}, args...)...); status != 0 {
 		f.t.Fatalf("fail2ban-client %v: %s", args, out)
 	}
 }
 
 // awaitBans waits until a node has exactly these bans, each written as NETWORK:JAIL@NODE, in ascending order.
-func awaitBans(t *testing.T, n *node, want ...string) {
+func awaitBans(t *testing.T, n *kit.Agent, want ...string) {
 	t.Helper()
 	holder := regexp.MustCompile(`jail (\S+) on \S+ via (\S+)`)
 	testkit.Eventually(t, fmt.Sprint("the bans are ", want), func() error {
-		out, status := n.run("", "list", "banned", "--temporary", "--long")
+		out, status := n.Command("", "list", "banned", "--temporary", "--long")
 		var got []string
 		for line := range strings.Lines(out) {
 			for _, match := range holder.FindAllStringSubmatch(line, -1) {
@@ -146,13 +147,13 @@ func awaitBans(t *testing.T, n *node, want ...string) {
 // lifted it or it expires. Bans outlast a restart of fail2ban and a loss of the quorum.
 func TestFail2ban(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	nodes := newCluster(t)
 	first := startFail2ban(t, nodes[0])
 	second := startFail2ban(t, nodes[1])
-	nodes[0].must("127.0.0.0/8 DUNNO\n", "table", "import", "banned", "-", "--type", "cidr")
-	nodes[0].must("info@alias.test ann@corp.test\n", "table", "import", "virtual", "-")
-	p := newPostfix(t, nodes[1].runDir(), freePort(t))
+	nodes[0].Must("127.0.0.0/8 DUNNO\n", "table", "import", "banned", "-", "--type", "cidr")
+	nodes[0].Must("info@alias.test ann@corp.test\n", "table", "import", "virtual", "-")
+	p := newPostfix(t, nodes[1].Path("run"), testkit.FreePorts(t, 1))
 	p.settings["smtpd_client_restrictions"] = "check_client_access proxy:raft:banned"
 	for _, parameter := range []string{"smtpd_sender_restrictions", "relay_recipient_maps", "relocated_maps"} {
 		p.settings[parameter] = ""
@@ -160,7 +161,7 @@ func TestFail2ban(t *testing.T) {
 	p.start()
 	postfixReplies := func(want string) {
 		t.Helper()
-		within(t, testkit.Patience, "Postfix replies "+want, func() error {
+		testkit.Within(t, testkit.LongPatience, "Postfix replies "+want, func() error {
 			if reply, err := p.rcpt("a@b.test", "info@alias.test"); !strings.Contains(reply, want) {
 				return fmt.Errorf("it replies %q, %v", reply, err)
 			}
@@ -192,30 +193,30 @@ func TestFail2ban(t *testing.T) {
 	awaitBans(t, nodes[2], "127.0.0.1:short@n1", "2001:db8::7:short@n1", "2001:db8::7:short@n2")
 	first.client("unban", "--all")
 	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
-		nodes[2].must("", "unban", "banned", "--host", "n1")
+		nodes[2].Must("", "unban", "banned", "--host", "n1")
 	}
 	awaitBans(t, nodes[2], "2001:db8::7:short@n2")
 	postfixReplies("250")
 	first.stop()
 
 	// Without a quorum, fail2ban continues before the ban is made. TestQueue_WithoutQuorum in package bans checks how long it waits.
-	nodes[0].end(syscall.SIGKILL)
-	nodes[2].end(syscall.SIGKILL)
+	nodes[0].End(syscall.SIGKILL)
+	nodes[2].End(syscall.SIGKILL)
 	second.client("set", "sasl", "banip", "192.0.2.7")
-	if out, _ := nodes[1].run("", "status"); !strings.Contains(out, "bans of this relay are not in effect yet") {
+	if out, _ := nodes[1].Command("", "status"); !strings.Contains(out, "bans of this relay are not in effect yet") {
 		t.Errorf("status does not warn: %s", out)
 	}
-	nodes[2].start()
+	nodes[2].Start()
 	awaitBans(t, nodes[2], "192.0.2.7:sasl@n2", "2001:db8::7:short@n2")
 	second.stop()
 
 	// A ban ends without fail2ban, and any node can lift those of a host.
-	nodes[1].must("", "ban", "banned", "127.0.0.1", "REJECT", "--for", "1s", "--jail", "brief", "--host", "mx")
+	nodes[1].Must("", "ban", "banned", "127.0.0.1", "REJECT", "--for", "1s", "--jail", "brief", "--host", "mx")
 	awaitBans(t, nodes[2], "192.0.2.7:sasl@n2", "2001:db8::7:short@n2")
-	if out := nodes[2].must("", "unban", "banned", "--host", "n2"); !strings.Contains(out, "lifted: 2") {
+	if out := nodes[2].Must("", "unban", "banned", "--host", "n2"); !strings.Contains(out, "lifted: 2") {
 		t.Errorf("unban prints %q", out)
 	}
-	if out, status := nodes[2].run("", "unban", "banned", "--host", "n2"); status != 1 {
+	if out, status := nodes[2].Command("", "unban", "banned", "--host", "n2"); status != 1 {
 		t.Errorf("unban without any ban exits %d: %s", status, out)
 	}
 }

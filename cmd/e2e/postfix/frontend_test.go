@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // The tests in this file are about the front end: a genuine Postfix, and an agent in this process.
@@ -22,7 +24,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, change func(*fixture)) *fixture {
 	t.Helper()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	t.Parallel()
 	a := newMemAgent(t)
 	a.put("virtual", "alias@alias.test", "box@relay.test")
@@ -47,29 +49,7 @@ func (f *fixture) found() error {
 	return nil
 }
 
-func (f *fixture) frontEnds() []int { return frontEnds(f.t, f.postfix) }
-
-// frontEnds returns the pids of the front ends of a Postfix.
-func frontEnds(t *testing.T, p *postfix) []int {
-	t.Helper()
-	return daemons(t, p, "postraft_proxymap")
-}
-
-// daemons returns the pids of the processes of a Postfix that run a program.
-func daemons(t *testing.T, p *postfix, name string) (pids []int) {
-	t.Helper()
-	exes, err := filepath.Glob("/proc/[0-9]*/exe")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, exe := range exes {
-		if target, err := os.Readlink(exe); err == nil && target == filepath.Join(p.dir, "sbin", name) {
-			pid, _ := strconv.Atoi(strings.Split(exe, "/")[2])
-			pids = append(pids, pid)
-		}
-	}
-	return pids
-}
+func (f *fixture) frontEnds() []int { return f.Daemons("postraft_proxymap") }
 
 // frontEnd returns the only process of the service.
 func (f *fixture) frontEnd() int {
@@ -100,11 +80,11 @@ func TestFrontEnd_Serves(t *testing.T) {
 	if out, status := f.postmap("-q", "x", "raft:secret"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table: %q, status %d", out, status)
 	}
-	f.logged("postfix/postraft_proxymap[", approveSecret, `request for unapproved table: "raft:secret"`)
+	f.AwaitLog("postfix/postraft_proxymap[", approveSecret, `request for unapproved table: "raft:secret"`)
 	if out, status := f.postmap("-d", "x", "raft:recipients"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table for writing: %q, status %d", out, status)
 	}
-	f.logged("to approve this table for read-write access, list proxy:raft:recipients in main.cf:proxy_write_maps")
+	f.AwaitLog("to approve this table for read-write access, list proxy:raft:recipients in main.cf:proxy_write_maps")
 	if out, status := f.postmap("-d", "alias@alias.test", "raft:virtual"); status != 0 {
 		t.Errorf("postmap -d: %q, status %d", out, status)
 	}
@@ -140,39 +120,39 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 	}
 	delivered := func(marker string) {
 		t.Helper()
-		within(t, 20*time.Second, "delivery of "+marker, func() error {
-			_, err := f.sink.received(marker)
+		testkit.Eventually(t, "delivery of "+marker, func() error {
+			_, err := f.sink.Received(marker)
 			return err
 		})
 	}
 	away()
 	// What is submitted on the host waits in the maildrop queue.
-	if out, status := command(t, "Subject: x\n\nmail-waits\n", installed().command("sendmail"), "-C", f.config(),
+	if out, status := kit.Command(t, "Subject: x\n\nmail-waits\n", kit.PostfixCommand("sendmail"), "-C", f.Config(),
 		"alias@alias.test"); status != 0 {
 		t.Errorf("sendmail: %q, status %d", out, status)
 	}
-	f.logged("virtual_alias_maps map lookup problem", "message not accepted, try again later")
+	f.AwaitLog("virtual_alias_maps map lookup problem", "message not accepted, try again later")
 	f.agent.start()
-	within(t, 3*time.Second, "recovery", f.found)
+	testkit.Eventually(t, "recovery", f.found)
 	rcpt("250")
-	f.control("flush")
+	f.Control("flush")
 	delivered("mail-waits")
 
-	f.sink.busy.Store(true)
+	f.sink.Busy.Store(true)
 	for _, marker := range []string{"mail-one", "mail-two"} { // the queue manager remembers the last address
 		n++
 		if reply, err := f.send(fmt.Sprintf("u%d@relay.test", n), marker); err != nil || !strings.HasPrefix(reply, "250") {
 			t.Fatalf("message not taken: %q, %v", reply, err)
 		}
 	}
-	f.logged("status=deferred", fmt.Sprintf("u%d@relay.test", n-1), "busy")
-	f.logged("status=deferred", fmt.Sprintf("u%d@relay.test", n), "busy")
+	f.AwaitLog("status=deferred", fmt.Sprintf("u%d@relay.test", n-1), "busy")
+	f.AwaitLog("status=deferred", fmt.Sprintf("u%d@relay.test", n), "busy")
 	f.agent.stop()
-	f.sink.busy.Store(false)
+	f.sink.Busy.Store(false)
 	away()
-	f.logged("status=deferred", "address resolver failure")
+	f.AwaitLog("status=deferred", "address resolver failure")
 	f.agent.start()
-	within(t, 3*time.Second, "recovery", f.found)
+	testkit.Eventually(t, "recovery", f.found)
 	if reply, err := f.send("alias@alias.test", "mail-three"); err != nil || !strings.HasPrefix(reply, "250") {
 		t.Errorf("message not taken: %q, %v", reply, err)
 	}
@@ -203,18 +183,18 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	}
 	for w := range 4 {
 		work.Go(func() {
-			c := f.client("proxymap")
-			c.pause = 50 * time.Millisecond
-			c.patient = 30 * time.Second
-			defer c.close()
+			c := f.Proxymap("proxymap")
+			c.Pause = 50 * time.Millisecond
+			c.Timeout = 30 * time.Second
+			defer c.Close()
 			for i := w; !stop.Load(); i++ {
-				status, value, err := c.lookup("raft:recipients", fmt.Sprintf("u%d@relay.test", i%100))
-				if err != nil || status != ok || value != "x" {
+				status, value, err := c.Lookup("raft:recipients", fmt.Sprintf("u%d@relay.test", i%100))
+				if err != nil || status != kit.StatusOK || value != "x" {
 					complain("lookup: status %s, value %q, %v", status, value, err)
 					return
 				}
 				if lookups.Add(1); i%50 == 0 {
-					c.close() // most clients of Postfix are short-lived
+					c.Close() // most clients of Postfix are short-lived
 				}
 			}
 		})
@@ -236,7 +216,7 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	progress := func(what string) {
 		t.Helper()
 		l, s := lookups.Load(), sessions.Load()
-		within(t, 15*time.Second, "traffic after "+what, func() error {
+		testkit.Eventually(t, "traffic after "+what, func() error {
 			select {
 			case problem := <-fail:
 				t.Fatalf("after %s: %s", what, problem)
@@ -253,14 +233,13 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	progress("the start")
 	for range 3 {
 		before := f.frontEnds()
-		f.control("reload")
+		f.Control("reload")
 		progress("postfix reload")
 		awaitExit(t, before...)
 	}
 	for range 2 {
-		f.control("stop")
-		f.control("start")
-		f.ready()
+		f.Control("stop")
+		f.Control("start")
 		progress("postfix stop and start")
 	}
 	if _, status := f.postmap("-q", "k", "raft:late"); status != 1 {
@@ -270,7 +249,7 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	f.settings["proxy_read_maps"] = "proxy:raft:late proxy:raft:virtual $relay_recipient_maps $smtpd_sender_restrictions " +
 		"$relocated_maps $local_recipient_maps"
 	f.configure() // and no reload
-	within(t, 5*time.Second, "new approval", func() error {
+	testkit.Eventually(t, "new approval", func() error {
 		if out, _ := f.postmap("-q", "k", "raft:late"); out != "v\n" {
 			return fmt.Errorf("postmap -q: %q", out)
 		}
@@ -289,7 +268,7 @@ func TestFrontEnd_ReloadedWhileStarting(t *testing.T) {
 	commands := t.TempDir()
 	asked := filepath.Join(commands, "asked")
 	f := newFixture(t, func(f *fixture) {
-		programs, err := filepath.Glob(installed().command("post*"))
+		programs, err := filepath.Glob(kit.PostfixCommand("post*"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -303,7 +282,7 @@ func TestFrontEnd_ReloadedWhileStarting(t *testing.T) {
 			t.Fatal(err)
 		}
 		slow := "#!/bin/sh\ngrep -q postraft_proxymap /proc/$PPID/cmdline && { : >" + asked + "; sleep 1; }\nexec " +
-			installed().command("postconf") + " \"$@\"\n"
+			kit.PostfixCommand("postconf") + " \"$@\"\n"
 		if err := os.WriteFile(postconf, []byte(slow), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -312,12 +291,12 @@ func TestFrontEnd_ReloadedWhileStarting(t *testing.T) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	asking.Go(func() { f.postmap("-q", "alias@alias.test", "raft:virtual") }) // makes master(8) start the front end
-	within(t, 10*time.Second, "the front end asks postconf", func() error {
+	testkit.Eventually(t, "the front end asks postconf", func() error {
 		_, err := os.Stat(asked)
 		return err
 	})
-	f.control("reload")
-	within(t, 10*time.Second, "a lookup after the reload", f.found)
+	f.Control("reload")
+	testkit.Eventually(t, "a lookup after the reload", f.found)
 	f.quiet("fatal:", "throttling")
 }
 
@@ -329,7 +308,7 @@ func TestFrontEnd_Removed(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.configure()
-	path := filepath.Join(f.config(), "master.cf")
+	path := filepath.Join(f.Config(), "master.cf")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -339,11 +318,11 @@ func TestFrontEnd_Removed(t *testing.T) {
 		t.Fatal(err)
 	}
 	pid := f.frontEnd()
-	f.control("reload")
+	f.Control("reload")
 	awaitExit(t, pid)
-	c := f.client("proxymap2")
-	defer c.close()
-	if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != ok || err != nil {
+	c := f.Proxymap("proxymap2")
+	defer c.Close()
+	if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusOK || err != nil {
 		t.Errorf("service under its new name: %s, %v", status, err)
 	}
 	f.quiet("throttling", "panic:")
@@ -353,15 +332,15 @@ func TestFrontEnd_Removed(t *testing.T) {
 // Postfix's log and throttled, not restarted without end.
 func TestFrontEnd_BadConfiguration(t *testing.T) {
 	f := newFixture(t, func(f *fixture) { f.master.Options += " --no-such-option x" })
-	c := f.client("proxymap")
-	c.patient = 500 * time.Millisecond
-	defer c.close()
-	if status, _, err := c.lookup("raft:virtual", "x"); err == nil {
+	c := f.Proxymap("proxymap")
+	c.Timeout = 500 * time.Millisecond
+	defer c.Close()
+	if status, _, err := c.Lookup("raft:virtual", "x"); err == nil {
 		t.Errorf("lookup answered with status %s", status)
 	}
-	f.logged("postfix/postraft_proxymap[", "fatal: ", "unknown flag: --no-such-option")
-	f.logged("bad command startup -- throttling")
-	if n := strings.Count(f.log(), "unknown flag"); n > 2 {
+	f.AwaitLog("postfix/postraft_proxymap[", "fatal: ", "unknown flag: --no-such-option")
+	f.AwaitLog("bad command startup -- throttling")
+	if n := strings.Count(f.Log(), "unknown flag"); n > 2 {
 		t.Errorf("%d processes were started", n)
 	}
 }

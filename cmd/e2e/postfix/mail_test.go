@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -24,16 +25,16 @@ alias@alias.test	box@relay.test
 )
 
 // newMailHost returns a cluster with tables in it and a Postfix at its first node.
-func newMailHost(t *testing.T, change func(*postfix)) ([]*node, *postfix, *sink) {
+func newMailHost(t *testing.T, change func(*postfix)) ([]*kit.Agent, *postfix, *sink) {
 	t.Helper()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	nodes := newCluster(t)
-	nodes[2].must(virtualSource, "table", "import", "virtual", "-")
-	nodes[1].must(recipientsSource, "table", "import", "recipients", "-")
-	nodes[0].must("spam@sender.test REJECT not you\n", "table", "import", "senders", "-")
-	nodes[0].must("gone@relay.test elsewhere\n", "table", "import", "relocated", "-")
+	nodes[2].Must(virtualSource, "table", "import", "virtual", "-")
+	nodes[1].Must(recipientsSource, "table", "import", "recipients", "-")
+	nodes[0].Must("spam@sender.test REJECT not you\n", "table", "import", "senders", "-")
+	nodes[0].Must("gone@relay.test elsewhere\n", "table", "import", "relocated", "-")
 	s := newSink(t)
-	p := newPostfix(t, nodes[0].runDir(), s.port)
+	p := newPostfix(t, nodes[0].Path("run"), s.port)
 	if change != nil {
 		change(p)
 	}
@@ -52,7 +53,7 @@ func TestMail(t *testing.T) {
 		p.settings["address_verify_cache_cleanup_interval"] = "3s"
 	})
 	// A table that proxywrite creates has a write deadline that a busy machine may miss.
-	nodes[0].must("", "table", "create", "verify")
+	nodes[0].Must("", "table", "create", "verify")
 	lookup := func(key, want string, wantStatus int) {
 		t.Helper()
 		if out, status := p.postmap("-q", key, "raft:virtual"); out != want || status != wantStatus {
@@ -77,10 +78,10 @@ func TestMail(t *testing.T) {
 		if reply, err := p.send(rcpt[0], marker); err != nil || !strings.HasPrefix(reply, "250") {
 			t.Fatalf("message to %s: %q, %v", rcpt[0], reply, err)
 		}
-		within(t, 20*time.Second, "delivery to "+rcpt[0], func() error {
-			d, err := s.received(marker)
-			if err == nil && fmt.Sprint(d.recipients) != fmt.Sprint([]string{rcpt[1]}) {
-				t.Fatalf("message to %s delivered to %s", rcpt[0], d.recipients)
+		testkit.Eventually(t, "delivery to "+rcpt[0], func() error {
+			d, err := s.Received(marker)
+			if err == nil && fmt.Sprint(d.Recipients) != fmt.Sprint([]string{rcpt[1]}) {
+				t.Fatalf("message to %s delivered to %s", rcpt[0], d.Recipients)
 			}
 			return err
 		})
@@ -89,7 +90,7 @@ func TestMail(t *testing.T) {
 	if out, status := p.postmap("-q", "x", "raft:secret"); !strings.Contains(out, "not configured for table") || status != 1 {
 		t.Errorf("unapproved table: %q, exit status %d", out, status)
 	}
-	p.logged("postfix/postraft_proxymap[", approveSecret)
+	p.AwaitLog("postfix/postraft_proxymap[", approveSecret)
 
 	// Deleting by postmap is seen by every node.
 	if out, status := p.postmap("-d", "alias@alias.test", "raft:virtual"); status != 0 {
@@ -99,16 +100,16 @@ func TestMail(t *testing.T) {
 	if out, status := p.postmap("-d", "alias@alias.test", "raft:virtual"); status != 1 {
 		t.Errorf("postmap -d of a missing key: %q, exit status %d", out, status)
 	}
-	within(t, 2*time.Second, "delete on another node", func() error {
-		if out, status := nodes[1].run("", "get", "virtual", "alias@alias.test"); status != 1 {
+	testkit.Eventually(t, "delete on another node", func() error {
+		if out, status := nodes[1].Command("", "get", "virtual", "alias@alias.test"); status != 1 {
 			return fmt.Errorf("get: %q, exit status %d", out, status)
 		}
 		return nil
 	})
 
 	// The probe of an address ends up in verify's cache, which verify scans to clean it.
-	nodes[0].must("", "put", "recipients", "probed@relay.test", "x")
-	within(t, 20*time.Second, "verified recipient", func() error {
+	nodes[0].Must("", "put", "recipients", "probed@relay.test", "x")
+	testkit.Eventually(t, "verified recipient", func() error {
 		reply, err := p.rcpt("a@sender.test", "probed@relay.test")
 		if err == nil && !strings.HasPrefix(reply, "250") {
 			err = fmt.Errorf("reply %q", reply)
@@ -116,8 +117,8 @@ func TestMail(t *testing.T) {
 		return err
 	})
 	for _, key := range []string{"probed@relay.test", "_LAST_CACHE_CLEANUP_COMPLETED_"} {
-		within(t, 10*time.Second, "cache entry "+key+" on another node", func() error {
-			if out, status := nodes[2].run("", "get", "--no-fold", "verify", key); status != 0 {
+		testkit.Eventually(t, "cache entry "+key+" on another node", func() error {
+			if out, status := nodes[2].Command("", "get", "--no-fold", "verify", key); status != 0 {
 				return fmt.Errorf("get: %s", out)
 			}
 			return nil
@@ -132,25 +133,25 @@ func TestMail(t *testing.T) {
 func TestMail_UpdatesAndScans(t *testing.T) {
 	t.Parallel()
 	nodes, p, _ := newMailHost(t, nil)
-	type place struct{ write, read *client }
-	places := []place{{p.client("proxywrite"), p.client("proxymap")}}
+	type place struct{ write, read *kit.Proxymap }
+	places := []place{{p.Proxymap("proxywrite"), p.Proxymap("proxymap")}}
 	for _, n := range nodes[1:] {
-		places = append(places, place{newClient(n.socket("proxywrite")), newClient(n.socket("proxymap"))})
+		places = append(places, place{kit.NewProxymap(n.Socket("proxywrite")), kit.NewProxymap(n.Socket("proxymap"))})
 	}
 	for i, at := range places {
-		defer at.write.close()
-		defer at.read.close()
+		defer at.write.Close()
+		defer at.read.Close()
 		for k := range 20 {
 			key, value := fmt.Sprintf("k%d-%d", i, k), fmt.Sprint(k)
-			if status, err := at.write.update("raft:virtual", key, value); status != ok || err != nil {
+			if status, err := at.write.Update("raft:virtual", key, value); status != kit.StatusOK || err != nil {
 				t.Fatalf("update at place %d: %s, %v", i, status, err)
 			}
-			if status, got, err := at.read.lookup("raft:virtual", key); status != ok || got != value || err != nil {
+			if status, got, err := at.read.Lookup("raft:virtual", key); status != kit.StatusOK || got != value || err != nil {
 				t.Fatalf("lookup after the update at place %d: %s %q, %v", i, status, got, err)
 			}
 			other := places[(i+1)%len(places)]
-			within(t, time.Second, "update on another node", func() error {
-				if status, got, err := other.read.lookup("raft:virtual", key); status != ok || got != value || err != nil {
+			testkit.Eventually(t, "update on another node", func() error {
+				if status, got, err := other.read.Lookup("raft:virtual", key); status != kit.StatusOK || got != value || err != nil {
 					return fmt.Errorf("%s %q, %v", status, got, err)
 				}
 				return nil
@@ -158,55 +159,55 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 		}
 	}
 	w := places[0].write
-	if status, err := w.remove("raft:virtual", "k0-0"); status != ok || err != nil {
+	if status, err := w.Delete("raft:virtual", "k0-0"); status != kit.StatusOK || err != nil {
 		t.Errorf("delete: %s, %v", status, err)
 	}
-	if status, err := w.remove("raft:virtual", "k0-0"); status != noKey || err != nil {
+	if status, err := w.Delete("raft:virtual", "k0-0"); status != kit.StatusNoKey || err != nil {
 		t.Errorf("delete again: %s, %v", status, err)
 	}
-	if status, err := places[0].read.update("raft:virtual", "x", "y"); status != deny || err != nil {
+	if status, err := places[0].read.Update("raft:virtual", "x", "y"); status != kit.StatusDeny || err != nil {
 		t.Errorf("update on proxymap: %s, %v", status, err)
 	}
 	// An approved table that is not there is made by opening it for writing.
 	// Its write deadline, which a busy machine may miss, applies to the creation too.
 	testkit.Eventually(t, "the table is created", func() error {
-		if reply, err := w.open("raft:made"); err != nil || reply[0] != ok {
+		if reply, err := w.Open("raft:made"); err != nil || reply[0] != kit.StatusOK {
 			t.Fatalf("open: %q, %v", reply, err)
 		}
-		if out, status := nodes[0].run("", "table", "info", "made"); status != 0 {
+		if out, status := nodes[0].Command("", "table", "info", "made"); status != 0 {
 			return fmt.Errorf("table info: %s", out)
 		}
 		return nil
 	})
-	nodes[0].must("", "table", "set", "made", "--write-deadline", "off")
-	if status, err := w.update("raft:made", "a", "1"); status != ok || err != nil {
+	nodes[0].Must("", "table", "set", "made", "--write-deadline", "off")
+	if status, err := w.Update("raft:made", "a", "1"); status != kit.StatusOK || err != nil {
 		t.Errorf("update of a new table: %s, %v", status, err)
 	}
 
 	seen := map[string]int{}
 	last := ""
 	for i := 0; ; i++ {
-		status, key, _, err := w.scan("raft:virtual", i > 0)
+		status, key, _, err := w.Sequence("raft:virtual", i)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if status == noKey {
+		if status == kit.StatusNoKey {
 			break
 		}
-		if status != ok || key <= last && i > 0 {
+		if status != kit.StatusOK || key <= last && i > 0 {
 			t.Fatalf("scan: status %s, key %q after %q", status, key, last)
 		}
 		last = key
 		seen[key]++
 		switch i % 5 {
 		case 1: // as the cache cleaner does: the current entry
-			if status, err := w.remove("raft:virtual", key); status != ok || err != nil {
+			if status, err := w.Delete("raft:virtual", key); status != kit.StatusOK || err != nil {
 				t.Fatalf("delete in a scan: %s, %v", status, err)
 			}
 		case 2:
-			w.close()
+			w.Close()
 		case 3:
-			if status, err := places[1].write.update("raft:virtual", "a-before-all", "x"); status != ok || err != nil {
+			if status, err := places[1].write.Update("raft:virtual", "a-before-all", "x"); status != kit.StatusOK || err != nil {
 				t.Fatalf("update in a scan: %s, %v", status, err)
 			}
 		}
@@ -224,8 +225,8 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 // table over proxy.
 func TestMail_PostmapWrites(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
-	if installed().before(t, 3, 11) {
+	kit.NeedPostfix(t)
+	if kit.PostfixIsBefore(t, 3, 11) {
 		return
 	}
 	nodes, p, _ := newMailHost(t, func(p *postfix) {
@@ -233,12 +234,12 @@ func TestMail_PostmapWrites(t *testing.T) {
 	})
 	postmap := func(stdin string, args ...string) string {
 		t.Helper()
-		args = append([]string{"-c", p.config()}, args...)
+		args = append([]string{"-c", p.Config()}, args...)
 		var out string
 		// On a busy machine a write can miss its deadline, and postmap does not try again.
 		testkit.Eventually(t, "postmap succeeds", func() error {
 			var status int
-			out, status = command(t, stdin, installed().command("postmap"), append(args, "proxy:raft:made")...)
+			out, status = kit.Command(t, stdin, kit.PostfixCommand("postmap"), append(args, "proxy:raft:made")...)
 			if status != 0 {
 				return fmt.Errorf("postmap %s: exit status %d: %s", args, status, out)
 			}
@@ -254,7 +255,7 @@ func TestMail_PostmapWrites(t *testing.T) {
 	if got := postmap("", "-q", "STRASSE"); got != "three\n" {
 		t.Errorf("postmap -q: %q", got)
 	}
-	if out := nodes[0].must("", "list", "made"); out != "a\tone\nb\tTWO\nstrasse\tthree\n" {
+	if out := nodes[0].Must("", "list", "made"); out != "a\tone\nb\tTWO\nstrasse\tthree\n" {
 		t.Errorf("list: %q", out)
 	}
 	p.quiet("panic:", "throttling")
@@ -266,14 +267,14 @@ func TestMail_AgentStopped(t *testing.T) {
 	t.Parallel()
 	nodes, p, _ := newMailHost(t, nil)
 	agent := nodes[0]
-	c := p.client("proxymap")
-	defer c.close()
+	c := p.Proxymap("proxymap")
+	defer c.Close()
 	works := func() error {
-		status, value, err := c.lookup("raft:virtual", "alias@alias.test")
-		if status == noKey {
+		status, value, err := c.Lookup("raft:virtual", "alias@alias.test")
+		if status == kit.StatusNoKey {
 			t.Fatal("lookup says: not found")
 		}
-		if status != ok || value != "box@relay.test" || err != nil {
+		if status != kit.StatusOK || value != "box@relay.test" || err != nil {
 			return fmt.Errorf("lookup: status %s, %v", status, err)
 		}
 		return nil
@@ -282,24 +283,24 @@ func TestMail_AgentStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, how := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-		agent.end(how)
-		status, _, err := c.lookup("raft:virtual", "alias@alias.test")
-		if status != retry || err != nil {
+		agent.End(how)
+		status, _, err := c.Lookup("raft:virtual", "alias@alias.test")
+		if status != kit.StatusRetry || err != nil {
 			t.Errorf("%v: lookup has status %s, %v; want RETRY", how, status, err)
 		}
 		p.wantRcpt(fmt.Sprintf("s%d@sender.test", how), "box@relay.test", "451 4.3.0")
-		agent.start()
-		within(t, 20*time.Second, "recovery", works)
+		agent.Start()
+		testkit.Eventually(t, "recovery", works)
 	}
-	agent.signal(syscall.SIGSTOP)
-	fresh := p.client("proxymap")
-	defer fresh.close()
-	fresh.patient = time.Minute
-	if status, _, err := fresh.lookup("raft:virtual", "alias@alias.test"); status != retry || err != nil {
+	agent.Signal(syscall.SIGSTOP)
+	fresh := p.Proxymap("proxymap")
+	defer fresh.Close()
+	fresh.Timeout = time.Minute
+	if status, _, err := fresh.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusRetry || err != nil {
 		t.Errorf("a stopped agent: lookup has status %s, %v; want RETRY", status, err)
 	}
-	agent.signal(syscall.SIGCONT)
-	within(t, 20*time.Second, "recovery", works)
+	agent.Signal(syscall.SIGCONT)
+	testkit.Eventually(t, "recovery", works)
 	p.quiet("panic:", "throttling", "status=bounced")
 }
 
@@ -314,10 +315,10 @@ func TestMail_LeaderKilled(t *testing.T) {
 	defer stop.Store(true)
 	for range 2 {
 		work.Go(func() {
-			c := p.client("proxymap")
-			defer c.close()
+			c := p.Proxymap("proxymap")
+			defer c.Close()
 			for !stop.Load() {
-				if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != ok || err != nil {
+				if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusOK || err != nil {
 					t.Errorf("lookup: status %s, %v", status, err)
 					return
 				}
@@ -325,12 +326,12 @@ func TestMail_LeaderKilled(t *testing.T) {
 			}
 		})
 	}
-	w := p.client("proxywrite")
-	defer w.close()
+	w := p.Proxymap("proxywrite")
+	defer w.Close()
 	kept := map[string]bool{}
 	write := func(key string) error {
-		status, err := w.update("raft:virtual", key, "v")
-		if status != ok || err != nil {
+		status, err := w.Update("raft:virtual", key, "v")
+		if status != kit.StatusOK || err != nil {
 			return fmt.Errorf("update: status %s, %v", status, err)
 		}
 		kept[key] = true
@@ -338,10 +339,10 @@ func TestMail_LeaderKilled(t *testing.T) {
 	}
 	lead, others := leader(t, nodes)
 	if lead == nodes[0] { // the one that Postfix uses: it has to survive
-		nodes[0].must("", "transfer-leader")
-		within(t, 10*time.Second, "another leader", func() error {
+		nodes[0].Must("", "transfer-leader")
+		testkit.Eventually(t, "another leader", func() error {
 			if lead, others = leader(t, nodes); lead == nodes[0] {
-				return fmt.Errorf("still %s", lead.name)
+				return fmt.Errorf("still %s", lead.Name)
 			}
 			return nil
 		})
@@ -351,7 +352,7 @@ func TestMail_LeaderKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	lead.end(syscall.SIGKILL)
+	lead.End(syscall.SIGKILL)
 	killed := time.Now()
 	for i := 0; ; i++ {
 		if err := write(fmt.Sprintf("after%d", i)); err == nil {
@@ -360,20 +361,20 @@ func TestMail_LeaderKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	lead.start()
-	lead.ready(3)
+	lead.Start()
+	lead.AwaitReady(3)
 	for _, n := range nodes {
-		within(t, 10*time.Second, "same digest on "+n.name, func() error {
-			mine, theirs := n.must("", "table", "info", "virtual", "--json"), others[0].must("", "table", "info", "virtual", "--json")
+		testkit.Eventually(t, "same digest on "+n.Name, func() error {
+			mine, theirs := n.Must("", "table", "info", "virtual", "--json"), others[0].Must("", "table", "info", "virtual", "--json")
 			if mine != theirs {
 				return fmt.Errorf("%s differs from %s", mine, theirs)
 			}
 			return nil
 		})
-		list := n.must("", "list", "virtual")
+		list := n.Must("", "list", "virtual")
 		for key := range kept {
 			if !strings.Contains(list, key+"\t") {
-				t.Errorf("%s has lost %s", n.name, key)
+				t.Errorf("%s has lost %s", n.Name, key)
 			}
 		}
 	}

@@ -5,12 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"postraft/cmd/internal/kit"
 )
 
 // TestMasterCf_EditedByPostconf ensures that postconf(1) leaves the arguments of the front end as they are in the example when it
 // edits its line. It takes an "o" in the first argument for the option -o.
 func TestMasterCf_EditedByPostconf(t *testing.T) {
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	lines, err := os.ReadFile("../../../ops/dist/postfix/master.cf.example")
 	if err != nil {
 		t.Fatal(err)
@@ -22,8 +24,8 @@ func TestMasterCf_EditedByPostconf(t *testing.T) {
 		}
 	}
 	for _, service := range []string{"proxymap", "proxywrite"} {
-		command(t, "", "postconf", "-c", dir, "-Fe", service+"/unix/wakeup=0")
-		line, _ := command(t, "", "postconf", "-c", dir, "-M", service+"/unix")
+		kit.Command(t, "", "postconf", "-c", dir, "-Fe", service+"/unix/wakeup=0")
+		line, _ := kit.Command(t, "", "postconf", "-c", dir, "-M", service+"/unix")
 		if want := "postraft_proxymap -n " + service + " --passthrough " + service + "-local"; !strings.Contains(line, want) {
 			t.Errorf("postconf has made of %q: %s", want, line)
 		}
@@ -33,16 +35,16 @@ func TestMasterCf_EditedByPostconf(t *testing.T) {
 // TestMasterCf_Upgraded ensures that postfix upgrade-configuration neither edits the lines of the example nor adds its own.
 func TestMasterCf_Upgraded(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	p := newPostfix(t, "/nowhere", 0)
 	p.configure()
-	copyFile(t, "../../../ops/dist/postfix/master.cf.example", filepath.Join(p.config(), "master.cf"))
+	kit.CopyProgram(t, "../../../ops/dist/postfix/master.cf.example", filepath.Join(p.Config(), "master.cf"))
 	services := func() string {
-		out, _ := command(t, "", installed().command("postconf"), "-c", p.config(), "-M", "proxymap", "proxywrite", "proxywrite-local")
+		out, _ := kit.Command(t, "", kit.PostfixCommand("postconf"), "-c", p.Config(), "-M", "proxymap", "proxywrite", "proxywrite-local")
 		return out
 	}
 	before := services()
-	p.control("upgrade-configuration")
+	p.Control("upgrade-configuration")
 	if after := services(); after != before || !strings.Contains(after, "--passthrough proxywrite-local") {
 		t.Errorf("before:\n%safter:\n%s", before, after)
 	}

@@ -11,19 +11,20 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // newMailboxRelay returns a relay with each kind of table that needs a mirror. It has not been started.
 func newMailboxRelay(t *testing.T) *relay {
 	t.Helper()
-	needPostfix(t)
-	nobody := lookupAccount(t, "nobody")
+	kit.NeedPostfix(t)
+	nobody := kit.LookupAccount(t, "nobody")
 	r := newRelay(t, map[string]string{
 		"virtual_mailbox_domains":        "box.test",
 		"virtual_mailbox_maps":           "lmdb:$config_directory/boxes",
-		"virtual_uid_maps":               fmt.Sprint("static:", nobody.uid),
-		"virtual_gid_maps":               fmt.Sprint("static:", nobody.gid),
+		"virtual_uid_maps":               fmt.Sprint("static:", nobody.UID),
+		"virtual_gid_maps":               fmt.Sprint("static:", nobody.GID),
 		"virtual_delivery_status_filter": "regexp:$config_directory/statuses",
 		"alias_maps":                     "lmdb:$config_directory/aliases",
 		"local_recipient_maps":           "proxy:unix:passwd.byname $alias_maps",
@@ -43,24 +44,24 @@ func newMailboxRelay(t *testing.T) *relay {
 		"texthash:own":    "local.test OK\n",
 		"regexp:body":     "/^lottery/ REJECT\n",
 	})
-	base := filepath.Join(r.dir, "mail")
+	base := filepath.Join(r.Dir, "mail")
 	if err := os.Mkdir(base, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	nobody.own(t, base)
+	nobody.Own(t, base)
 	r.settings["virtual_mailbox_base"] = base
 	return r
 }
 
 func (r *relay) mirrorDir() string {
-	return filepath.Join(r.agent.dir, "data-mirrors")
+	return filepath.Join(r.agent.Dir, "data-mirrors")
 }
 
 // wantDelivery waits until a line of the mail log has the given status for a recipient.
 func (r *relay) wantDelivery(recipient, status string) {
 	r.t.Helper()
-	within(r.t, 20*time.Second, status+" for "+recipient, func() error {
-		for line := range strings.Lines(r.log()) {
+	testkit.Eventually(r.t, status+" for "+recipient, func() error {
+		for line := range strings.Lines(r.Log()) {
 			if strings.Contains(line, "to=<"+recipient+">") && strings.Contains(line, "status="+status) {
 				return nil
 			}
@@ -99,9 +100,9 @@ func (r *relay) checkMirrorGuarantees() {
 // checkLagDefers adds recipients while the agent cannot write its mirrors.
 func (r *relay) checkLagDefers() {
 	r.shell("chmod 555 " + r.mirrorDir())
-	r.agent.must("", "put", "domains", "new.test", "OK")
-	r.agent.must("", "put", "aliases", "sales", "sales@relay.test")
-	out, status := r.agent.run("", "put", "boxes", "bob@box.test", "bob/", "--wait-all", "--timeout", "2s")
+	r.agent.Must("", "put", "domains", "new.test", "OK")
+	r.agent.Must("", "put", "aliases", "sales", "sales@relay.test")
+	out, status := r.agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--wait-all", "--timeout", "2s")
 	if status != 75 || !strings.Contains(out, "mirror not written") {
 		r.t.Errorf("--wait-all exits %d: %s", status, out)
 	}
@@ -121,12 +122,12 @@ func (r *relay) checkLagDefers() {
 
 // checkStandaloneSMTP runs smtpd(8) as "sendmail -bs" does for an ordinary user. sendmail(1) itself would refuse this instance.
 func (r *relay) checkStandaloneSMTP() {
-	nobody := lookupAccount(r.t, "nobody")
+	nobody := kit.LookupAccount(r.t, "nobody")
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
 	defer cancel()
-	sendmail := exec.CommandContext(ctx, filepath.Join(r.dir, "sbin", "smtpd"), "-S")
-	sendmail.Env = []string{"MAIL_CONFIG=" + r.config()}
-	sendmail.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody.uid, Gid: nobody.gid}}
+	sendmail := exec.CommandContext(ctx, filepath.Join(r.Dir, "sbin", "smtpd"), "-S")
+	sendmail.Env = []string{"MAIL_CONFIG=" + r.Config()}
+	sendmail.SysProcAttr = nobody.ProcessAttributes()
 	sendmail.Stdin = strings.NewReader("HELO app\r\nQUIT\r\n")
 	if out, err := sendmail.CombinedOutput(); !strings.Contains(string(out), "250 ") {
 		r.t.Errorf("sendmail -bs: %q, %v", out, err)
@@ -136,14 +137,14 @@ func (r *relay) checkStandaloneSMTP() {
 // checkNoReloadNeeded changes pattern tables that running processes have read. Nothing reloads this Postfix.
 func (r *relay) checkNoReloadNeeded() {
 	r.wantRcpt("a@sender.test", "a@far.test", "554")
-	out := r.agent.must("", "put", "networks", "127.0.0.1", "OK", "--wait-all")
+	out := r.agent.Must("", "put", "networks", "127.0.0.1", "OK", "--wait-all")
 	r.wantRcpt("a@sender.test", "a@far.test", "250")
 
-	out += r.agent.must("/^prize/ REJECT\n", "table", "import", "body", "-", "--force", "--wait-all")
+	out += r.agent.Must("/^prize/ REJECT\n", "table", "import", "body", "-", "--force", "--wait-all")
 	if reply, _ := r.send("ann@box.test", "prize"); !strings.HasPrefix(reply, "550") {
 		r.t.Errorf("the new body check: %q", reply)
 	}
-	if out += r.agent.must("", "status"); strings.Contains(out, "reload") {
+	if out += r.agent.Must("", "status"); strings.Contains(out, "reload") {
 		r.t.Errorf("a reload is asked for:\n%s", out)
 	}
 }
@@ -169,12 +170,12 @@ func TestMirrors_Upgrade(t *testing.T) {
 	if again := r.files(); again != upgraded {
 		t.Errorf("a second run has changed\n%s\ninto\n%s", upgraded, again)
 	}
-	if out, _ := r.agent.run("", "check"); strings.Contains(out, "adopt") || strings.Contains(out, ".stamp") {
+	if out, _ := r.agent.Command("", "check"); strings.Contains(out, "adopt") || strings.Contains(out, ".stamp") {
 		t.Errorf("check after the upgrade:\n%s", out)
 	}
 	r.checkMirrorGuarantees()
-	r.agent.must("", "put", "aliases", "dangling", "gone@box.test", "--wait-all")
-	route, _ := r.agent.run("", "route", "dangling@local.test")
+	r.agent.Must("", "put", "aliases", "dangling", "gone@box.test", "--wait-all")
+	route, _ := r.agent.Command("", "route", "dangling@local.test")
 	wantAll(t, route, "in case the mirror is out of date")
 
 	addList := strings.NewReplacer("alias_maps = ", "alias_maps = inline:{list=list@relay.test}, ")
@@ -196,10 +197,10 @@ func TestMirrors_Upgrade(t *testing.T) {
 
 // migrateAsVersion120 starts the relay with the configuration and the record that version 1.2.0 wrote.
 func (r *relay) migrateAsVersion120() {
-	r.shell("mkdir "+r.mirrorDir(), "chown --reference "+r.agent.runDir()+"/admin.sock "+r.mirrorDir())
+	r.shell("mkdir "+r.mirrorDir(), "chown --reference "+r.agent.Path("run")+"/admin.sock "+r.mirrorDir())
 	record := "mynetworks cidr:$config_directory/networks=networks\n"
 	r.settings["mynetworks"] = "proxy:raft:networks"
-	r.agent.must("", "table", "import", "networks", r.path("networks"), "--type", "cidr")
+	r.agent.Must("", "table", "import", "networks", r.path("networks"), "--type", "cidr")
 
 	settings := agentSettings + "mirror =\n"
 	for _, m := range []struct{ param, table, raftType, prefix string }{
@@ -208,7 +209,7 @@ func (r *relay) migrateAsVersion120() {
 		{param: "relay_domains", table: "domains", raftType: "hash"},
 		{param: "body_checks", table: "body", raftType: "regexp"},
 	} {
-		r.agent.must("", "table", "import", m.table, r.path(m.table), "--type", m.raftType)
+		r.agent.Must("", "table", "import", m.table, r.path(m.table), "--type", m.raftType)
 		original := r.settings[m.param]
 		mirror := strings.Replace(original, "$config_directory", r.mirrorDir(), 1) + "@etc"
 		r.settings[m.param] = mirror
@@ -217,10 +218,10 @@ func (r *relay) migrateAsVersion120() {
 	}
 	r.write(r.path("postraft.adopted"), record)
 	r.write(r.agentFile, settings)
-	r.agent.end(syscall.SIGTERM)
-	r.agent.start()
-	r.agent.ready(1)
-	r.agent.must("", "put", "domains", "old.test", "OK", "--wait-all", "--timeout", "1m")
+	r.agent.End(syscall.SIGTERM)
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.agent.Must("", "put", "domains", "old.test", "OK", "--wait-all", "--timeout", "1m")
 	r.master.Stock = false
 	r.start()
 }
@@ -228,8 +229,8 @@ func (r *relay) migrateAsVersion120() {
 // wantCheck waits until check prints all the texts.
 func (r *relay) wantCheck(texts ...string) {
 	r.t.Helper()
-	within(r.t, 20*time.Second, "the findings of check", func() error {
-		out, _ := r.agent.run("", "check")
+	testkit.Eventually(r.t, "the findings of check", func() error {
+		out, _ := r.agent.Command("", "check")
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
 				return fmt.Errorf("no %q in:\n%s", text, out)

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // A sqlServer is a PostgreSQL of the test's own, which listens on a socket in its directory and runs as an
@@ -19,7 +21,7 @@ type sqlServer struct {
 	t       *testing.T
 	bin     string
 	dir     string
-	account account
+	account kit.Account
 	cmd     *exec.Cmd
 	log     bytes.Buffer
 }
@@ -27,9 +29,9 @@ type sqlServer struct {
 // needSQL leaves the test out where there is no SQL server, or no Postfix that can ask one.
 func needSQL(t *testing.T) (bin string) {
 	t.Helper()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	var missing []string
-	types, _ := command(t, "", installed().command("postconf"), "-m")
+	types, _ := kit.Command(t, "", kit.PostfixCommand("postconf"), "-m")
 	for _, typ := range []string{"lmdb", "sqlite", "pgsql"} {
 		if !slices.Contains(strings.Fields(types), typ) {
 			missing = append(missing, "Postfix's "+typ)
@@ -55,8 +57,8 @@ func newSQLServer(t *testing.T, bin string) *sqlServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	s := &sqlServer{t: t, bin: bin, dir: dir, account: lookupAccount(t, "nobody")}
-	s.account.own(t, dir)
+	s := &sqlServer{t: t, bin: bin, dir: dir, account: kit.LookupAccount(t, "nobody")}
+	s.account.Own(t, dir)
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +81,7 @@ func (s *sqlServer) data() string { return filepath.Join(s.dir, "data") }
 func (s *sqlServer) as(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(s.bin, name), args...)
 	cmd.Dir = s.dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: s.account.uid, Gid: s.account.gid}}
+	cmd.SysProcAttr = s.account.ProcessAttributes()
 	return cmd
 }
 
@@ -91,7 +93,7 @@ func (s *sqlServer) start() {
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	within(s.t, 20*time.Second, "the SQL server", func() error {
+	testkit.Eventually(s.t, "the SQL server", func() error {
 		out, err := s.as("psql", "-h", s.dir, "-U", "mail", "-c", "SELECT 1", "postgres").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -116,27 +118,6 @@ func (s *sqlServer) run(statements string) {
 	}
 }
 
-// newAgent makes an agent that is a cluster of its own and may enter Postfix's directories.
-func newAgent(t *testing.T, args ...string) *node {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "pa")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	n := &node{t: t, name: "n1", dir: dir, account: lookupAccount(t, "postfix")}
-	n.account.own(t, dir)
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	n.args = append([]string{"agent", "--name", n.name, "--data-dir", filepath.Join(dir, "data"), "--run-dir", n.runDir(),
-		"--http", "",
-		"--bind", fmt.Sprintf("127.0.0.1:%d", freePort(t)), "--gossip", fmt.Sprintf("127.0.0.1:%d", freePort(t)),
-		"--secret-file", newSecret(t, dir, n.account), "--bootstrap-expect", "1"}, args...)
-	t.Cleanup(n.discard)
-	return n
-}
-
 // TestPassthrough ensures that all tables but raft's are answered by the stock proxymap(8), behind the front end and behind
 // the agent's own sockets; that Postfix can put them together with raft tables; that an SQL server that is down means "try
 // again later"; and that a table whose file is another one is asked again.
@@ -144,9 +125,9 @@ func TestPassthrough(t *testing.T) {
 	t.Parallel()
 	bin := needSQL(t)
 	n := newAgent(t)
-	p := newPostfix(t, n.runDir(), 25)
+	p := newPostfix(t, n.Path("run"), 25)
 	write := func(name, text string) string {
-		path := filepath.Join(p.dir, name)
+		path := filepath.Join(p.Dir, name)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -156,8 +137,8 @@ func TestPassthrough(t *testing.T) {
 	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('a', 'from pgsql'), ('two', 'b')")
 	pgsql := "pgsql:" + write("pgsql.cf", "hosts = unix:"+server.dir+
 		"\nuser = mail\ndbname = postgres\nquery = SELECT v FROM t WHERE k = '%s'\n")
-	database := filepath.Join(p.dir, "sqlite.db")
-	if out, status := command(t, "", "sqlite3", database,
+	database := filepath.Join(p.Dir, "sqlite.db")
+	if out, status := kit.Command(t, "", "sqlite3", database,
 		"CREATE TABLE t (k, v); INSERT INTO t VALUES ('a', 'from sqlite')"); status != 0 {
 		t.Fatalf("sqlite3: %s", out)
 	}
@@ -166,8 +147,8 @@ func TestPassthrough(t *testing.T) {
 	p.configure()
 	postmap := func(tables ...string) {
 		t.Helper()
-		if out, status := command(t, "", installed().command("postmap"),
-			append([]string{"-c", p.config()}, tables...)...); status != 0 {
+		if out, status := kit.Command(t, "", kit.PostfixCommand("postmap"),
+			append([]string{"-c", p.Config()}, tables...)...); status != 0 {
 			t.Fatalf("postmap: %s", out)
 		}
 	}
@@ -176,21 +157,20 @@ func TestPassthrough(t *testing.T) {
 	p.settings["proxy_read_maps"] = "{ proxy:" + strings.Join(tables, " }, { proxy:") +
 		" }, $virtual_alias_maps, $relay_recipient_maps, $smtpd_sender_restrictions, $relocated_maps, $local_recipient_maps"
 	p.start()
-	n.args = append(n.args, "--postfix-config", p.config(), "--proxymap-socket", n.socket("proxymap"), "--passthrough-read",
-		filepath.Join(p.dir, "q/private/proxymap-local"))
-	n.start()
-	n.ready(1)
-	n.must("a one\nk two\nstray nothing\n", "table", "import", "virtual", "-")
+	n.Args = append(n.Args, "--postfix-config", p.Config(), "--proxymap-socket", n.Socket("proxymap"), "--passthrough-read",
+		filepath.Join(p.Dir, "q/private/proxymap-local"))
+	n.Start()
+	n.AwaitReady(1)
+	n.Must("a one\nk two\nstray nothing\n", "table", "import", "virtual", "-")
 
-	direct, front := newInstalledClient(t, n.socket("proxymap")), p.client("proxymap")
-	defer direct.close()
-	defer front.close()
-	patience := 5 * time.Second
+	direct, front := kit.NewStockProxymap(t, n.Socket("proxymap")), p.Proxymap("proxymap")
+	defer direct.Close()
+	defer front.Close()
 	answers := func(table, key, wantStatus, wantValue string) {
 		t.Helper()
-		for name, c := range map[string]*client{"direct": direct, "front end": front} {
-			within(t, patience, name+": "+table+" "+key, func() error {
-				status, value, err := c.lookup(table, key)
+		for name, c := range map[string]*kit.Proxymap{"direct": direct, "front end": front} {
+			testkit.Eventually(t, name+": "+table+" "+key, func() error {
+				status, value, err := c.Lookup(table, key)
 				if err != nil || status != wantStatus || value != wantValue {
 					return fmt.Errorf("status %s, value %q, %v; want %s, %q", status, value, err, wantStatus, wantValue)
 				}
@@ -203,13 +183,13 @@ func TestPassthrough(t *testing.T) {
 		if out, status := p.postmap("-q", "a", table); out != "from "+typ+"\n" || status != 0 {
 			t.Errorf("postmap -q a %s: %q, exit status %d", table, out, status)
 		}
-		answers(table, "a", ok, "from "+typ)
-		answers(table, "nobody", noKey, "")
+		answers(table, "a", kit.StatusOK, "from "+typ)
+		answers(table, "nobody", kit.StatusNoKey, "")
 	}
 	// Postfix itself puts tables together.
 	together := func(table, key, want string, wantStatus int) {
 		t.Helper()
-		if out, status := command(t, "", installed().command("postmap"), "-c", p.config(), "-q", key, table); out != want ||
+		if out, status := kit.Command(t, "", kit.PostfixCommand("postmap"), "-c", p.Config(), "-q", key, table); out != want ||
 			status != wantStatus {
 			t.Errorf("postmap -q %s %s: %q, exit status %d", key, table, out, status)
 		}
@@ -219,20 +199,19 @@ func TestPassthrough(t *testing.T) {
 	together("pipemap:{proxy:raft:virtual,proxy:"+pgsql+"}", "stray", "", 1)
 
 	server.stop()
-	answers(pgsql, "a", retry, "")
-	answers(sqlite, "a", ok, "from sqlite")
+	answers(pgsql, "a", kit.StatusRetry, "")
+	answers(sqlite, "a", kit.StatusOK, "from sqlite")
 	server.start()
-	p.control("reload") // Postfix itself leaves a server that has failed alone for a minute
-	answers(pgsql, "a", ok, "from pgsql")
+	p.Control("reload") // Postfix itself leaves a server that has failed alone for a minute
+	answers(pgsql, "a", kit.StatusOK, "from pgsql")
 	p.quiet("panic:", "throttling")
 
 	// The stock service looks for another file only when a connection comes.
-	answers(hash, "a", ok, "from hash") // of whichever process answers now
+	answers(hash, "a", kit.StatusOK, "from hash") // of whichever process answers now
 	next := write("next", "a from the new hash\n")
 	postmap("hash:" + next)
 	if err := os.Rename(next+".db", strings.TrimPrefix(hash, "hash:")+".db"); err != nil {
 		t.Fatal(err)
 	}
-	patience = 15 * time.Second // a connection is used for five
-	answers(hash, "a", ok, "from the new hash")
+	answers(hash, "a", kit.StatusOK, "from the new hash")
 }

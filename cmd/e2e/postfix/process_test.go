@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // cpu returns the processor time that a process has used, in clock ticks.
@@ -45,7 +48,7 @@ func residentKB(t *testing.T, pid int) int {
 // started waits until a front end has reported to master(8) and given up root. The agent answers its clients before that.
 func (f *fixture) started(pid int) {
 	f.t.Helper()
-	within(f.t, 3*time.Second, "start of the front end", func() error {
+	testkit.Eventually(f.t, "start of the front end", func() error {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		if err != nil {
 			return err
@@ -67,16 +70,16 @@ func TestFrontEnd_Rests(t *testing.T) {
 	if err := f.found(); err != nil {
 		t.Fatal(err)
 	}
-	var idle []*client
+	var idle []*kit.Proxymap
 	defer func() {
 		for _, c := range idle {
-			c.close()
+			c.Close()
 		}
 	}()
 	for range 500 {
-		c := f.client("proxymap")
+		c := f.Proxymap("proxymap")
 		idle = append(idle, c)
-		if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != ok || err != nil {
+		if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusOK || err != nil {
 			t.Fatalf("lookup: %s, %v", status, err)
 		}
 	}
@@ -95,15 +98,15 @@ func TestFrontEnd_Rests(t *testing.T) {
 	rest("500 connections at the agent")
 	f.agent.stop()
 	for _, c := range idle { // they connect again
-		if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != retry || err != nil {
+		if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusRetry || err != nil {
 			t.Fatalf("lookup without the agent: %s, %v", status, err)
 		}
 	}
 	rest("500 connections at the front end")
 	f.agent.start()
-	within(t, 3*time.Second, "recovery", func() error {
-		status, _, err := idle[0].lookup("raft:virtual", "alias@alias.test")
-		if status != ok || err != nil {
+	testkit.Eventually(t, "recovery", func() error {
+		status, _, err := idle[0].Lookup("raft:virtual", "alias@alias.test")
+		if status != kit.StatusOK || err != nil {
 			return fmt.Errorf("lookup: %s, %v", status, err)
 		}
 		return nil
@@ -113,8 +116,8 @@ func TestFrontEnd_Rests(t *testing.T) {
 	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	within(t, 3*time.Second, "service after a crash", f.found)
-	f.logged("killed by signal 9")
+	testkit.Eventually(t, "service after a crash", f.found)
+	f.AwaitLog("killed by signal 9")
 	f.quiet("throttling", "status update", "panic:")
 }
 
@@ -123,18 +126,18 @@ func TestFrontEnd_Rests(t *testing.T) {
 func TestFrontEnd_Confined(t *testing.T) {
 	f := newFixture(t, func(f *fixture) { f.master.Chroot = "y" })
 	for range 2 {
-		within(t, 3*time.Second, "lookup", f.found)
+		testkit.Eventually(t, "lookup", f.found)
 		if out, status := f.postmap("-q", "root", "unix:passwd.byname"); !strings.HasPrefix(out, "root:x:0:") {
 			t.Errorf("local table: %q, status %d", out, status)
 		}
 		f.agent.stop()
 		f.agent.start()
 	}
-	within(t, 3*time.Second, "lookup", f.found)
+	testkit.Eventually(t, "lookup", f.found)
 	pid := f.frontEnd()
 	f.started(pid)
 	root, err := os.Readlink(fmt.Sprintf("/proc/%d/root", pid))
-	if err != nil || root != filepath.Join(f.dir, "q") {
+	if err != nil || root != filepath.Join(f.Dir, "q") {
 		t.Errorf("root directory of the process: %s, %v", root, err)
 	}
 	f.quiet("panic:", "throttling")

@@ -12,6 +12,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // "postfix reload" only sends a signal. The tests in this file make one process act on it late, as on a busy host.
@@ -30,7 +33,7 @@ func suspend(t *testing.T, pid int) (resume func()) {
 // awaitExit waits until the processes have ended.
 func awaitExit(t *testing.T, pids ...int) {
 	t.Helper()
-	within(t, 5*time.Second, "the end of the previous processes", func() error {
+	testkit.Eventually(t, "the end of the previous processes", func() error {
 		for _, pid := range pids {
 			if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
 				return fmt.Errorf("process %d is still there", pid)
@@ -42,7 +45,7 @@ func awaitExit(t *testing.T, pids ...int) {
 
 func (p *postfix) masterPID() int {
 	p.t.Helper()
-	text, err := os.ReadFile(filepath.Join(p.dir, "q/pid/master.pid"))
+	text, err := os.ReadFile(filepath.Join(p.Dir, "q/pid/master.pid"))
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -66,11 +69,11 @@ func TestAdoptApply_LateReload(t *testing.T) {
 	resume := suspend(t, r.masterPID())
 	defer resume()
 	migration.Go(func() {
-		if out, status := r.agent.run("", "adopt", "--apply", "--yes", "--config-dir", r.config()); status != 0 {
+		if out, status := r.agent.Command("", "adopt", "--apply", "--yes", "--config-dir", r.Config()); status != 0 {
 			t.Errorf("exit status %d:\n%s", status, out)
 		}
 	})
-	r.logged("refreshing the Postfix mail system")
+	r.AwaitLog("refreshing the Postfix mail system")
 	time.Sleep(time.Second) // The delay is the fault. The test passes with any other.
 	resume()
 	migration.Wait()
@@ -83,20 +86,20 @@ func TestAdoptApply_LateReload(t *testing.T) {
 // together with its stock service.
 func TestFrontEnd_Replaced(t *testing.T) {
 	f := newFixture(t, func(f *fixture) { f.settings["proxy_read_maps"] = "proxy:static:x $virtual_alias_maps" })
-	c := f.client("proxymap")
-	defer c.close()
-	if status, _, err := c.lookup("raft:virtual", "alias@alias.test"); status != ok || err != nil {
+	c := f.Proxymap("proxymap")
+	defer c.Close()
+	if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusOK || err != nil {
 		t.Fatalf("lookup before the reload: status %s, %v", status, err)
 	}
 
 	f.master.Stock = true
 	f.configure()
-	aged(t, filepath.Join(f.config(), "main.cf"))
+	aged(t, filepath.Join(f.Config(), "main.cf"))
 	f.started(f.frontEnd())
 	resume := suspend(t, f.frontEnd())
-	f.control("reload")
-	within(t, 10*time.Second, "the removal of the stock service", func() error {
-		conn, err := net.Dial("unix", filepath.Join(f.dir, "q/private/proxymap-local"))
+	f.Control("reload")
+	testkit.Eventually(t, "the removal of the stock service", func() error {
+		conn, err := net.Dial("unix", filepath.Join(f.Dir, "q/private/proxymap-local"))
 		if err != nil {
 			return nil
 		}
@@ -105,7 +108,7 @@ func TestFrontEnd_Replaced(t *testing.T) {
 	})
 	late := time.AfterFunc(100*time.Millisecond, resume)
 	defer late.Stop()
-	if status, value, err := c.lookup("static:x", "key"); status != ok || value != "x" || err != nil {
+	if status, value, err := c.Lookup("static:x", "key"); status != kit.StatusOK || value != "x" || err != nil {
 		t.Errorf("lookup during the reload: status %s, value %q, %v", status, value, err)
 	}
 }

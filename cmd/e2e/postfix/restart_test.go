@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -20,12 +21,12 @@ const agentWait = 1500 * time.Millisecond
 // isExcused reports whether RETRY is the right answer because a busy machine has kept the cluster from answering within the time
 // that the server waits. "make long" has the machine to itself, and excuses nothing.
 func isExcused(status string, took, serverWaits time.Duration) bool {
-	return testkit.Size(status == retry && took >= serverWaits, false)
+	return testkit.Size(status == kit.StatusRetry && took >= serverWaits, false)
 }
 
 // A steadyClient looks an alias up while agents restart.
 type steadyClient struct {
-	*client
+	*kit.Proxymap
 
 	// lastServed is a time before the current outage began. A front end waits only once in an outage, and then answers RETRY at once.
 	lastServed time.Time
@@ -34,9 +35,9 @@ type steadyClient struct {
 // lookUpAlias reports whether the alias was served. It returns an error for every other answer that is not excused.
 func (c *steadyClient) lookUpAlias() (bool, error) {
 	began := time.Now()
-	status, value, err := c.lookup("raft:virtual", "alias@alias.test")
+	status, value, err := c.Lookup("raft:virtual", "alias@alias.test")
 	switch {
-	case err == nil && status == ok && value == "box@relay.test":
+	case err == nil && status == kit.StatusOK && value == "box@relay.test":
 		c.lastServed = began
 		return true, nil
 	case err == nil && isExcused(status, time.Since(c.lastServed), agentWait):
@@ -59,14 +60,14 @@ func TestRestart_UnderTraffic(t *testing.T) {
 	defer stop.Store(true)
 	for range 50 {
 		work.Go(func() {
-			c := p.client("proxymap")
-			c.patient = 30 * time.Second
-			defer c.close()
+			c := p.Proxymap("proxymap")
+			c.Timeout = 30 * time.Second
+			defer c.Close()
 			for ; !stop.Load(); time.Sleep(4 * pace) {
-				switch status, value, err := c.lookup("raft:virtual", "alias@alias.test"); {
-				case err == nil && status == ok && value == "box@relay.test":
+				switch status, value, err := c.Lookup("raft:virtual", "alias@alias.test"); {
+				case err == nil && status == kit.StatusOK && value == "box@relay.test":
 					found.Add(1)
-				case err == nil && status == retry:
+				case err == nil && status == kit.StatusRetry:
 					later.Add(1)
 				default:
 					t.Errorf("lookup: status %s, value %q, %v", status, value, err)
@@ -79,7 +80,7 @@ func TestRestart_UnderTraffic(t *testing.T) {
 	goesOn := func(what string) {
 		t.Helper()
 		before, began := found.Load(), time.Now()
-		within(t, 15*time.Second, "lookups after "+what, func() error {
+		testkit.Eventually(t, "lookups after "+what, func() error {
 			if n := found.Load() - before; n < enough {
 				return fmt.Errorf("%d", n)
 			}
@@ -90,17 +91,17 @@ func TestRestart_UnderTraffic(t *testing.T) {
 	}
 	goesOn("the start")
 	for _, how := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM, syscall.SIGKILL} {
-		agent.end(how)
-		agent.start()
+		agent.End(how)
+		agent.Start()
 		goesOn("an agent's end by " + how.String())
 	}
 	for range 2 {
-		for _, pid := range frontEnds(t, p) {
+		for _, pid := range p.Daemons("postraft_proxymap") {
 			syscall.Kill(pid, syscall.SIGKILL)
 		}
 		goesOn("kill -9 of the front ends")
 	}
-	p.control("reload")
+	p.Control("reload")
 	goesOn("postfix reload")
 	stop.Store(true)
 	work.Wait()
@@ -117,9 +118,9 @@ func TestRestart_Rolling(t *testing.T) {
 	defer work.Wait()
 	defer stop.Store(true)
 	for range 4 {
-		c := &steadyClient{client: p.client("proxymap"), lastServed: time.Now()}
+		c := &steadyClient{Proxymap: p.Proxymap("proxymap"), lastServed: time.Now()}
 		work.Go(func() {
-			defer c.close()
+			defer c.Close()
 			for ; !stop.Load(); time.Sleep(pace) {
 				began := time.Now()
 				isServed, err := c.lookUpAlias()
@@ -141,24 +142,24 @@ func TestRestart_Rolling(t *testing.T) {
 	written := make([][]string, 3)
 	for i, n := range nodes {
 		work.Go(func() {
-			c := newClient(n.socket("proxywrite"))
-			defer c.close()
+			c := kit.NewProxymap(n.Socket("proxywrite"))
+			defer c.Close()
 			for k := 0; !stop.Load(); k++ {
 				time.Sleep(2 * pace)
 				turn := turns[i].Load()
 				if turn%2 == 1 {
-					c.close()
+					c.Close()
 					time.Sleep(10 * time.Millisecond)
 					continue
 				}
 				key := fmt.Sprintf("w%d-%d", i, k)
 				began := time.Now()
-				status, err := c.update("raft:virtual", key, "v")
+				status, err := c.Update("raft:virtual", key, "v")
 				took := time.Since(began)
 				if turns[i].Load() != turn {
 					continue // its own node was restarted meanwhile
 				}
-				if status == ok && err == nil {
+				if status == kit.StatusOK && err == nil {
 					written[i] = append(written[i], key)
 				} else if !isExcused(status, took, 4*time.Second) {
 					t.Errorf("update at node %d: %s, %v", i+1, status, err)
@@ -168,12 +169,12 @@ func TestRestart_Rolling(t *testing.T) {
 	}
 	for i, n := range nodes {
 		turns[i].Add(1)
-		n.end(syscall.SIGTERM)
-		n.start()
-		n.ready(3)
+		n.End(syscall.SIGTERM)
+		n.Start()
+		n.AwaitReady(3)
 		turns[i].Add(1)
 		from := lookups.Load()
-		within(t, 15*time.Second, "lookups after the restart", func() error {
+		testkit.Eventually(t, "lookups after the restart", func() error {
 			if got := lookups.Load() - from; got < 500 {
 				return fmt.Errorf("%d", got)
 			}
@@ -185,12 +186,12 @@ func TestRestart_Rolling(t *testing.T) {
 	t.Logf("%d lookups, the slowest took %v; %d, %d, %d writes", lookups.Load(), time.Duration(worst.Load()).Round(time.Millisecond),
 		len(written[0]), len(written[1]), len(written[2]))
 	for _, n := range nodes {
-		c := newClient(n.socket("proxymap"))
-		defer c.close()
+		c := kit.NewProxymap(n.Socket("proxymap"))
+		defer c.Close()
 		for _, keys := range written {
 			for _, key := range keys {
-				within(t, 5*time.Second, "write "+key+" on "+n.name, func() error {
-					if status, _, err := c.lookup("raft:virtual", key); status != ok || err != nil {
+				testkit.Eventually(t, "write "+key+" on "+n.Name, func() error {
+					if status, _, err := c.Lookup("raft:virtual", key); status != kit.StatusOK || err != nil {
 						return fmt.Errorf("status %s, %v", status, err)
 					}
 					return nil

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -23,7 +24,7 @@ const relayPassword = "correct-horse-battery"
 // A mixedSite has an MX on n1, an outbound relay with another main.cf on n2, and no Postfix on n3.
 type mixedSite struct {
 	t        *testing.T
-	nodes    []*node
+	nodes    []*kit.Agent
 	mx       *postfix
 	outbound *postfix
 	sink     *sink
@@ -31,38 +32,38 @@ type mixedSite struct {
 
 // newMixedSite starts the site. bareArgs are further flags for the agent without Postfix.
 func newMixedSite(t *testing.T, bareArgs ...string) *mixedSite {
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	s := &mixedSite{t: t, sink: newSink(t)}
-	s.nodes = newClusterWith(t, func(n *node) {
-		configDir := filepath.Join(n.dir, "no-postfix")
-		if n.name != "n3" {
-			configDir = s.addPostfix(n).config()
+	s.nodes = newClusterWith(t, func(n *kit.Agent) {
+		configDir := filepath.Join(n.Dir, "no-postfix")
+		if n.Name != "n3" {
+			configDir = s.addPostfix(n).Config()
 		} else {
-			n.args = append(n.args, bareArgs...)
+			n.Args = append(n.Args, bareArgs...)
 		}
 		// The agents need no sockets of their own.
-		n.args = slices.Delete(n.args, slices.Index(n.args, "--proxymap-socket"), slices.Index(n.args, "--proxy-write-maps")+2)
-		n.args = append(n.args, "--postfix-config", configDir)
+		n.Args = slices.Delete(n.Args, slices.Index(n.Args, "--proxymap-socket"), slices.Index(n.Args, "--proxy-write-maps")+2)
+		n.Args = append(n.Args, "--postfix-config", configDir)
 	})
 	for table, text := range map[string]string{
 		"virtual":    "alias@alias.test box@relay.test\n",
 		"recipients": "box@relay.test x\nother@relay.test x\n",
 		"transport":  "far.test smtp:\n",
 	} {
-		s.nodes[2].must(text, "table", "import", table, "-")
-		s.nodes[2].must("", "table", "set", table, "--on-problem", "refuse")
+		s.nodes[2].Must(text, "table", "import", table, "-")
+		s.nodes[2].Must("", "table", "set", table, "--on-problem", "refuse")
 	}
 	s.mx.start()
 	return s
 }
 
-func (s *mixedSite) addPostfix(n *node) *postfix {
-	p := newPostfix(s.t, n.runDir(), s.sink.port)
+func (s *mixedSite) addPostfix(n *kit.Agent) *postfix {
+	p := newPostfix(s.t, n.Path("run"), s.sink.port)
 	p.settings["transport_maps"] = "proxy:raft:transport"
 	for _, unused := range []string{"smtpd_sender_restrictions", "relocated_maps", "proxy_write_maps"} {
 		delete(p.settings, unused)
 	}
-	if n.name == "n1" {
+	if n.Name == "n1" {
 		s.mx = p
 	} else {
 		s.outbound = p
@@ -77,18 +78,18 @@ func (s *mixedSite) addPostfix(n *node) *postfix {
 }
 
 // problemsOf returns the problems that a command reports, whatever its exit status.
-func problemsOf(t *testing.T, n *node, args ...string) api.Problems {
+func problemsOf(t *testing.T, n *kit.Agent, args ...string) api.Problems {
 	t.Helper()
-	out, _ := n.run("", append(args, "--json")...)
+	out, _ := n.Command("", append(args, "--json")...)
 	var review api.Review
 	if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&review); err != nil {
-		t.Fatalf("%q on %s: %v: %s", args, n.name, err, out)
+		t.Fatalf("%q on %s: %v: %s", args, n.Name, err, out)
 	}
 	return review.Problems
 }
 
 // verdict returns the problems that a dry run of a change reports on a node.
-func (s *mixedSite) verdict(n *node, change []string) string {
+func (s *mixedSite) verdict(n *kit.Agent, change []string) string {
 	s.t.Helper()
 	var problems []string
 	for _, problem := range problemsOf(s.t, n, append(change, "--dry-run")...) {
@@ -122,9 +123,9 @@ func TestSite_SameVerdict(t *testing.T) {
 	for range testkit.Size(8, 300) {
 		change := randomChange(random)
 		want := s.verdict(mx, change)
-		for _, n := range []*node{outbound, bare} {
+		for _, n := range []*kit.Agent{outbound, bare} {
 			if got := s.verdict(n, change); got != want {
-				t.Errorf("%q has the problems %q on the MX, but %q on %s", change, want, got, n.name)
+				t.Errorf("%q has the problems %q on the MX, but %q on %s", change, want, got, n.Name)
 			}
 		}
 		changes = append(changes, change)
@@ -138,37 +139,37 @@ func TestSite_SameVerdict(t *testing.T) {
 	s.confirm(outbound, []string{"put", "transport", "other@relay.test", "slow:"}, "mail transport unavailable")
 	s.describesSite(bare)
 
-	mx.end(syscall.SIGKILL)
+	mx.End(syscall.SIGKILL)
 	leader(t, s.nodes[1:])
 	for i, change := range changes {
-		for _, n := range []*node{outbound, bare} {
+		for _, n := range []*kit.Agent{outbound, bare} {
 			if got := s.verdict(n, change); got != verdicts[i] {
-				t.Errorf("%q had the problems %q, but has %q on %s while the MX is down", change, verdicts[i], got, n.name)
+				t.Errorf("%q had the problems %q, but has %q on %s while the MX is down", change, verdicts[i], got, n.Name)
 			}
 		}
 	}
 }
 
 // confirm ensures that a put is refused because of the MX, and that the MX indeed logs a failure once it has been forced.
-func (s *mixedSite) confirm(n *node, put []string, failure string) {
+func (s *mixedSite) confirm(n *kit.Agent, put []string, failure string) {
 	s.t.Helper()
-	if out, status := n.run("", put...); status == 0 || !strings.Contains(out, "(on n1)") {
-		s.t.Errorf("%q on %s: exit status %d: %s", put, n.name, status, out)
+	if out, status := n.Command("", put...); status == 0 || !strings.Contains(out, "(on n1)") {
+		s.t.Errorf("%q on %s: exit status %d: %s", put, n.Name, status, out)
 	}
-	n.must("", append(put, "--force")...)
+	n.Must("", append(put, "--force")...)
 	table, key := put[1], put[2]
-	s.nodes[0].must("", "get", table, key)
-	if out, status := s.nodes[2].run("", "check"); status != 1 || !strings.Contains(out, "(on n1)") {
+	s.nodes[0].Must("", "get", table, key)
+	if out, status := s.nodes[2].Command("", "check"); status != 1 || !strings.Contains(out, "(on n1)") {
 		s.t.Errorf("check after %q: exit status %d: %s", put, status, out)
 	}
 
 	s.mx.send(key, "probe") // The log shows the failure, whether or not the message is accepted.
-	s.mx.logged(failure)
-	n.must("", "delete", table, key)
+	s.mx.AwaitLog(failure)
+	n.Must("", "delete", table, key)
 }
 
 // describesSite ensures that a node without Postfix traces mail on the relays and shows how they differ, but learns no password.
-func (s *mixedSite) describesSite(n *node) {
+func (s *mixedSite) describesSite(n *kit.Agent) {
 	s.t.Helper()
 	for _, c := range []struct {
 		args []string
@@ -178,14 +179,14 @@ func (s *mixedSite) describesSite(n *node) {
 		{args: []string{"route", "alias@alias.test", "--on", "n2", "--assume-pass"}, want: []string{"relay n2"}},
 		{args: []string{"members", "--postfix"}, want: []string{"without Postfix: n3", "relay_domains\n", "(n1): relay.test", "slow/unix"}},
 	} {
-		out, status := n.run("", c.args...)
+		out, status := n.Command("", c.args...)
 		isMissing := func(text string) bool { return !strings.Contains(out, text) }
 		if slices.ContainsFunc(c.want, isMissing) || strings.Contains(out, relayPassword) || (status != 0 && !slices.Contains(c.args, "--on")) {
 			s.t.Errorf("%q: exit status %d, want %q in:\n%s", c.args, status, c.want, out)
 		}
 	}
 
-	filepath.WalkDir(filepath.Join(n.dir, "data"), func(path string, _ fs.DirEntry, _ error) error {
+	filepath.WalkDir(filepath.Join(n.Dir, "data"), func(path string, _ fs.DirEntry, _ error) error {
 		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(relayPassword)) {
 			s.t.Errorf("%s has the password of another host", path)
 		}
@@ -197,26 +198,26 @@ func (s *mixedSite) describesSite(n *node) {
 // the same configuration.
 func TestSite_MissingFile(t *testing.T) {
 	t.Parallel()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	sink := newSink(t)
-	nodes := newClusterWith(t, func(n *node) {
-		p := newPostfix(t, n.runDir(), sink.port)
+	nodes := newClusterWith(t, func(n *kit.Agent) {
+		p := newPostfix(t, n.Path("run"), sink.port)
 		p.settings["relocated_maps"] = "texthash:$config_directory/relocated"
 		p.configure()
-		if n.name == "n2" {
-			if err := os.WriteFile(filepath.Join(p.config(), "relocated"), nil, 0o644); err != nil {
+		if n.Name == "n2" {
+			if err := os.WriteFile(filepath.Join(p.Config(), "relocated"), nil, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// These instances are never started, so they can name the same port, which makes them a group.
 		masterCF := "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nrewrite unix - - n - - trivial-rewrite\n"
-		if err := os.WriteFile(filepath.Join(p.config(), "master.cf"), []byte(masterCF), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(p.Config(), "master.cf"), []byte(masterCF), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		n.args = append(n.args, "--postfix-config", p.config())
+		n.Args = append(n.Args, "--postfix-config", p.Config())
 	})
 	testkit.Eventually(t, "the relays form one group", func() error {
-		if out := nodes[1].must("", "members", "--postfix"); !strings.Contains(out, "n1,n2,n3") {
+		if out := nodes[1].Must("", "members", "--postfix"); !strings.Contains(out, "n1,n2,n3") {
 			return fmt.Errorf("members --postfix: %s", out)
 		}
 		return nil

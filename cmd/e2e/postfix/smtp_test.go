@@ -1,141 +1,35 @@
 package postfix
 
 import (
-	"bufio"
 	"fmt"
 	"net"
-	"net/textproto"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
-// A sink is an SMTP server that takes every message.
+// A sink is a kit.Sink on a loopback port.
 type sink struct {
+	kit.Sink
 	port int
-	busy atomic.Bool // recipients are put off
-
-	mu   sync.Mutex // guards what follows
-	mail []delivered
-}
-
-// delivered is a message as it left Postfix.
-type delivered struct {
-	recipients []string
-	text       string
 }
 
 func newSink(t *testing.T) *sink {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &sink{port: ln.Addr().(*net.TCPAddr).Port}
-	var conns sync.WaitGroup
-	conns.Go(func() {
-		for {
-			conn, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			conns.Go(func() {
-				defer conn.Close()
-				conn.SetDeadline(time.Now().Add(time.Minute))
-				s.serve(textproto.NewConn(conn))
-			})
-		}
-	})
-	t.Cleanup(func() { ln.Close() })
+	s := &sink{}
+	s.port = s.Listen(t)
 	return s
 }
 
-func (s *sink) serve(c *textproto.Conn) {
-	c.PrintfLine("220 sink")
-	var now delivered
-	for {
-		line, err := c.ReadLine()
-		if err != nil {
-			return
-		}
-		switch verb, rest, _ := strings.Cut(line, " "); strings.ToUpper(verb) {
-		case "EHLO", "HELO", "MAIL", "RSET", "NOOP":
-			now = delivered{}
-			c.PrintfLine("250 ok")
-		case "RCPT":
-			_, address, _ := strings.Cut(rest, "<")
-			address, _, _ = strings.Cut(address, ">")
-			if s.busy.Load() {
-				c.PrintfLine("451 4.3.2 busy")
-				continue
-			}
-			now.recipients = append(now.recipients, address)
-			c.PrintfLine("250 ok")
-		case "DATA":
-			c.PrintfLine("354 go on")
-			text, err := c.ReadDotBytes()
-			if err != nil {
-				return
-			}
-			now.text = string(text)
-			s.mu.Lock()
-			s.mail = append(s.mail, now)
-			s.mu.Unlock()
-			c.PrintfLine("250 taken")
-		case "QUIT":
-			c.PrintfLine("221 bye")
-			return
-		default:
-			c.PrintfLine("502 no such verb")
-		}
-	}
-}
-
-// received returns the message with the marker in its text.
-func (s *sink) received(marker string) (delivered, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, d := range s.mail {
-		if strings.Contains(d.text, marker) {
-			return d, nil
-		}
-	}
-	return delivered{}, fmt.Errorf("message %s not among %d delivered", marker, len(s.mail))
-}
-
-// dialog sends SMTP commands in one session and returns the last line of each reply.
+// dialog is kit.Dialog with the instance's smtpd(8).
 func (p *postfix) dialog(commands ...string) ([]string, error) {
 	conn, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(p.smtp))
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(30 * time.Second))
-	in := bufio.NewReader(conn)
-	var replies []string
-	for _, c := range append([]string{""}, commands...) {
-		if c != "" {
-			if _, err := fmt.Fprintf(conn, "%s\r\n", c); err != nil {
-				return replies, err
-			}
-		}
-		for {
-			line, err := in.ReadString('\n')
-			if err != nil {
-				return replies, fmt.Errorf("after %q: %w", c, err)
-			}
-			if len(line) < 4 || line[3] != '-' {
-				if c != "" {
-					replies = append(replies, strings.TrimSpace(line))
-				}
-				break
-			}
-		}
-	}
-	return replies, nil
+	return kit.Dialog(conn, commands...)
 }
 
 // rcpt returns smtpd's answer to a recipient.

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/fsm/standby"
 	"postraft/proxy/master"
@@ -16,7 +17,7 @@ import (
 // A standbyRelay is a Postfix whose front ends have --standby, with an agent that runs as another user.
 type standbyRelay struct {
 	*postfix
-	agent   *node
+	agent   *kit.Agent
 	sink    *sink
 	dataDir string
 }
@@ -24,32 +25,30 @@ type standbyRelay struct {
 // newStandbyRelay returns once the standby copy has all tables.
 func newStandbyRelay(t *testing.T, chroot string) *standbyRelay {
 	t.Helper()
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	t.Parallel()
 	r := &standbyRelay{agent: newAgent(t, "--alias", "hash:/old=recipients"), sink: newSink(t)}
-	r.agent.account = lookupAccount(t, "nobody")
-	r.agent.account.own(t, r.agent.dir)
-	r.agent.account.own(t, filepath.Join(r.agent.dir, "secret"))
-	r.dataDir = filepath.Join(r.agent.dir, "data")
+	r.agent.RunAs("nobody")
+	r.dataDir = filepath.Join(r.agent.Dir, "data")
 
-	r.postfix = newPostfix(t, r.agent.runDir(), r.sink.port)
+	r.postfix = newPostfix(t, r.agent.Path("run"), r.sink.port)
 	r.master.Options += " --standby --data-dir " + r.dataDir
 	r.master.Chroot = chroot
 	r.settings["proxy_read_maps"] = "$virtual_alias_maps $relay_recipient_maps $smtpd_sender_restrictions $relocated_maps " +
 		"$local_recipient_maps proxy:hash:/old proxy:raft:extra"
-	r.agent.start()
-	r.agent.ready(1)
-	r.agent.must("alias@alias.test box@relay.test\n", "table", "import", "virtual", "-")
-	r.agent.must("box@relay.test x\n", "table", "import", "recipients", "-")
-	r.agent.must("/^spam@/ REJECT\n/^[^@]*$/ REJECT a partial key\n", "table", "import", "senders", "-", "--type", "regexp")
-	r.agent.must("", "table", "create", "relocated", "--expire-after", "1d")
-	r.agent.must("k v\n", "table", "import", "extra", "-")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.agent.Must("alias@alias.test box@relay.test\n", "table", "import", "virtual", "-")
+	r.agent.Must("box@relay.test x\n", "table", "import", "recipients", "-")
+	r.agent.Must("/^spam@/ REJECT\n/^[^@]*$/ REJECT a partial key\n", "table", "import", "senders", "-", "--type", "regexp")
+	r.agent.Must("", "table", "create", "relocated", "--expire-after", "1d")
+	r.agent.Must("k v\n", "table", "import", "extra", "-")
 	r.start()
 	r.wantRcpt("a@sender.test", "new@relay.test", "550")
 
 	testkit.Within(t, testkit.LongPatience, "a standby copy for this Postfix", func() error {
 		saved, err := standby.Load(r.dataDir)
-		if err == nil && saved.Rules[r.config()] == nil {
+		if err == nil && saved.Rules[r.Config()] == nil {
 			return fmt.Errorf("the copy has the rules %v", saved.Rules)
 		}
 		return err
@@ -64,7 +63,7 @@ func (r *standbyRelay) wantStaleMail(marker string) {
 		r.t.Fatalf("%s: the message got %q, %v", marker, reply, err)
 	}
 	testkit.Within(r.t, testkit.Patience, "delivery of "+marker, func() error {
-		_, err := r.sink.received(marker)
+		_, err := r.sink.Received(marker)
 		return err
 	})
 	r.wantRcpt("a@sender.test", "root@local.test", "250")
@@ -81,7 +80,7 @@ func (r *standbyRelay) awaitAgent() {
 		if reply, err := r.rcpt("a@sender.test", "new@relay.test"); !strings.HasPrefix(reply, "550") {
 			return fmt.Errorf("an unknown recipient gets %q, %v", reply, err)
 		}
-		if out := r.agent.must("", "status"); strings.Contains(out, "standby") {
+		if out := r.agent.Must("", "status"); strings.Contains(out, "standby") {
 			return fmt.Errorf("status:\n%s", out)
 		}
 		return nil
@@ -90,10 +89,10 @@ func (r *standbyRelay) awaitAgent() {
 
 // checkLookup returns an error unless a lookup has the wanted status.
 func (r *standbyRelay) checkLookup(table, key, want string) error {
-	c := r.client("proxymap")
-	c.patient = testkit.Patience
-	defer c.close()
-	if status, _, err := c.lookup(table, key); err != nil || status != want {
+	c := r.Proxymap("proxymap")
+	c.Timeout = testkit.Patience
+	defer c.Close()
+	if status, _, err := c.Lookup(table, key); err != nil || status != want {
 		return fmt.Errorf("lookup of %s in %s: status %s, %v; want %s", key, table, status, err, want)
 	}
 	return nil
@@ -109,7 +108,7 @@ func (r *standbyRelay) wantLookup(table, key, want string) {
 // wantStatus checks that "postraft status" fails, and says the given text.
 func (r *standbyRelay) wantStatus(text string) {
 	r.t.Helper()
-	if out, code := r.agent.run("", "status"); code == 0 || !strings.Contains(out, text) {
+	if out, code := r.agent.Command("", "status"); code == 0 || !strings.Contains(out, text) {
 		r.t.Errorf("status exits %d, and should say %q:\n%s", code, text, out)
 	}
 }
@@ -117,34 +116,34 @@ func (r *standbyRelay) wantStatus(text string) {
 // reload reloads Postfix, and waits until its previous front ends have exited.
 func (r *standbyRelay) reload() {
 	r.t.Helper()
-	previous := frontEnds(r.t, r.postfix)
-	r.control("reload")
+	previous := r.postfix.Daemons("postraft_proxymap")
+	r.Control("reload")
 	awaitExit(r.t, previous...)
 }
 
 // TestStandby_Stopped ensures that mail flows after a clean stop, with the last change, and also after a reload of Postfix.
 func TestStandby_Stopped(t *testing.T) {
 	r := newStandbyRelay(t, "y")
-	r.agent.must("", "put", "recipients", "last@relay.test", "x")
-	r.agent.end(syscall.SIGTERM)
-	r.logged("warning: this relay is on standby since")
+	r.agent.Must("", "put", "recipients", "last@relay.test", "x")
+	r.agent.End(syscall.SIGTERM)
+	r.AwaitLog("warning: this relay is on standby since")
 	r.wantStatus("on standby since")
 	r.wantStaleMail("mail-stopped")
 	r.wantRcpt("a@sender.test", "Last@relay.test", "250")
-	r.wantLookup("raft:secret", "k", deny)
-	writer := r.client("proxywrite")
-	defer writer.close()
-	if status, err := writer.update("raft:virtual", "k", "v"); status != retry || err != nil {
+	r.wantLookup("raft:secret", "k", kit.StatusDeny)
+	writer := r.Proxymap("proxywrite")
+	defer writer.Close()
+	if status, err := writer.Update("raft:virtual", "k", "v"); status != kit.StatusRetry || err != nil {
 		t.Errorf("update on standby: status %s, %v", status, err)
 	}
 
-	before, _ := master.ReadOutage(r.agent.runDir())
+	before, _ := master.ReadOutage(r.agent.Path("run"))
 	r.reload()
 	r.wantStaleMail("mail-reloaded")
-	if after, _ := master.ReadOutage(r.agent.runDir()); !after.Since.Equal(before.Since) {
+	if after, _ := master.ReadOutage(r.agent.Path("run")); !after.Since.Equal(before.Since) {
 		t.Errorf("the reload has moved the start of the standby from %v to %v", before.Since, after.Since)
 	}
-	r.agent.start()
+	r.agent.Start()
 	r.awaitAgent()
 	r.quiet("status=bounced", "status=deferred", "panic:", "fatal:", "throttling")
 }
@@ -154,12 +153,12 @@ func TestStandby_Hung(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "y")
 	r.wantRcpt("a@sender.test", "box@relay.test", "250")
-	r.agent.signal(syscall.SIGSTOP)
+	r.agent.Signal(syscall.SIGSTOP)
 	r.wantStaleMail("mail-paused")
-	r.agent.signal(syscall.SIGCONT)
+	r.agent.Signal(syscall.SIGCONT)
 	r.awaitAgent()
 
-	r.agent.signal(syscall.SIGSTOP)
+	r.agent.Signal(syscall.SIGSTOP)
 	r.reload()
 	r.wantStaleMail("mail-paused-and-reloaded")
 	r.quiet("status=bounced", "panic:", "fatal:", "throttling")
@@ -169,24 +168,23 @@ func TestStandby_Hung(t *testing.T) {
 func TestStandby_Reboot(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "n")
-	r.control("stop")
-	r.agent.end(syscall.SIGKILL)
-	for _, dir := range []string{r.agent.runDir(), filepath.Join(r.dataDir, "wal")} {
+	r.Control("stop")
+	r.agent.End(syscall.SIGKILL)
+	for _, dir := range []string{r.agent.Path("run"), filepath.Join(r.dataDir, "wal")} {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
 	}
-	r.control("start")
-	r.ready()
+	r.Control("start")
 	r.wantStaleMail("mail-rebooted")
-	r.wantLookup("hash:/old", "box@relay.test", ok)
+	r.wantLookup("hash:/old", "box@relay.test", kit.StatusOK)
 	r.wantStatus("on standby since")
 
 	// The node has no cluster to get its tables from, so it never becomes ready.
-	r.agent.args = append(r.agent.args, "--reset")
-	r.agent.start()
+	r.agent.Args = append(r.agent.Args, "--reset")
+	r.agent.Start()
 	testkit.Within(t, testkit.Patience, "the agent's warning", func() error {
-		if out, _ := r.agent.run("", "status"); !strings.Contains(out, "WARNING: this relay is on standby since") {
+		if out, _ := r.agent.Command("", "status"); !strings.Contains(out, "WARNING: this relay is on standby since") {
 			return fmt.Errorf("status:\n%s", out)
 		}
 		return nil
@@ -202,16 +200,16 @@ func TestStandby_Unusable(t *testing.T) {
 	wantRetry := func() {
 		t.Helper()
 		for _, table := range []string{"raft:recipients", "hash:/old"} {
-			r.wantLookup(table, "box@relay.test", retry)
-			r.wantLookup(table, "new@relay.test", retry)
+			r.wantLookup(table, "box@relay.test", kit.StatusRetry)
+			r.wantLookup(table, "new@relay.test", kit.StatusRetry)
 		}
-		r.wantLookup("unix:passwd.byname", "root", ok)
-		r.wantLookup("unix:passwd.byname", "no-such-user", noKey)
+		r.wantLookup("unix:passwd.byname", "root", kit.StatusOK)
+		r.wantLookup("unix:passwd.byname", "no-such-user", kit.StatusNoKey)
 	}
-	r.agent.must("", "table", "set", "recipients", "--max-staleness", "1s")
-	r.agent.end(syscall.SIGTERM)
+	r.agent.Must("", "table", "set", "recipients", "--max-staleness", "1s")
+	r.agent.End(syscall.SIGTERM)
 	wantRetry()
-	r.wantLookup("raft:extra", "k", ok)
+	r.wantLookup("raft:extra", "k", kit.StatusOK)
 	r.wantStatus("max_staleness defers lookups")
 
 	options := r.master.Options
@@ -219,7 +217,7 @@ func TestStandby_Unusable(t *testing.T) {
 	r.configure()
 	r.reload()
 	wantRetry()
-	r.wantLookup("raft:extra", "k", retry)
+	r.wantLookup("raft:extra", "k", kit.StatusRetry)
 
 	r.master.Options = options
 	r.configure()
@@ -235,7 +233,7 @@ func TestStandby_Unusable(t *testing.T) {
 	}
 	r.reload()
 	wantRetry()
-	r.logged("on standby since", "there is no standby copy")
+	r.AwaitLog("on standby since", "there is no standby copy")
 }
 
 // TestFrontEnd_ApprovalWithdrawn ensures that approvals follow main.cf without a reload, with the agent and on standby.
@@ -246,20 +244,20 @@ func TestFrontEnd_ApprovalWithdrawn(t *testing.T) {
 		t.Run("chroot="+chroot, func(t *testing.T) {
 			r := newStandbyRelay(t, chroot)
 			approve := func(list string) {
-				out, code := command(t, "", installed().command("postconf"), "-c", r.config(), "-e", "proxy_read_maps = "+list)
+				out, code := kit.Command(t, "", kit.PostfixCommand("postconf"), "-c", r.Config(), "-e", "proxy_read_maps = "+list)
 				if code != 0 {
 					t.Fatalf("postconf: %s", out)
 				}
 			}
 			withdrawAndRestore := func() {
-				r.wantLookup("raft:extra", "k", ok)
+				r.wantLookup("raft:extra", "k", kit.StatusOK)
 				approve(strings.TrimSuffix(r.settings["proxy_read_maps"], "proxy:raft:extra"))
-				testkit.Within(t, testkit.Patience, "the withdrawal", func() error { return r.checkLookup("raft:extra", "k", deny) })
+				testkit.Within(t, testkit.Patience, "the withdrawal", func() error { return r.checkLookup("raft:extra", "k", kit.StatusDeny) })
 				approve(r.settings["proxy_read_maps"])
-				testkit.Within(t, testkit.Patience, "the approval", func() error { return r.checkLookup("raft:extra", "k", ok) })
+				testkit.Within(t, testkit.Patience, "the approval", func() error { return r.checkLookup("raft:extra", "k", kit.StatusOK) })
 			}
 			withdrawAndRestore()
-			r.agent.end(syscall.SIGTERM)
+			r.agent.End(syscall.SIGTERM)
 			withdrawAndRestore()
 			r.quiet("reload --", "throttling")
 		})

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -35,14 +36,14 @@ func TestRoute_Command(t *testing.T) {
 	l.compile("postmap", "hash", "virtual", "all@alias.test "+strings.Join(members, ", ")+"\n"+
 		"m300@far300.test leaver@local.test\nold@alias.test leaver@local.test\n")
 	l.compile("postmap", "hash", "transport", "far400.test error:closed\n")
-	postmapRuns := serveEmptySocketmap(t, l.path("q/srs"))
+	postmapRuns := serveEmptySocketmap(t, l.Path("q/srs"))
 	l.configure(smallSite, "smtp inet n - n - - smtpd\n")
 
 	const bounces = "Accepted, then bounces: leaver@local.test is not a local user.\n"
 	const stopped = "Postfix is not running"
 	expect := func(status int, first string, has, lacks string, args ...string) string {
 		t.Helper()
-		out, got := l.postraft("", append([]string{"route"}, args...)...)
+		out, got := l.agent.Command("", append([]string{"route"}, args...)...)
 		if got != status || !strings.HasPrefix(out, first) || !strings.Contains(out, has) || strings.Contains(out, lacks) {
 			t.Errorf("route %q: exit code %d, want %d, with %q and without %q:\n%s", args, got, status, has, lacks, out)
 		}
@@ -53,7 +54,7 @@ func TestRoute_Command(t *testing.T) {
 	l.startPostfix()
 	const mayBounce = "If the checks pass that only a real message can show: accepted, then bounces: leaver@local.test is not a local user.\n"
 	expect(75, mayBounce, "\nunknown: unless check_policy_service", stopped, "old@alias.test")
-	expect(75, mayBounce, "has nothing for leaver@local.test", stopped, "old@alias.test", "-v", "--config-dir", l.path("etc"))
+	expect(75, mayBounce, "has nothing for leaver@local.test", stopped, "old@alias.test", "-v", "--config-dir", l.Path("etc"))
 	expect(1, "Rejected: typo@alias.test is not a known address.\n    550 ", "check_policy_service", stopped, "typo@alias.test")
 	expect(75, `Deferred: master.cf has no service "submission"`, "one of pickup, smtp", stopped,
 		"old@alias.test", "--service", "submission", "--assume-pass")
@@ -73,7 +74,7 @@ func TestRoute_Command(t *testing.T) {
 	c.ask(newQuestion("old@alias.test", "sam@sender.test", greylistedClient))
 	c.finish()
 
-	l.stopPostfix()
+	l.Kill()
 	expect(0, bounces, stopped, "has nothing", "old@alias.test", "--assume-pass")
 }
 
@@ -82,9 +83,9 @@ func TestRoute_Command(t *testing.T) {
 func serveEmptySocketmap(t *testing.T, path string) *atomic.Int64 {
 	var connections atomic.Int64
 	listener, err := net.Listen("unix", path)
-	must(t, err)
-	must(t, os.Chmod(path, 0o666))
-	serveListener(t, listener, func(c *textproto.Conn) {
+	kit.Must(t, err)
+	kit.Must(t, os.Chmod(path, 0o666))
+	kit.Serve(t, listener, func(c *textproto.Conn) {
 		connections.Add(1)
 		for c.W.Flush() == nil {
 			_, err := c.R.ReadString(',')

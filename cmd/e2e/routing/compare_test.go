@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/route"
 	"postraft/proxy"
@@ -46,7 +47,7 @@ func newComparison(l *lab, seen map[string]int) *comparison {
 func (c *comparison) ask(q question) bool {
 	t := c.lab.t
 	result, err := c.lab.client.Route(t.Context(), q.Mail)
-	must(t, err)
+	kit.Must(t, err)
 	mayHang := result.Result == route.Deferred && result.Reply == ""
 	if mayHang && c.hangs == maxHangs {
 		return false
@@ -58,7 +59,7 @@ func (c *comparison) ask(q question) bool {
 		// The front end exits after a request for an unapproved table, which the bounce of an earlier message may cause at any
 		// time. Until mail starts a new one, the agent cannot read the tables that only Postfix may open.
 		result, err = c.lab.client.Route(t.Context(), q.Mail)
-		must(t, err)
+		kit.Must(t, err)
 	}
 	c.count(result)
 	if reply == noReply {
@@ -128,7 +129,7 @@ func (c *comparison) finish() {
 	// The log is complete when the queue is empty. Mail for a daemon that cannot start stays in the active queue.
 	deadline := time.Now().Add(testkit.Busy * 5 * time.Second)
 	for time.Now().Before(deadline) {
-		isIdle := len(c.lab.queueFiles("incoming", "active", "incoming")) == 0 || strings.Contains(c.lab.log(), " fatal: ")
+		isIdle := len(c.lab.QueueFiles("incoming", "active", "incoming")) == 0 || strings.Contains(c.lab.Log(), " fatal: ")
 		difference, _ := c.difference()
 		if isIdle && difference == "" {
 			break
@@ -145,10 +146,10 @@ func (c *comparison) finish() {
 
 // flushLog waits until the log has all lines so far. postlogd(8) writes them in the order of their arrival, so they precede a marker.
 func (l *lab) flushLog(marker string) {
-	_, err := proxy.RunPostfix(l.t.Context(), l.path("etc"), "postlog", nil, nil, marker)
-	must(l.t, err)
+	_, err := proxy.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
+	kit.Must(l.t, err)
 	testkit.Eventually(l.t, "the marker", func() error {
-		if !strings.Contains(l.log(), marker) {
+		if !strings.Contains(l.Log(), marker) {
 			return errors.New("the log lacks it")
 		}
 		return nil
@@ -218,15 +219,15 @@ func arguments(m route.Mail, more ...string) []string {
 
 // explain returns a question with the full answer of route.
 func (l *lab) explain(q question) string {
-	out, _ := l.postraft("", arguments(q.Mail, "-v")...)
+	out, _ := l.agent.Command("", arguments(q.Mail, "-v")...)
 	return fmt.Sprintf("%+v\n%s", q, out)
 }
 
 // dump logs the configuration and the log of a site, for the report of a difference.
 func (l *lab) dump() {
 	for _, name := range []string{"etc/main.cf", "etc/master.cf", "log"} {
-		text, err := os.ReadFile(l.path(name))
-		must(l.t, err)
+		text, err := os.ReadFile(l.Path(name))
+		kit.Must(l.t, err)
 		l.t.Logf("%s:\n%s", name, text)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/ops/api"
@@ -32,7 +33,7 @@ type arrival struct {
 func TestEffects_LikePostfix(t *testing.T) {
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PROBLEM_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	e := &experiment{lab: newLab(t), site: &changingSite{}, seen: map[string]int{}}
 	e.lab.network.serve(hopPort, e.site.serveHop)
 	e.lab.client.OnReview = func(review api.Review) { e.review = review }
@@ -79,9 +80,9 @@ func typeOfTable(name string) string {
 // upload makes a raft table equal to that of the site.
 func (e *experiment) upload(name string) {
 	content, _, err := pattern.Load(strings.NewReader(e.site.text(name)), typeOfTable(name), dict.SourceOptions{})
-	must(e.lab.t, err)
+	kit.Must(e.lab.t, err)
 	_, err = e.lab.client.Import(e.lab.t.Context(), name, tables.ImportOptions{Type: typeOfTable(name), Force: true}, content.All())
-	must(e.lab.t, err)
+	kit.Must(e.lab.t, err)
 }
 
 // tryWish makes a change, judges its review, and reverts it if it is harmful. It returns where mail goes afterwards.
@@ -209,14 +210,14 @@ func (e *experiment) compareOffline() {
 	dir := t.TempDir()
 	for name := range e.site.tables {
 		file := strings.TrimSuffix(name+"."+typeOfTable(name), ".hash")
-		must(t, os.WriteFile(filepath.Join(dir, file), []byte(e.site.text(name)), 0o644))
+		kit.Must(t, os.WriteFile(filepath.Join(dir, file), []byte(e.site.text(name)), 0o644))
 	}
-	offline := exec.Command(filepath.Join(programs, "postraft"), "check", "--offline", "--json", "--config-dir", e.lab.path("etc"), "--tables", dir)
+	offline := exec.Command(e.lab.agent.Program, "check", "--offline", "--json", "--config-dir", e.lab.Path("etc"), "--tables", dir)
 	out, _ := offline.Output() // Problems make it exit 1, and any other failure leaves no JSON.
 	var fromFiles api.Review
-	must(t, json.Unmarshal(out, &fromFiles))
+	kit.Must(t, json.Unmarshal(out, &fromFiles))
 	fromAgent, err := e.lab.client.Check(t.Context(), nil)
-	must(t, err)
+	kit.Must(t, err)
 
 	summarize := func(review api.Review) []string {
 		var lines []string

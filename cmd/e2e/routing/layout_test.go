@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/route"
 )
@@ -45,9 +46,9 @@ func TestRoute_Layouts(t *testing.T) {
 	}
 	for _, dir := range layouts {
 		mainCF, err := os.ReadFile(filepath.Join(dir, "main.cf"))
-		must(t, err)
+		kit.Must(t, err)
 		masterCF, err := os.ReadFile(filepath.Join(dir, "master.cf"))
-		must(t, err)
+		kit.Must(t, err)
 		l.reset()
 		l.configure(string(mainCF), string(masterCF))
 		l.startPostfix()

@@ -7,7 +7,8 @@ import (
 	"net/netip"
 	"net/textproto"
 	"strings"
-	"sync"
+
+	"postraft/cmd/internal/kit"
 )
 
 // The ports of the mocks.
@@ -17,81 +18,6 @@ const (
 	policyPort = 12340
 	saslPort   = 12345
 )
-
-// mockGreeting is the reply of the mocks to EHLO and LHLO. It offers no DSN, like most filters.
-const mockGreeting = "250-mock.lab.test\r\n250-8BITMIME\r\n250 SMTPUTF8"
-
-// A sink is an SMTP and LMTP server that takes every message. Its reply has the number of the transaction, so that
-// Postfix's log can be matched with the recipients that the sink has really received.
-type sink struct {
-	mu           sync.Mutex // guards transactions
-	transactions [][]string // the recipients of each
-}
-
-// recipient returns one recipient of a transaction.
-func (s *sink) recipient(transaction, index int) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.transactions[transaction][index]
-}
-
-// record stores a transaction, and returns its number.
-func (s *sink) record(recipients []string) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.transactions = append(s.transactions, recipients)
-	return len(s.transactions) - 1
-}
-
-func (s *sink) serve(c *textproto.Conn) {
-	serveMail(c, func(command string, recipients []string, _ []byte) string {
-		if command == "." {
-			return fmt.Sprint("250 taken ", s.record(recipients))
-		}
-		return "250 ok"
-	})
-}
-
-// serveMail speaks SMTP or LMTP. It calls answer for MAIL, RCPT and RSET, and with the command "." for the message.
-func serveMail(c *textproto.Conn, answer func(command string, recipients []string, text []byte) string) {
-	c.PrintfLine("220 mock.lab.test")
-	var recipients []string
-	isLMTP := false
-	for {
-		command, err := c.ReadLine()
-		if err != nil {
-			return
-		}
-
-		switch verb := strings.ToUpper(command[:min(4, len(command))]); verb {
-		case "EHLO", "LHLO":
-			isLMTP = verb == "LHLO"
-			c.PrintfLine("%s", mockGreeting)
-		case "QUIT":
-			c.PrintfLine("221 bye")
-			return
-		case "DATA":
-			c.PrintfLine("354 continue")
-			text, err := c.ReadDotBytes()
-			if err != nil {
-				return
-			}
-			reply := answer(".", recipients, text) + "\r\n"
-			if isLMTP {
-				reply = strings.Repeat(reply, len(recipients))
-			}
-			c.PrintfLine("%s", strings.TrimSpace(reply))
-		default:
-			reply := answer(command, nil, nil)
-			if verb != "RCPT" {
-				recipients = nil
-			} else if reply[0] == '2' {
-				recipients = append(recipients, command[strings.Index(command, "<")+1:strings.LastIndex(command, ">")])
-			}
-			c.PrintfLine("%s", reply)
-		}
-	}
-}
 
 // serveFilter runs a content filter that passes each command on to a port of the relay, and returns the reply.
 func (n *network) serveFilter(port, returnPort int) {
@@ -108,7 +34,7 @@ func (n *network) serveFilter(port, returnPort int) {
 		readReply(relay)
 		relay.PrintfLine("EHLO filter.lab.test")
 		readReply(relay)
-		serveMail(c, func(command string, _ []string, text []byte) string {
+		kit.ServeMail(c, func(command string, _ []string, text []byte) string {
 			if command != "." {
 				relay.PrintfLine("%s", command)
 				return readReply(relay)

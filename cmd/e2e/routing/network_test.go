@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +18,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
 
+	"postraft/cmd/internal/kit"
 	"postraft/proxy"
 )
 
@@ -50,43 +49,30 @@ func splitClient(client string) (name string, addr netip.Addr) {
 // A network is a network namespace in which every IPv4 address is local, so that nothing can leave it. Its resolver is
 // the mock on 127.0.0.1.
 type network struct {
+	*kit.Thread
 	t     testing.TB
-	calls chan func() // are run on the thread that is in the namespace
 	tasks sync.WaitGroup
 }
 
 // newNetwork creates a network, which ends with the test. dir takes its files.
 func newNetwork(t testing.TB, dir string) *network {
-	n := &network{
-		t:     t,
-		calls: make(chan func()),
-	}
-	n.tasks.Go(func() {
-		runtime.LockOSThread() // The thread ends with the goroutine, because it is never unlocked.
-		for call := range n.calls {
-			call()
-		}
-	})
+	thread, err := kit.NewIsolatedThread()
+	kit.Must(t, err)
+	n := &network{Thread: thread, t: t}
 	t.Cleanup(func() {
-		close(n.calls)
+		thread.Close()
 		n.tasks.Wait()
 	})
 
 	resolvConf := filepath.Join(dir, "resolv.conf")
-	must(t, os.WriteFile(resolvConf, []byte("nameserver 127.0.0.1\n"), 0o644))
-	must(t, n.do(func() error { return isolate(resolvConf) }))
+	kit.Must(t, os.WriteFile(resolvConf, []byte("nameserver 127.0.0.1\n"), 0o644))
+	kit.Must(t, n.Do(func() error { return configureNetwork(resolvConf) }))
 	n.serveDNS()
 	return n
 }
 
-// isolate moves the thread into new namespaces.
-func isolate(resolvConf string) error {
-	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS | unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("unshare namespaces: %w", err)
-	}
-	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("make mounts private: %w", err)
-	}
+// configureNetwork sets up the new namespaces of the calling thread.
+func configureNetwork(resolvConf string) error {
 	// Without the file, the resolver uses 127.0.0.1 anyway.
 	err := unix.Mount(resolvConf, "/etc/resolv.conf", "", unix.MS_BIND, "")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -105,17 +91,10 @@ func isolate(resolvConf string) error {
 	return nil
 }
 
-// do calls f in the namespace. The sockets and processes that f creates stay there.
-func (n *network) do(f func() error) error {
-	result := make(chan error)
-	n.calls <- func() { result <- f() }
-	return <-result
-}
-
 // dial connects from an IP address to a numeric host:port.
 func (n *network) dial(from netip.Addr, to string) (conn net.Conn, err error) {
 	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
-	err = n.do(func() (err error) {
+	err = n.Do(func() (err error) {
 		conn, err = dialer.Dial("tcp4", to)
 		return err
 	})
@@ -125,40 +104,17 @@ func (n *network) dial(from netip.Addr, to string) (conn net.Conn, err error) {
 // serve handles the connections to a port on any address until the test ends.
 func (n *network) serve(port int, handle func(*textproto.Conn)) {
 	var listener net.Listener
-	must(n.t, n.do(func() (err error) {
+	kit.Must(n.t, n.Do(func() (err error) {
 		listener, err = net.Listen("tcp4", fmt.Sprintf(":%d", port))
 		return err
 	}))
-	serveListener(n.t, listener, handle)
-}
-
-// serveListener handles the connections to a listener until the test ends.
-func serveListener(t testing.TB, listener net.Listener, handle func(*textproto.Conn)) {
-	var handlers sync.WaitGroup
-	t.Cleanup(func() {
-		listener.Close()
-		handlers.Wait()
-	})
-	handlers.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			handlers.Go(func() {
-				defer conn.Close()
-				stop := context.AfterFunc(t.Context(), func() { conn.Close() })
-				defer stop()
-				handle(textproto.NewConn(conn))
-			})
-		}
-	})
+	kit.Serve(n.t, listener, handle)
 }
 
 // serveDNS answers queries until the test ends.
 func (n *network) serveDNS() {
 	var conn net.PacketConn
-	must(n.t, n.do(func() (err error) {
+	kit.Must(n.t, n.Do(func() (err error) {
 		conn, err = net.ListenPacket("udp4", "127.0.0.1:53")
 		return err
 	}))

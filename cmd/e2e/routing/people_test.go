@@ -18,6 +18,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
@@ -48,10 +49,10 @@ type staffTrial struct {
 func TestPeople_LikePostfix(t *testing.T) {
 	testkit.Long(t)
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PEOPLE_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	e := &experiment{lab: newLab(t, "--api", consoleAddress), seen: map[string]int{}}
 	token, err := e.lab.client.CreateToken(t.Context(), api.Token{Name: "desk", Write: true})
-	must(t, err)
+	kit.Must(t, err)
 	for i := range testkit.Size[uint64](2, 20) {
 		trial := &staffTrial{experiment: e, staffSite: newStaffSite(rand.New(rand.NewPCG(seed, i)))}
 		trial.setUp()
@@ -82,8 +83,8 @@ func (s *staffTrial) setUp() {
 
 // restartPostfix empties the cache of transports in smtpd(8). It leaves main.cf alone, so that the agent need not read it again.
 func (s *staffTrial) restartPostfix() {
-	s.lab.stopPostfix()
-	must(s.lab.t, os.Truncate(s.lab.path("log"), 0))
+	s.lab.Kill()
+	kit.Must(s.lab.t, os.Truncate(s.lab.Path("log"), 0))
 	s.lab.startPostfix()
 }
 
@@ -104,7 +105,7 @@ func (s *staffTrial) takeHoliday(token string) {
 		if got := slices.Sorted(maps.Keys(arrivals[address].copies)); !slices.Equal(got, []string{want}) {
 			s.lab.t.Errorf("during the holiday of %s, mail for %s goes to %v", traveller, address, got)
 		}
-		s.lab.postraft("", "delete", "virtual", address)
+		s.lab.agent.Command("", "delete", "virtual", address)
 	}
 }
 
@@ -163,7 +164,7 @@ func (s *staffTrial) depart() {
 		return
 	}
 	for _, name := range person.names {
-		s.lab.postraft("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
+		s.lab.agent.Command("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
 	}
 	s.observe()
 	s.compare(before, dryRun.Preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
@@ -237,19 +238,19 @@ func missingFrom(list, addresses []string) []string {
 func (s *staffTrial) post(event, body string) api.PersonReply {
 	t := s.lab.t
 	dial := func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", s.lab.path("run/"+api.AdminSocket))
+		return net.Dial("unix", s.lab.agent.Socket(api.AdminSocket))
 	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
 	response, err := client.Post("http://agent/v1/people/"+event, "application/json", strings.NewReader(body))
-	must(t, err)
+	kit.Must(t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	must(t, err)
+	kit.Must(t, err)
 	if response.StatusCode != http.StatusOK {
 		t.Fatalf("%s %s: %s\non a site that began as %v", event, body, text, s.texts)
 	}
 	var reply api.PersonReply
-	must(t, json.Unmarshal(text, &reply))
+	kit.Must(t, json.Unmarshal(text, &reply))
 	return reply
 }
 
@@ -264,15 +265,15 @@ func (s *staffTrial) submitForm(token, path, fields string) {
 		},
 	}
 	request, err := http.NewRequest(http.MethodPost, "https://"+consoleAddress+path, strings.NewReader(fields))
-	must(t, err)
+	kit.Must(t, err)
 	request.Header.Set("Authorization", "Bearer "+token)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	request.Header.Set("Origin", "https://"+consoleAddress)
 	response, err := transport.RoundTrip(request)
-	must(t, err)
+	kit.Must(t, err)
 	defer response.Body.Close()
 	page, err := io.ReadAll(response.Body)
-	must(t, err)
+	kit.Must(t, err)
 	if response.StatusCode != http.StatusSeeOther {
 		t.Fatalf("%s %s: %s", path, fields, page)
 	}

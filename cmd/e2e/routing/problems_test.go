@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
@@ -40,7 +41,7 @@ type experiment struct {
 func TestProblems_LikePostfix(t *testing.T) {
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PROBLEM_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	e := &experiment{lab: newLab(t), site: &changingSite{}, seen: map[string]int{}}
 	e.lab.network.serve(hopPort, e.site.serveHop)
 	e.lab.network.serveFilter(10024, 10025)
@@ -86,9 +87,9 @@ func (e *experiment) startSite(random *rand.Rand) {
 
 func (e *experiment) importTable(name string) {
 	content, _, err := dict.LoadSource(strings.NewReader(e.site.text(name)), dict.SourceOptions{})
-	must(e.lab.t, err)
+	kit.Must(e.lab.t, err)
 	_, err = e.lab.client.Import(e.lab.t.Context(), name, tables.ImportOptions{Force: true}, content.All())
-	must(e.lab.t, err)
+	kit.Must(e.lab.t, err)
 }
 
 // try makes a change and judges its review. It returns what Postfix does afterwards and, if the change has problems, the
@@ -103,9 +104,9 @@ func (e *experiment) try(edits []edit, before map[string]experience) (after map[
 		e.importTable(edits[0].table)
 	case edits[0].value == "":
 		_, err := e.lab.client.Delete(t.Context(), edits[0].table, []byte(edits[0].key), false)
-		must(t, err)
+		kit.Must(t, err)
 	default:
-		must(t, e.lab.client.Put(t.Context(), edits[0].table, []byte(edits[0].key), []byte(edits[0].value), false))
+		kit.Must(t, e.lab.client.Put(t.Context(), edits[0].table, []byte(edits[0].key), []byte(edits[0].value), false))
 	}
 	e.seen["changes"]++
 	for _, problem := range e.review.Problems {
@@ -250,7 +251,7 @@ func (e *experiment) experienceOf(f *fate) experience {
 func (e *experiment) awaitQueue() {
 	l := e.lab
 	testkit.Eventually(l.t, "the queue", func() error {
-		if len(l.queueFiles("incoming", "active", "incoming", "active")) > 0 {
+		if len(l.QueueFiles("incoming", "active", "incoming", "active")) > 0 {
 			return errors.New("it is not empty")
 		}
 		return nil
@@ -258,10 +259,10 @@ func (e *experiment) awaitQueue() {
 
 	// postlogd(8) writes lines in the order of their arrival.
 	marker := endOfRound(e.round)
-	_, err := proxy.RunPostfix(l.t.Context(), l.path("etc"), "postlog", nil, nil, marker)
-	must(l.t, err)
+	_, err := proxy.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
+	kit.Must(l.t, err)
 	testkit.Eventually(l.t, "the marker", func() error {
-		if !strings.Contains(l.log(), marker) {
+		if !strings.Contains(l.Log(), marker) {
 			return errors.New("the log lacks it")
 		}
 		return nil
@@ -274,7 +275,7 @@ func endOfRound(round int) string {
 
 // fatesOfRound returns the fates of the latest messages. Parsing the whole log in each round would take quadratic time.
 func (e *experiment) fatesOfRound() map[string]*fate {
-	log := e.lab.log()
+	log := e.lab.Log()
 	start := max(strings.LastIndex(log, endOfRound(e.round-1)), 0)
 	return e.lab.fatesIn(log[start:])
 }
@@ -282,6 +283,6 @@ func (e *experiment) fatesOfRound() map[string]*fate {
 // numberOfCases returns the size of an experiment. PROBLEM_CASES overrides it.
 func numberOfCases(t *testing.T, quick int) int {
 	count, err := strconv.Atoi(cmp.Or(os.Getenv("PROBLEM_CASES"), strconv.Itoa(testkit.Size(quick, 1000))))
-	must(t, err)
+	kit.Must(t, err)
 	return count
 }

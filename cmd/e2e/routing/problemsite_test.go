@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"postraft/cmd/internal/kit"
 )
 
 // hopPort is that of the next hop for the site's own domains.
@@ -220,7 +222,7 @@ func (s *changingSite) text(table string) string {
 
 // serveHop is the next hop. In the site's own domains, it knows only the listed recipients.
 func (s *changingSite) serveHop(c *textproto.Conn) {
-	serveMail(c, func(command string, _ []string, _ []byte) string {
+	kit.ServeMail(c, func(command string, _ []string, _ []byte) string {
 		if !strings.HasPrefix(command, "RCPT") {
 			return "250 ok"
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
@@ -45,7 +46,7 @@ func TestQuestions_LikePostfix(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PROBLEM_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	s := &survey{experiment: experiment{lab: newLab(t), site: &changingSite{}, seen: map[string]int{}}}
 	s.lab.client.OnReview = func(review api.Review) { s.review = review }
 
@@ -148,7 +149,7 @@ func identify(problems api.Problems) []string {
 // compare checks the site, and compares the result with real messages.
 func (s *survey) compare() {
 	review, err := s.lab.client.Check(s.lab.t.Context(), nil)
-	must(s.lab.t, err)
+	kit.Must(s.lab.t, err)
 	s.problems = review.Problems
 	saysOpen := slices.ContainsFunc(s.problems, func(p api.Problem) bool { return p.Kind == api.OpenRelay })
 	saysFailing := slices.ContainsFunc(s.problems, func(p api.Problem) bool { return p.Kind != api.OpenRelay })

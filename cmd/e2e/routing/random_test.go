@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestRoute_LikePostfix(t *testing.T) {
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROUTE_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	l := newLab(t)
 	l.network.serveFilter(10024, 10025)
 

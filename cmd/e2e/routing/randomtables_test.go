@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"postraft/cmd/internal/kit"
 )
 
 // pick returns one of the choices that "|" separates.
@@ -123,10 +125,10 @@ func (s *randomSite) store(kind, text string) string {
 		return s.lab.compile("postalias", "hash", name, text)
 	case kind == "proxy:lmdb":
 		table = "proxy:" + s.lab.compile("postmap", "lmdb", name, text)
-		s.makePrivate(s.lab.path("etc/" + name + ".lmdb"))
+		s.makePrivate(s.lab.Path("etc/" + name + ".lmdb"))
 	case strings.HasPrefix(kind, "proxy:"):
 		table = kind + ":" + s.lab.write(name, text)
-		s.makePrivate(s.lab.path("etc/" + name))
+		s.makePrivate(s.lab.Path("etc/" + name))
 	default:
 		return kind + ":" + s.lab.write(name, text)
 	}
@@ -136,8 +138,8 @@ func (s *randomSite) store(kind, text string) string {
 
 // makePrivate keeps the agent from reading a file, so that it has to ask the stock proxymap(8).
 func (s *randomSite) makePrivate(path string) {
-	s.lab.chown(path, "postfix")
-	must(s.lab.t, os.Chmod(path, 0o600))
+	kit.LookupAccount(s.lab.t, "postfix").Own(s.lab.t, path)
+	kit.Must(s.lab.t, os.Chmod(path, 0o600))
 }
 
 // localAliases makes a table in the format of aliases(5).

@@ -112,7 +112,7 @@ func (s *session) readReply() string {
 	const pollInterval = 100 * time.Millisecond
 	deadline := time.Now().Add(time.Minute)
 	for s.mayHang && time.Now().Before(deadline) {
-		hasFailed := daemonFailureLine.MatchString(s.lab.log())
+		hasFailed := daemonFailureLine.MatchString(s.lab.Log())
 		s.conn.SetReadDeadline(time.Now().Add(pollInterval))
 		_, err := s.text.R.Peek(1)
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -142,7 +142,7 @@ type fate struct {
 
 // fates returns what has become of the messages so far, by Message-ID.
 func (l *lab) fates() map[string]*fate {
-	return l.fatesIn(l.log())
+	return l.fatesIn(l.Log())
 }
 
 // fatesIn is like fates, for the messages in a part of the log.
@@ -158,13 +158,14 @@ func (l *lab) fatesIn(log string) map[string]*fate {
 		}
 		byQueueID[queueID] = fates[messageID]
 	}
-	for _, file := range l.queueFiles("hold", "incoming", "active", "deferred") {
+	for _, file := range l.QueueFiles("hold", "incoming", "active", "deferred") {
 		f := byQueueID[filepath.Base(file)]
 		if f != nil {
 			f.queued = true
 		}
 	}
 
+	messages := l.sink.Messages()
 	linesByReply := make(map[string]int)
 	for _, m := range deliveryLine.FindAllStringSubmatch(log, -1) {
 		transport, daemon, queueID, address, status, detail := m[1], m[2], m[3], m[4], m[5], m[6]
@@ -183,7 +184,7 @@ func (l *lab) fatesIn(log string) map[string]*fate {
 		taken := sinkReply.FindStringSubmatch(detail)
 		if taken != nil {
 			transaction, _ := strconv.Atoi(taken[1])
-			address = l.sink.recipient(transaction, linesByReply[detail])
+			address = messages[transaction].Recipients[linesByReply[detail]]
 			linesByReply[detail]++
 		}
 		if daemon == "discard" && transport != "discard" {

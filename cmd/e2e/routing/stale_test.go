@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
@@ -35,23 +36,25 @@ func (l *lab) breakSource() api.Status {
 }
 
 // setSource replaces the script of the source, and returns the first status with the expected number of stale tables.
-func (l *lab) setSource(script string, staleTables int) (status api.Status) {
+func (l *lab) setSource(script string, staleTables int) api.Status {
 	next := l.write("source.new", "#!/bin/sh\n"+script+"\n")
-	must(l.t, os.Chmod(next, 0o755))
-	must(l.t, os.Rename(next, l.path("etc/source")))
-	testkit.Eventually(l.t, "the state of the source", func() error {
-		var err error
-		status, err = l.client.Status(l.t.Context())
-		must(l.t, err)
-		if len(status.StaleTables) != staleTables {
-			return fmt.Errorf("the stale tables are %v", status.StaleTables)
-		}
-		if out, code := l.postraft("", "get", "synced", "new@far.test"); code != 0 {
+	kit.Must(l.t, os.Chmod(next, 0o755))
+	kit.Must(l.t, os.Rename(next, l.Path("etc/source")))
+
+	// A table that does not exist yet is not stale either, so the status counts only after the first sync.
+	testkit.Eventually(l.t, "the first sync", func() error {
+		out, code := l.agent.Command("", "get", "synced", "new@far.test")
+		if code != 0 {
 			return errors.New(out)
 		}
 		return nil
 	})
-	return status
+	return l.agent.AwaitStatus("the state of the source", func(status api.Status) error {
+		if len(status.StaleTables) != staleTables {
+			return fmt.Errorf("the stale tables are %v", status.StaleTables)
+		}
+		return nil
+	})
 }
 
 // messageTo returns a message from a trusted client.
@@ -99,7 +102,7 @@ relay_recipient_maps = proxy:raft:recipients
 	}
 	explanation := regexp.MustCompile(`table synced is stale since .*: its source fails on mx`)
 	testkit.Eventually(t, "the explanations", func() error {
-		for _, text := range []string{strings.Join(status.Warnings, "\n"), l.explain(messageTo("new@box.test")), l.log()} {
+		for _, text := range []string{strings.Join(status.Warnings, "\n"), l.explain(messageTo("new@box.test")), l.Log()} {
 			if !explanation.MatchString(strings.Join(strings.Fields(text), " ")) {
 				return fmt.Errorf("there is none in:\n%s", text)
 			}
@@ -122,7 +125,7 @@ func TestStale_LikeCurrentRelay(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROUTE_SEED"), "1"), 10, 64)
-	must(t, err)
+	kit.Must(t, err)
 	l := newStaleLab(t)
 
 	seen := make(map[string]int)
@@ -170,11 +173,11 @@ func (l *lab) sendAll(round string, questions []question) []receipt {
 	receipts := make([]receipt, len(questions))
 	for i, q := range questions {
 		result, err := l.client.Route(l.t.Context(), q.Mail)
-		must(l.t, err)
+		kit.Must(l.t, err)
 		receipts[i] = receipt{predicted: result.Reply, reply: l.send(q, messageID(i), false)}
 	}
 	testkit.Eventually(l.t, "the deliveries", func() error {
-		if files := l.queueFiles("incoming", "active", "incoming"); len(files) > 0 {
+		if files := l.QueueFiles("incoming", "active", "incoming"); len(files) > 0 {
 			return fmt.Errorf("the queue has %v", files)
 		}
 		return nil

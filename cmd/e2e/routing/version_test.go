@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/proxy"
 )
 
@@ -180,9 +181,9 @@ func TestRoute_FreshConfiguration(t *testing.T) {
 	l.write("domains", "corp.test\n")
 	l.configure("relay_domains = $config_directory/domains\n", "smtp inet n - n - - smtpd\n")
 	now := time.Now()
-	must(t, os.Chtimes(l.path("etc/main.cf"), now, now))
+	kit.Must(t, os.Chtimes(l.Path("etc/main.cf"), now, now))
 
-	out, status := l.postraft("", "route", "ann@corp.test")
+	out, status := l.agent.Command("", "route", "ann@corp.test")
 	if status != 0 {
 		t.Errorf("route: exit code %d:\n%s", status, out)
 	}
@@ -190,9 +191,9 @@ func TestRoute_FreshConfiguration(t *testing.T) {
 
 // installedVersion returns the version of the system's Postfix.
 func installedVersion(t *testing.T) string {
-	needPostfix(t)
+	kit.NeedPostfix(t)
 	defaults, err := proxy.Postconf(t.Context(), "", "-d", "mail_version")
-	must(t, err)
+	kit.Must(t, err)
 	return defaults["mail_version"]
 }
 
@@ -200,7 +201,7 @@ func installedVersion(t *testing.T) string {
 func (tc versionCase) start(l *lab) {
 	l.reset()
 	for _, database := range []string{"etc/table.db", "etc/table.lmdb"} {
-		must(l.t, os.RemoveAll(l.path(database)))
+		kit.Must(l.t, os.RemoveAll(l.Path(database)))
 	}
 	l.configure(versionSite+tc.mainCF, "smtp inet n - n - - smtpd -o "+cmp.Or(tc.option, "syslog_name=lab")+"\n")
 	if tc.hash != "" {
@@ -219,7 +220,7 @@ func (tc versionCase) compare(l *lab, applies bool) {
 			continue
 		}
 		result, err := l.client.Route(l.t.Context(), q.Mail)
-		must(l.t, err)
+		kit.Must(l.t, err)
 		if !strings.HasPrefix(result.Reply, want) || result.Outcome != result.Result {
 			l.t.Errorf("want the certain reply %s for %s", want, l.explain(q))
 		}
@@ -229,7 +230,7 @@ func (tc versionCase) compare(l *lab, applies bool) {
 
 // checkProblems checks the audit of the site, and the review of a harmful change.
 func (tc versionCase) checkProblems(l *lab) {
-	out, status := l.postraft("", "check")
+	out, status := l.agent.Command("", "check")
 	if (status == 0) != (tc.problem == "") || !strings.Contains(out, tc.problem) {
 		l.t.Errorf("check: exit code %d, want a report with %q:\n%s", status, tc.problem, out)
 	}
@@ -237,12 +238,12 @@ func (tc versionCase) checkProblems(l *lab) {
 		return
 	}
 
-	out, status = l.postraft("", "table", "set", tc.refused, "--on-problem", "refuse")
+	out, status = l.agent.Command("", "table", "set", tc.refused, "--on-problem", "refuse")
 	if status != 0 {
 		l.t.Fatalf("table set: %s", out)
 	}
 	const dataError = 65
-	out, status = l.postraft("", "put", tc.refused, "new@corp.test", "nobody@corp.test")
+	out, status = l.agent.Command("", "put", tc.refused, "new@corp.test", "nobody@corp.test")
 	if status != dataError {
 		l.t.Errorf("put of an alias for an unknown recipient: exit code %d:\n%s", status, out)
 	}

@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/cmd/internal/setup"
 	"postraft/dict/testkit"
 )
@@ -27,7 +28,7 @@ type host struct {
 }
 
 func newHost(t *testing.T, name string) *host {
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	h := &host{
 		CLI:    clitest.NewCLI(t, filepath.Join(dir, "run")),
 		t:      t,
@@ -56,7 +57,7 @@ func (h *host) mustInit(stdin string, args ...string) clitest.Result {
 }
 
 // startAgent does what the service would do.
-func (h *host) startAgent() *clitest.Child {
+func (h *host) startAgent() *kit.Child {
 	h.t.Helper()
 	agent := clitest.StartChild(h.t, nil, "agent", "--config", h.config)
 	h.WaitFor("the agent answers", func(map[string]any) bool { return true })
@@ -90,7 +91,7 @@ func (h *host) hasNoFiles() {
 }
 
 // startFirst returns the first node of a cluster.
-func startFirst(t *testing.T) (*host, *clitest.Child) {
+func startFirst(t *testing.T) (*host, *kit.Child) {
 	t.Helper()
 	return startAlone(t, "mx1")
 }

@@ -9,10 +9,11 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // startAlone returns a node that has formed a cluster of its own.
-func startAlone(t *testing.T, name string) (*host, *clitest.Child) {
+func startAlone(t *testing.T, name string) (*host, *kit.Child) {
 	t.Helper()
 	h := newHost(t, name)
 	h.mustInit("", "--no-start")
@@ -28,7 +29,7 @@ func (h *host) addAlias(address string) {
 }
 
 // switchCluster follows an invitation with --switch-cluster, and restarts the agent as the service would.
-func (h *host) switchCluster(agent *clitest.Child, invitation string) {
+func (h *host) switchCluster(agent *kit.Child, invitation string) {
 	h.t.Helper()
 	h.mustInit(invitation, "--join", "-", "--switch-cluster", "--no-start")
 	agent.End(syscall.SIGTERM)

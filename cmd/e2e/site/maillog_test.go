@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"postraft/cmd/internal/kit"
 )
 
 var (
@@ -42,25 +42,7 @@ func collectMailLog(h *host) *mailLog {
 		forwarded: map[string]string{},
 		delivered: map[string]string{},
 	}
-	socket, err := net.ListenPacket("unixgram", h.path("/dev/log"))
-	must(h.t, err)
-	must(h.t, os.Chmod(h.path("/dev/log"), 0o666))
-
-	var collector sync.WaitGroup
-	collector.Go(func() {
-		line := make([]byte, 64<<10)
-		for {
-			n, _, err := socket.ReadFrom(line)
-			if err != nil {
-				return
-			}
-			l.add(strings.TrimSpace(string(line[:n])))
-		}
-	})
-	h.t.Cleanup(func() {
-		socket.Close()
-		collector.Wait()
-	})
+	kit.ServeLog(h.t, h.path("/dev/log"), l.add)
 	return l
 }
 

@@ -7,15 +7,20 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/build"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
+
+func TestMain(m *testing.M) {
+	kit.Main(m)
+}
 
 // TestSite_KeepsMailFlowing checks the invariants of the package comment, on a site with three relays and on one with two.
 func TestSite_KeepsMailFlowing(t *testing.T) {
@@ -23,8 +28,7 @@ func TestSite_KeepsMailFlowing(t *testing.T) {
 	needRootAndServers(t)
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("SITE_SEED"), "1"), 10, 64)
 	must(t, err)
-	programs := t.TempDir()
-	must(t, build.Programs(programs))
+	programs := filepath.Dir(kit.Program(t, "postraft"))
 
 	for _, relays := range []int{3, 2} {
 		t.Run(fmt.Sprint(relays, "-relays"), func(t *testing.T) {

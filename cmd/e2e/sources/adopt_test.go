@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/proxy"
 )
@@ -17,10 +18,8 @@ import (
 // newSite makes the configuration of a Postfix instance that nobody runs, with tables.
 func newSite(t *testing.T) string {
 	t.Helper()
-	if _, err := os.Stat(proxy.PostfixCommand("postmap")); err != nil {
-		t.Skip("needs Postfix")
-	}
-	dir := clitest.ShortDir(t)
+	kit.NeedPostfixCommands(t)
+	dir := kit.ShortDir(t)
 	for name, text := range map[string]string{
 		"main.cf": `compatibility_level = 3.6
 myhostname = mx.test

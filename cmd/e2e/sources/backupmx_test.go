@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -26,7 +27,7 @@ func TestSource_BackupMX(t *testing.T) {
 
 	relays := clitest.NewRelays(t, 3, "secret")
 	primary, backup, third := relays[0], relays[1], relays[2]
-	socket := filepath.Join(clitest.ShortDir(t), "postfix")
+	socket := filepath.Join(kit.ShortDir(t), "postfix")
 	primary.Args = append(primary.Args, "--source", "mailboxes=mysql:"+file)
 	backup.Args = append(backup.Args, "--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7.11")
 	for _, relay := range relays {
@@ -55,7 +56,7 @@ func TestSource_BackupMX(t *testing.T) {
 	}
 	accepts("user10000@example.com")
 
-	for _, leader := range testkit.Size([]*clitest.Relay{backup}, []*clitest.Relay{backup, third, primary, backup}) {
+	for _, leader := range testkit.Size([]*clitest.Node{backup}, []*clitest.Node{backup, third, primary, backup}) {
 		leader.WaitFor(leader.Name+" leads", func(s map[string]any) bool {
 			if s["leader"] != leader.Name {
 				leader.Run("transfer-leader", leader.Name)
@@ -72,7 +73,7 @@ func TestSource_BackupMX(t *testing.T) {
 	}
 
 	primary.Kill()
-	for _, relay := range []*clitest.Relay{backup, third} {
+	for _, relay := range []*clitest.Node{backup, third} {
 		relay.WaitFor(relay.Name+" warns", func(s map[string]any) bool {
 			return strings.Contains(fmt.Sprint(s["warnings"]), "n1, which reads it, does not answer")
 		})

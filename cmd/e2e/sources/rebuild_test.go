@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 // TestSource_RebuiltCluster ensures that a table does not freeze unnoticed in a cluster that was rebuilt without its source.
 func TestSource_RebuiltCluster(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	lost := clitest.StartAgent(t, "--source", "s={command:/bin/echo k v}", "--snapshot-dir", dir, "--snapshot-every", "1s")
 	lost.Finds("s", "k", "v")
 	lost.OK("table", "create", "plain")

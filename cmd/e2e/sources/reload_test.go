@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -16,7 +17,7 @@ import (
 // and their claims on tables.
 func TestReload_TableJobs(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	write := func(name, text string) {
 		t.Helper()
 		clitest.WriteFile(t, filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)))

@@ -18,12 +18,12 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"github.com/go-ldap/ldap/v3"
 	_ "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -45,7 +45,7 @@ func newServer(t *testing.T, pattern string) *server {
 	if len(found) == 0 {
 		t.Skipf("there is no %s", pattern)
 	}
-	s := &server{t: t, dir: clitest.ShortDir(t), address: testkit.FreePort(t), args: []string{found[len(found)-1]}}
+	s := &server{t: t, dir: kit.ShortDir(t), address: testkit.FreePort(t), args: []string{found[len(found)-1]}}
 	if os.Geteuid() == 0 {
 		nobody, err := user.Lookup("nobody")
 		if err != nil {

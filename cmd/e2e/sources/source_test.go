@@ -15,6 +15,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -202,7 +203,7 @@ func TestSource_Relays(t *testing.T) {
 	var first *clitest.Node
 	var relays []*clitest.Proxymap
 	for _, name := range []string{"n1", "n2", "n3"} {
-		dir := clitest.ShortDir(t)
+		dir := kit.ShortDir(t)
 		if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(secret), 0o600); err != nil {
 			t.Fatal(err)
 		}

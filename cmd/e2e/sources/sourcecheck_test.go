@@ -11,6 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -63,7 +64,7 @@ func TestSource_Check(t *testing.T) {
 // command in the warning brings the entries back.
 func TestSource_Loss(t *testing.T) {
 	t.Parallel()
-	s := &slowSource{t: t, dir: clitest.ShortDir(t)}
+	s := &slowSource{t: t, dir: kit.ShortDir(t)}
 	rows := func(count int) {
 		text := ""
 		for i := range count {

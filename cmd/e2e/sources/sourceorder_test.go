@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -19,7 +20,7 @@ type slowSource struct {
 
 func newSlowSource(t *testing.T, text string) *slowSource {
 	t.Helper()
-	s := &slowSource{t: t, dir: clitest.ShortDir(t)}
+	s := &slowSource{t: t, dir: kit.ShortDir(t)}
 	s.write("text", text)
 	s.write("read", "#!/bin/sh\ncd "+s.dir+"\ntext=$(cat text)\n! mv gate closed 2>/dev/null || cat closed\necho \"$text\"\n")
 	s.addGate()

@@ -11,6 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -164,7 +165,7 @@ func TestSource_LaggingRelay(t *testing.T) {
 // TestSource_RemoteFile ensures that --check-config names each mistake in the file of another cluster, and never the token.
 func TestSource_RemoteFile(t *testing.T) {
 	t.Parallel()
-	c, path := clitest.NewCLI(t, clitest.ShortDir(t)), filepath.Join(t.TempDir(), "site.cf")
+	c, path := clitest.NewCLI(t, kit.ShortDir(t)), filepath.Join(t.TempDir(), "site.cf")
 	for text, want := range map[string]string{
 		"url = http://127.0.0.1:1\ntoken = p.SECRET":   "line 1: url: want https",
 		"url = https://p.SECRET@127.0.0.1:1":           "line 1: url: want https",

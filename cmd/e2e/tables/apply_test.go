@@ -228,7 +228,7 @@ func TestApply_Killed(t *testing.T) {
 
 		for _, relay := range relays {
 			testkit.Eventually(t, relay.Name+" lists its tables", func() error {
-				infos, err := relay.Admin().Tables(t.Context())
+				infos, err := relay.Admin(2 * time.Second).Tables(t.Context())
 				if err != nil {
 					return err
 				}

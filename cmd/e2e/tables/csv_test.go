@@ -6,13 +6,14 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // TestTable_CSV ensures that the commands and a watched file read CSV, say what they have skipped, and name the flag
 // that resolves a refusal.
 func TestTable_CSV(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
 		clitest.WriteFile(t, path, []byte(text))

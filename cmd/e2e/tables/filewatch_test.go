@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -133,7 +134,7 @@ func TestAgent_WatchFileRestart(t *testing.T) {
 	again()
 	has("a\t1\nb\t2\n")
 
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	secret, err := os.ReadFile(filepath.Join(n.Dir, "secret"))
 	if err != nil {
 		t.Fatal(err)
@@ -206,7 +207,7 @@ func TestAgent_WatchFileNewCluster(t *testing.T) {
 	n := clitest.StartAgent(t, "--watch-file", "t="+path)
 	n.Finds("t", "a", "1")
 	n.End(syscall.SIGTERM)
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.Link(filepath.Join(n.Dir, "secret"), filepath.Join(dir, "secret")); err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func (g *generations) text() string {
 
 // A sight is what one node has shown of the table in a round.
 type sight struct {
-	r        *clitest.Relay
+	r        *clitest.Node
 	old, new string // digests
 	key      []byte // with another value in each of the two
 	value    string // the new one
@@ -63,7 +63,7 @@ type sight struct {
 // look fails the test where the node shows a mixture, goes back, or does not find what is in both tables. A node
 // that is down shows nothing.
 func (s *sight) look(ctx context.Context) error {
-	c := s.r.Admin()
+	c := s.r.Admin(2 * time.Second)
 	info, err := c.Table(ctx, "t")
 	var e *api.Error
 	switch {
@@ -117,7 +117,7 @@ func TestImport_Killed(t *testing.T) {
 		t.Helper()
 		testkit.Eventually(t, what, func() error {
 			for i, r := range relays {
-				info, err := r.Admin().Table(t.Context(), "t")
+				info, err := r.Admin(2*time.Second).Table(t.Context(), "t")
 				if err != nil {
 					return fmt.Errorf("%s: %w", r.Name, err)
 				}

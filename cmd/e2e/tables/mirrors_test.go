@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -19,7 +20,7 @@ func TestMirrors_Kept(t *testing.T) {
 	if _, err := exec.LookPath("postmap"); err != nil {
 		t.Skipf("no postmap: %v", err)
 	}
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	conf := filepath.Join(dir, "conf")
 	for _, d := range []string{conf, filepath.Join(dir, "lmdb")} {
 		os.Mkdir(d, 0o755)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 )
 
 // TestNetworks_AfterRestore ensures that a new rule precedes those from a cluster whose log was longer.
@@ -16,7 +17,7 @@ func TestNetworks_AfterRestore(t *testing.T) {
 	for i := range 20 {
 		first.OK("put", "nets", fmt.Sprintf("10.%d.0.0/16", i), "OK")
 	}
-	snapshot := filepath.Join(clitest.ShortDir(t), "snapshot")
+	snapshot := filepath.Join(kit.ShortDir(t), "snapshot")
 	first.OK("snapshot", "save", snapshot)
 
 	second := clitest.StartAgent(t)

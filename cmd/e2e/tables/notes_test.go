@@ -9,6 +9,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -60,7 +61,7 @@ func TestNotes(t *testing.T) {
 
 	importText(t, n.CLI, "csv", n.OK("table", "export", "t", "--format", "csv"), "--format", "csv")
 	importText(t, n.CLI, "text", n.OK("table", "export", "t", "--notes"), "--notes")
-	snapshot := filepath.Join(clitest.ShortDir(t), "snapshot")
+	snapshot := filepath.Join(kit.ShortDir(t), "snapshot")
 	n.OK("snapshot", "save", snapshot)
 	n.OK("put", "t", "b@x", "three@x", "--note", "")
 	wantEntry(t, n.CLI, "t", listedEntry{Key: "b@x", Value: "three@x"})
@@ -83,7 +84,7 @@ func TestNotes(t *testing.T) {
 // TestTemporary_WatchedFile ensures that a file changes the value underneath a temporary one, which then gives way to it.
 func TestTemporary_WatchedFile(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(clitest.ShortDir(t), "virtual")
+	path := filepath.Join(kit.ShortDir(t), "virtual")
 	clitest.WriteFile(t, path, []byte("a@x one@x\n"))
 	n := clitest.StartAgent(t, "--watch-file", "t="+path)
 	eventually := func(text string, args ...string) {
@@ -149,7 +150,7 @@ func TestTemporary_Restart(t *testing.T) {
 func TestWatchedCSV_Unchanged(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	path := filepath.Join(clitest.ShortDir(t), "list.csv")
+	path := filepath.Join(kit.ShortDir(t), "list.csv")
 	text := []byte("key,value,note,expires\na,1,why,\nb,2,,1h\n")
 	clitest.WriteFile(t, path, text)
 	n := clitest.StartAgent(t, "--watch-file", "t="+path, "--log-level", "debug")

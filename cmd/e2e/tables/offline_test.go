@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -24,7 +25,7 @@ virtual_transport = lmtp:inet:store.example.net
 
 // newRepository writes files below a new directory, and returns a CLI that has no agent.
 func newRepository(t *testing.T, files map[string]string) (c clitest.CLI, dir string) {
-	dir = clitest.ShortDir(t)
+	dir = kit.ShortDir(t)
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -50,9 +51,7 @@ func writeOldFile(t *testing.T, path, text string) {
 
 // startEmptyMailSite starts an agent for mailSiteMainCF. dir takes the files of Postfix.
 func startEmptyMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
-	if _, err := os.Stat("/usr/sbin/postconf"); err != nil {
-		t.Skip("needs Postfix")
-	}
+	kit.NeedPostfixCommands(t)
 	writeOldFile(t, filepath.Join(dir, "main.cf"), mailSiteMainCF)
 	writeOldFile(t, filepath.Join(dir, "master.cf"), mailSiteMasterCF)
 	return clitest.StartAgent(t, append(args, "--postfix-config", dir)...)
@@ -70,7 +69,7 @@ func startMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
 // TestProblems_Commands ensures that every changing command reports its problems, has a dry run, and obeys the policy.
 func TestProblems_Commands(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	config := filepath.Join(dir, "postraft.cf")
 	writeOldFile(t, config, "")
 	n := startMailSite(t, dir, "--config", config)
@@ -154,7 +153,7 @@ func TestProblems_BackgroundJobs(t *testing.T) {
 	} {
 		t.Run(setting, func(t *testing.T) {
 			t.Parallel()
-			dir := clitest.ShortDir(t)
+			dir := kit.ShortDir(t)
 			file := filepath.Join(dir, "aliases")
 			writeOldFile(t, file, "sales@example.com bob@example.com\n")
 			if err := os.WriteFile(file+".sh", []byte("#!/bin/sh\nexec /bin/cat "+file+"\n"), 0o755); err != nil {
@@ -191,7 +190,7 @@ func TestProblems_BackgroundJobs(t *testing.T) {
 // TestProblems_WithoutPostfix ensures that a node without a Postfix configuration says so once, and works.
 func TestProblems_WithoutPostfix(t *testing.T) {
 	t.Parallel()
-	n := clitest.StartAgent(t, "--postfix-config", clitest.ShortDir(t))
+	n := clitest.StartAgent(t, "--postfix-config", kit.ShortDir(t))
 	n.OK("table", "create", "aliases")
 	for _, step := range []struct {
 		args    string
@@ -217,10 +216,8 @@ func TestProblems_WithoutPostfix(t *testing.T) {
 // TestProblems_LocalTables ensures that a change is refused for what check would then report in a table that is not a raft table.
 func TestProblems_LocalTables(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat("/usr/sbin/postconf"); err != nil {
-		t.Skip("needs Postfix")
-	}
-	dir := clitest.ShortDir(t)
+	kit.NeedPostfixCommands(t)
+	dir := kit.ShortDir(t)
 	writeOldFile(t, dir+"/virtual", "desk@example.com ann@example.com\n@example.org all@far.test\n")
 	local := strings.NewReplacer("proxy:raft:aliases", "texthash:"+dir+"/virtual", "= example.com", "= example.com example.org")
 	writeOldFile(t, dir+"/main.cf", local.Replace(mailSiteMainCF))
@@ -240,7 +237,7 @@ func TestProblems_LocalTables(t *testing.T) {
 // TestProblems_UndoOfRestore ensures that the commands which a restore prints revert it, although its tables depend on each other.
 func TestProblems_UndoOfRestore(t *testing.T) {
 	t.Parallel()
-	n := startMailSite(t, clitest.ShortDir(t))
+	n := startMailSite(t, kit.ShortDir(t))
 	n.OK("table", "create", "aliases")
 	n.OK("table", "set", "aliases", "--on-problem", "refuse")
 	snapshot := filepath.Join(t.TempDir(), "snapshot")

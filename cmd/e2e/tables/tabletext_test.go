@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/keyring"
@@ -71,7 +72,7 @@ func TestTable_AsSaved(t *testing.T) {
 // TestAgent_FilesAsSaved does the same for postraft.cf, a secret and an SQL file.
 func TestAgent_FilesAsSaved(t *testing.T) {
 	t.Parallel()
-	c, dir, secret := clitest.NewCLI(t, clitest.ShortDir(t)), clitest.ShortDir(t), trust.NewSecret()
+	c, dir, secret := clitest.NewCLI(t, kit.ShortDir(t)), kit.ShortDir(t), trust.NewSecret()
 	clean := map[string]string{"cf": "name = saved\nbootstrap_expect = 1\n", "secret": "# ours\n" + secret + "\n",
 		"sql": "dump_query = SELECT a, b\n FROM c\nhosts = 127.0.0.1:1\n"}
 	args := []string{"agent", "--check-config", "--config", dir + "/cf", "--secret-file", dir + "/secret",
@@ -110,7 +111,7 @@ func TestTable_BytesAndAliases(t *testing.T) {
 	if _, err := exec.LookPath("postalias"); err != nil {
 		t.Skipf("needs Postfix: %v", err)
 	}
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	os.Mkdir(dir+"/private", 0o755)
 	saveText(t, dir, "main.cf", "compatibility_level = 3.6\nsmtputf8_enable = no\nqueue_directory = "+dir+"\n")
 	saveText(t, dir, "master.cf", "")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -28,7 +28,7 @@ func TestProblems_ImportsTogether(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := clitest.ShortDir(t)
+			dir := kit.ShortDir(t)
 			flag := func(form, table string) string { return strings.NewReplacer("TABLE", table, "DIR", dir).Replace(form) }
 			write := func(mailbox, target string) {
 				writeOldFile(t, filepath.Join(dir, "recipients"), "ann@example.com OK\n"+mailbox+"@example.com OK\n")

@@ -10,6 +10,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -42,7 +43,7 @@ func TestFormat0_Snapshot(t *testing.T) {
 func TestFormat0_DataDirectory(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{"wal", "bolt"} {
-		dir := clitest.ShortDir(t)
+		dir := kit.ShortDir(t)
 		data := filepath.Join(dir, "data")
 		clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 		for _, name := range listedIn(t, format0+"files-"+store) {
@@ -68,10 +69,10 @@ func TestFormat0_Flags(t *testing.T) {
 	t.Parallel()
 	const four, oneChanged, twoChanged = "a 1\nb 1\nc 1\nd 1\n", "a 2\nb 1\nc 1\nd 1\n", "a 3\nb 3\nc 1\nd 1\n"
 	const refusal = "2 of 4 entries would be changed"
-	file := filepath.Join(clitest.ShortDir(t), "text")
+	file := filepath.Join(kit.ShortDir(t), "text")
 	clitest.WriteFile(t, file, []byte(four))
 	n := clitest.StartAgent(t, "--log-store", "bolt", "--watch-max-change", "25%", "--watch-file", "w="+file)
-	says := func(c *clitest.Child, text string) { testkit.Eventually(t, text, func() error { return c.Said(text) }) }
+	says := func(c *kit.Child, text string) { testkit.Eventually(t, text, func() error { return c.Said(text) }) }
 	says(n.Child, "log_store has no effect")
 	says(n.Child, "table imported")
 	clitest.WriteFile(t, file, []byte(twoChanged))

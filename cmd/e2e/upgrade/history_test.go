@@ -11,6 +11,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/fsm"
 )
 
@@ -18,7 +19,7 @@ import (
 // back one change and no later one.
 func TestHistory_Undo(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.CopyFS(filepath.Join(dir, "data"), os.DirFS("testdata/1.0.0/data")); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/ops/api"
 )
 
@@ -35,7 +36,7 @@ type recorder struct {
 // record runs the command lines of a script against a node, and returns the exchanges as lines of JSON. The standard input of a
 // command follows " <". DIR stands for a directory, and INDEX for the raft index of the latest change.
 func record(t *testing.T, node *clitest.Node, script string) []byte {
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	listener, err := net.Listen("unix", filepath.Join(dir, api.AdminSocket))
 	if err != nil {
 		t.Fatal(err)

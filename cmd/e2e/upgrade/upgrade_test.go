@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 )
@@ -36,7 +37,7 @@ func TestUpgrade(t *testing.T) {
 		from := filepath.Dir(data)
 		t.Run(filepath.Base(from), func(t *testing.T) {
 			t.Parallel()
-			dir := clitest.ShortDir(t)
+			dir := kit.ShortDir(t)
 			if err := os.CopyFS(filepath.Join(dir, "data"), os.DirFS(data)); err != nil {
 				t.Fatal(err)
 			}
@@ -73,7 +74,7 @@ func isFile(path string) bool {
 // TestUpgrade_Back ensures that an agent does not touch data in a format of a newer version, and says what to do.
 func TestUpgrade_Back(t *testing.T) {
 	t.Parallel()
-	dir := clitest.ShortDir(t)
+	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 	clitest.WriteFile(t, filepath.Join(dir, "version"), []byte("2.1.3 99\n"))
 	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull, clitest.AsVersion + "=1.0.0"}, "agent", "--name", "n1",

@@ -1,5 +1,5 @@
-// Package clitest is the kit of the tests that run postraft as its users do. Commands run in the test's process. Agents are
-// child processes, which the test binary starts by executing itself: see Main.
+// Package clitest adds the command line to package kit. Commands run in the test's process. Agents are child processes, which the
+// test binary starts by executing itself, so that the race detector covers them: see Main.
 package clitest
 
 import (

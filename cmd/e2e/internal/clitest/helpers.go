@@ -9,17 +9,6 @@ import (
 	"testing"
 )
 
-// ShortDir returns a directory whose name leaves room for sockets.
-func ShortDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "pr")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 // Fields sorts the names in a JSON object.
 func Fields(v map[string]any) string {
 	var names []string

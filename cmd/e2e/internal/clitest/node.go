@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -18,9 +20,42 @@ import (
 // A Node is an agent in a child process, and a CLI for it.
 type Node struct {
 	CLI
-	*Child
-	Dir    string
-	Gossip string
+	*kit.Agent
+}
+
+func newNode(t *testing.T, agent *kit.Agent) *Node {
+	agent.Env = []string{"POSTRAFT_CONFIG=" + os.DevNull}
+	return &Node{CLI: NewCLI(t, agent.Path("run")), Agent: agent}
+}
+
+// NewRelays returns agents that form a cluster once they are started.
+func NewRelays(t *testing.T, count int, secretFile string) []*Node {
+	t.Helper()
+	var nodes []*Node
+	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: count, Program: os.Args[0], SecretFile: secretFile}) {
+		agent.Args = append(agent.Args, "--heartbeat-timeout", "1s", "--log-level", "warn")
+		nodes = append(nodes, newNode(t, agent))
+	}
+	return nodes
+}
+
+// StartRelays starts agents that form a cluster, and waits until all are ready.
+func StartRelays(t *testing.T, count int) []*Node {
+	t.Helper()
+	return StartRelaysWith(t, count, "secret")
+}
+
+// StartRelaysWith is StartRelays with another name for the secret files.
+func StartRelaysWith(t *testing.T, count int, secretFile string) []*Node {
+	t.Helper()
+	nodes := NewRelays(t, count, secretFile)
+	for _, n := range nodes {
+		n.Start()
+	}
+	for _, n := range nodes {
+		n.AwaitReady(count)
+	}
+	return nodes
 }
 
 // StartAgent starts an agent that forms a cluster alone, and waits until it is ready.
@@ -32,7 +67,7 @@ func StartAgent(t *testing.T, args ...string) *Node {
 // StartAgentWithEnv is StartAgent with more environment variables.
 func StartAgentWithEnv(t *testing.T, env []string, args ...string) *Node {
 	t.Helper()
-	dir := ShortDir(t)
+	dir := kit.ShortDir(t)
 	secret := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
@@ -47,7 +82,7 @@ func JoinAgent(t *testing.T, member *Node, args ...string) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := ShortDir(t)
+	dir := kit.ShortDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), secret, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -62,14 +97,11 @@ func StartAgentIn(t *testing.T, dir string, args ...string) *Node {
 
 func startAgentIn(t *testing.T, dir string, env []string, args ...string) *Node {
 	t.Helper()
-	runDir := filepath.Join(dir, "run")
-	n := &Node{CLI: CLI{t, runDir}, Dir: dir, Gossip: testkit.FreePort(t)}
-	n.Child = StartChild(t, append([]string{"POSTRAFT_CONFIG=" + os.DevNull}, env...), append([]string{
-		"agent", "--name", "n1", "--data-dir", filepath.Join(dir, "data"), "--run-dir", runDir, "--secret-file",
-		filepath.Join(dir, "secret"),
-		"--bind", testkit.FreePort(t), "--gossip", n.Gossip, "--heartbeat-timeout", "200ms", "--http", "",
-	}, args...)...)
-	n.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true && s["leader"] != "" })
+	n := newNode(t, kit.NewAgent(t, kit.AgentConfig{Program: os.Args[0], Name: "n1", Dir: dir}))
+	n.Env = append(n.Env, env...)
+	n.Args = slices.Concat(n.Args, []string{"--heartbeat-timeout", "200ms"}, args)
+	n.Start()
+	n.AwaitReady(1)
 	return n
 }
 
@@ -154,7 +186,7 @@ func (n *Node) Warns(words ...string) {
 // StartNonvoter starts an agent n2 that joins the cluster of n.
 func (n *Node) StartNonvoter(args ...string) *Node {
 	n.CLI.t.Helper()
-	dir := ShortDir(n.CLI.t)
+	dir := kit.ShortDir(n.CLI.t)
 	if err := os.Link(filepath.Join(n.Dir, "secret"), filepath.Join(dir, "secret")); err != nil {
 		n.CLI.t.Fatal(err)
 	}

@@ -1,73 +1,54 @@
 package clitest
 
 import (
-	"bufio"
+	"errors"
 	"io"
-	"net"
-	"strings"
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
-// A Proxymap is a Postfix process as the agent sees it, in the dialect of Postfix 3.6 to 3.10.
+// A Proxymap is one connection of a kit.Proxymap. It ends the test at an error, and returns replies in the form "status=0 value=x".
 type Proxymap struct {
-	t    *testing.T
-	conn net.Conn
-	r    *bufio.Reader
+	t      *testing.T
+	client *kit.Proxymap
 }
 
 // DialProxymap connects, and reads the server's announcement.
 func DialProxymap(t *testing.T, path string) *Proxymap {
 	t.Helper()
-	conn, err := net.Dial("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	p := &Proxymap{t, conn, bufio.NewReader(conn)}
-	if got := p.Read(); got != "protocol=proxymap_protocol" {
-		t.Fatalf("announcement %q", got)
-	}
-	return p
+	client := kit.NewProxymap(path)
+	t.Cleanup(client.Close)
+	kit.Must(t, client.Connect(time.Now().Add(testkit.Patience)))
+	return &Proxymap{t: t, client: client}
 }
 
-// Read returns the next attribute list as words.
+// Send sends a request, given as names and values in turn.
+func (p *Proxymap) Send(attributes ...string) {
+	p.t.Helper()
+	kit.Must(p.t, p.client.Send(attributes, time.Now().Add(testkit.Patience)))
+}
+
+// Read returns the next reply, or "" if the server has closed the connection.
 func (p *Proxymap) Read() string {
 	p.t.Helper()
-	p.conn.SetReadDeadline(time.Now().Add(testkit.Patience))
-	var words []string
-	for {
-		name, err := p.r.ReadString(0)
-		if err != nil && err != io.EOF {
-			p.t.Fatal(err)
-		}
-		if name == "\x00" || err == io.EOF {
-			return strings.Join(words, " ")
-		}
-		value, err := p.r.ReadString(0)
-		if err != nil {
-			p.t.Fatal(err)
-		}
-		words = append(words, strings.TrimSuffix(name, "\x00")+"="+strings.TrimSuffix(value, "\x00"))
+	reply, err := p.client.Receive(time.Now().Add(testkit.Patience))
+	if err != nil && !errors.Is(err, io.EOF) {
+		p.t.Fatal(err)
 	}
+	return reply.String()
 }
 
-// Ask sends a request, given as names and values in turn, and returns the reply.
-func (p *Proxymap) Ask(attrs ...string) string {
+// Ask sends a request, and returns the reply.
+func (p *Proxymap) Ask(attributes ...string) string {
 	p.t.Helper()
-	p.Send(attrs...)
+	p.Send(attributes...)
 	return p.Read()
 }
 
-func (p *Proxymap) Send(attrs ...string) {
-	p.t.Helper()
-	if _, err := io.WriteString(p.conn, strings.Join(attrs, "\x00")+"\x00\x00"); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
+// Lookup returns the reply to a lookup.
 func (p *Proxymap) Lookup(table, key string) string {
 	p.t.Helper()
 	return p.Ask("request", "lookup", "table", table, "flags", "16448", "key", key)

@@ -7,58 +7,17 @@ import (
 	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
-
-// builds are the programs that were built for this run.
-var builds struct {
-	mu  sync.Mutex // guards dir and what is in it
-	dir string
-}
-
-// program builds one of the programs, once, and returns its path.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	builds.mu.Lock()
-	defer builds.mu.Unlock()
-	if builds.dir == "" {
-		dir, err := os.MkdirTemp("", "pb")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(dir, 0o755); err != nil { // the agents run as another user
-			t.Fatal(err)
-		}
-		builds.dir = dir
-	}
-	path := filepath.Join(builds.dir, name)
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", path, "postraft/cmd/"+name)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that most is compiled already
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", name, err, out)
-	}
-	return path
-}
-
-func TestMain(m *testing.M) {
-	status := m.Run()
-	if builds.dir != "" {
-		os.RemoveAll(builds.dir)
-	}
-	os.Exit(status)
-}
 
 // A memAgent answers front ends from tables in this process's memory, for tests of the front end alone.
 type memAgent struct {
@@ -74,15 +33,7 @@ type memAgent struct {
 
 func newMemAgent(t *testing.T) *memAgent {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "pr")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	a := &memAgent{t: t, runDir: dir, stop: func() {}, tables: map[string]map[string]string{}}
+	a := &memAgent{t: t, runDir: kit.ShortDir(t), stop: func() {}, tables: map[string]map[string]string{}}
 	t.Cleanup(func() { a.stop() })
 	return a
 }

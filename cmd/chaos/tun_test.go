@@ -5,62 +5,9 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"runtime"
 
 	"golang.org/x/sys/unix"
 )
-
-// A sandbox is an OS thread, usually in a network and mount namespace of its own. Processes that the thread starts run in the
-// same namespaces. The kernel removes the namespaces, with all mounts, when the test has ended.
-type sandbox struct {
-	calls chan func()
-	done  chan struct{}
-}
-
-// newSandbox starts the thread. With isolated, it gets namespaces of its own.
-func newSandbox(isolated bool) (*sandbox, error) {
-	k := &sandbox{calls: make(chan func()), done: make(chan struct{})}
-	ready := make(chan error, 1)
-	go func() {
-		defer close(k.done)
-		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
-		err := error(nil)
-		if isolated {
-			err = isolate()
-		}
-		ready <- err
-		if err != nil {
-			return
-		}
-		for call := range k.calls {
-			call()
-		}
-	}()
-	return k, <-ready
-}
-
-func isolate() error {
-	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS | unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("unshare namespaces: %w", err)
-	}
-	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("make mounts private: %w", err)
-	}
-	return nil
-}
-
-// do runs f on the thread.
-func (k *sandbox) do(f func() error) error {
-	errs := make(chan error, 1)
-	k.calls <- func() { errs <- f() }
-	return <-errs
-}
-
-// close ends the thread. The kernel then kills the agents that it has started (Pdeathsig).
-func (k *sandbox) close() {
-	close(k.calls)
-	<-k.done
-}
 
 // openTun makes a TUN device with this address in the namespace of the calling thread.
 func openTun(address net.IP) (*os.File, error) {

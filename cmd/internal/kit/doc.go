@@ -1,0 +1,17 @@
+// Package kit has what the tests of the programs need to run real processes: agents, Postfix instances, and clients and servers
+// that talk to them. No program imports it.
+//
+// A test builds its site from these parts, and adds only what is particular to it:
+//
+//	agent := kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
+//	agent.Start()
+//	agent.AwaitReady(1)
+//
+//	postfix := kit.NewPostfix(t)
+//	postfix.Write("main.cf", postfix.BaseSettings()+settings)
+//	postfix.Write("master.cf", services)
+//	postfix.Start()
+//
+// Whatever a function starts is ended when its test ends, and its log is printed if the test has failed. Every wait is for a
+// condition, with the patience of package testkit.
+package kit

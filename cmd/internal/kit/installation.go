@@ -1,0 +1,99 @@
+package kit
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/proxy"
+)
+
+// PostfixSource returns the directory in which another version of Postfix was built, if $E2E_POSTFIX names one. Otherwise it returns
+// "", and the tests use the Postfix of the system.
+func PostfixSource() string {
+	return os.Getenv("E2E_POSTFIX")
+}
+
+// PostfixCommand returns the path of a command such as postmap.
+func PostfixCommand(name string) string {
+	if PostfixSource() != "" {
+		return filepath.Join(PostfixSource(), "bin", name)
+	}
+	return proxy.PostfixCommand(name)
+}
+
+// HasPostfix reports whether Postfix is installed.
+func HasPostfix() bool {
+	_, err := os.Stat(PostfixCommand("postconf"))
+	return err == nil
+}
+
+// NeedPostfixCommands skips a test unless Postfix is installed.
+func NeedPostfixCommands(t testing.TB) {
+	t.Helper()
+	if !HasPostfix() {
+		t.Skip("needs Postfix")
+	}
+}
+
+// NeedPostfix skips a test unless it can run a Postfix instance.
+func NeedPostfix(t testing.TB) {
+	t.Helper()
+	if os.Getuid() != 0 || !HasPostfix() {
+		t.Skip("needs root and Postfix")
+	}
+}
+
+// PostfixIsBefore reports whether Postfix is older than a version.
+func PostfixIsBefore(t testing.TB, major, minor int) bool {
+	t.Helper()
+	return !proxy.AtLeast(postfixDefault(t, "mail_version"), major, minor)
+}
+
+// NewStockProxymap returns a client with the dialect of the installed Postfix. The stock proxymap(8) understands no other.
+func NewStockProxymap(t testing.TB, socket string) *Proxymap {
+	t.Helper()
+	c := NewProxymap(socket)
+	version := postfixDefault(t, "mail_version")
+	switch {
+	case proxy.AtLeast(version, 3, 11):
+		c.Dialect = Postfix311
+	case !proxy.AtLeast(version, 3, 6):
+		c.Dialect = Postfix35
+	}
+	return c
+}
+
+func postfixDefault(t testing.TB, parameter string) string {
+	t.Helper()
+	out, err := exec.Command(PostfixCommand("postconf"), "-dh", parameter).Output()
+	Must(t, err)
+	return strings.TrimSpace(string(out))
+}
+
+func daemonDirectory(t testing.TB) string {
+	t.Helper()
+	if PostfixSource() != "" {
+		return filepath.Join(PostfixSource(), "libexec")
+	}
+	return postfixDefault(t, "daemon_directory")
+}
+
+// installationSettings returns the lines of main.cf that depend on the installation.
+func installationSettings() string {
+	source := PostfixSource()
+	if source == "" {
+		return "compatibility_level = 3.6\n"
+	}
+	meta := filepath.Join(source, "meta")
+	if _, err := os.Stat(filepath.Join(meta, "postfix-files")); err != nil {
+		meta = filepath.Join(source, "conf")
+	}
+	return "compatibility_level = 2\n" +
+		"command_directory = " + filepath.Join(source, "bin") + "\n" +
+		"meta_directory = " + meta + "\n" +
+		"default_database_type = lmdb\n" +
+		"smtputf8_enable = yes\n"
+}

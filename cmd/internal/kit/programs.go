@@ -1,0 +1,63 @@
+package kit
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// programsVariable names the directory that Main has made for the built programs.
+const programsVariable = "TEST_PROGRAMS"
+
+// Main is the TestMain of a package whose tests call Program. It removes the programs when the tests have ended.
+func Main(m *testing.M) {
+	dir, err := os.MkdirTemp("", "pb")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Setenv(programsVariable, dir)
+	code := m.Run()
+	os.RemoveAll(dir)
+	os.Exit(code)
+}
+
+// Program returns the path of postraft or postraft-proxymap, which are in one directory that every user can read. The first call
+// builds both, so a run that skips all its tests builds nothing.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	dir := os.Getenv(programsVariable)
+	if dir == "" {
+		t.Fatal("kit.Program needs kit.Main as the TestMain of its package")
+	}
+
+	// The lock makes parallel tests wait for the first one's build. A child that was forked meanwhile shares the descriptor, so
+	// closing would not be enough to unlock it.
+	lock, err := os.Open(dir)
+	Must(t, err)
+	defer lock.Close()
+	Must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	defer syscall.Flock(int(lock.Fd()), syscall.LOCK_UN)
+
+	path := filepath.Join(dir, name)
+	if _, err := os.Stat(path); err != nil {
+		buildPrograms(t, dir)
+	}
+	return path
+}
+
+// buildPrograms uses the settings of the Makefile, so that most packages are compiled already.
+func buildPrograms(t testing.TB, dir string) {
+	t.Helper()
+	Must(t, os.Chmod(dir, 0o755))
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", dir,
+		"postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	output, err := build.CombinedOutput()
+	if err != nil {
+		t.Fatalf("build the programs: %v\n%s", err, output)
+	}
+}
