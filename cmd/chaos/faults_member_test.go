@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -205,13 +204,9 @@ func (s *site) scratch(ctx context.Context) (*node, error) {
 	}
 	n.log = log
 	n.clock.path = filepath.Join(n.dir, "clock")
-	ports, err := freePorts(2)
-	if err != nil {
-		return nil, err
-	}
 	n.args = []string{"agent", "--config", os.DevNull, "--name", n.name, "--data-dir", n.dataDir(), "--run-dir", n.runDir(),
 		"--http", "",
-		"--bind", ports[0], "--gossip", ports[1], "--bootstrap-expect", "1", "--secret-file", filepath.Join(s.dir, "secret"),
+		"--bind", s.scratchBind, "--gossip", s.scratchGossip, "--bootstrap-expect", "1", "--secret-file", filepath.Join(s.dir, "secret"),
 		"--approve-all-raft"}
 	if err := errors.Join(n.clock.set(0), n.start()); err != nil {
 		return nil, err
@@ -223,19 +218,6 @@ func (s *site) scratch(ctx context.Context) (*node, error) {
 		}
 		return err
 	})
-}
-
-// freePorts returns addresses on loopback on which nobody listens.
-func freePorts(n int) (addresses []string, err error) {
-	for range n {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer ln.Close()
-		addresses = append(addresses, ln.Addr().String())
-	}
-	return addresses, nil
 }
 
 // restoreTable restores one table from a snapshot, and checks its entries on all nodes.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
 
@@ -33,6 +34,10 @@ type site struct {
 
 	mu     sync.Mutex
 	stalls []outage // times at which this process did not run
+
+	// The addresses of the agent that scratch starts.
+	scratchBind   string
+	scratchGossip string
 }
 
 // means says which faults the machine allows.
@@ -109,12 +114,13 @@ func newSite(ctx context.Context, t *testing.T, rec *record, logs string, m mean
 // configure sets the arguments of the agents.
 func (s *site) configure(t *testing.T, namespaces bool) {
 	t.Helper()
-	addresses, err := freePorts(2 * len(s.nodes))
-	if err != nil {
-		t.Fatal(err)
-	}
-	binds, gossips := addresses[:len(s.nodes)], addresses[len(s.nodes):]
+	s.scratchBind = testkit.FreePort(t)
+	s.scratchGossip = testkit.FreePort(t)
+	binds := make([]string, len(s.nodes))
+	gossips := make([]string, len(s.nodes))
 	for i := range s.nodes {
+		binds[i] = testkit.FreePort(t)
+		gossips[i] = testkit.FreePort(t)
 		if namespaces {
 			binds[i], gossips[i] = fmt.Sprint(nodeIP(i), ":", peerPort), fmt.Sprint(nodeIP(i), ":", gossipPort)
 		}

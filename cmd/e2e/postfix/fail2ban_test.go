@@ -101,6 +101,32 @@ func (f *fail2ban) awaitLog(texts ...string) {
 	})
 }
 
+// failLogin logs a failed login.
+func (f *fail2ban) failLogin(client string) {
+	f.t.Helper()
+	log, err := os.OpenFile(filepath.Join(f.dir, "mail.log"), os.O_WRONLY|os.O_APPEND, 0)
+	kit.Must(f.t, err)
+	defer log.Close()
+	_, err = fmt.Fprintf(log, "warning: unknown[%s]: SASL LOGIN authentication failed\n", client)
+	kit.Must(f.t, err)
+}
+
+// awaitReading waits until the server follows the mail log. It skips the lines that it finds at its first look, which comes some time
+// after the jail has started. Each client here fails only once, so none is banned.
+func (f *fail2ban) awaitReading() {
+	f.t.Helper()
+	clients := 0
+	testkit.Eventually(f.t, "fail2ban reads the mail log", func() error {
+		clients++
+		f.failLogin(fmt.Sprintf("2001:db8:1::%x", clients))
+		log, err := os.ReadFile(filepath.Join(f.dir, "log"))
+		if !strings.Contains(string(log), "Found 2001:db8:1::") {
+			return fmt.Errorf("it has found no failure: %v", err)
+		}
+		return nil
+	})
+}
+
 // stop ends the server in an orderly way. It fails if an action has ever failed.
 func (f *fail2ban) stop() {
 	if f.cmd.Process == nil || f.cmd.ProcessState != nil {
@@ -170,10 +196,9 @@ func TestFail2ban(t *testing.T) {
 	}
 	postfixReplies("250")
 
-	failures := strings.Repeat("warning: unknown[127.0.0.1]: SASL LOGIN authentication failed\n", 2)
-	if err := os.WriteFile(filepath.Join(first.dir, "mail.log"), []byte(failures), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	first.awaitReading()
+	first.failLogin("127.0.0.1")
+	first.failLogin("127.0.0.1")
 	postfixReplies("temporarily banned")
 
 	// Each jail lifts only its own ban, also of a network and below one.
